@@ -2,6 +2,7 @@
 //!
 //! A rule that can't be read, or whose regex has no required literal, fails the build with file, line and caret.
 
+use std::io::Write;
 use std::path::Path;
 use std::{env, fs};
 
@@ -67,8 +68,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     }
     fs::write(Path::new(&out).join("prose.json"), prose)?;
     // Packed, it costs no memory once it was read.
-    let rules = zstd::encode_all(serde_json::to_vec(&packed)?.as_slice(), 19)?;
-    fs::write(Path::new(&out).join("rules.json.zst"), rules)?;
+    let mut rules = flate2::write::ZlibEncoder::new(Vec::new(), flate2::Compression::best());
+    rules.write_all(&serde_json::to_vec(&packed)?)?;
+    fs::write(Path::new(&out).join("rules.json.zlib"), rules.finish()?)?;
     fs::write(Path::new(&out).join("examples.json"), serde_json::to_vec(&examples)?)?;
     fs::write(Path::new(&out).join("table.bin"), postcard::to_allocvec(&rules::table::Table::new(packed)?)?)?;
     Ok(())

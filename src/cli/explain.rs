@@ -11,7 +11,7 @@ use crate::engine::scan::scanner::Scanner;
 use crate::log::parse::event::Event;
 use crate::report;
 use crate::report::explain::{self, Answer, Normal};
-use crate::rules::lint;
+use crate::rules::nearest::nearest_few;
 
 /// More of standard input is not read: this explains lines, `analyze` reads logs.
 const MOST_BYTES: u64 = 1 << 20;
@@ -55,7 +55,7 @@ fn looks_like_a_name(word: &str) -> bool {
 
 fn unknown_name(scanner: &Scanner, name: &str) -> String {
     let ids = scanner.table.rules.iter().map(|one| one.rule.id.as_str());
-    let near = lint::nearest_few(name, ids.chain(Event::KINDS.iter().map(|(kind, _)| *kind)), 3);
+    let near = nearest_few(name, ids.chain(Event::KINDS.iter().map(|(kind, _)| *kind)), 3);
     format!("there is no rule and no event '{name}'; the nearest are {}", near.join(", "))
 }
 

@@ -12,7 +12,7 @@ use crate::engine::cluster::track;
 use crate::report::json;
 use crate::report::whois::print as whois;
 use crate::report::whois::{Answer, whois as build};
-use crate::rules::lint;
+use crate::rules::nearest::nearest_few;
 
 /// Names offered when the asked one is unknown.
 const OFFERED: usize = 5;
@@ -47,7 +47,7 @@ fn as_printed(who: &str) -> String {
 }
 
 fn unknown(answer: &Answer) -> String {
-    let near = lint::nearest_few(&answer.asked, answer.known_names.iter().map(String::as_str), OFFERED);
+    let near = nearest_few(&answer.asked, answer.known_names.iter().map(String::as_str), OFFERED);
     let names = if near.is_empty() { "they name no node".to_owned() } else { format!("they know {}", near.join(", ")) };
     format!("these logs do not know '{}'; {names}", answer.asked)
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::io::Read as _;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
@@ -15,7 +16,7 @@ use super::shared::{Pieces, SharedFile};
 use super::table::{Subject, Table};
 
 /// The rule files of `rules/`, checked and packed by `build.rs`, without their prose and examples.
-static EMBEDDED: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/rules.json.zst"));
+static EMBEDDED: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/rules.json.zlib"));
 
 /// The same rules compiled: what nearly every run starts with.
 static TABLE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/table.bin"));
@@ -152,11 +153,10 @@ fn read_prose(rule: &mut Rule, place: Option<Range<usize>>) -> Result<(), RuleEr
     Ok(())
 }
 
-/// More than the rules ever take; memory that is not written to costs nothing.
-const MOST_UNZIPPED: usize = 64 << 20;
-
 fn unzipped(packed: &[u8]) -> Result<Vec<u8>, RuleError> {
-    zstd::bulk::decompress(packed, MOST_UNZIPPED).map_err(|error| RuleError::Embedded(error.to_string()))
+    let mut text = Vec::new();
+    let unzip = flate2::read::ZlibDecoder::new(packed).read_to_end(&mut text);
+    unzip.map(|_| text).map_err(|error| RuleError::Embedded(error.to_string()))
 }
 
 fn unpack<T: DeserializeOwned>(packed: &[u8]) -> Result<T, RuleError> {

@@ -8,6 +8,7 @@ pub mod claim;
 pub mod command;
 pub mod duration;
 pub mod frequency;
+#[cfg(feature = "program")]
 pub mod lint;
 pub mod literal;
 pub mod load;

@@ -25,7 +25,7 @@ use super::{EXIT_FOUND, EXIT_QUIET, analyze, rules, terminal};
 use crate::engine::follow::alerts::Patience;
 use crate::engine::scan::scanner::Scanner;
 use crate::input::tail::Wake;
-use crate::rules::lint::nearest_few;
+use crate::rules::nearest::nearest_few;
 use crate::rules::schema::Severity;
 use checkpoint::State;
 use hook::Hook;

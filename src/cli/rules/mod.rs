@@ -18,6 +18,7 @@ use crate::engine::follow;
 use crate::log::parse::event::Event;
 use crate::rules::lint;
 use crate::rules::load;
+use crate::rules::nearest::nearest_few;
 use crate::rules::read::LoadedRule;
 use crate::rules::schema::{Role, of_files};
 use crate::rules::table::{Matcher, Signal, Table};
@@ -94,7 +95,7 @@ fn show(out: &mut impl Write, rules: &[LoadedRule], id: &str) -> Result<u8> {
             writeln!(out, "# a practice of galera-rca check\n{}", toml::to_string_pretty(practice)?)?;
             return Ok(EXIT_QUIET);
         }
-        let near = lint::nearest_few(id, rules.iter().map(|one| one.rule.id.as_str()), 3);
+        let near = nearest_few(id, rules.iter().map(|one| one.rule.id.as_str()), 3);
         bail!("there is no rule '{id}'; the nearest are {}", near.join(", "));
     };
     writeln!(out, "{}", printable_lines(&format!("# {}\n{}", found.file, toml::to_string_pretty(&found.rule)?)))?;

@@ -9,7 +9,7 @@ use crate::rules::schema::CaptureType;
 /// One violation of a practice. Its texts stand with the practice; `{name}` in them is filled from `values`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Finding {
-    /// Id of the practice in `practices/*.toml`.
+    /// Id of the practice in `rules/tables/practices`.
     pub practice: &'static str,
     /// The node at fault; several are joined by commas.
     pub node: String,

@@ -55,14 +55,14 @@ struct File {
 
 /// The files with the practices, one per topic.
 const FILES: [(&str, &str); 8] = [
-    ("server.toml", include_str!("practices/server.toml")),
-    ("address.toml", include_str!("practices/address.toml")),
-    ("provider.toml", include_str!("practices/provider.toml")),
-    ("tls.toml", include_str!("practices/tls.toml")),
-    ("transfer.toml", include_str!("practices/transfer.toml")),
-    ("cluster.toml", include_str!("practices/cluster.toml")),
-    ("status.toml", include_str!("practices/status.toml")),
-    ("certificates.toml", include_str!("practices/certificates.toml")),
+    ("server.toml", include_str!("../../rules/tables/practices/server.toml")),
+    ("address.toml", include_str!("../../rules/tables/practices/address.toml")),
+    ("provider.toml", include_str!("../../rules/tables/practices/provider.toml")),
+    ("tls.toml", include_str!("../../rules/tables/practices/tls.toml")),
+    ("transfer.toml", include_str!("../../rules/tables/practices/transfer.toml")),
+    ("cluster.toml", include_str!("../../rules/tables/practices/cluster.toml")),
+    ("status.toml", include_str!("../../rules/tables/practices/status.toml")),
+    ("certificates.toml", include_str!("../../rules/tables/practices/certificates.toml")),
 ];
 
 /// All practices.

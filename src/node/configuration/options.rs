@@ -1,4 +1,4 @@
-//! What is known of each key of `wsrep_provider_options`, read from `provider_options.toml`.
+//! What is known of each key of `wsrep_provider_options`, read from `rules/tables/provider_options.toml`.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -89,7 +89,7 @@ impl Known {
 pub fn known() -> &'static BTreeMap<String, Known> {
     static ALL: OnceLock<BTreeMap<String, Known>> = OnceLock::new();
     // The file is part of the program, and a test reads it.
-    ALL.get_or_init(|| toml::from_str(include_str!("provider_options.toml")).unwrap_or_default())
+    ALL.get_or_init(|| toml::from_str(include_str!("../../rules/tables/provider_options.toml")).unwrap_or_default())
 }
 
 #[cfg(test)]
@@ -99,7 +99,7 @@ mod tests {
     #[test]
     fn the_table_is_right() {
         let all: BTreeMap<String, Known> =
-            toml::from_str(include_str!("provider_options.toml")).expect("it can be read");
+            toml::from_str(include_str!("../../rules/tables/provider_options.toml")).expect("it can be read");
         assert!(all.len() > 90);
         for (key, one) in &all {
             let values = [&one.default, &one.min, &one.max, &one.below];

@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use super::Normal;
 
-const TEXTS: &str = include_str!("events.toml");
+const TEXTS: &str = include_str!("../../rules/tables/events.toml");
 
 /// What an event means to a reader.
 #[derive(Clone, Debug, Deserialize)]

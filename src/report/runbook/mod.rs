@@ -2,7 +2,7 @@
 //! before the next one.
 //!
 //! Pure. What is special to a diagnosis comes from its rule (checks, remedy); what all failures of one area have in
-//! common stands in `paths.toml`.
+//! common stands in `rules/tables/paths.toml`.
 
 mod path;
 pub mod print;

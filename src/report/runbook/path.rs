@@ -1,4 +1,4 @@
-//! What all failures of one area have in common on the way out, read from `paths.toml`.
+//! What all failures of one area have in common on the way out, read from `rules/tables/paths.toml`.
 
 use std::sync::OnceLock;
 
@@ -64,7 +64,7 @@ impl Common {
 fn paths() -> &'static [Path] {
     static PATHS: OnceLock<Vec<Path>> = OnceLock::new();
     // The file is part of the program, and a test reads it.
-    PATHS.get_or_init(|| toml::from_str::<Paths>(include_str!("paths.toml")).map(|all| all.path).unwrap_or_default())
+    PATHS.get_or_init(|| toml::from_str::<Paths>(include_str!("../../rules/tables/paths.toml")).map(|all| all.path).unwrap_or_default())
 }
 
 /// The path of an area.
@@ -79,7 +79,7 @@ mod tests {
 
     #[test]
     fn the_paths_are_right() {
-        let all = toml::from_str::<Paths>(include_str!("paths.toml")).expect("it can be read").path;
+        let all = toml::from_str::<Paths>(include_str!("../../rules/tables/paths.toml")).expect("it can be read").path;
         assert_eq!(all.iter().filter(|path| path.areas.is_empty()).count(), 1, "one for all other areas");
         for path in &all {
             assert!(!path.verify.is_empty(), "{:?} ends with a look at the whole", path.areas);

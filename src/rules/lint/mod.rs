@@ -23,7 +23,6 @@ mod trial;
 use std::path::Path;
 
 use super::load::shared_files;
-pub use super::nearest::nearest_few;
 use super::read::{LoadedRule, RuleError};
 use super::schema::Rule;
 use super::shared::Pieces;

@@ -4,7 +4,7 @@ use crate::engine::check::finding::Finding;
 use crate::engine::check::node::Node;
 use crate::node::configuration::options::{Known, State, known};
 use crate::node::configuration::provider::ProviderOption;
-use crate::rules::lint::nearest_few;
+use crate::rules::nearest::nearest_few;
 
 /// A key is shorter than this; comparing longer ones with all known keys takes time for nothing.
 const LONGEST_KEY: usize = 100;

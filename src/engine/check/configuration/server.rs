@@ -4,10 +4,10 @@ use crate::engine::check::finding::Finding;
 use crate::engine::check::node::Node;
 use crate::node::configuration::Setting;
 use crate::node::configuration::server::switch;
-use crate::rules::lint::nearest_few;
+use crate::rules::nearest::nearest_few;
 
 /// Variables of MariaDB 10.3 to 11.x that begin with `wsrep_`; Galera's own server adds none.
-const WSREP: &str = include_str!("wsrep_variables.txt");
+const WSREP: &str = include_str!("../../../rules/tables/wsrep_variables.txt");
 
 /// Looks at each.
 pub fn findings(node: &Node) -> Vec<Finding> {
