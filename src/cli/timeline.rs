@@ -8,23 +8,22 @@ use super::arguments::{Format, Timeline};
 use super::{EXIT_QUIET, EXIT_TROUBLE, analyze, redact, terminal};
 use crate::engine::cluster::track;
 use crate::report::json;
-use crate::report::timeline::print as timeline;
-use crate::report::timeline::{KINDS, timeline as build};
+use crate::report::timeline::{RowKind, print as timeline, timeline as build};
 
 /// Runs the command and gives the exit status: 2 when an input could not be read, else 0.
 pub fn run(options: &Timeline) -> Result<u8> {
-    if let Some(unknown) = options.kind.iter().find(|kind| !KINDS.contains(&kind.as_str())) {
-        bail!("there are no rows of kind '{unknown}'; the kinds are {}", KINDS.join(", "));
+    if let Some(unknown) = options.kind.iter().find(|kind| RowKind::named(kind).is_none()) {
+        bail!("there are no rows of kind '{unknown}'; the kinds are {}", RowKind::WORDS.join(", "));
     }
     redact::refuse(&options.analyze.redaction, "timeline")?;
     let Some(mut analysis) = analyze::analysis(&options.analyze, track::FOR_TIMELINE)? else { return analyze::usage() };
     analysis.document.hide_below(options.analyze.min_severity.into());
     let mut story = build(&analysis.logs, &analysis.document, &options.only);
-    story.keep(|row| options.kind.is_empty() || options.kind.iter().any(|kind| kind == row.kind));
+    story.keep(|row| options.kind.is_empty() || options.kind.iter().any(|kind| kind == row.kind.as_str()));
     let mut links = 0;
     if options.analyze.format == Format::Text && options.kind.is_empty() && !options.all {
         let all = story.rows.len();
-        story.keep(|row| row.kind != "link");
+        story.keep(|row| row.kind != RowKind::Link);
         links = all - story.rows.len();
     }
     let mut out = BufWriter::new(io::stdout().lock());

@@ -5,10 +5,11 @@ use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use chrono::{DateTime, Local, NaiveDateTime, Utc};
+use chrono::{DateTime, Local, Utc};
 
 use super::arguments::Verify;
 use super::{EXIT_QUIET, EXIT_TROUBLE, analyze, redact, terminal};
+use crate::document::moment::Moment;
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::track;
 use crate::machine::probe::examine::{commands, examine};
@@ -62,7 +63,7 @@ pub fn run(options: &Verify) -> Result<u8> {
     }
     for (Check { diagnosis, verify, how }, commands) in &checks {
         let diagnosis = &mut analysis.document.diagnoses[*diagnosis];
-        let seen = diagnosis.last_seen.as_deref().and_then(instant);
+        let seen = diagnosis.last_seen.and_then(instant);
         let one = &mut diagnosis.verify[*verify];
         one.answer = Some(examine(&world, seen, one, how, commands));
     }
@@ -86,9 +87,11 @@ fn nodes(logs: &[Log], world: &World) -> Nodes {
 }
 
 /// A time as the document has it; without a zone it is that of this machine, whose log it is.
-fn instant(text: &str) -> Option<DateTime<Utc>> {
-    let zoned = DateTime::parse_from_rfc3339(text).map(|time| time.to_utc());
-    zoned.ok().or_else(|| Some(text.parse::<NaiveDateTime>().ok()?.and_local_timezone(Local).latest()?.to_utc()))
+fn instant(moment: Moment) -> Option<DateTime<Utc>> {
+    match moment.offset() {
+        Some(_) => Some(moment.instant().and_utc()),
+        None => Some(moment.instant().and_local_timezone(Local).latest()?.to_utc()),
+    }
 }
 
 fn may_ask() -> bool {

@@ -3,14 +3,16 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::document::moment::Moment;
+
 /// One incident: a root cause and what came with it.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Incident {
     /// 1 is the first one in time.
     pub number: usize,
     /// In the time of the cluster; missing where the lines carry no time.
-    pub from: Option<String>,
-    pub to: Option<String>,
+    pub from: Option<Moment>,
+    pub to: Option<Moment>,
     /// Rank of the diagnosis that is its root.
     pub root: usize,
     pub title: String,

@@ -2,12 +2,11 @@
 
 pub mod expected;
 pub mod incident;
+pub mod moment;
 pub mod printable;
 pub mod standing;
 pub mod step;
 pub mod story;
-
-use std::borrow::Cow;
 
 use chrono::NaiveDateTime;
 use schemars::JsonSchema;
@@ -15,12 +14,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::document::expected::Expected;
 use crate::document::incident::Incident;
+use crate::document::moment::Moment;
 use crate::document::story::Story;
+use crate::log::parse::head::Level;
+use crate::log::parse::vocabulary::Ending;
+use crate::log::words::words;
 use crate::rules::schema::{Place, Risk, Role, Severity};
 use standing::Grounds;
-
-/// One of a few words, named where it stands. A document that is read back brings its own.
-pub type Word = Cow<'static, str>;
 
 /// The name of this contract, the first field of every document.
 pub const SCHEMA: &str = "galera-rca/diagnosis/1";
@@ -28,7 +28,7 @@ pub const SCHEMA: &str = "galera-rca/diagnosis/1";
 /// What one run of the tool says.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Document {
-    pub schema: Word,
+    pub schema: String,
     pub tool: Tool,
     pub inputs: Vec<Input>,
     pub cluster: Cluster,
@@ -56,8 +56,8 @@ pub struct Document {
 /// The tool that made the document.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Tool {
-    pub name: Word,
-    pub version: Word,
+    pub name: String,
+    pub version: String,
     /// Number of rules in force.
     pub rules: usize,
 }
@@ -92,8 +92,8 @@ pub struct Input {
     pub lines: u64,
     /// Uncompressed bytes.
     pub bytes: u64,
-    pub first_time: Option<String>,
-    pub last_time: Option<String>,
+    pub first_time: Option<Moment>,
+    pub last_time: Option<Moment>,
     pub problems: Vec<String>,
 }
 
@@ -114,7 +114,7 @@ pub struct Node {
     /// Server processes seen in the log.
     pub starts: usize,
     /// How the last process ended: `running`, `shutdown`, `abort`, `crash`, `killed`, `silent` (the log ends while peers go on), `recovery` or `unknown`.
-    pub last_ending: String,
+    pub last_ending: Ending,
     pub host: Option<String>,
     /// The latest UUIDs that the node had in the group, oldest first: each start brings a new one.
     #[serde(default)]
@@ -137,8 +137,8 @@ pub struct Diagnosis {
     /// False where `node` is only the node that noticed the fault of a peer the logs don't name.
     pub node_known: bool,
     pub observed_by: Vec<String>,
-    pub first_seen: Option<String>,
-    pub last_seen: Option<String>,
+    pub first_seen: Option<Moment>,
+    pub last_seen: Option<Moment>,
     pub count: u64,
     pub cause: String,
     pub why: String,
@@ -151,7 +151,7 @@ pub struct Diagnosis {
     pub references: Vec<String>,
     /// Since when the node is synced again, where that was after the last line of the fault and of what it explains.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub in_service_since: Option<String>,
+    pub in_service_since: Option<Moment>,
     /// What the checks say as a whole, after `galera-rca verify`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verified: Option<Answer>,
@@ -166,7 +166,7 @@ pub struct Diagnosis {
 impl Diagnosis {
     /// Says that the node is in service again.
     pub fn recovery(&self) -> Option<String> {
-        let since = short_time(self.in_service_since.as_deref()?);
+        let since = self.in_service_since?.short();
         Some(format!("{} has been synced again since {since}, so this may be over.", self.node))
     }
 }
@@ -177,7 +177,7 @@ pub struct Evidence {
     pub input: String,
     pub line: u64,
     pub node: String,
-    pub time: Option<String>,
+    pub time: Option<Moment>,
     /// Control characters are written as escapes.
     pub text: String,
     pub role: EvidenceRole,
@@ -217,7 +217,7 @@ pub struct Verify {
     /// Node name, or `peer`, `donor`, `joiner`, `every`, `client`.
     pub on: String,
     /// `shell` or `sql`.
-    pub kind: Word,
+    pub kind: CommandKind,
     /// It only reads.
     pub safe: bool,
     pub confirms: String,
@@ -233,6 +233,23 @@ pub struct Verify {
     /// Only known where the document is made.
     #[serde(skip)]
     pub expected: Expected,
+}
+
+words! {
+    /// What reads a command.
+    #[derive(Default)]
+    pub enum CommandKind {
+        #[default]
+        Shell = "shell",
+        Sql = "sql",
+    }
+}
+
+impl CommandKind {
+    /// The kind of a command as it is typed.
+    pub fn of(run: &str) -> Self {
+        if run.starts_with("mariadb ") { Self::Sql } else { Self::Shell }
+    }
 }
 
 /// What a check of the present state says to a diagnosis.
@@ -273,14 +290,14 @@ pub struct Remedy {
 /// A kind of message that nothing explains.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Unexplained {
-    pub level: Word,
+    pub level: Level,
     pub template: String,
     pub count: u64,
     pub node: String,
     pub input: String,
     /// Of the first one.
     pub line: u64,
-    pub time: Option<String>,
+    pub time: Option<Moment>,
     pub text: String,
 }
 
@@ -333,8 +350,8 @@ impl Document {
 
     /// What to say beside times of the cluster: they are in UTC where the logs tell their zone.
     pub fn clock(&self) -> &'static str {
-        let is_elsewhere = |time: &String| time.get(19..).is_some_and(|end| end.contains(['+', '-']));
-        let elsewhere = self.inputs.iter().any(|input| input.first_time.as_ref().is_some_and(is_elsewhere));
+        let is_elsewhere = |time: Moment| time.offset().is_some_and(|east| east != 0);
+        let elsewhere = self.inputs.iter().any(|input| input.first_time.is_some_and(is_elsewhere));
         if elsewhere { " (in UTC)" } else { "" }
     }
 
@@ -361,19 +378,8 @@ impl Document {
     }
 }
 
-/// The moment that a time of the documents tells: in UTC where the zone is known, else as printed.
-pub fn moment_of(text: &str) -> Option<NaiveDateTime> {
-    let zoned = chrono::DateTime::parse_from_rfc3339(text).map(|time| time.naive_utc());
-    zoned.or_else(|_| text.parse()).ok()
-}
-
 fn is_none(count: &usize) -> bool {
     *count == 0
-}
-
-/// A time of the documents as people read it, to the second: `2026-11-24 07:43:17`.
-pub fn short_time(time: &str) -> String {
-    time.get(..19).unwrap_or(time).replace('T', " ")
 }
 
 /// How a place reads in a report when no node name is known.

@@ -4,6 +4,7 @@
 use std::cmp::Reverse;
 
 use super::{Diagnosis, Document, Says, Verdict};
+use crate::log::parse::head::Level;
 use crate::rules::schema::{Role, Severity};
 
 /// What was read, as far as the verdict depends on it.
@@ -88,7 +89,7 @@ impl Document {
 
     /// Errors were read that no rule knows.
     pub fn has_unknown_errors(&self) -> bool {
-        self.unexplained.iter().any(|one| one.level == "ERROR")
+        self.unexplained.iter().any(|one| one.level == Level::Error)
     }
 
     fn judged(&self) -> Verdict {

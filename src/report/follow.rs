@@ -7,6 +7,7 @@ use std::io::{self, Write};
 use anstyle::{AnsiColor, Style};
 
 use super::text::{Options, Page, severity_style, severity_word, wrap};
+use crate::document::moment::Moment;
 use crate::document::printable::printable;
 use crate::engine::follow::alerts::Alert;
 use crate::engine::follow::event::{Event, Summary, Told};
@@ -24,27 +25,27 @@ pub fn write(out: &mut impl Write, event: &Event, options: Options) -> io::Resul
         Event::Updated(told) => page.updated(told),
         Event::Resolved(told) => {
             let style = AnsiColor::Green.on_default().bold();
-            page.headline(style, &head(&told.at, "RESOLVED", told), &format!("{}: {}", told.title, told.news))
+            page.headline(style, &head(told.at, "RESOLVED", told), &format!("{}: {}", told.title, told.news))
         }
         Event::Gap(notice) => {
             let style = AnsiColor::Yellow.on_default().bold();
-            page.headline(style, &format!("{}  GAP", clock(&notice.at)), &format!("{}: {}", notice.input, notice.text))
+            page.headline(style, &format!("{}  GAP", notice.at.clock()), &format!("{}: {}", notice.input, notice.text))
         }
-        Event::Note(notice) => page.line(&notice.at, &format!("{}: {}", notice.input, notice.text)),
+        Event::Note(notice) => page.line(notice.at, &format!("{}: {}", notice.input, notice.text)),
         Event::Summary(summary) => page.summary(summary),
         Event::State(change) => {
             let seqno = change.seqno.map_or_else(String::new, |seqno| format!(", seqno {seqno}"));
             let text = format!("{}: {} -> {}{seqno}, {} members", change.node, change.from, change.to, change.members);
-            page.line(&change.at, &text)
+            page.line(change.at, &text)
         }
     }
 }
 
 impl<W: Write> Page<'_, W> {
-    fn line(&mut self, at: &str, text: &str) -> io::Result<()> {
+    fn line(&mut self, at: Moment, text: &str) -> io::Result<()> {
         const INDENT: usize = 10;
         for (index, line) in wrap(text, self.options.width.saturating_sub(INDENT)).iter().enumerate() {
-            writeln!(self.out, "{:INDENT$}{line}", if index == 0 { clock(at) } else { "" })?;
+            writeln!(self.out, "{:INDENT$}{line}", if index == 0 { at.clock() } else { String::new() })?;
         }
         Ok(())
     }
@@ -52,7 +53,7 @@ impl<W: Write> Page<'_, W> {
     fn summary(&mut self, summary: &Summary) -> io::Result<()> {
         let gaps = if summary.gaps == 0 { "none missing".to_owned() } else { format!("{} gaps", summary.gaps) };
         let text = format!("{} lines read, {gaps}, {} diagnoses open", summary.lines, summary.open.len());
-        self.headline(Style::new().bold(), &format!("{}  END", clock(&summary.at)), &text)?;
+        self.headline(Style::new().bold(), &format!("{}  END", summary.at.clock()), &text)?;
         for (name, state) in &summary.nodes {
             let line = status(name, state, &summary.open, self.options);
             writeln!(self.out, "{line}")?;
@@ -65,12 +66,12 @@ impl<W: Write> Page<'_, W> {
     }
 
     fn opened(&mut self, told: &Told) -> io::Result<()> {
-        self.headline(severity_style(told.severity), &head(&told.at, severity_word(told.severity), told), &told.title)?;
+        self.headline(severity_style(told.severity), &head(told.at, severity_word(told.severity), told), &told.title)?;
         self.details(told)
     }
 
     fn updated(&mut self, told: &Told) -> io::Result<()> {
-        self.headline(severity_style(told.severity), &head(&told.at, "UPDATED", told), &told.title)?;
+        self.headline(severity_style(told.severity), &head(told.at, "UPDATED", told), &told.title)?;
         self.field("NEWS", &told.news)?;
         self.details(told)
     }
@@ -91,12 +92,8 @@ impl<W: Write> Page<'_, W> {
     }
 }
 
-fn head(at: &str, word: &str, told: &Told) -> String {
-    format!("{}  {word}  #{}", clock(at), told.number)
-}
-
-fn clock(at: &str) -> &str {
-    at.get(11..19).unwrap_or(at)
+fn head(at: Moment, word: &str, told: &Told) -> String {
+    format!("{}  {word}  #{}", at.clock(), told.number)
 }
 
 /// One line that says where a node stands.

@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use crate::document::moment::Moment;
 use crate::document::standing::Nothing;
 use crate::document::{Diagnosis, Document, EvidenceRole, Verdict};
 use crate::rules::schema::{Risk, Severity};
@@ -44,10 +45,10 @@ pub(super) fn write_incidents(out: &mut impl Write, document: &Document) -> io::
         document.clock()
     )?;
     for one in &document.incidents {
-        let time = |time: &Option<String>| time.clone().unwrap_or_else(|| "unknown".to_owned());
+        let time = |time| Moment::written_or(time, "unknown");
         let ranks: Vec<String> = one.diagnoses.iter().map(ToString::to_string).collect();
         let (nodes, title) = (escaped(&one.nodes.join(", ")), escaped(&one.title));
-        let (from, to) = (time(&one.from), time(&one.to));
+        let (from, to) = (time(one.from), time(one.to));
         writeln!(out, "| {} | {from} | {to} | {nodes} | {title} | {} |", one.number, ranks.join(", "))?;
     }
     writeln!(out)
@@ -60,7 +61,7 @@ pub(super) fn write_story(out: &mut impl Write, document: &Document) -> io::Resu
     }
     writeln!(out, "## What happened{}\n", document.clock())?;
     for one in &all {
-        writeln!(out, "- {}: {}", one.at.as_deref().unwrap_or("time unknown"), escaped(&one.text))?;
+        writeln!(out, "- {}: {}", Moment::written_or(one.at, "time unknown"), escaped(&one.text))?;
     }
     writeln!(out)
 }
@@ -82,7 +83,7 @@ pub(super) fn write_diagnosis(out: &mut impl Write, diagnosis: &Diagnosis) -> io
         out,
         "| severity | confidence | node | first seen | last seen | lines | rule |\n|---|---|---|---|---|---|---|"
     )?;
-    let time = |time: &Option<String>| time.clone().unwrap_or_else(|| "unknown".to_owned());
+    let time = |time| Moment::written_or(time, "unknown");
     let node = if diagnosis.node_known {
         escaped(&diagnosis.node)
     } else {
@@ -93,8 +94,8 @@ pub(super) fn write_diagnosis(out: &mut impl Write, diagnosis: &Diagnosis) -> io
         "| {} | {:.0} % | {node} | {} | {} | {} | `{}` |\n",
         severity(diagnosis.severity),
         diagnosis.confidence * 100.0,
-        time(&diagnosis.first_seen),
-        time(&diagnosis.last_seen),
+        time(diagnosis.first_seen),
+        time(diagnosis.last_seen),
         diagnosis.count,
         diagnosis.rule,
     )?;
@@ -221,7 +222,7 @@ pub(super) fn write_missing(out: &mut impl Write, document: &Document) -> io::Re
 fn write_inputs(out: &mut impl Write, document: &Document) -> io::Result<()> {
     writeln!(out, "## Inputs\n\n| node | log | format | lines | from | to | notes |\n|---|---|---|---|---|---|---|")?;
     for input in &document.inputs {
-        let time = |time: &Option<String>| time.clone().unwrap_or_else(|| "-".to_owned());
+        let time = |time| Moment::written_or(time, "-");
         writeln!(
             out,
             "| {} | {} | {} | {} | {} | {} | {} |",
@@ -229,8 +230,8 @@ fn write_inputs(out: &mut impl Write, document: &Document) -> io::Result<()> {
             escaped(&input.name),
             input.format,
             input.lines,
-            time(&input.first_time),
-            time(&input.last_time),
+            time(input.first_time),
+            time(input.last_time),
             escaped(&input.problems.join("; ")),
         )?;
     }

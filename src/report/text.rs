@@ -5,11 +5,10 @@ use std::io::{self, Write};
 use anstyle::{AnsiColor, Style};
 use comfy_table::{ContentArrangement, Table, presets};
 
+use crate::document::moment::Moment;
 use crate::document::printable::printable;
 use crate::document::standing::Nothing;
-use crate::document::{
-    Answer, Diagnosis, Document, Evidence, EvidenceRole, Explained, Says, Verdict, Verify, short_time,
-};
+use crate::document::{Answer, Diagnosis, Document, Evidence, EvidenceRole, Explained, Says, Verdict, Verify};
 use crate::engine::cluster::template::template;
 use crate::rules::schema::{Risk, Severity};
 
@@ -255,12 +254,10 @@ impl<W: Write> Page<'_, W> {
             writeln!(self.out, "{earlier} earlier ones: --format json has them all")?;
         }
         for one in &document.incidents[earlier..] {
-            let from = one.from.as_deref().map_or_else(|| "time unknown".to_owned(), short_time);
-            let to = one.from.as_deref().zip(one.to.as_deref()).filter(|(from, to)| from.get(..19) != to.get(..19));
-            let to = to.map_or_else(String::new, |(from, to)| format!(" to {}", clock_of(from, to)));
+            let when = one.from.map_or_else(|| "time unknown".to_owned(), |from| from.span_to(one.to));
             let more = one.diagnoses.len() - 1;
             let more = if more == 0 { String::new() } else { format!(", with {more} more") };
-            self.field(&format!("{}.", one.number), &format!("{from}{to}, {}", one.nodes.join(", ")))?;
+            self.field(&format!("{}.", one.number), &format!("{when}, {}", one.nodes.join(", ")))?;
             self.field("", &format!("{} (diagnosis {}{more})", one.title, one.root))?;
         }
         Ok(())
@@ -277,15 +274,13 @@ impl<W: Write> Page<'_, W> {
         if earlier > 0 {
             writeln!(self.out, "{earlier} earlier events: galera-rca timeline shows them")?;
         }
-        let mut day = "";
+        let mut day = None;
         for one in &all[earlier..] {
-            let at = one.at.as_deref();
-            let today = at.and_then(|at| at.get(..10)).unwrap_or(day);
-            if today != day {
-                day = today;
-                writeln!(self.out, "{day}")?;
+            if let Some(today) = one.at.map(Moment::day).filter(|today| day != Some(*today)) {
+                day = Some(today);
+                writeln!(self.out, "{today}")?;
             }
-            self.story_line(at.and_then(|at| at.get(11..19)).unwrap_or("?"), &one.text)?;
+            self.story_line(&one.at.map_or_else(|| "?".to_owned(), Moment::clock), &one.text)?;
         }
         Ok(())
     }
@@ -333,13 +328,13 @@ impl<W: Write> Page<'_, W> {
         self.blank()?;
         let mut table = self.table(&["node", "log", "lines", "from", "to"]);
         for input in &document.inputs {
-            let time = |time: &Option<String>| time.as_deref().map_or_else(|| "-".to_owned(), short_time);
+            let time = |time: Option<Moment>| time.map_or_else(|| "-".to_owned(), Moment::short);
             let cells = [
                 input.node.clone(),
                 input.name.clone(),
                 input.lines.to_string(),
-                time(&input.first_time),
-                time(&input.last_time),
+                time(input.first_time),
+                time(input.last_time),
             ];
             table.add_row(cells);
         }
@@ -444,9 +439,9 @@ fn shortened(text: &str, most: usize) -> String {
 }
 
 fn facts_line(diagnosis: &Diagnosis) -> String {
-    let time = match (&diagnosis.first_seen, &diagnosis.last_seen) {
-        (Some(first), Some(last)) if first != last => format!("{} to {}", short_time(first), clock_of(first, last)),
-        (Some(first), _) => short_time(first),
+    let time = match (diagnosis.first_seen, diagnosis.last_seen) {
+        (Some(first), Some(last)) if first != last => format!("{} to {}", first.short(), last.short_after(first)),
+        (Some(first), _) => first.short(),
         // What stands in an option file has no time.
         _ if diagnosis.evidence.iter().all(|line| line.time.is_none()) => String::new(),
         _ => "time unknown".to_owned(),
@@ -455,12 +450,6 @@ fn facts_line(diagnosis: &Diagnosis) -> String {
     let word = severity_word(diagnosis.severity).to_lowercase();
     let time = if time.is_empty() { time } else { format!(", {time}") };
     format!("{word}, confidence {:.0} %{time}{times}", diagnosis.confidence * 100.0)
-}
-
-/// The end of a span: only its clock where it is the same day.
-fn clock_of(first: &str, last: &str) -> String {
-    let last_text = short_time(last);
-    if first.get(..10) == last.get(..10) { last_text.get(11..).unwrap_or(&last_text).to_owned() } else { last_text }
 }
 
 fn node_line(diagnosis: &Diagnosis) -> String {

@@ -1,6 +1,5 @@
 //! Following logs: what is said while they grow is what a run over the same bytes says.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
@@ -11,7 +10,7 @@ use galera_rca::engine::cluster::log::Log;
 use galera_rca::engine::cluster::whose::NamesById;
 use galera_rca::engine::diagnose::diagnose;
 use galera_rca::engine::diagnose::story::story;
-use galera_rca::engine::follow::alerts::{Alerts, Change, Moment, Patience, Transition};
+use galera_rca::engine::follow::alerts::{Alerts, Change, Patience, Situation, Transition};
 use galera_rca::engine::follow::intake::Intake;
 use galera_rca::engine::follow::judge::{Judged, judge};
 use galera_rca::engine::follow::state::{NodeState, states};
@@ -23,7 +22,7 @@ use galera_rca::rules::schema::Severity;
 use galera_rca::rules::table::Table;
 use proptest::prelude::*;
 
-const TOOL: Tool = Tool { name: Cow::Borrowed("galera-rca"), version: Cow::Borrowed("test"), rules: 0 };
+const TOOL: Tool = Tool { name: "galera-rca".into(), version: "test".into(), rules: 0 };
 
 fn scanner() -> &'static Scanner {
     static SCANNER: OnceLock<Scanner> = OnceLock::new();
@@ -166,7 +165,7 @@ fn look(alerts: &mut Alerts, intakes: &[Intake<'_>], now: NaiveDateTime) -> Vec<
     let judged = judge(scanner(), intakes, TOOL);
     let states: BTreeMap<String, NodeState> = states(&judged.logs);
     let Judged { document, logs } = &judged;
-    alerts.update(&Moment { document, logs, states: &states, now, hold: &|_| 0 }, PATIENCE)
+    alerts.update(&Situation { document, logs, states: &states, now, hold: &|_| 0 }, PATIENCE)
 }
 
 fn shown(told: &[Transition]) -> Vec<String> {
@@ -195,7 +194,7 @@ fn a_quiet_node_is_gone_only_when_its_peers_lose_it() {
     let states = |node1_until: &str| {
         let judged = judge(scanner(), &[until("node1", node1_until), until("node3", "2026-11-24  8:03:56")], TOOL);
         let rules: Vec<String> = judged.document.diagnoses.into_iter().map(|one| one.rule).collect();
-        (states(&judged.logs)["node3"].state.clone(), rules.contains(&"node-died-silently".to_owned()))
+        (states(&judged.logs)["node3"].state.to_string(), rules.contains(&"node-died-silently".to_owned()))
     };
     assert_eq!(states("2026-11-24  8:03:51"), ("SYNCED".to_owned(), false));
     assert_eq!(states("2026-11-24  8:03:57"), ("gone".to_owned(), true));

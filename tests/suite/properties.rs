@@ -1,6 +1,5 @@
 //! What holds for any bytes: nothing is lost, nothing panics, nothing raw gets out, order and cuts make no difference.
 
-use std::borrow::Cow;
 use std::fs;
 use std::path::PathBuf;
 use std::sync::OnceLock;
@@ -120,7 +119,7 @@ fn any_log() -> impl Strategy<Value = Vec<u8>> {
     prop::collection::vec(piece, 0..30).prop_map(|pieces| pieces.concat())
 }
 
-const TOOL: Tool = Tool { name: Cow::Borrowed("test"), version: Cow::Borrowed("0"), rules: 0 };
+const TOOL: Tool = Tool { name: "test".into(), version: "0".into(), rules: 0 };
 
 /// The whole way from files to the document.
 fn document(paths: &[PathBuf], named: &[(String, PathBuf)]) -> Document {

@@ -10,7 +10,8 @@ use super::inputs::{Followed, Word};
 use super::listener::Listener;
 use super::until::Until;
 use crate::document::Tool;
-use crate::engine::follow::alerts::{Alerts, Moment, Patience};
+use crate::document::moment::Moment;
+use crate::engine::follow::alerts::{Alerts, Patience, Situation};
 use crate::engine::follow::event::{Event, NodeChange, Notice, SCHEMA, Summary, time};
 use crate::engine::follow::judge::{Judged, judge};
 use crate::engine::follow::state::{NodeState, states};
@@ -135,15 +136,14 @@ impl<'a> Session<'a> {
         let now = self.clock.now();
         let known = states(&judged.logs);
         let table = &self.scanner.table;
-        let moment = Moment {
+        let moment = Situation {
             document: &judged.document,
             logs: &judged.logs,
             states: &known,
             now,
             hold: &|rule| hold(table, rule),
         };
-        let mut events: Vec<Event> =
-            changes(&self.states, &known).map(|change| Event::State(NodeChange { at: time(now), ..change })).collect();
+        let mut events: Vec<Event> = changes(&self.states, &known, time(now)).map(Event::State).collect();
         events.extend(self.alerts.update(&moment, self.patience).iter().map(|one| Event::of(one, now)));
         self.states = known;
         for event in &events {
@@ -233,14 +233,15 @@ fn hold(table: &Table, rule: &str) -> i64 {
 fn changes<'a>(
     before: &'a BTreeMap<String, NodeState>,
     now: &'a BTreeMap<String, NodeState>,
+    at: Moment,
 ) -> impl Iterator<Item = NodeChange> + 'a {
-    now.iter().filter_map(|(name, state)| {
-        let from = before.get(name).map_or("?", |known| known.state.as_str());
+    now.iter().filter_map(move |(name, state)| {
+        let from = before.get(name).map(|known| known.state.clone()).unwrap_or_default();
         (from != state.state).then(|| NodeChange {
             schema: SCHEMA,
-            at: String::new(),
+            at,
             node: name.clone(),
-            from: from.to_owned(),
+            from,
             to: state.state.clone(),
             seqno: state.seqno,
             members: state.members,

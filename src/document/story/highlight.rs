@@ -1,13 +1,14 @@
 //! The few lines of the story that a person wants to read: lost quorums, failed transfers, votes, deaths, loops.
 
 use super::{Lifetime, NodeLife, QuorumLoss, Story, Transfer, Vote};
-use crate::document::short_time;
+use crate::document::moment::Moment;
+use crate::log::parse::vocabulary::{Ending, TransferKind, TransferOutcome};
 
 /// A line of the story.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Highlight {
     /// In the time of the cluster.
-    pub at: Option<String>,
+    pub at: Option<Moment>,
     pub text: String,
 }
 
@@ -15,7 +16,7 @@ impl Story {
     /// What stands out, in order of time.
     pub fn highlights(&self) -> Vec<Highlight> {
         let mut all: Vec<Highlight> = self.quorum_losses.iter().map(quorum_loss).collect();
-        all.extend(self.transfers.iter().filter(|one| one.outcome != "complete").map(transfer));
+        all.extend(self.transfers.iter().filter(|one| one.outcome != TransferOutcome::Complete).map(transfer));
         all.extend(self.votes.iter().map(vote));
         for node in &self.nodes {
             all.extend(node.lifetimes.iter().filter_map(|life| death(node, life)));
@@ -31,31 +32,31 @@ impl Story {
 fn without_repetition(all: Vec<Highlight>) -> Vec<Highlight> {
     let once = |same: &[Highlight]| {
         let (first, last) = (same.first()?, same.last()?);
-        let until = last.at.as_deref().map_or_else(|| "the end".to_owned(), short_time);
+        let until = last.at.map_or_else(|| "the end".to_owned(), Moment::short);
         let text = match same.len() {
             1 => first.text.clone(),
             count => format!("{}; {} times more until {until}", first.text, count - 1),
         };
-        Some(Highlight { at: first.at.clone(), text })
+        Some(Highlight { at: first.at, text })
     };
     all.chunk_by(|one, other| one.text == other.text).filter_map(once).collect()
 }
 
 fn quorum_loss(loss: &QuorumLoss) -> Highlight {
     let nodes: Vec<&str> = loss.nodes.iter().map(|one| one.node.as_str()).collect();
-    Highlight { at: loss.at.clone(), text: format!("{}: no quorum: {}", nodes.join(", "), loss.reason) }
+    Highlight { at: loss.at, text: format!("{}: no quorum: {}", nodes.join(", "), loss.reason) }
 }
 
 fn transfer(one: &Transfer) -> Highlight {
-    let method = one.method.as_deref().map_or_else(String::new, |method| format!(" by {method}"));
+    let method = one.method.as_ref().map_or_else(String::new, |method| format!(" by {method}"));
     let from = one.donor.as_deref().map_or_else(String::new, |donor| format!(" from {donor}"));
-    let what = if one.kind == "unknown" { "state transfer" } else { &one.kind };
+    let what = if one.kind == TransferKind::Unknown { "state transfer" } else { one.kind.as_str() };
     let mut text = format!("{}: {what}{from}{method}", one.joiner);
-    text.push_str(match &*one.outcome {
-        "failed" => " failed",
-        "no donor" => ": no donor could be chosen",
-        "joiner left" => ": the joiner had left the group when the donor was done",
-        _ => ": no log tells how it ended",
+    text.push_str(match one.outcome {
+        TransferOutcome::Failed => " failed",
+        TransferOutcome::NoDonor => ": no donor could be chosen",
+        TransferOutcome::JoinerLeft => ": the joiner had left the group when the donor was done",
+        TransferOutcome::Complete | TransferOutcome::Unknown => ": no log tells how it ended",
     });
     if let Some(failure) = &one.first_failure {
         let said = &failure.said;
@@ -64,7 +65,7 @@ fn transfer(one: &Transfer) -> Highlight {
     if let Some(code) = &one.exit_code {
         text.push_str(&format!("; exit code {code}"));
     }
-    Highlight { at: one.requested.clone(), text }
+    Highlight { at: one.requested, text }
 }
 
 fn vote(vote: &Vote) -> Highlight {
@@ -79,7 +80,7 @@ fn vote(vote: &Vote) -> Highlight {
     if vote.majority_may_be_wrong {
         text.push_str("; the majority may be the wrong side");
     }
-    Highlight { at: vote.at.clone(), text }
+    Highlight { at: vote.at, text }
 }
 
 fn list(names: &[String]) -> String {
@@ -87,21 +88,21 @@ fn list(names: &[String]) -> String {
 }
 
 fn death(node: &NodeLife, life: &Lifetime) -> Option<Highlight> {
-    let how = match &*life.ending {
-        "crash" => "crashed",
-        "abort" => "gave up",
-        "killed" => "was killed, or its machine died: it left no word",
+    let how = match life.ending {
+        Ending::Crash => "crashed",
+        Ending::Abort => "gave up",
+        Ending::Killed => "was killed, or its machine died: it left no word",
         // A healthy node has nothing to say for days.
-        "silent" if life.detail.is_some() => "fell silent",
+        Ending::Silent if life.detail.is_some() => "fell silent",
         _ => return None,
     };
     let detail = life.detail.as_deref().map_or_else(String::new, |detail| format!(" ({detail})"));
-    let at = life.ended.as_ref().or(life.started.as_ref()).and_then(|place| place.at.clone());
+    let at = life.ended.as_ref().or(life.started.as_ref()).and_then(|place| place.at);
     Some(Highlight { at, text: format!("{}: {how}{detail}", node.node) })
 }
 
 fn restart_loop(node: &NodeLife) -> Option<Highlight> {
-    let last = node.lifetimes.last()?.started.as_ref().and_then(|place| place.at.clone());
+    let last = node.lifetimes.last()?.started.as_ref().and_then(|place| place.at);
     let text = format!("{}: {} starts in a row never came to be synced", node.node, node.failed_starts);
     (node.failed_starts > 1).then_some(Highlight { at: last, text })
 }

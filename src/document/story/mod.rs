@@ -5,7 +5,9 @@ mod highlight;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::Word;
+use crate::document::moment::Moment;
+use crate::log::parse::vocabulary::{Ending, MemberState, SstMethod, TransferKind, TransferOutcome, TransferRole};
+use crate::log::words::words;
 
 /// What all logs tell together.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
@@ -23,13 +25,13 @@ pub struct Story {
 
 /// A place in a log, with its time.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Place {
+pub struct LogPosition {
     pub input: String,
     pub line: u64,
     /// As the log prints it.
-    pub time: Option<String>,
+    pub time: Option<Moment>,
     /// In the time of the cluster.
-    pub at: Option<String>,
+    pub at: Option<Moment>,
 }
 
 /// A line of a log.
@@ -37,7 +39,7 @@ pub struct Place {
 pub struct Said {
     pub node: String,
     #[serde(flatten)]
-    pub place: Place,
+    pub place: LogPosition,
     pub text: String,
 }
 
@@ -60,14 +62,14 @@ pub struct Lifetime {
     pub provider: Option<String>,
     pub process_id: Option<u64>,
     /// Missing when the log begins later.
-    pub started: Option<Place>,
-    pub provider_loaded: Option<Place>,
-    pub connected: Option<Place>,
-    pub synced: Option<Place>,
+    pub started: Option<LogPosition>,
+    pub provider_loaded: Option<LogPosition>,
+    pub connected: Option<LogPosition>,
+    pub synced: Option<LogPosition>,
     /// `running`, `shutdown`, `abort`, `crash`, `killed`, `silent`, `recovery` or `unknown`.
-    pub ending: Word,
+    pub ending: Ending,
     /// The line that tells the end; for `silent` the last line of the log.
-    pub ended: Option<Place>,
+    pub ended: Option<LogPosition>,
     /// Who asked for the shutdown; the signal, assertion and statement of a crash; whether peers lost a silent node.
     pub detail: Option<String>,
     pub first_error: Option<Said>,
@@ -79,10 +81,10 @@ pub struct Lifetime {
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct StateSpan {
     /// As the log writes it: `SYNCED`, `DONOR/DESYNCED`, `JOINER`…
-    pub state: String,
+    pub state: MemberState,
     /// Position in the history; -1 where the node has none.
     pub seqno: i64,
-    pub from: Place,
+    pub from: LogPosition,
 }
 
 /// A view of the group, with all nodes that print it.
@@ -99,7 +101,7 @@ pub struct View {
     /// Lost.
     pub partitioned: Vec<String>,
     /// When the first node installed it, in the time of the cluster.
-    pub at: Option<String>,
+    pub at: Option<Moment>,
     /// The nodes whose logs print it, with the places.
     pub confirmed_by: Vec<Confirmation>,
 }
@@ -109,14 +111,14 @@ pub struct View {
 pub struct Confirmation {
     pub node: String,
     #[serde(flatten)]
-    pub place: Place,
+    pub place: LogPosition,
 }
 
 /// A component that is no longer primary.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct QuorumLoss {
     /// When the first of its nodes said so, in the time of the cluster.
-    pub at: Option<String>,
+    pub at: Option<Moment>,
     /// The nodes that are no longer part of a primary component, with the lines that say so.
     pub nodes: Vec<Confirmation>,
     /// Members of the last primary view, and those that stayed together.
@@ -134,28 +136,28 @@ pub struct Transfer {
     /// Missing where no donor could be chosen.
     pub donor: Option<String>,
     /// `SST`, `IST`, or `unknown` where neither side's log tells.
-    pub kind: Word,
+    pub kind: TransferKind,
     /// `rsync`, `mariabackup`, `xtrabackup-v2`…
-    pub method: Option<String>,
+    pub method: Option<SstMethod>,
     /// Why the joiner needs it.
     pub why: Option<String>,
     /// Write-sets of an incremental part.
     pub first_seqno: Option<i64>,
     pub last_seqno: Option<i64>,
-    pub requested: Option<String>,
-    pub ended: Option<String>,
+    pub requested: Option<Moment>,
+    pub ended: Option<Moment>,
     /// From the request to the last word about it.
     pub seconds: Option<i64>,
     /// `complete`, `failed`, `no donor`, `joiner left` where the donor was done after that, or `unknown` where the logs
     /// tell no end.
-    pub outcome: Word,
+    pub outcome: TransferOutcome,
     /// The first side that failed, and what it said first.
     pub first_failure: Option<Failure>,
     /// What the exit code of a script means: the servers print it as an errno, which it is not.
     pub exit_code: Option<String>,
     /// Logs that hold the details and are not part of the error log.
     pub ask_for: Vec<String>,
-    pub steps: Vec<Step>,
+    pub steps: Vec<TransferStep>,
     pub confirmed_by: Vec<Confirmation>,
 }
 
@@ -163,18 +165,18 @@ pub struct Transfer {
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Failure {
     /// `donor` or `joiner`.
-    pub side: Word,
+    pub side: TransferRole,
     #[serde(flatten)]
     pub said: Said,
 }
 
 /// One step on the way.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-pub struct Step {
+pub struct TransferStep {
     pub node: String,
     pub what: String,
     #[serde(flatten)]
-    pub place: Place,
+    pub place: LogPosition,
 }
 
 /// One vote.
@@ -184,7 +186,7 @@ pub struct Vote {
     pub seqno: i64,
     /// UUID of the history.
     pub history: String,
-    pub at: Option<String>,
+    pub at: Option<Moment>,
     /// Table of the row event that failed, where an applier named it.
     pub table: Option<String>,
     /// The error that the nodes voted with.
@@ -194,11 +196,21 @@ pub struct Vote {
     /// Nodes that applied it.
     pub succeeded: Vec<String>,
     /// `success`, `error`, or nothing where no log has the result.
-    pub winner: Option<Word>,
+    pub winner: Option<Winner>,
     /// Nodes that are inconsistent with the group and leave it.
     pub expelled: Vec<String>,
     /// The nodes that could not apply the write-set outvoted the one that could: theirs may be the wrong data.
     pub majority_may_be_wrong: bool,
     /// Where the write-set can be looked at, on each node that failed.
     pub write_set_file: String,
+}
+
+words! {
+    /// The side that won a vote.
+    pub enum Winner {
+        /// Those that applied the write-set.
+        Success = "success",
+        /// Those that could not.
+        Error = "error",
+    }
 }

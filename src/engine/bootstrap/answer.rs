@@ -6,7 +6,7 @@ use serde::Serialize;
 use super::sides::Side;
 use super::steps::{comparison, recovery, way};
 use super::{Evidence, NO_HISTORY, Node, Position};
-use crate::document::short_time;
+use crate::document::moment::Moment;
 use crate::document::step::Step;
 
 /// The name of this contract.
@@ -94,8 +94,7 @@ fn holding(side: &Side) -> String {
         (None, Some(until)) => format!("seqno up to {until}"),
         _ => "an unknown part".to_owned(),
     };
-    let time = |time: &Option<String>| time.as_deref().map(short_time);
-    let when = match (time(&side.from), time(&side.to)) {
+    let when = match (side.from.map(Moment::short), side.to.map(Moment::short)) {
         (Some(from), Some(to)) => format!(", {from} to {to}"),
         (None, Some(to)) => format!(", until {to}"),
         _ => String::new(),

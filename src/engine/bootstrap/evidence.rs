@@ -11,9 +11,10 @@ use super::sides::{Descent, sides};
 use super::sighting::{Sighting, sightings};
 use super::state_file::SavedState;
 use super::{Copy, Evidence, Node};
+use crate::document::moment::Moment;
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::whose::NamesById;
-use crate::engine::diagnose::story::{moment_text, node_name};
+use crate::engine::diagnose::story::node_name;
 
 /// The name that an arbitrator has unless it is given another one.
 const ARBITRATOR: &str = "garb";
@@ -205,9 +206,9 @@ fn outdate(life: &mut Life, sighting: &Sighting) {
     let node = &mut life.node;
     node.contradiction = Some(format!(
         "its log ends at {}, but {} saw it as a member at {}",
-        life.ends.map(moment_text).unwrap_or_default(),
+        Moment::written_or(life.ends.map(Moment::from), ""),
         sighting.by,
-        sighting.at.map(moment_text).unwrap_or_default()
+        Moment::written_or(sighting.at.map(Moment::from), "")
     ));
     (node.position, node.marked_safe, node.at_most, node.stopped) = (None, None, None, None);
     node.at_least = node.at_least.max(sighting.seqno);

@@ -4,11 +4,11 @@ use chrono::NaiveDateTime;
 
 use super::{NO_HISTORY, Node, Position};
 use crate::engine::cluster::log::Log;
-use crate::engine::cluster::process::Ending;
 use crate::engine::cluster::track::Tracked;
 use crate::engine::diagnose::story::{node_name, place};
 use crate::log::parse::event::{Event, Gtid};
 use crate::log::parse::head::{Producer, parse_head};
+use crate::log::parse::vocabulary::{Ending, MemberState};
 
 /// A node as far as its logs go.
 #[derive(Clone, Debug, Default)]
@@ -90,11 +90,18 @@ fn take(node: &mut Node, log: &Log, tracked: &Tracked) {
         }
         Event::SstReceived { position } => node.at_least = Some(position.seqno),
         Event::Shift { to, seqno, .. } => {
-            if ["SYNCED", "JOINED", "JOINER", "DONOR/DESYNCED", "PRIMARY"].contains(&to.as_str()) {
+            if matches!(
+                to,
+                MemberState::Synced
+                    | MemberState::Joined
+                    | MemberState::Joiner
+                    | MemberState::DonorOrDesynced
+                    | MemberState::Primary
+            ) {
                 forget(node);
             }
             node.at_least = node.at_least.max(Some(*seqno));
-            if to == "CLOSED" {
+            if *to == MemberState::Closed {
                 node.at_most = node.at_least;
             }
         }

@@ -7,11 +7,12 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::Node;
+use crate::document::moment::Moment;
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::split::{Lineage, Span, apart};
 use crate::engine::cluster::whose::NamesById;
-use crate::engine::diagnose::story::moment_text;
 use crate::log::parse::event::Event;
+use crate::log::parse::vocabulary::ViewStatus;
 
 /// What stands for a side that no log names.
 const UNKNOWN: &str = "another primary component";
@@ -25,8 +26,8 @@ pub struct Side {
     /// The last one that this side has.
     pub until: Option<i64>,
     /// When it went on alone, in the time of the cluster.
-    pub from: Option<String>,
-    pub to: Option<String>,
+    pub from: Option<Moment>,
+    pub to: Option<Moment>,
 }
 
 /// What one node has of its own.
@@ -163,7 +164,7 @@ fn meetings(one: &Descent<'_>, names: &NamesById<'_>) -> Vec<Meeting> {
         for tracked in &log.track.events {
             let at = log.moment(tracked.time);
             match &tracked.event {
-                Event::GcommView { status, members, .. } if status == "PRIM" => {
+                Event::GcommView { status: ViewStatus::Primary, members, .. } => {
                     view = members.iter().filter_map(|one| names.of(log, &one.uuid).map(str::to_owned)).collect();
                 }
                 Event::HistoryReversed { own_seqno, group_seqno, .. } => found.push(Meeting {
@@ -198,8 +199,8 @@ fn grouped(parts: &BTreeMap<&str, Part<'_>>) -> Vec<Side> {
         Side {
             after,
             until: own().filter_map(|part| part.until).max(),
-            from: own().filter_map(|part| part.from).min().map(moment_text),
-            to: own().filter_map(|part| part.to).max().map(moment_text),
+            from: own().filter_map(|part| part.from).min().map(Moment::from),
+            to: own().filter_map(|part| part.to).max().map(Moment::from),
             nodes: names.iter().map(|name| (*name).to_owned()).collect(),
         }
     };

@@ -7,6 +7,7 @@ use chrono::NaiveDateTime;
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::whose::NamesById;
 use crate::log::parse::event::{Event, ViewMember};
+use crate::log::parse::vocabulary::ViewStatus;
 
 /// A node in the eyes of a peer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -66,7 +67,7 @@ impl<'l> Watch<'l> {
             let at = self.log.moment(tracked.time);
             match &tracked.event {
                 Event::GcommView { status, members, partitioned, .. } => {
-                    self.change_view(status == "PRIM", members, partitioned, at);
+                    self.change_view(*status == ViewStatus::Primary, members, partitioned, at);
                 }
                 Event::Quorum { act_id: Some(seqno), .. } | Event::Shift { seqno, .. } => {
                     self.top = self.top.max(*seqno);

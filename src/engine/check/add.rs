@@ -6,7 +6,9 @@ use std::cmp::Ordering;
 use super::finding::{Finding, Proof};
 use super::practice::{Practice, practice};
 use crate::document::printable::printable;
-use crate::document::{Diagnosis, Document, Evidence, EvidenceRole, Explained, Remedy, Verify, place_name};
+use crate::document::{
+    CommandKind, Diagnosis, Document, Evidence, EvidenceRole, Explained, Remedy, Verify, place_name,
+};
 use crate::engine::diagnose::assemble::reference;
 use crate::engine::diagnose::fill::{self, Lookup, Piece};
 use crate::rules::schema::{CaptureType, CommandClass, Place, Severity};
@@ -129,7 +131,7 @@ fn verify(one: &crate::rules::schema::Verify, finding: &Finding, lookup: &Lookup
     Verify {
         run: run.text,
         on: if one.on == Place::This { clean(&finding.node) } else { place_name(one.on).to_owned() },
-        kind: if one.run.starts_with("mariadb ") { "sql".into() } else { "shell".into() },
+        kind: CommandKind::of(&one.run),
         safe: one.class == CommandClass::ReadOnly,
         confirms: clean(&fill::sentence(&one.confirms, lookup)),
         refutes: clean(&fill::sentence(&one.refutes, lookup)),

@@ -11,7 +11,7 @@ use smallvec::SmallVec;
 use super::burst::{Captures, Keep, Seen};
 use super::identity::{self, id};
 use super::log::{File, Log, Unexplained};
-use super::process::{Ending, Process, Quote, Spot};
+use super::process::{Process, Quote, Spot};
 use super::template::template;
 use super::track;
 use crate::engine::scan::block::{HitLine, MATCHED_BYTES, Scanned, level_is};
@@ -20,6 +20,7 @@ use crate::log::parse::event::{Event, Gtid};
 use crate::log::parse::head::{Level, Producer, parse_head};
 use crate::log::parse::server;
 use crate::log::parse::stamp::Stamp;
+use crate::log::parse::vocabulary::{Ending, ServerViewStatus};
 use crate::log::transport::InnerLine;
 use crate::rules::schema::Role;
 use crate::rules::table::{EventSignal, Matcher, Signal, Subject, Table};
@@ -364,7 +365,8 @@ impl<'a> Collector<'a> {
         self.log.track.note_anchor_of(event, time);
         self.log.facts.observe(event);
         let before = self.last_sign;
-        let place = identity::Place { file, line: line.number, time, before, text: record.text, inner: record.inner };
+        let place =
+            identity::EventLine { file, line: line.number, time, before, text: record.text, inner: record.inner };
         self.log.identity.observe(event, &place);
         if wanted {
             self.match_event(file, line, event, time, text);
@@ -410,10 +412,10 @@ impl<'a> Collector<'a> {
             file.out_of_order |= !is_next && ended == Some(Ending::Unknown);
         }
         if wanted && ended == Some(Ending::Killed) {
-            self.match_event(file, line, &Event::ProcessEnded { how: "killed".into() }, last_sign, text);
+            self.match_event(file, line, &Event::ProcessEnded { how: Ending::Killed }, last_sign, text);
         }
         if wanted && is_next && self.starts_again(time) {
-            self.match_event(file, line, &Event::ProcessEnded { how: "unknown".into() }, time, text);
+            self.match_event(file, line, &Event::ProcessEnded { how: Ending::Unknown }, time, text);
         }
         if self.log.processes.len() >= 2 * MOST_PROCESSES {
             let old = self.log.processes.drain(..MOST_PROCESSES);
@@ -488,7 +490,7 @@ impl<'a> Collector<'a> {
         if full && !self.log.unexplained.contains_key(&shape) {
             "(other messages)".clone_into(&mut shape);
         }
-        let level = if line.level == Some(Level::Error) { "ERROR" } else { "Warning" };
+        let level = if line.level == Some(Level::Error) { Level::Error } else { Level::Warning };
         let text = &text[..text.len().min(KEPT_BYTES)];
         let new = || Unexplained { level, count: 0, file, line: line.number, time, text: text.to_vec() };
         self.log.unexplained.entry(shape).or_insert_with(new).count += 1;
@@ -601,5 +603,5 @@ fn name_given_twice(event: &Event) -> Option<Event> {
     let Event::ServerView { members, status, .. } = event else { return None };
     let names = || members.iter().filter_map(|member| member.name.as_deref()).filter(|name| id::is_name(name));
     let twice = names().find(|name| names().filter(|other| other == name).count() > 1)?;
-    (status == "primary").then(|| Event::DuplicateName { name: twice.into() })
+    (*status == ServerViewStatus::Primary).then(|| Event::DuplicateName { name: twice.into() })
 }

@@ -8,11 +8,12 @@ use super::clock::align;
 use super::collect::{Collector, take_captures};
 use super::identity::id::{first_group, same_id};
 use super::log::Log;
-use super::process::{Ending, Quote, Spot};
+use super::process::{Quote, Spot};
 use super::split::{Fork, Lineage, Split, fork, splits};
 use super::together::put_together;
 use crate::log::parse::event::Event;
 use crate::log::parse::head::{Level, parse_head};
+use crate::log::parse::vocabulary::{ClockDirection, Ending};
 
 /// A log that ends this many seconds before its peers' logs has fallen silent.
 const SILENCE: i64 = 10;
@@ -48,10 +49,10 @@ fn set_clocks(collectors: &mut [Collector<'_>]) {
         let worst = worst.max_by(|left, right| left.add.abs().total_cmp(&right.add.abs())).copied();
         collector.log.clock = clock;
         if let Some(segment) = worst.filter(|segment| segment.add.abs() - segment.spread > CLOCK_DIFFERENCE) {
-            let direction = if segment.add < 0.0 { "ahead of" } else { "behind" };
+            let direction = if segment.add < 0.0 { ClockDirection::Ahead } else { ClockDirection::Behind };
             let event = Event::ClockOffset {
                 seconds: segment.add.abs().round() as i64,
-                direction: direction.into(),
+                direction,
                 spread: segment.spread.ceil() as i64,
             };
             if let Some((file, line, text)) = collector.log.last_line.clone() {
@@ -66,7 +67,7 @@ fn conclude(collectors: &mut [Collector<'_>]) {
     for (index, died) in fallen_silent(collectors) {
         let log = &collectors[index].log;
         if let Some((file, line, text)) = log.last_line.clone() {
-            let event = Event::ProcessEnded { how: "silent".into() };
+            let event = Event::ProcessEnded { how: Ending::Silent };
             let time = log.last_time;
             if let Some(process) = collectors[index].log.processes.last_mut() {
                 (process.ending, process.ended) = (Ending::Silent, Some(Spot { file, line, time }));

@@ -12,7 +12,9 @@ use super::identity::Identity;
 use super::process::{Process, Quote};
 use super::track::Track;
 use crate::log::parse::event::Event;
+use crate::log::parse::head::Level;
 use crate::log::parse::stamp::Stamp;
+use crate::log::parse::vocabulary::ViewStatus;
 use crate::rules::table::Subject;
 
 /// One file of a log, for the `inputs` of the report.
@@ -52,7 +54,7 @@ impl File {
 /// Messages of one shape at ERROR or Warning that nothing explains.
 #[derive(Clone, Debug)]
 pub struct Unexplained {
-    pub level: &'static str,
+    pub level: Level,
     pub count: u64,
     pub file: usize,
     pub line: u64,
@@ -129,7 +131,7 @@ impl Log {
         peer.track.events.iter().filter(move |_| is_known).filter_map(|tracked| {
             let Event::GcommView { status, left, partitioned, .. } = &tracked.event else { return None };
             let lost = left.iter().chain(partitioned).any(|member| self.identity.is_own(&member.uuid));
-            peer.moment(tracked.time).filter(|_| lost).map(|at| (at, status == "PRIM"))
+            peer.moment(tracked.time).filter(|_| lost).map(|at| (at, *status == ViewStatus::Primary))
         })
     }
 

@@ -2,44 +2,7 @@
 
 use crate::log::parse::event::Event;
 use crate::log::parse::stamp::Stamp;
-
-/// How a server process ended, as far as the logs tell.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ending {
-    /// The log ends with the process alive, as far as it tells.
-    Running,
-    /// An orderly shutdown.
-    Shutdown,
-    /// The server gave up by itself.
-    Abort,
-    /// A signal was caught and printed.
-    Crash,
-    /// The next start stands in the log without any end of this process.
-    Killed,
-    /// The log ends in the middle of life while the logs of peers go on.
-    Silent,
-    /// The process only printed its recovered position (`--wsrep-recover`).
-    Recovery,
-    /// The next start stands in the log, which does not tell what became of this process: it has nothing but its start
-    /// line, since the rest went to another file, or lines that are later than that next start.
-    Unknown,
-}
-
-impl Ending {
-    /// The word of the documents.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Running => "running",
-            Self::Shutdown => "shutdown",
-            Self::Abort => "abort",
-            Self::Crash => "crash",
-            Self::Killed => "killed",
-            Self::Silent => "silent",
-            Self::Recovery => "recovery",
-            Self::Unknown => "unknown",
-        }
-    }
-}
+use crate::log::parse::vocabulary::{Ending, MemberState};
 
 /// Where and when something happened in a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -176,7 +139,9 @@ impl Process {
     pub fn observe(&mut self, event: &Event, spot: Spot) {
         match event {
             Event::Synchronized | Event::ServerReady { .. } => self.note_synced(spot),
-            Event::Shift { to, .. } | Event::Restored { to, .. } if to == "SYNCED" => self.note_synced(spot),
+            Event::Shift { to, .. } | Event::Restored { to, .. } if *to == MemberState::Synced => {
+                self.note_synced(spot)
+            }
             Event::ProviderLoaded { version } => {
                 self.provider = Some(version.to_string());
                 self.provider_loaded.get_or_insert(spot);

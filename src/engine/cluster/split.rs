@@ -14,9 +14,10 @@ use chrono::{NaiveDateTime, TimeDelta};
 use super::identity::history::Fact;
 use super::identity::id::same_id;
 use super::log::Log;
-use super::process::{Ending, Quote};
+use super::process::Quote;
 use super::track::Tracked;
 use crate::log::parse::event::{Event, Gtid, Id, ViewMember};
+use crate::log::parse::vocabulary::{Ending, ScriptStep, TransferKind, TransferRole, ViewStatus};
 
 /// Shorter overlaps are what clocks that were never compared may differ by.
 const LEAST: TimeDelta = TimeDelta::seconds(10);
@@ -283,7 +284,7 @@ impl<'a> Lineage<'a> {
         if let Some(span) = self.spans.last_mut() {
             span.open = false;
         }
-        if status == "PRIM" {
+        if *status == ViewStatus::Primary {
             self.spans.push(Span {
                 from: at,
                 to: at,
@@ -328,9 +329,12 @@ impl<'a> Lineage<'a> {
             Event::ProviderLoad { position: Some(Gtid { uuid, seqno }), .. } => self.settle(uuid, *seqno),
             Event::TransferRequired { local, .. } => self.asked_at = Some(local),
             Event::SstReceived { position } if self.asked_at != Some(position) => self.copied(at),
-            Event::SstStage { transfer, step, role, .. }
-                if transfer == "SST" && step == "completed" && role == "joiner" =>
-            {
+            Event::SstStage {
+                transfer: TransferKind::Sst,
+                step: ScriptStep::Completed,
+                role: TransferRole::Joiner,
+                ..
+            } => {
                 self.copied(at);
             }
             _ => {}

@@ -13,6 +13,7 @@ use super::clock::Anchor;
 use super::process::Spot;
 use crate::log::parse::event::Event;
 use crate::log::parse::stamp::Stamp;
+use crate::log::parse::vocabulary::ViewStatus;
 
 /// What is kept of a log's story: the latest events. Each takes some 400 bytes.
 #[derive(Clone, Copy, Debug, Default)]
@@ -171,7 +172,7 @@ impl Track {
 fn write_anchor_name(event: &Event, name: &mut String) -> Option<()> {
     match event {
         Event::StateExchange { uuid: Some(uuid), .. } => write!(name, "exchange {uuid}").ok(),
-        Event::GcommView { status, id: Some(id), seq: Some(seq), .. } if status == "PRIM" => {
+        Event::GcommView { status: ViewStatus::Primary, id: Some(id), seq: Some(seq), .. } => {
             write!(name, "view {id} {seq}").ok()
         }
         _ => None,

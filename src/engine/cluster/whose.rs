@@ -173,13 +173,13 @@ fn holder<'l>(all: impl Iterator<Item = (NaiveDateTime, &'l str)>, moment: Optio
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::cluster::identity::Place;
+    use crate::engine::cluster::identity::EventLine;
     use crate::log::parse::event::Event;
 
     /// The log of a node that connects to these peers and tells this address as its own.
     fn log_of(name: &str, peers: &str, own: &str) -> Log {
         let mut log = Log { stem: name.to_owned(), ..Log::default() };
-        let place = Place { file: 0, line: 1, time: None, before: None, text: b"", inner: &[] };
+        let place = EventLine { file: 0, line: 1, time: None, before: None, text: b"", inner: &[] };
         let connects = Event::Connecting { group: "shop".into(), peers: peers.into() };
         for event in [connects, Event::OwnAddress { address: own.into() }] {
             log.facts.observe(&event);

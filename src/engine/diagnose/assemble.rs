@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 
 use super::blame::{self, Blamed};
-use super::coverage;
-use super::fill;
 use super::finding::Finding;
 use super::incident::{Occurrence, incidents};
 use super::missing::{missing, order, strangers};
-use super::recovery;
 use super::unfinished::{is_unfinished, rest_of};
 use super::values::Values;
+use super::{coverage, fill, recovery};
 use crate::document::incident::Incident;
+use crate::document::moment::Moment;
 use crate::document::printable::printable;
 use crate::document::standing::{self, Grounds};
 use crate::document::{
@@ -20,9 +19,9 @@ use crate::document::{
 };
 use crate::engine::cluster::burst::Hit;
 use crate::engine::cluster::log::Log;
-use crate::engine::cluster::process::Ending;
 use crate::engine::cluster::whose::NamesById;
 use crate::log::parse::stamp::Stamp;
+use crate::log::parse::vocabulary::Ending;
 use crate::rules::schema::{Role, Source};
 use crate::rules::table::{Subject, Table};
 
@@ -129,8 +128,8 @@ impl Context<'_> {
             node: blamed.name.as_deref().map_or_else(|| observed_by.join(", "), clean),
             node_known: blamed.name.is_some(),
             observed_by,
-            first_seen: first.and_then(|hit| hit.time).map(time_text),
-            last_seen: last.and_then(|hit| hit.time).map(time_text),
+            first_seen: first.and_then(|hit| hit.time).map(Moment::from),
+            last_seen: last.and_then(|hit| hit.time).map(Moment::from),
             count: bursts.iter().map(|burst| burst.count).sum::<u64>() + self.forgotten(rule, &group),
             cause: values.say(&texts.cause),
             why: values.say(&texts.why),
@@ -141,7 +140,7 @@ impl Context<'_> {
             verify: values.verify(),
             remedy: values.remedy(),
             references: compiled.rule.sources.iter().map(reference).collect(),
-            in_service_since: self.in_service_since(members, blamed).map(time_text),
+            in_service_since: self.in_service_since(members, blamed).map(Moment::from),
             verified: None,
             role: Some(compiled.rule.role),
             began: first.and_then(|hit| hit.instant()),
@@ -222,7 +221,7 @@ impl Context<'_> {
                 input,
                 line: hit.line,
                 node: node.clone(),
-                time: hit.time.map(time_text),
+                time: hit.time.map(Moment::from),
                 text: printable(&hit.text),
                 role,
             });
@@ -249,19 +248,6 @@ impl Context<'_> {
 
 pub(super) fn clean(text: &str) -> String {
     printable(text.as_bytes())
-}
-
-/// A time as the documents write it: ISO 8601, with the zone where it is known.
-pub fn time_text(stamp: Stamp) -> String {
-    let local = stamp.time.format("%Y-%m-%dT%H:%M:%S%.f");
-    match stamp.offset {
-        None => local.to_string(),
-        Some(0) => format!("{local}Z"),
-        Some(seconds) => {
-            let sign = if seconds < 0 { '-' } else { '+' };
-            format!("{local}{sign}{:02}:{:02}", seconds.abs() / 3600, seconds.abs() / 60 % 60)
-        }
-    }
 }
 
 /// A source as the documents write it.
@@ -291,8 +277,8 @@ fn inputs(logs: &[Log]) -> Vec<Input> {
                 format: file.format.to_owned(),
                 lines: file.lines,
                 bytes: file.bytes,
-                first_time: file.first_time.map(time_text),
-                last_time: file.last_time.map(time_text),
+                first_time: file.first_time.map(Moment::from),
+                last_time: file.last_time.map(Moment::from),
                 problems: file.problems.iter().map(|problem| clean(problem)).collect(),
             })
         })
@@ -318,7 +304,7 @@ fn node(log: &Log) -> Node {
         provider_version: fact("provider_version"),
         address: fact("listen_address"),
         starts: log.earlier_starts + log.processes.iter().filter(|process| process.start_seen).count(),
-        last_ending: log.processes.last().map_or(Ending::Running, |process| process.ending).name().to_owned(),
+        last_ending: log.processes.last().map_or(Ending::Running, |process| process.ending),
         host: log.files.iter().find_map(|file| file.host.as_deref().map(clean)),
         uuids: uuids(log),
     }
@@ -334,13 +320,13 @@ fn unexplained(logs: &[Log]) -> Vec<Unexplained> {
         .iter()
         .flat_map(|log| {
             log.unexplained.iter().map(|(template, one)| Unexplained {
-                level: one.level.into(),
+                level: one.level,
                 template: clean(template),
                 count: one.count,
                 node: clean(log.name()),
                 input: log.files.get(one.file).map_or_else(String::new, |file| clean(&file.path)),
                 line: one.line,
-                time: one.time.map(time_text),
+                time: one.time.map(Moment::from),
                 text: printable(&one.text),
             })
         })

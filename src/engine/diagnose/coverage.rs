@@ -3,11 +3,12 @@
 
 use chrono::{NaiveDateTime, TimeDelta};
 
-use super::story::{moment_text, node_name};
+use super::story::node_name;
 use crate::document::incident::Incident;
+use crate::document::moment::Moment;
 use crate::document::{Diagnosis, MissingEvidence};
 use crate::engine::cluster::log::Log;
-use crate::engine::cluster::process::Ending;
+use crate::log::parse::vocabulary::Ending;
 use crate::rules::schema::{Blame, Relation, Severity};
 use crate::rules::table::{CompiledRule, Table};
 
@@ -20,8 +21,7 @@ const WITHOUT_A_PEER: f64 = 0.95;
 /// The gaps that bear on the first diagnosis.
 pub fn gaps(logs: &[Log], diagnoses: &[Diagnosis], incidents: &[Incident]) -> Vec<MissingEvidence> {
     let serious = diagnoses.first().is_some_and(|first| first.severity >= Severity::Error);
-    let seen =
-        incidents.iter().rfind(|one| one.diagnoses.contains(&1)).and_then(|one| one.from.as_deref()?.parse().ok());
+    let seen = incidents.iter().rfind(|one| one.diagnoses.contains(&1)).and_then(|one| one.from.map(Moment::instant));
     let mut found = Vec::new();
     for log in logs.iter().filter(|_| serious) {
         found.extend(seen.and_then(|seen| begins_late(log, seen)));
@@ -37,8 +37,8 @@ fn begins_late(log: &Log, seen: NaiveDateTime) -> Option<MissingEvidence> {
     let in_mid_life = log.forgotten_processes == 0
         && log.processes.first().is_some_and(|process| process.synced || process.ending != Ending::Running);
     (in_mid_life && begins > seen + TimeDelta::seconds(LATE)).then(|| MissingEvidence {
-        what: format!("the log of {} before {}", node_name(log), moment_text(begins)),
-        why: format!("what was given begins after the fault was first seen, at {}", moment_text(seen)),
+        what: format!("the log of {} before {}", node_name(log), Moment::from(begins)),
+        why: format!("what was given begins after the fault was first seen, at {}", Moment::from(seen)),
     })
 }
 
@@ -47,7 +47,10 @@ fn ends_early(log: &Log) -> Option<MissingEvidence> {
     let ends = log.ends().filter(|_| silent)?;
     let node = node_name(log);
     Some(MissingEvidence {
-        what: format!("the log of {node} after {}, and the system journal of its host from then on", moment_text(ends)),
+        what: format!(
+            "the log of {node} after {}, and the system journal of its host from then on",
+            Moment::from(ends)
+        ),
         why: format!(
             "it ends while the logs of its peers go on: {node} died, had nothing to say, or the rest was not given"
         ),

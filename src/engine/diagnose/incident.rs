@@ -6,6 +6,7 @@ use chrono::{NaiveDateTime, TimeDelta};
 
 use super::finding::Finding;
 use crate::document::incident::Incident;
+use crate::document::moment::Moment;
 use crate::engine::cluster::log::Log;
 use crate::rules::schema::{Role, Severity};
 use crate::rules::table::Subject;
@@ -148,8 +149,8 @@ impl Group {
         nodes.dedup();
         Incident {
             number,
-            from: self.from.map(super::story::moment_text),
-            to: self.to.map(super::story::moment_text),
+            from: self.from.map(Moment::from),
+            to: self.to.map(Moment::from),
             root: root + 1,
             title: titles.get(root).cloned().unwrap_or_default(),
             diagnoses: diagnoses.iter().map(|index| index + 1).collect(),

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use chrono::TimeDelta;
 
+use crate::document::moment::Moment;
 use crate::document::printable::printable;
 use crate::document::{Diagnosis, MissingEvidence};
 use crate::engine::cluster::log::{File, Log};
@@ -34,12 +35,8 @@ pub fn missing(logs: &[Log], diagnoses: &[Diagnosis]) -> Vec<MissingEvidence> {
 }
 
 fn span(diagnoses: &[Diagnosis]) -> String {
-    let time = |text: &Option<String>| {
-        let text = text.as_deref()?.get(..19)?;
-        chrono::NaiveDateTime::parse_from_str(text, "%Y-%m-%dT%H:%M:%S").ok()
-    };
     let Some(first) = diagnoses.first() else { return String::new() };
-    match (time(&first.first_seen), time(&first.last_seen)) {
+    match (first.first_seen.map(Moment::second), first.last_seen.map(Moment::second)) {
         (Some(from), Some(to)) => {
             let around = TimeDelta::minutes(AROUND);
             format!(" from {} to {}", (from - around).format("%Y-%m-%d %H:%M"), (to + around).format("%Y-%m-%d %H:%M"))

@@ -6,6 +6,7 @@ use crate::engine::cluster::log::Log;
 use crate::engine::cluster::process::Process;
 use crate::engine::cluster::track::Tracked;
 use crate::log::parse::event::Event;
+use crate::log::parse::vocabulary::MemberState;
 
 /// When the node became synced for the last time, if that was after `end` and it has stayed so.
 pub fn in_service_since(log: &Log, end: NaiveDateTime) -> Option<&Tracked> {
@@ -14,6 +15,6 @@ pub fn in_service_since(log: &Log, end: NaiveDateTime) -> Option<&Tracked> {
         Event::Shift { to, .. } | Event::Restored { to, .. } => Some((one, to)),
         _ => None,
     });
-    let (latest, _) = state.filter(|(_, to)| runs && *to == "SYNCED")?;
+    let (latest, _) = state.filter(|(_, to)| runs && **to == MemberState::Synced)?;
     latest.at.is_some_and(|at| at > end).then_some(latest)
 }

@@ -1,19 +1,29 @@
 //! Logs that end while their node starts or joins: what went wrong, if anything did, stands in later lines.
 
-use super::story::{moment_text, node_name};
+use super::story::node_name;
 use crate::document::MissingEvidence;
 use crate::engine::cluster::log::Log;
 use crate::log::parse::event::Event;
+use crate::log::parse::vocabulary::MemberState;
 
 /// Events that only a start brings.
-const OF_A_START: &[&str] = &["saved-state", "recovered-position", "connecting", "server-connected", "provider-load"];
+fn is_of_a_start(event: &Event) -> bool {
+    matches!(
+        event,
+        Event::SavedState { .. }
+            | Event::RecoveredPosition { .. }
+            | Event::Connecting { .. }
+            | Event::ServerConnected { .. }
+            | Event::ProviderLoad { .. }
+    )
+}
 
 /// Is a start, or the wait for a state transfer, the last thing that the log tells of its node?
 pub fn is_unfinished(log: &Log) -> bool {
     let Some(last) = log.processes.last().filter(|last| last.runs() && !log.is_reversed()) else { return false };
     let process = log.forgotten_processes + log.processes.len() - 1;
     let latest = || log.track.events.iter().rev().take_while(|one| one.process == process).map(|one| &one.event);
-    let begun = last.start_seen || latest().any(|event| OF_A_START.contains(&event.kind()));
+    let begun = last.start_seen || latest().any(is_of_a_start);
     (begun && !last.synced) || latest().find_map(waits_for_state) == Some(true)
 }
 
@@ -21,7 +31,9 @@ pub fn is_unfinished(log: &Log) -> bool {
 fn waits_for_state(event: &Event) -> Option<bool> {
     match event {
         Event::TransferRequired { .. } => Some(true),
-        Event::Shift { to, .. } | Event::Restored { to, .. } if to != "PRIMARY" => Some(to == "JOINER"),
+        Event::Shift { to, .. } | Event::Restored { to, .. } if *to != MemberState::Primary => {
+            Some(*to == MemberState::Joiner)
+        }
         Event::Synchronized => Some(false),
         _ => None,
     }
@@ -29,7 +41,7 @@ fn waits_for_state(event: &Event) -> Option<bool> {
 
 /// What is asked for where nothing else was found.
 pub fn rest_of(log: &Log) -> MissingEvidence {
-    let after = log.ends().map_or_else(String::new, |at| format!(" after {}", moment_text(at).replace('T', " ")));
+    let after = log.ends().map_or_else(String::new, |at| format!(" after {at}"));
     MissingEvidence {
         what: format!("the log of {}{after}", node_name(log)),
         why: "it ends while the node starts or joins, and what came of that stands in later lines".to_owned(),

@@ -2,10 +2,9 @@
 
 use super::assemble::{Context, clean};
 use super::blame::Blamed;
-use super::expected;
-use super::fill;
 use super::finding::Finding;
-use crate::document::{Alternative, Remedy, Verify, place_name};
+use super::{expected, fill};
+use crate::document::{Alternative, CommandKind, Remedy, Verify, place_name};
 use crate::engine::cluster::facts;
 use crate::engine::cluster::identity::id::host_of;
 use crate::engine::cluster::whose::{host_of_node, sought_host};
@@ -145,7 +144,7 @@ impl Values<'_> {
         let one = |verify: &crate::rules::schema::Verify| {
             let run = fill::command(&verify.run, &|name| self.get(name, verify.on));
             Verify {
-                kind: if verify.run.starts_with("mariadb ") { "sql".into() } else { "shell".into() },
+                kind: CommandKind::of(&verify.run),
                 run: run.text,
                 on: self.place(verify.on),
                 safe: verify.class == CommandClass::ReadOnly,

@@ -10,10 +10,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::state::NodeState;
-use crate::document::moment_of;
+use crate::document::moment::Moment;
 use crate::document::{Diagnosis, Document};
 use crate::engine::cluster::log::Log;
 use crate::engine::diagnose::story::transfer::transfers;
+use crate::log::parse::vocabulary::{TransferKind, TransferOutcome};
 use crate::rules::schema::Severity;
 
 /// How patient to be.
@@ -45,8 +46,8 @@ pub struct Alert {
     pub cause: String,
     pub severity: Severity,
     pub confidence: f64,
-    pub first_seen: Option<String>,
-    pub last_seen: Option<String>,
+    pub first_seen: Option<Moment>,
+    pub last_seen: Option<Moment>,
     pub count: u64,
 }
 
@@ -84,7 +85,7 @@ pub struct Alerts {
 }
 
 /// What is known at a moment.
-pub struct Moment<'a> {
+pub struct Situation<'a> {
     pub document: &'a Document,
     /// The logs it was made from.
     pub logs: &'a [Log],
@@ -102,14 +103,14 @@ impl Alerts {
     }
 
     /// Takes in what is known now, and tells what has changed.
-    pub fn update(&mut self, moment: &Moment<'_>, patience: Patience) -> Vec<Transition> {
+    pub fn update(&mut self, situation: &Situation<'_>, patience: Patience) -> Vec<Transition> {
         let mut told = Vec::new();
         let wanted = |one: &&Diagnosis| one.severity >= patience.least;
-        for diagnosis in moment.document.diagnoses.iter().filter(wanted) {
-            told.extend(self.take(diagnosis, moment, patience));
+        for diagnosis in situation.document.diagnoses.iter().filter(wanted) {
+            told.extend(self.take(diagnosis, situation, patience));
         }
         for at in (0..self.open.len()).rev() {
-            if let Some(why) = self.vanished(at, moment, patience) {
+            if let Some(why) = self.vanished(at, situation, patience) {
                 let alert = self.open.remove(at);
                 self.doubted.remove(&alert.number);
                 told.push(Transition { change: Change::Resolved, alert, why, diagnosis: None });
@@ -119,12 +120,12 @@ impl Alerts {
         told
     }
 
-    fn take(&mut self, diagnosis: &Diagnosis, moment: &Moment<'_>, patience: Patience) -> Option<Transition> {
+    fn take(&mut self, diagnosis: &Diagnosis, situation: &Situation<'_>, patience: Patience) -> Option<Transition> {
         let key = key(&diagnosis.rule, &diagnosis.node);
-        let end = ended(diagnosis, moment, patience);
+        let end = ended(diagnosis, situation, patience);
         if let Some(at) = self.open.iter().position(|alert| alert.is_of(diagnosis)) {
             if let Some(end) = end {
-                let why = end.told(diagnosis, moment.logs);
+                let why = end.told(diagnosis, situation.logs);
                 let alert = Alert { number: self.open.remove(at).number, ..Alert::of(diagnosis) };
                 self.over.insert(key, diagnosis.count);
                 return Some(transition(Change::Resolved, alert, why, diagnosis));
@@ -139,10 +140,10 @@ impl Alerts {
             self.over.insert(key, diagnosis.count);
             return None;
         }
-        if is_too_early(diagnosis, moment) {
+        if is_too_early(diagnosis, situation) {
             return None;
         }
-        if let Some(at) = self.open.iter().position(|alert| alert.is_revised_by(diagnosis, moment.document)) {
+        if let Some(at) = self.open.iter().position(|alert| alert.is_revised_by(diagnosis, situation.document)) {
             let why = format!("more is known than '{}'", self.open[at].title);
             return Some(self.revise(at, diagnosis, why));
         }
@@ -160,24 +161,24 @@ impl Alerts {
 
     /// Why an alert is over without an end of its diagnosis: another one explains it, or nothing has supported it for
     /// a while. One whose cause is not believed yet stays, and will be revised.
-    fn vanished(&mut self, at: usize, moment: &Moment<'_>, patience: Patience) -> Option<String> {
+    fn vanished(&mut self, at: usize, situation: &Situation<'_>, patience: Patience) -> Option<String> {
         let alert = &self.open[at];
-        if alert.stands_in(moment.document) {
+        if alert.stands_in(situation.document) {
             self.doubted.remove(&alert.number);
             return None;
         }
-        let causes: Vec<_> = moment.document.diagnoses.iter().filter(|one| explains(one, alert)).collect();
+        let causes: Vec<_> = situation.document.diagnoses.iter().filter(|one| explains(one, alert)).collect();
         if let Some(open) = self.open.iter().find(|open| causes.iter().any(|cause| open.is_of(cause))) {
             return Some(format!("a consequence of #{}", open.number));
         }
-        if causes.iter().any(|cause| is_too_early(cause, moment)) {
+        if causes.iter().any(|cause| is_too_early(cause, situation)) {
             return None;
         }
         if let Some(cause) = causes.first() {
             return Some(format!("a consequence of '{}'", cause.title));
         }
-        let since = *self.doubted.entry(alert.number).or_insert(moment.now);
-        (moment.now - since >= patience.settled).then(|| "the logs no longer support it".to_owned())
+        let since = *self.doubted.entry(alert.number).or_insert(situation.now);
+        (situation.now - since >= patience.settled).then(|| "the logs no longer support it".to_owned())
     }
 }
 
@@ -192,8 +193,8 @@ impl Alert {
             cause: diagnosis.cause.clone(),
             severity: diagnosis.severity,
             confidence: diagnosis.confidence,
-            first_seen: diagnosis.first_seen.clone(),
-            last_seen: diagnosis.last_seen.clone(),
+            first_seen: diagnosis.first_seen,
+            last_seen: diagnosis.last_seen,
             count: diagnosis.count,
         }
     }
@@ -214,8 +215,8 @@ impl Alert {
     }
 
     fn is_near(&self, diagnosis: &Diagnosis) -> bool {
-        let moment = |time: &Option<String>| time.as_deref().and_then(moment_of);
-        let apart = moment(&self.first_seen).zip(moment(&diagnosis.first_seen)).map(|(own, other)| (own - other).abs());
+        let apart =
+            self.first_seen.zip(diagnosis.first_seen).map(|(own, other)| (own.instant() - other.instant()).abs());
         apart.is_some_and(|apart| apart <= NEAR)
     }
 
@@ -228,7 +229,7 @@ impl Alert {
         } else if moved {
             Some(format!("confidence {} after {}", percent(diagnosis.confidence), percent(self.confidence)))
         } else {
-            (self.count, self.last_seen) = (diagnosis.count, diagnosis.last_seen.clone());
+            (self.count, self.last_seen) = (diagnosis.count, diagnosis.last_seen);
             None
         }
     }
@@ -247,9 +248,9 @@ fn explains(diagnosis: &Diagnosis, alert: &Alert) -> bool {
 }
 
 /// A rule that rests on something's absence is not believed before that could have come.
-fn is_too_early(diagnosis: &Diagnosis, moment: &Moment<'_>) -> bool {
-    let Some(last) = diagnosis.last_seen.as_deref().and_then(moment_of) else { return false };
-    moment.now - last < TimeDelta::seconds((moment.hold)(&diagnosis.rule))
+fn is_too_early(diagnosis: &Diagnosis, situation: &Situation<'_>) -> bool {
+    let Some(last) = diagnosis.last_seen.map(Moment::instant) else { return false };
+    situation.now - last < TimeDelta::seconds((situation.hold)(&diagnosis.rule))
 }
 
 /// How a diagnosis ended.
@@ -270,34 +271,34 @@ impl End<'_> {
 }
 
 /// How it ended, if it did.
-fn ended<'a>(diagnosis: &'a Diagnosis, moment: &Moment<'_>, patience: Patience) -> Option<End<'a>> {
-    let last = diagnosis.last_seen.as_deref().and_then(moment_of)?;
+fn ended<'a>(diagnosis: &'a Diagnosis, situation: &Situation<'_>, patience: Patience) -> Option<End<'a>> {
+    let last = diagnosis.last_seen.map(Moment::instant)?;
     let struck: BTreeSet<&str> = std::iter::once(diagnosis.node.as_str())
         .chain(diagnosis.explains.iter().map(|one| one.node.as_str()))
         .collect();
     let states: Vec<(&str, &NodeState)> =
-        struck.into_iter().filter_map(|node| Some((node, moment.states.get(node)?))).collect();
+        struck.into_iter().filter_map(|node| Some((node, situation.states.get(node)?))).collect();
     if states.is_empty() || !states.iter().all(|(_, state)| state.works()) {
         return None;
     }
     let (node, since) =
         states.iter().filter_map(|(node, state)| Some((*node, state.since?))).max_by_key(|(_, at)| *at)?;
-    if since >= last && moment.now - since >= patience.settled {
+    if since >= last && situation.now - since >= patience.settled {
         return Some(End::Back { node, since });
     }
-    (moment.now - last >= patience.quiet).then(|| End::Quiet(moment.now - last))
+    (situation.now - last >= patience.quiet).then(|| End::Quiet(situation.now - last))
 }
 
 /// `node2 back after 14 s, IST of 12 write-sets`
 fn return_of(node: &str, diagnosis: &Diagnosis, logs: &[Log], back: NaiveDateTime) -> String {
-    let first = diagnosis.first_seen.as_deref().and_then(moment_of);
+    let first = diagnosis.first_seen.map(Moment::instant);
     let after = first.map_or_else(String::new, |first| format!(" after {}", duration(back - first)));
-    let is_later = |at: Option<&str>| at.and_then(moment_of).zip(first).is_some_and(|(at, first)| at >= first);
+    let is_later = |at: Option<Moment>| at.map(Moment::instant).zip(first).is_some_and(|(at, first)| at >= first);
     let told = transfers(logs);
-    let complete = told.iter().filter(|one| one.joiner == node && one.outcome == "complete");
-    let transfer = complete.rev().find(|one| is_later(one.requested.as_deref()));
-    let by = transfer.map_or_else(String::new, |one| match (&*one.kind, one.first_seqno, one.last_seqno) {
-        ("IST", Some(first), Some(last)) => format!(", IST of {} write-sets", (last - first + 1).max(0)),
+    let complete = told.iter().filter(|one| one.joiner == node && one.outcome == TransferOutcome::Complete);
+    let transfer = complete.rev().find(|one| is_later(one.requested));
+    let by = transfer.map_or_else(String::new, |one| match (one.kind, one.first_seqno, one.last_seqno) {
+        (TransferKind::Ist, Some(first), Some(last)) => format!(", IST of {} write-sets", (last - first + 1).max(0)),
         (kind, _, _) => format!(", {kind}"),
     });
     format!("{node} back{after}{by}")

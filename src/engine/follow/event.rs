@@ -7,7 +7,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::alerts::{Alert, Change, Transition};
-use super::state::NodeState;
+use super::state::{NodeState, Presence};
+use crate::document::moment::Moment;
 use crate::document::{Evidence, Remedy, Verify};
 use crate::rules::schema::Severity;
 
@@ -42,7 +43,7 @@ pub enum Event {
 pub struct Told {
     pub schema: &'static str,
     /// In the time of the cluster.
-    pub at: String,
+    pub at: Moment,
     /// The alert's number: the same from opened to resolved.
     pub number: u64,
     pub rule: String,
@@ -55,8 +56,8 @@ pub struct Told {
     pub cause: String,
     /// What is new, or how it ended; empty for one that was just opened.
     pub news: String,
-    pub first_seen: Option<String>,
-    pub last_seen: Option<String>,
+    pub first_seen: Option<Moment>,
+    pub last_seen: Option<Moment>,
     pub count: u64,
     pub evidence: Vec<Evidence>,
     pub verify: Vec<Verify>,
@@ -67,7 +68,7 @@ pub struct Told {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Notice {
     pub schema: &'static str,
-    pub at: String,
+    pub at: Moment,
     pub input: String,
     pub text: String,
 }
@@ -76,10 +77,10 @@ pub struct Notice {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct NodeChange {
     pub schema: &'static str,
-    pub at: String,
+    pub at: Moment,
     pub node: String,
-    pub from: String,
-    pub to: String,
+    pub from: Presence,
+    pub to: Presence,
     pub seqno: Option<i64>,
     /// Members of its latest view.
     pub members: usize,
@@ -89,7 +90,7 @@ pub struct NodeChange {
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 pub struct Summary {
     pub schema: &'static str,
-    pub at: String,
+    pub at: Moment,
     pub nodes: BTreeMap<String, NodeState>,
     pub open: Vec<Alert>,
     /// Lines read.
@@ -97,9 +98,9 @@ pub struct Summary {
     pub gaps: u64,
 }
 
-/// A time as all events write it.
-pub fn time(at: NaiveDateTime) -> String {
-    at.format("%Y-%m-%dT%H:%M:%S").to_string()
+/// The time of an event: whole seconds.
+pub fn time(at: NaiveDateTime) -> Moment {
+    Moment::from(at).second().into()
 }
 
 impl Event {
@@ -119,8 +120,8 @@ impl Event {
             confidence: alert.confidence,
             cause: alert.cause.clone(),
             news: transition.why.clone(),
-            first_seen: alert.first_seen.clone(),
-            last_seen: alert.last_seen.clone(),
+            first_seen: alert.first_seen,
+            last_seen: alert.last_seen,
             count: alert.count,
             evidence: diagnosis.map(|one| one.evidence.iter().take(PROOF).cloned().collect()).unwrap_or_default(),
             verify: diagnosis.map(|one| one.verify.clone()).unwrap_or_default(),

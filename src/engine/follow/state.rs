@@ -7,19 +7,36 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::engine::cluster::log::Log;
-use crate::engine::cluster::process::Ending;
 use crate::engine::diagnose::story::node_name;
 use crate::log::parse::event::Event;
+use crate::log::parse::vocabulary::{Ending, MemberState, ServerViewStatus, ViewStatus};
+use crate::log::words::words;
 
-/// A member that the primary component lost.
-const GONE: &str = "gone";
+words! {
+    /// A node's state: as a log writes it, or as it follows from the logs.
+    #[derive(Default)]
+    pub enum Presence {
+        #[default]
+        Unknown = "?",
+        Starting = "starting",
+        /// Its process has ended.
+        Down = "down",
+        /// The primary component lost it.
+        Gone = "gone",
+        /// Others have it in their primary view.
+        Member = "member",
+        /// It is back in their view, and not yet synced.
+        Joining = "joining",
+        _ => Logged(MemberState),
+    }
+}
 
 /// One node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct NodeState {
     /// As the log writes it: `SYNCED`, `DONOR/DESYNCED`, `JOINER`…; `down` when the process has ended, `gone`
     /// when its peers lost it, `?` when nothing is known.
-    pub state: String,
+    pub state: Presence,
     /// Since when, in the time of the cluster.
     #[schemars(with = "Option<String>")]
     pub since: Option<NaiveDateTime>,
@@ -36,7 +53,7 @@ pub struct NodeState {
 impl NodeState {
     /// Up to date, or, where only others tell of it, a member of the primary component.
     pub fn works(&self) -> bool {
-        self.state == "SYNCED" || self.state == "member"
+        matches!(self.state, Presence::Logged(MemberState::Synced) | Presence::Member)
     }
 }
 
@@ -51,7 +68,7 @@ pub fn states(logs: &[Log]) -> BTreeMap<String, NodeState> {
             && state.works()
             && state.since.is_some_and(|since| since < lost)
         {
-            state = NodeState { state: GONE.to_owned(), since: Some(lost), members: 0, primary: false, ..state };
+            state = NodeState { state: Presence::Gone, since: Some(lost), members: 0, primary: false, ..state };
         }
         states.insert(node_name(log), state);
     }
@@ -67,22 +84,17 @@ pub fn states(logs: &[Log]) -> BTreeMap<String, NodeState> {
 }
 
 fn own(log: &Log) -> NodeState {
-    let mut now = NodeState { state: "?".to_owned(), own_log: true, ..NodeState::default() };
+    let mut now = NodeState { state: Presence::Unknown, own_log: true, ..NodeState::default() };
     for tracked in &log.track.events {
         match &tracked.event {
             Event::ServerStart { .. } => {
-                now = NodeState {
-                    state: "starting".to_owned(),
-                    since: tracked.at,
-                    own_log: true,
-                    ..NodeState::default()
-                };
+                now = NodeState { state: Presence::Starting, since: tracked.at, own_log: true, ..NodeState::default() };
             }
             Event::Shift { to, seqno, .. } | Event::Restored { to, seqno, .. } => {
-                (now.state, now.since, now.seqno) = (to.to_string(), tracked.at, Some(*seqno));
+                (now.state, now.since, now.seqno) = (Presence::Logged(to.clone()), tracked.at, Some(*seqno));
             }
             Event::GcommView { status, members, .. } => {
-                (now.members, now.primary) = (members.len(), status == "PRIM");
+                (now.members, now.primary) = (members.len(), *status == ViewStatus::Primary);
             }
             _ => {}
         }
@@ -90,7 +102,7 @@ fn own(log: &Log) -> NodeState {
     // Nothing comes from a node without work, too; whether it is gone is told by its peers.
     let runs = |ending| matches!(ending, Ending::Running | Ending::Silent);
     if log.processes.last().is_some_and(|process| !runs(process.ending)) {
-        (now.state, now.members, now.primary) = ("down".to_owned(), 0, false);
+        (now.state, now.members, now.primary) = (Presence::Down, 0, false);
         now.since = log.processes.last().and_then(|process| log.moment(process.ended.and_then(|spot| spot.time)));
     }
     now
@@ -99,26 +111,26 @@ fn own(log: &Log) -> NodeState {
 /// What a log tells of members whose own log is not followed.
 fn of_others(log: &Log) -> BTreeMap<String, NodeState> {
     let mut members: BTreeMap<String, NodeState> = BTreeMap::new();
-    let told = |state: &str, since| NodeState { state: state.to_owned(), since, ..NodeState::default() };
+    let told = |state, since| NodeState { state, since, ..NodeState::default() };
     // A joiner prints the views that it missed, too: who comes back in them is long synced.
     let mut joins = false;
     for tracked in &log.track.events {
         match &tracked.event {
-            Event::Shift { to, .. } => joins = to == "JOINER",
+            Event::Shift { to, .. } => joins = *to == MemberState::Joiner,
             Event::MemberSynced { name, .. } => {
-                members.insert(name.to_string(), told("SYNCED", tracked.at));
+                members.insert(name.to_string(), told(Presence::Logged(MemberState::Synced), tracked.at));
             }
-            Event::ServerView { members: rows, status, .. } if status == "primary" => {
+            Event::ServerView { members: rows, status: ServerViewStatus::Primary, .. } => {
                 let names: Vec<&str> = rows.iter().filter_map(|row| row.name.as_deref()).collect();
                 for name in &names {
-                    let known = members.entry((*name).to_owned()).or_insert_with(|| told("member", tracked.at));
-                    if known.state == GONE {
-                        *known = told(if joins { "member" } else { "joining" }, tracked.at);
+                    let known = members.entry((*name).to_owned()).or_insert_with(|| told(Presence::Member, tracked.at));
+                    if known.state == Presence::Gone {
+                        *known = told(if joins { Presence::Member } else { Presence::Joining }, tracked.at);
                     }
                 }
                 for (name, state) in &mut members {
-                    if !names.contains(&name.as_str()) && state.state != GONE {
-                        *state = told(GONE, tracked.at);
+                    if !names.contains(&name.as_str()) && state.state != Presence::Gone {
+                        *state = told(Presence::Gone, tracked.at);
                     }
                 }
             }

@@ -241,7 +241,7 @@ fn same_moment(one: Stamp, other: Stamp) -> bool {
 
 /// Is the level one of these words? No words mean any level, and none.
 pub fn level_is(levels: &[String], level: Option<Level>) -> bool {
-    let is = |level: Level| levels.iter().any(|wanted| wanted.eq_ignore_ascii_case(level.name()));
+    let is = |level: Level| levels.iter().any(|wanted| wanted.eq_ignore_ascii_case(level.as_str()));
     levels.is_empty() || level.is_some_and(is)
 }
 

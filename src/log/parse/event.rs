@@ -11,6 +11,12 @@ use std::ops::Deref;
 use arrayvec::ArrayString;
 use compact_str::CompactString;
 
+use super::vocabulary::{
+    ClockDirection, ClusterViewStatus, ComponentStatus, Ending, ExchangeStep, GcacheOutcome, JoinerStep, MemberState,
+    PeerState, ScriptStep, ServerStatus, ServerViewStatus, SstMethod, TransferKind, TransferOutcome, TransferRole,
+    ViewStatus, VoteStep,
+};
+
 /// An identity as printed: a full UUID, or the short id that group communication prints of it.
 ///
 /// It needs no memory of its own. Logs are full of them, and what several threads allocate and free holds them up.
@@ -104,12 +110,6 @@ impl Value for Id {
     }
 }
 
-impl Value for CompactString {
-    fn value(&self) -> Option<Cow<'_, str>> {
-        Some(Cow::Borrowed(self))
-    }
-}
-
 impl Value for bool {
     fn value(&self) -> Option<Cow<'_, str>> {
         Some(Cow::Borrowed(if *self { "yes" } else { "no" }))
@@ -145,6 +145,38 @@ macro_rules! value_by_display {
     )*};
 }
 value_by_display!(u8, u32, u64, i32, i64, f64, Gtid);
+
+macro_rules! value_by_word {
+    ($($ty:ty),*) => {$(
+        impl Value for $ty {
+            fn value(&self) -> Option<Cow<'_, str>> {
+                Some(Cow::Borrowed(self.as_str()))
+            }
+        }
+    )*};
+}
+
+value_by_word!(
+    CompactString,
+    ClockDirection,
+    ClusterViewStatus,
+    ComponentStatus,
+    Ending,
+    ExchangeStep,
+    GcacheOutcome,
+    JoinerStep,
+    MemberState,
+    PeerState,
+    ScriptStep,
+    ServerStatus,
+    ServerViewStatus,
+    SstMethod,
+    TransferKind,
+    TransferOutcome,
+    TransferRole,
+    ViewStatus,
+    VoteStep
+);
 
 macro_rules! field_name {
     ($field:ident) => {
@@ -238,9 +270,7 @@ events! {
     "assertion" => Assertion { file: CompactString, line: u32 },
     /// No line says this: the cluster stage concludes it from what the log shows around the end of a process.
     "process-ended" => ProcessEnded {
-        /// `shutdown`, `abort`, `crash`, `killed` (next start with no shutdown before), `silent` (the log ends while
-        /// peers go on) or `unknown` (one start line after the other, and nothing between them).
-        how: CompactString,
+        how: Ending,
     },
 
     // Concluded from several lines
@@ -267,8 +297,7 @@ events! {
     "clock-offset" => ClockOffset {
         /// Seconds between this node's clock and that of most others.
         seconds: i64,
-        /// `ahead of` or `behind`.
-        direction: CompactString,
+        direction: ClockDirection,
         /// Seconds by which the common moments disagree.
         spread: i64,
     },
@@ -321,8 +350,7 @@ events! {
     "recovered-position" => RecoveredPosition { uuid: Id, seqno: i64 },
     /// `Recovering GCache ring buffer: found gapless sequence 1-14` (`gcache/src/gcache_rb_store.cpp`).
     "gcache-recovery" => GcacheRecovery {
-        /// `recovered`, `empty`, `failed` or `skipped`.
-        outcome: CompactString,
+        outcome: GcacheOutcome,
         first: Option<i64>,
         last: Option<i64>,
     },
@@ -387,8 +415,7 @@ events! {
 
     /// `view(view_id(PRIM,b63c1f5a-9f1a,4) memb {` and its rows, `view((empty))` (`gcomm/src/view.cpp`).
     "gcomm-view" => GcommView {
-        /// `PRIM`, `NON_PRIM`, `TRANS`, `REG`, or `empty` for the view of a node that leaves.
-        status: CompactString,
+        status: ViewStatus,
         /// Short id of the view's representative.
         id: Option<Id>,
         seq: Option<u64>,
@@ -402,8 +429,7 @@ events! {
     /// `View:` between lines of equals signs, with `id:`, `status:` and `members(2):` (`wsrep-lib/src/server_state.cpp`).
     "server-view" => ServerView {
         gtid: Gtid,
-        /// `primary`, `non-primary` or `disconnected`.
-        status: CompactString,
+        status: ServerViewStatus,
         /// The node is leaving.
         is_final as "final": bool,
         /// -1 when the node is not part of the view.
@@ -416,8 +442,7 @@ events! {
         gtid: Gtid,
         /// -1 when not primary.
         number: i64,
-        /// `Primary`, `non-Primary` or `Disconnected`.
-        status: CompactString,
+        status: ClusterViewStatus,
         members: u32,
         own_index: i32,
         protocol: Option<i32>,
@@ -428,8 +453,7 @@ events! {
     "self-leave" => SelfLeave,
     /// `STATE EXCHANGE: got state msg: <uuid> from 0 (node1)` (`gcs/src/gcs_group.cpp`, `gcs/src/gcs_core.cpp`).
     "state-exchange" => StateExchange {
-        /// `sent`, `got` or `waiting`.
-        step: CompactString,
+        step: ExchangeStep,
         /// Identity of this one exchange, equal on all its nodes.
         uuid: Option<Id>,
         index: Option<i32>,
@@ -437,8 +461,7 @@ events! {
     },
     /// `Quorum results:` and its rows (`gcs/src/gcs_group.cpp`).
     "quorum" => Quorum {
-        /// `PRIMARY` or `NON-PRIMARY`.
-        component: CompactString,
+        component: ComponentStatus,
         /// -1 when not primary.
         conf_id: i64,
         /// Members that need no state transfer.
@@ -462,7 +485,7 @@ events! {
     /// primary components have met.
     "primaries-met" => PrimariesMet,
     /// `Node bf24f34d-bcef state prim` (`gcomm/src/pc_proto.cpp`), `… state primary` (Percona).
-    "node-state" => NodeState { peer: Id, state: CompactString },
+    "node-state" => NodeState { peer: Id, state: PeerState },
     /// `No nodes coming from primary view, primary view is not possible` (`gcomm/src/pc_proto.cpp`), before 26.4.23
     /// `no nodes coming from prim view, prim not possible`.
     "no-primary-peers" => NoPrimaryPeers,
@@ -474,11 +497,11 @@ events! {
     // States
 
     /// `Shifting JOINED -> SYNCED (TO: 15)` (`gcs/src/gcs.cpp`).
-    "shift" => Shift { from: CompactString, to: CompactString, seqno: i64 },
+    "shift" => Shift { from: MemberState, to: MemberState, seqno: i64 },
     /// `Restored state OPEN -> SYNCED (15)` (`gcs/src/gcs.cpp`).
-    "restored" => Restored { from: CompactString, to: CompactString, seqno: i64 },
+    "restored" => Restored { from: MemberState, to: MemberState, seqno: i64 },
     /// `Server status change joined -> synced` (`sql/wsrep_server_service.cc`).
-    "status-change" => StatusChange { from: CompactString, to: CompactString },
+    "status-change" => StatusChange { from: ServerStatus, to: ServerStatus },
     /// `Server node1 connected to cluster at position <gtid> with ID <uuid>` (`wsrep-lib/src/server_state.cpp`).
     "server-connected" => ServerConnected { name: CompactString, position: Gtid, uuid: Id },
     /// `Synchronized with group, ready for connections` (`sql/wsrep_server_service.cc`).
@@ -510,7 +533,7 @@ events! {
         wanted: CompactString,
         donor_index: i32,
         donor: CompactString,
-        donor_state: CompactString,
+        donor_state: MemberState,
     },
     /// `Member 1.0 (node2) requested state transfer from 'node9', but it is impossible to select State Transfer donor: …`
     /// (`gcs/src/gcs_group.cpp`).
@@ -524,31 +547,25 @@ events! {
         /// -1 when that member has left the group.
         joiner_index: i32,
         joiner: CompactString,
-        /// `complete` or `failed`.
-        outcome: CompactString,
+        outcome: TransferOutcome,
         /// The exit code of the transfer script read as an errno.
         error: Option<CompactString>,
         /// The side that says so: `donor` or `joiner`.
-        by: CompactString,
+        by: TransferRole,
     },
     /// `WSREP_SST: [INFO] rsync IST started on joiner (20261124 08:03:10.944)` (`scripts/wsrep_sst_*.sh`): the script
     /// calls it an IST when the donor only has to say from where the joiner goes on.
     "sst-stage" => SstStage {
-        method: CompactString,
-        /// `SST` or `IST`.
-        transfer: CompactString,
-        /// `started` or `completed`.
-        step: CompactString,
-        /// `joiner` or `donor`.
-        role: CompactString,
+        method: SstMethod,
+        transfer: TransferKind,
+        step: ScriptStep,
+        role: TransferRole,
     },
     /// `Running: 'wsrep_sst_rsync --role 'joiner' --address '10.0.0.2' --datadir '/var/lib/mysql/' …'`
     /// (`sql/wsrep_sst.cc`).
     "sst-run" => SstRun {
-        /// `joiner` or `donor`.
-        role: CompactString,
-        /// `rsync`, `mariabackup`, `xtrabackup-v2`, …
-        method: CompactString,
+        role: TransferRole,
+        method: SstMethod,
         address: Option<CompactString>,
         datadir: Option<CompactString>,
         /// The whole command. Servers before 10.2 print the password of `wsrep_sst_auth` in it.
@@ -556,8 +573,8 @@ events! {
     },
     /// `Process completed with error: wsrep_sst_rsync --role 'donor' …: 255 (Unknown error 255)` (`sql/wsrep_utils.cc`).
     "sst-script-failed" => SstScriptFailed {
-        method: CompactString,
-        role: CompactString,
+        method: SstMethod,
+        role: TransferRole,
         /// Exit code of the script; missing where the server has cut the line.
         code: Option<i32>,
         /// The exit code read as an errno, which is seldom what happened.
@@ -568,8 +585,7 @@ events! {
     "sst-received" => SstReceived { position: Gtid },
     /// `SST sent: <gtid>`, `SST sending failed: -32` (`wsrep-lib/src/server_state.cpp`).
     "sst-sent" => SstSent {
-        /// `complete` or `failed`.
-        outcome: CompactString,
+        outcome: TransferOutcome,
         code: Option<i32>,
     },
     /// `IST receiver addr using tcp://10.0.0.2:4568`, `Prepared IST receiver for 14-16, listening at: tcp://10.0.0.2:4568`
@@ -590,8 +606,7 @@ events! {
     /// `WSREP_SST: [INFO] Proceeding with SST`, `WSREP_SST: [INFO] Preparing the backup at /var/lib/mysql/.sst`
     /// (`scripts/wsrep_sst_mariabackup.sh`), both on the joiner.
     "sst-step" => SstStep {
-        /// `receiving` or `preparing`.
-        step: CompactString,
+        step: JoinerStep,
     },
     /// `IST first seqno 14 not found from cache, falling back to SST` (`galera/src/replicator_str.cpp`).
     "ist-first-missing" => IstFirstMissing { seqno: i64 },
@@ -607,8 +622,7 @@ events! {
         /// `0000000000000000` is success.
         hash: CompactString,
         error: Option<CompactString>,
-        /// `initiates` or `responds`.
-        step: CompactString,
+        step: VoteStep,
     },
     /// No line says this: two members voted on one write-set with the same error code and different texts.
     "vote-over-words" => VoteOverWords { seqno: i64, code: u32 },

@@ -20,6 +20,11 @@ pub(super) fn text(bytes: &[u8]) -> CompactString {
     String::from_utf8_lossy(bytes).trim().into()
 }
 
+/// One word of a set that keeps what it does not know.
+pub(super) fn term<T: for<'a> From<&'a str>>(bytes: &[u8]) -> T {
+    String::from_utf8_lossy(bytes).trim().into()
+}
+
 /// The error type of all parsers here; what failed is of no interest, only that it did.
 pub(super) type Failed<'a> = nom::error::Error<&'a [u8]>;
 
@@ -107,9 +112,8 @@ pub(super) fn member(input: &[u8]) -> Parsed<'_, i32> {
 }
 
 /// `joined -> synced`.
-pub(super) fn arrow(input: &[u8]) -> Parsed<'_, (CompactString, CompactString)> {
-    let state = |input| map(take_while1(|byte: u8| !byte.is_ascii_whitespace()), text).parse(input);
-    separated_pair(state, tag(" -> "), state).parse(input)
+pub(super) fn arrow<T: for<'a> From<&'a str>>(input: &[u8]) -> Parsed<'_, (T, T)> {
+    separated_pair(map(word, term), tag(" -> "), map(word, term)).parse(input)
 }
 
 /// `yes` or `no`.

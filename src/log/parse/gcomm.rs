@@ -13,8 +13,10 @@ use nom::sequence::{delimited, preceded, separated_pair, terminated};
 
 use super::event::{Event, Id, ViewMember};
 use super::fields::{
-    Failed, Parsed, address, after, blank, line_text, link, period, quoted, read, short_id, split_first, text, word,
+    Failed, Parsed, address, after, blank, line_text, link, period, quoted, read, short_id, split_first, term, text,
+    word,
 };
+use super::vocabulary::ViewStatus;
 
 /// Reads `(…, 'tcp://0.0.0.0:4567') listening at tcp://0.0.0.0:4567` (`gcomm/src/gmcast.cpp`).
 pub fn listening(message: &[u8]) -> Option<Event> {
@@ -193,7 +195,7 @@ pub fn inactive_check(message: &[u8]) -> Option<Event> {
 pub fn node_state(message: &[u8]) -> Option<Event> {
     let parts = (preceded(tag("Node "), short_id), preceded(tag(" state "), word));
     let (peer, state) = read(parts, message)?;
-    Some(Event::NodeState { peer, state: text(state) })
+    Some(Event::NodeState { peer, state: term(state) })
 }
 
 /// Reads `failed to open gcomm backend connection: 110: failed to reach primary view` (`gcomm/src/pc.cpp`).
@@ -228,7 +230,7 @@ pub fn view(message: &[u8]) -> Option<Event> {
 
 fn empty_view(input: &[u8]) -> Parsed<'_, Event> {
     let nothing = Event::GcommView {
-        status: "empty".into(),
+        status: ViewStatus::Empty,
         id: None,
         seq: None,
         members: Vec::new(),
@@ -250,9 +252,9 @@ fn full_view(input: &[u8]) -> Parsed<'_, Event> {
 }
 
 /// `view_id(PRIM,b63c1f5a-9f1a,4)`.
-fn view_id(input: &[u8]) -> Parsed<'_, (CompactString, Id, u64)> {
+fn view_id(input: &[u8]) -> Parsed<'_, (ViewStatus, Id, u64)> {
     let status = verify(is_not(",)\n"), |word: &[u8]| word.iter().all(|b| b.is_ascii_uppercase() || *b == b'_'));
-    let inside = (terminated(map(status, text), char(',')), terminated(short_id, char(',')), number64);
+    let inside = (terminated(map(status, term), char(',')), terminated(short_id, char(',')), number64);
     delimited(tag("view_id("), inside, char(')')).parse(input)
 }
 

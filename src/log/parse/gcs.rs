@@ -14,8 +14,9 @@ use nom::sequence::{delimited, preceded, separated_pair, terminated};
 use super::event::Event;
 use super::fields::{
     Failed, Parsed, after, arrow, gtid, line_text, member, member_index, name, name_before, number, quoted, read, row,
-    seqno, split_first, split_last, text, uuid, yes_or_no,
+    seqno, split_first, split_last, term, text, uuid, yes_or_no,
 };
+use super::vocabulary::{ExchangeStep, MemberState, TransferOutcome, TransferRole, VoteStep};
 
 /// Reads `New COMPONENT: primary = yes, bootstrap = no, my_idx = 0, memb_num = 3` (`gcs/src/gcs_group.cpp`).
 pub fn component(message: &[u8]) -> Option<Event> {
@@ -44,7 +45,7 @@ pub fn state_exchange(message: &[u8]) -> Option<Event> {
 
 fn exchange_sent(input: &[u8]) -> Parsed<'_, Event> {
     let opening = alt((tag("sent state UUID: "), tag("sent state msg: ")));
-    let sent = |uuid| Event::StateExchange { step: "sent".into(), uuid: Some(uuid), index: None, name: None };
+    let sent = |uuid| Event::StateExchange { step: ExchangeStep::Sent, uuid: Some(uuid), index: None, name: None };
     map(preceded(opening, uuid), sent).parse(input)
 }
 
@@ -53,11 +54,11 @@ fn exchange_got(input: &[u8]) -> Parsed<'_, Event> {
     let (input, index) = preceded(tag(" from "), member_index).parse(input)?;
     let (input, name) = opt(preceded(tag(" ("), line_text)).parse(input)?;
     let name = name.map(|name| name.strip_suffix(')').unwrap_or(&name).into());
-    Ok((input, Event::StateExchange { step: "got".into(), uuid: Some(uuid), index: Some(index), name }))
+    Ok((input, Event::StateExchange { step: ExchangeStep::Got, uuid: Some(uuid), index: Some(index), name }))
 }
 
 fn exchange_waiting(input: &[u8]) -> Parsed<'_, Event> {
-    let waiting = Event::StateExchange { step: "waiting".into(), uuid: None, index: None, name: None };
+    let waiting = Event::StateExchange { step: ExchangeStep::Waiting, uuid: None, index: None, name: None };
     value(waiting, tag("Waiting for state UUID")).parse(input)
 }
 
@@ -68,7 +69,7 @@ pub fn quorum(message: &[u8]) -> Option<Event> {
     let (mut component, mut conf_id, mut members, mut act_id, mut group_uuid) = (None, None, None, None, None);
     for (key, value) in rows.split(|&byte| byte == b'\n').filter_map(|line| row(line, b"=")) {
         match key {
-            b"component" => component = Some(text(value)),
+            b"component" => component = Some(term(value)),
             b"conf_id" => conf_id = number(value),
             b"members" => members = read(joined_of_total, value).or(members),
             b"act_id" => act_id = number(value),
@@ -137,11 +138,11 @@ fn refused(input: &[u8]) -> Parsed<'_, CompactString> {
 }
 
 /// `. Selected 0.0 (node1)(SYNCED) as donor.`; the name may hold parentheses, the state cannot.
-fn selected(input: &[u8]) -> Option<(i32, CompactString, CompactString)> {
+fn selected(input: &[u8]) -> Option<(i32, CompactString, MemberState)> {
     let (rest, index) = delimited(tag(". Selected "), member_index, tag(" (")).parse(input).ok()?;
     let (inside, _) = split_last(rest, b") as donor")?;
     let (donor, state) = split_last(inside, b")(")?;
-    Some((index, name(donor), name(state)))
+    Some((index, name(donor), name(state).as_str().into()))
 }
 
 /// Reads `0.0 (node1): State transfer to 1.0 (node2) complete.`, printed for the donor, `1.0 (node2): State transfer
@@ -149,9 +150,9 @@ fn selected(input: &[u8]) -> Option<(i32, CompactString, CompactString)> {
 pub fn transfer_result(message: &[u8]) -> Option<Event> {
     let (_, (sender, to_joiner, other)) = transfer_ends(message).ok()?;
     let ((donor_index, donor), (joiner_index, joiner)) = if to_joiner { (sender, other.0) } else { (other.0, sender) };
-    let by = if to_joiner { "donor" } else { "joiner" }.into();
+    let by = if to_joiner { TransferRole::Donor } else { TransferRole::Joiner };
     let error = other.1;
-    let outcome = if error.is_some() { "failed" } else { "complete" }.into();
+    let outcome = if error.is_some() { TransferOutcome::Failed } else { TransferOutcome::Complete };
     Some(Event::TransferResult { donor_index, donor, joiner_index, joiner, outcome, error, by })
 }
 
@@ -177,17 +178,17 @@ fn transfer_failed(input: &[u8]) -> Parsed<'_, (MemberName, Option<CompactString
 /// Reads `Member 0(node1) initiates vote on <gtid>,<hash>:  <error>` and `… responds to vote on …: Success`
 /// (`gcs/src/gcs_group.cpp`).
 pub fn vote(message: &[u8]) -> Option<Event> {
-    let initiates = vote_with("initiates", ") initiates vote on ");
-    let responds = vote_with("responds", ") responds to vote on ");
+    let initiates = vote_with(VoteStep::Initiates, ") initiates vote on ");
+    let responds = vote_with(VoteStep::Responds, ") responds to vote on ");
     read(alt((initiates, responds)), message)
 }
 
-fn vote_with<'a>(step: &'static str, mark: &'static str) -> impl Parser<&'a [u8], Output = Event, Error = Failed<'a>> {
+fn vote_with<'a>(step: VoteStep, mark: &'static str) -> impl Parser<&'a [u8], Output = Event, Error = Failed<'a>> {
     let voter = (delimited(tag("Member "), member_index, (opt(char(' ')), char('('))), name_before(mark));
     let vote = (terminated(gtid, char(',')), map(hex_digit1, text), opt(preceded(char(':'), line_text)));
     map((voter, vote), move |((index, name), (gtid, hash, error))| {
         let error = error.filter(|error| !matches!(error.as_str(), "" | "Success" | "(null)"));
-        Event::Vote { index, name, gtid, hash, error, step: step.into() }
+        Event::Vote { index, name, gtid, hash, error, step }
     })
 }
 

@@ -12,38 +12,27 @@ mod tools;
 mod tests;
 
 use super::stamp::Stamp;
-use std::fmt;
+use crate::log::words::words;
 
-/// How serious the producer calls the line. Ordered from the most serious on.
-///
-/// MariaDB knows `ERROR`, `Warning` and `Note` only: Galera's fatal and error both arrive as `[ERROR]` (`wsrep_provider_v26.cpp`).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Level {
-    /// `[ERROR]`, garbd `ERROR:` and `FATAL:`, socat `E` and `F`, stunnel `LOG0` to `LOG3`.
-    Error,
-    /// `[Warning]`, garbd ` WARN:`, socat `W`, stunnel `LOG4`.
-    Warning,
-    /// `[Note]`, garbd ` INFO:`, `WSREP_SST: [INFO]`, socat `N` and `I`, stunnel `LOG5` and `LOG6`.
-    Note,
-    /// `[System]`, MySQL 8 only: start and stop of the server.
-    System,
-    /// `[Debug]` with `wsrep_debug`, garbd `DEBUG:`, socat `D`, stunnel `LOG7`.
-    Debug,
+words! {
+    /// How serious the producer calls the line. Ordered from the most serious on.
+    ///
+    /// MariaDB knows `ERROR`, `Warning` and `Note` only: Galera's fatal and error both arrive as `[ERROR]` (`wsrep_provider_v26.cpp`).
+    pub enum Level {
+        /// `[ERROR]`, garbd `ERROR:` and `FATAL:`, socat `E` and `F`, stunnel `LOG0` to `LOG3`.
+        Error = "ERROR",
+        /// `[Warning]`, garbd ` WARN:`, socat `W`, stunnel `LOG4`.
+        Warning = "Warning",
+        /// `[Note]`, garbd ` INFO:`, `WSREP_SST: [INFO]`, socat `N` and `I`, stunnel `LOG5` and `LOG6`.
+        Note = "Note",
+        /// `[System]`, MySQL 8 only: start and stop of the server.
+        System = "System",
+        /// `[Debug]` with `wsrep_debug`, garbd `DEBUG:`, socat `D`, stunnel `LOG7`.
+        Debug = "Debug",
+    }
 }
 
 impl Level {
-    /// The level as the server prints it between brackets.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Error => "ERROR",
-            Self::Warning => "Warning",
-            Self::Note => "Note",
-            Self::System => "System",
-            Self::Debug => "Debug",
-        }
-    }
-
     /// The level that a word of any producer means: `Note`, `INFO`, `warn`, `FATAL`.
     fn from_word(word: &[u8]) -> Option<Self> {
         const WORDS: [(&str, Level); 12] = [
@@ -61,12 +50,6 @@ impl Level {
             ("notice", Level::Note),
         ];
         WORDS.iter().find(|(known, _)| word.eq_ignore_ascii_case(known.as_bytes())).map(|(_, level)| *level)
-    }
-}
-
-impl fmt::Display for Level {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
     }
 }
 

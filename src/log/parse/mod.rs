@@ -11,4 +11,5 @@ pub mod record;
 pub mod server;
 pub mod stamp;
 pub mod trigger;
+pub mod vocabulary;
 pub mod wsrep;

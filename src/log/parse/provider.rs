@@ -9,6 +9,7 @@ use nom::sequence::preceded;
 
 use super::event::{Event, OptionList};
 use super::fields::{Parsed, after, gtid, quoted, read, seqno_range, split_first, text, uuid};
+use super::vocabulary::GcacheOutcome;
 
 /// Reads `wsrep_load(): loading provider library '…'` (`wsrep-API/v26/wsrep_loader.c`) and
 /// `Loading provider … initial position: …` (`wsrep-lib/src/server_state.cpp`).
@@ -88,18 +89,18 @@ pub fn gcache_recovery(message: &[u8]) -> Option<Event> {
     let range = read(preceded(after("found gapless sequence "), seqno_range), message);
     let begins = |words: &[u8]| message.starts_with(words);
     let outcome = if range.is_some() {
-        "recovered"
+        GcacheOutcome::Recovered
     } else if begins(b"Skipped GCache ring buffer recovery") {
-        "skipped"
+        GcacheOutcome::Skipped
     } else if begins(b"Failed to recover GCache") || begins(b"Recovering GCache ring buffer: Recovery failed") {
-        "failed"
+        GcacheOutcome::Failed
     } else if begins(b"Recovering GCache ring buffer: didn't recover") {
-        "empty"
+        GcacheOutcome::Empty
     } else {
         return None;
     };
     let (first, last) = range.unzip();
-    Some(Event::GcacheRecovery { outcome: outcome.into(), first, last })
+    Some(Event::GcacheRecovery { outcome, first, last })
 }
 
 #[cfg(test)]
@@ -212,18 +213,18 @@ mod tests {
             Some(Event::GcacheRecovery { outcome, first, last }) => Some((outcome, first, last)),
             _ => None,
         };
-        let expected = |word: &str, first, last| Some((word.into(), first, last));
+        let expected = |outcome, first, last| Some((outcome, first, last));
         assert_eq!(
             outcome("Recovering GCache ring buffer: found gapless sequence 2-14"),
-            expected("recovered", Some(2), Some(14))
+            expected(GcacheOutcome::Recovered, Some(2), Some(14))
         );
         assert_eq!(
             outcome("Recovering GCache ring buffer: Recovery failed, need to do full reset."),
-            expected("failed", None, None)
+            expected(GcacheOutcome::Failed, None, None)
         );
         assert_eq!(
             outcome("Skipped GCache ring buffer recovery: could not determine history UUID."),
-            expected("skipped", None, None)
+            expected(GcacheOutcome::Skipped, None, None)
         );
         assert_eq!(outcome("Recovering GCache ring buffer: found 0/2 locked buffers"), None);
     }

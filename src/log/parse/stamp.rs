@@ -46,6 +46,19 @@ impl Stamp {
         self.time.checked_sub_signed(TimeDelta::seconds(offset.into())).unwrap_or(self.time)
     }
 
+    /// `Z`, `+02:00`, or nothing.
+    pub(crate) fn write_zone(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.offset {
+            None => Ok(()),
+            Some(0) => f.write_str("Z"),
+            Some(east) => {
+                let sign = if east < 0 { '-' } else { '+' };
+                let minutes = east.unsigned_abs() / 60;
+                write!(f, "{sign}{:02}:{:02}", minutes / 60, minutes % 60)
+            }
+        }
+    }
+
     /// Seconds and nanoseconds since 1970 in UTC, as journald and fluent-bit keep their time.
     #[must_use]
     pub fn from_unix(seconds: i64, nanos: u32) -> Option<Self> {
@@ -58,15 +71,7 @@ impl fmt::Display for Stamp {
     /// `2026-11-24 07:43:17`, with the fraction and the zone when the line has them.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.time)?;
-        match self.offset {
-            None => Ok(()),
-            Some(0) => f.write_str("Z"),
-            Some(east) => {
-                let sign = if east < 0 { '-' } else { '+' };
-                let minutes = east.unsigned_abs() / 60;
-                write!(f, "{sign}{:02}:{:02}", minutes / 60, minutes % 60)
-            }
-        }
+        self.write_zone(f)
     }
 }
 

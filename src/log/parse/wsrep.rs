@@ -6,15 +6,16 @@ use nom::Parser;
 use nom::branch::alt;
 use nom::bytes::complete::{is_not, tag, take_until, take_while};
 use nom::character::complete::{char, i32 as signed, i64 as signed64, u32 as number32, u64 as number64};
-use nom::combinator::{map, opt, rest};
+use nom::combinator::{map, opt, rest, value};
 use nom::multi::count;
 use nom::sequence::{delimited, preceded, separated_pair, terminated};
 
 use super::event::{Event, Gtid, ViewMember};
 use super::fields::{
     Parsed, address, after, arrow, blank, gtid, line, line_text, number, quoted, read, row, seqno, seqno_range,
-    split_first, split_last, text, uuid, word,
+    split_first, split_last, term, text, uuid, word,
 };
+use super::vocabulary::{JoinerStep, ScriptStep, SstMethod, TransferKind, TransferOutcome, TransferRole};
 
 /// Reads the frame of a view: a line of equals signs, `View:`, then `id:`, `status:`, `final:`, `own_index:` and
 /// `members(n):` with n rows (`wsrep-lib/src/server_state.cpp`). A frame with fewer rows than it announces was cut
@@ -29,7 +30,7 @@ pub fn server_view(message: &[u8]) -> Option<Event> {
     };
     Some(Event::ServerView {
         gtid: read(gtid, field(b"id")?)?,
-        status: text(field(b"status")?),
+        status: term(field(b"status")?),
         is_final: field(b"final")? == b"yes",
         own_index: number(field(b"own_index")?)?,
         members: read(server_members, rest)?,
@@ -61,7 +62,7 @@ pub fn cluster_view(message: &[u8]) -> Option<Event> {
         opt(preceded(tag(", protocol version "), signed)),
     );
     let (gtid, number, status, members, own_index, protocol) = read(parts, message)?;
-    Some(Event::ClusterView { gtid, number, status: text(status), members, own_index, protocol })
+    Some(Event::ClusterView { gtid, number, status: term(status), members, own_index, protocol })
 }
 
 /// Reads `Server status change joined -> synced` (`sql/wsrep_server_service.cc`).
@@ -151,23 +152,23 @@ pub fn code_behind(error: &str) -> Option<i32> {
 }
 
 struct Script {
-    method: CompactString,
-    role: CompactString,
+    method: SstMethod,
+    role: TransferRole,
     address: Option<CompactString>,
 }
 
 fn script(command: &[u8]) -> Option<Script> {
     let (name, arguments) = split_first(command, b" ")?;
-    let method = text(name.strip_prefix(b"wsrep_sst_")?);
+    let method = term(name.strip_prefix(b"wsrep_sst_")?);
     if let Some(role) = argument(command, b"--role") {
-        return Some(Script { method, role, address: argument(command, b"--address") });
+        return Some(Script { method, role: role.as_str().into(), address: argument(command, b"--address") });
     }
     // mysqldump runs on the donor alone, so it is never told a role.
-    if method == "mysqldump" {
-        return Some(Script { method, role: "donor".into(), address: argument(command, b"--address") });
+    if method == SstMethod::Mysqldump {
+        return Some(Script { method, role: TransferRole::Donor, address: argument(command, b"--address") });
     }
     let (role, address) = read(separated_pair(quoted, blank, quoted), arguments)?;
-    matches!(role, b"joiner" | b"donor").then(|| Script { method, role: text(role), address: Some(text(address)) })
+    matches!(role, b"joiner" | b"donor").then(|| Script { method, role: term(role), address: Some(text(address)) })
 }
 
 /// The value behind an option, with or without quotes around it.
@@ -179,11 +180,15 @@ fn argument(command: &[u8], option: &[u8]) -> Option<CompactString> {
 /// Reads `rsync IST started on joiner` and `mariabackup SST completed on donor` of the scripts
 /// (`scripts/wsrep_sst_rsync.sh`, `scripts/wsrep_sst_mariabackup.sh`).
 pub fn sst_stage(message: &[u8]) -> Option<Event> {
-    let transfer = preceded(char(' '), alt((tag("SST"), tag("IST"))));
-    let step = preceded(char(' '), alt((tag("started"), tag("completed"))));
+    let transfer =
+        preceded(char(' '), alt((value(TransferKind::Sst, tag("SST")), value(TransferKind::Ist, tag("IST")))));
+    let step = preceded(
+        char(' '),
+        alt((value(ScriptStep::Started, tag("started")), value(ScriptStep::Completed, tag("completed")))),
+    );
     let role = preceded(tag(" on "), alt((tag("joiner"), tag("donor"))));
     let (method, transfer, step, role) = read((word, transfer, step, role), message)?;
-    Some(Event::SstStage { method: text(method), transfer: text(transfer), step: text(step), role: text(role) })
+    Some(Event::SstStage { method: term(method), transfer, step, role: term(role) })
 }
 
 /// Reads `SST received: <gtid>` (`galera/src/replicator_str.cpp`).
@@ -195,10 +200,10 @@ pub fn sst_received(message: &[u8]) -> Option<Event> {
 /// Reads `SST sent: <gtid>` and `SST sending failed: -32` (`wsrep-lib/src/server_state.cpp`).
 pub fn sst_sent(message: &[u8]) -> Option<Event> {
     if read(preceded(tag("SST sent: "), gtid), message).is_some() {
-        return Some(Event::SstSent { outcome: "complete".into(), code: None });
+        return Some(Event::SstSent { outcome: TransferOutcome::Complete, code: None });
     }
     let code = read(preceded(tag("SST sending failed: "), signed), message)?;
-    Some(Event::SstSent { outcome: "failed".into(), code: Some(code) })
+    Some(Event::SstSent { outcome: TransferOutcome::Failed, code: Some(code) })
 }
 
 /// Reads `IST receiver addr using A`, `Prepared IST receiver for 14-16, listening at: A` and, before 26.4,
@@ -274,13 +279,13 @@ pub fn sst_step(message: &[u8]) -> Option<Event> {
     let first = read(line, message)?;
     let step = first.strip_prefix(b"WSREP_SST: [INFO] ").unwrap_or(first);
     let step = if step.starts_with(b"Proceeding with SST") {
-        "receiving"
+        JoinerStep::Receiving
     } else if step.starts_with(b"Preparing the backup at ") {
-        "preparing"
+        JoinerStep::Preparing
     } else {
         return None;
     };
-    Some(Event::SstStep { step: step.into() })
+    Some(Event::SstStep { step })
 }
 
 /// Reads `IST first seqno 14 not found from cache, falling back to SST` (`galera/src/replicator_str.cpp`).

@@ -1,17 +1,16 @@
 //! Lines that are one JSON object each: Docker's json-file, the PXC operator, the journal's json form, agents written in Go.
 
-use super::Transport;
 use super::envelope::{Envelope, Stream};
-use super::journald;
+use super::{Transport, journald};
 use crate::log::parse::stamp::{self, Stamp};
 use serde_json::{Map, Value};
 use std::borrow::Cow;
 
 /// Where a value stands: the keys from the outside in.
-pub(super) type Place = &'static [&'static str];
+pub(super) type KeyPath = &'static [&'static str];
 
 /// The text, by Go programs and the agents of Elastic, Kolla's fluentd, Loki, Google Cloud, Azure, OpenTelemetry.
-const TEXTS: &[Place] = &[
+const TEXTS: &[KeyPath] = &[
     &["message"],
     &["msg"],
     &["Payload"],
@@ -22,14 +21,14 @@ const TEXTS: &[Place] = &[
     &["body"],
 ];
 
-pub(super) const PODS: &[Place] =
+pub(super) const PODS: &[KeyPath] =
     &[&["kubernetes", "pod_name"], &["kubernetes", "pod", "name"], &["resource", "labels", "pod_name"]];
 
-pub(super) const CONTAINERS: &[Place] =
+pub(super) const CONTAINERS: &[KeyPath] =
     &[&["kubernetes", "container_name"], &["kubernetes", "container", "name"], &["container_name"]];
 
 /// The machine, also by Graylog (`source`, which Filebeat used for the path of the file).
-pub(super) const HOSTS: &[Place] = &[
+pub(super) const HOSTS: &[KeyPath] = &[
     &["kubernetes", "host"],
     &["host", "name"],
     &["host", "hostname"],
@@ -87,12 +86,12 @@ fn text(fields: &Map<String, Value>) -> Option<Cow<'_, str>> {
 }
 
 /// The first name in these places; a path or a sentence is none.
-fn name(fields: &Map<String, Value>, places: &'static [Place]) -> Option<Cow<'static, [u8]>> {
+fn name(fields: &Map<String, Value>, places: &'static [KeyPath]) -> Option<Cow<'static, [u8]>> {
     let name = strings(fields, places).find(|text| !text.contains(['/', ' ']))?;
     Some(Cow::Owned(name.as_bytes().to_vec()))
 }
 
-fn strings<'a>(fields: &'a Map<String, Value>, places: &'static [Place]) -> impl Iterator<Item = &'a str> {
+fn strings<'a>(fields: &'a Map<String, Value>, places: &'static [KeyPath]) -> impl Iterator<Item = &'a str> {
     places.iter().filter_map(|place| {
         let (first, inner) = place.split_first()?;
         inner.iter().try_fold(fields.get(*first)?, |value, key| value.get(key))?.as_str()

@@ -9,20 +9,29 @@ use super::site::{self, Site};
 use super::{Found, access, certificates, clock, file, option, port, space, status};
 use crate::node::certificate::{read_certificates, read_key};
 use crate::node::configuration::value::size;
+use crate::rules::claim::{About, OfCluster, OfNode};
 
 /// Looks on these of the machine's nodes; `whole` says that there are no others to look at.
 pub fn look(look: &Question<'_>, nodes: &[String], whole: bool) -> Found {
     let sites: Vec<&Site> = look.world.sites.iter().filter(|site| nodes.contains(&site.name)).collect();
-    if let Some(found) = look.at_all(&sites, whole) {
-        return found;
+    match look.claim.claim.about {
+        About::Cluster(claim) => look.at_all(claim, &sites, whole),
+        About::Node(_) if sites.is_empty() => {
+            from_elsewhere(&format!("{} can't be looked at from here", look.claim.claim.name))
+        }
+        About::Way(claim) if sites.is_empty() => from_elsewhere(&look.from(claim, None).why),
+        About::Node(claim) => worst(sites.iter().map(|site| look.at(claim, site)), whole),
+        About::Way(claim) => worst(sites.iter().map(|site| look.from(claim, Some(site))), whole),
     }
-    if sites.is_empty() {
-        let place = site::host_name();
-        let found = look.from(None);
-        return Found::unknown(format!("seen from {place}, which is none of the nodes: {}", found.why));
-    }
-    let found = sites.iter().map(|site| look.at(site)).reduce(worse);
-    match found.unwrap_or_else(|| Found::unknown("there is no node to look at")) {
+}
+
+fn from_elsewhere(why: &str) -> Found {
+    Found::unknown(format!("seen from {}, which is none of the nodes: {why}", site::host_name()))
+}
+
+/// One answer from those of several nodes.
+fn worst(found: impl Iterator<Item = Found>, whole: bool) -> Found {
+    match found.reduce(worse).unwrap_or_else(|| Found::unknown("there is no node to look at")) {
         Found { holds: Some(false), why } if !whole => Found::unknown(format!("{why}; look at the other nodes, too")),
         found => found,
     }
@@ -31,12 +40,14 @@ pub fn look(look: &Question<'_>, nodes: &[String], whole: bool) -> Found {
 /// The programs that a look runs on its way.
 pub fn commands(look: &Question<'_>, nodes: &[String]) -> Vec<Launch> {
     let sites = look.world.sites.iter().filter(|site| nodes.contains(&site.name));
-    match look.claim.claim.name {
-        "cluster-incomplete" | "no-primary" => {
+    match look.claim.claim.about {
+        About::Cluster(OfCluster::ClusterIncomplete | OfCluster::NoPrimary) => {
             sites.flat_map(|site| status::question(site, look.world.limit)).collect()
         }
-        "clock-off" => vec![clock::question()],
-        "cipher-unknown" => sites.filter_map(|site| Some(option::ciphers(site, look.logged(0)).ok()?.1)).collect(),
+        About::Cluster(OfCluster::ClockOff) => vec![clock::question()],
+        About::Node(OfNode::CipherUnknown) => {
+            sites.filter_map(|site| Some(option::ciphers(site, look.logged(0)).ok()?.1)).collect()
+        }
         _ => Vec::new(),
     }
 }
@@ -53,25 +64,24 @@ fn worse(one: Found, other: Found) -> Found {
 
 impl Question<'_> {
     /// Claims about the nodes together.
-    fn at_all(&self, sites: &[&Site], whole: bool) -> Option<Found> {
-        let found = match self.claim.claim.name {
-            "cluster-name-differs" => return Some(option::cluster_names(sites, whole, &self.logged_all())),
-            "cluster-incomplete" => return Some(status::incomplete(sites, whole, self.world.limit)),
-            "no-primary" => status::none_is_primary(sites, self.world.limit),
-            "no-server-running" => status::none_runs(sites),
-            "clock-off" => return Some(clock::is_off(self.world.limit)),
-            _ => return None,
+    fn at_all(&self, claim: OfCluster, sites: &[&Site], whole: bool) -> Found {
+        let found = match claim {
+            OfCluster::ClusterNameDiffers => return option::cluster_names(sites, whole, &self.logged_all()),
+            OfCluster::ClusterIncomplete => return status::incomplete(sites, whole, self.world.limit),
+            OfCluster::NoPrimary => status::none_is_primary(sites, self.world.limit),
+            OfCluster::NoServerRunning => status::none_runs(sites),
+            OfCluster::ClockOff => return clock::is_off(self.world.limit),
         };
-        Some(match found {
+        match found {
             Found { holds: Some(true), why } if !whole => {
                 Found::unknown(format!("{why}; look at the other nodes, too"))
             }
             found => found,
-        })
+        }
     }
 
     /// Claims about one node.
-    fn at(&self, site: &Site) -> Found {
+    fn at(&self, claim: OfNode, site: &Site) -> Found {
         let (first, second) = (self.path(site, 0), self.path(site, 1));
         let paths = match (&first, &second) {
             (Err(found), _) | (_, Err(found)) if self.is_about_files() => return found.clone(),
@@ -84,41 +94,40 @@ impl Question<'_> {
             Some(user) => self.or_forbidden_otherwise(judge(&user, path), path),
             None => Found::unknown("the server's user is not known"),
         };
-        match self.claim.claim.name {
-            "certificate-expired" => certificates::expired(path, is_bundle, now),
-            "certificate-malformed" => certificates::malformed(path, read_certificates),
-            "certificate-not-yet-valid" => certificates::not_yet_valid(path, now),
-            "certificate-untrusted" => self.untrusted(site, path, other),
-            "certificate-weak" => certificates::weak(path, &[&self.bundle(site, path)], now),
-            "certificate-wrong-usage" => certificates::wrong_usage(path, &[&self.bundle(site, path)], now),
-            "cipher-unknown" => option::cipher_unknown(site, self.logged(0), limit),
-            "disk-full" => space::full(path),
-            "file-missing" => file::missing(path),
-            "file-open-to-others" => access::open_to_others(path),
-            "file-system-read-only" => space::read_only(path),
-            "file-unreadable" => as_user(access::unreadable),
-            "file-unwritable" => as_user(access::unwritable),
-            "gcache-does-not-fit" => self.gcache(site, path),
-            "inodes-full" => space::inodes_full(path),
-            "key-encrypted" => certificates::encrypted(path, site.now("socket.ssl_password_file", "")),
-            "key-malformed" => certificates::malformed(path, read_key),
-            "key-mismatch" => certificates::mismatch(path, other),
-            "limit-below" => {
+        match claim {
+            OfNode::CertificateExpired => certificates::expired(path, is_bundle, now),
+            OfNode::CertificateMalformed => certificates::malformed(path, read_certificates),
+            OfNode::CertificateNotYetValid => certificates::not_yet_valid(path, now),
+            OfNode::CertificateUntrusted => self.untrusted(site, path, other),
+            OfNode::CertificateWeak => certificates::weak(path, &[&self.bundle(site, path)], now),
+            OfNode::CertificateWrongUsage => certificates::wrong_usage(path, &[&self.bundle(site, path)], now),
+            OfNode::CipherUnknown => option::cipher_unknown(site, self.logged(0), limit),
+            OfNode::DiskFull => space::full(path),
+            OfNode::FileMissing => file::missing(path),
+            OfNode::FileOpenToOthers => access::open_to_others(path),
+            OfNode::FileSystemReadOnly => space::read_only(path),
+            OfNode::FileUnreadable => as_user(access::unreadable),
+            OfNode::FileUnwritable => as_user(access::unwritable),
+            OfNode::GcacheDoesNotFit => self.gcache(site, path),
+            OfNode::InodesFull => space::inodes_full(path),
+            OfNode::KeyEncrypted => certificates::encrypted(path, site.now("socket.ssl_password_file", "")),
+            OfNode::KeyMalformed => certificates::malformed(path, read_key),
+            OfNode::KeyMismatch => certificates::mismatch(path, other),
+            OfNode::LimitBelow => {
                 status::limit_below(site, self.logged(0).unwrap_or_default(), self.logged(1).unwrap_or_default())
             }
-            "option-bad" => option::bad(site, self.logged(0), self.logged(1)),
-            "option-unknown" => option::unknown(site, self.logged(0)),
-            "option-set" => match self.logged(0) {
+            OfNode::OptionBad => option::bad(site, self.logged(0), self.logged(1)),
+            OfNode::OptionUnknown => option::unknown(site, self.logged(0)),
+            OfNode::OptionSet => match self.logged(0) {
                 Some(name) => option::set(site, name, self.logged(1)),
                 None => Found::unknown("the log does not name the option"),
             },
-            "port-taken" => self.port_taken(site),
-            "program-missing" => match self.logged(0) {
+            OfNode::PortTaken => self.port_taken(site),
+            OfNode::ProgramMissing => match self.logged(0) {
                 Some(name) => option::program_missing(name),
                 None => Found::unknown("the log does not name the program"),
             },
-            "sst-method-missing" => option::method_missing(site, self.logged(0)),
-            _ => self.from(Some(site)),
+            OfNode::SstMethodMissing => option::method_missing(site, self.logged(0)),
         }
     }
 

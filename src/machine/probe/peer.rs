@@ -8,22 +8,22 @@ use super::question::Question;
 use super::site::{self, Site};
 use super::{Found, file, name};
 use crate::node::certificate::{read_certificates, read_key};
+use crate::rules::claim::OfWay;
 
 impl Question<'_> {
     /// Claims about the way to others, from a node or from anywhere.
-    pub fn from(&self, site: Option<&Site>) -> Found {
-        match self.claim.claim.name {
-            "address-not-local" => match self.logged(0).map(port::parts) {
+    pub fn from(&self, claim: OfWay, site: Option<&Site>) -> Found {
+        match claim {
+            OfWay::AddressNotLocal => match self.logged(0).map(port::parts) {
                 Some((host, _)) if site::is_own(host) => Found::no(format!("{host} is an address of this machine")),
                 Some((host, _)) => Found::yes(format!("{host} is no address of this machine")),
                 None => Found::unknown("the address is not known"),
             },
-            "name-unresolvable" => self.names(site),
-            "port-blocked" => self.ports(site, |reached| matches!(reached, Reached::Silent(_))),
-            "port-refused" => self.ports(site, |reached| *reached == Reached::Refused),
-            "port-unreachable" => self.ports(site, |reached| *reached != Reached::Open),
-            "tls-fails" => self.handshake(site),
-            other => Found::unknown(format!("{other} can't be looked at from here")),
+            OfWay::NameUnresolvable => self.names(site),
+            OfWay::PortBlocked => self.ports(site, |reached| matches!(reached, Reached::Silent(_))),
+            OfWay::PortRefused => self.ports(site, |reached| *reached == Reached::Refused),
+            OfWay::PortUnreachable => self.ports(site, |reached| *reached != Reached::Open),
+            OfWay::TlsFails => self.handshake(site),
         }
     }
 

@@ -18,7 +18,7 @@ use crate::engine::scan::block::Scanned;
 use crate::engine::scan::scanner::Scanner;
 use crate::engine::scan::unwrap::unwrapped;
 use crate::log::parse::event::Event;
-use crate::log::parse::head::{Head, parse_head};
+use crate::log::parse::head::{Head, Level, parse_head};
 use crate::log::parse::record::records;
 use crate::rules::schema::{Risk, Severity};
 use crate::rules::table::{Subject, Table};
@@ -49,7 +49,7 @@ pub struct Message {
     /// Its first line; empty for a rule or an event that was asked for by name.
     pub text: String,
     pub printed_by: String,
-    pub level: Option<&'static str>,
+    pub level: Option<Level>,
     pub normal: Normal,
     /// What the rules and events that know it say, the gravest first.
     pub meanings: Vec<Meaning>,
@@ -201,7 +201,7 @@ fn explained(scanner: &Scanner, pasted: &Pasted) -> Message {
     Message {
         text: printable(&cut(if pasted.bare { pasted.message.as_bytes() } else { first_line(&pasted.record) })),
         printed_by: printed.as_ref().map_or_else(|| by_source(&meanings), printer::name),
-        level: printed.and_then(|head| head.level).map(|level| level.name()),
+        level: printed.and_then(|head| head.level),
         normal: normal(&meanings),
         used_by: users(table, &subjects, &meanings),
         nearest: if meanings.is_empty() { nearest::nearest(table, &pasted.message) } else { Vec::new() },

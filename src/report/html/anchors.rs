@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::document::story::Place;
+use crate::document::story::LogPosition;
 use crate::report::ticket::Ticket;
 
 /// The lines that can be linked to.
@@ -35,7 +35,7 @@ impl<'a> Anchors<'a> {
         self.id(input, line).map(|id| format!("#{id}"))
     }
 
-    pub fn link_to(&self, place: &Place) -> Option<String> {
+    pub fn link_to(&self, place: &LogPosition) -> Option<String> {
         self.link(&place.input, place.line)
     }
 }

@@ -28,7 +28,7 @@ pub fn diagnosis(ticket: &Ticket, one: &Diagnosis, anchors: &Anchors<'_>) -> Mar
                 h3 { span.rank.(severity(one.severity)) { (one.rank) } (one.title) }
                 p.line {
                     (severity(one.severity)) ", " (format!("{:.0} %", one.confidence * 100.0)) " sure, " (node(one)) ", "
-                    (span(one.first_seen.as_deref(), one.last_seen.as_deref()))
+                    (span(one.first_seen, one.last_seen))
                     @if one.count > 1 { ", " (one.count) " times" }
                 }
             }

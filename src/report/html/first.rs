@@ -60,7 +60,7 @@ fn facts(first: &Diagnosis) -> Markup {
     html! {
         dl.facts {
             div { dt { "Node" } dd { (node(first)) } }
-            div { dt { "Time in the log" } dd { (span(first.first_seen.as_deref(), first.last_seen.as_deref())) } }
+            div { dt { "Time in the log" } dd { (span(first.first_seen, first.last_seen)) } }
             @if let Some(recovery) = first.recovery() { div { dt { "Since then" } dd { (recovery) } } }
             div { dt { "Confidence" } dd { (format!("{:.0} %", first.confidence * 100.0)) } }
         }

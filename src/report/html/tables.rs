@@ -30,7 +30,7 @@ pub fn story(document: &Document) -> Markup {
                 @if earlier > 0 { p.hint { (earlier) " earlier events are left out: the JSON report has them all." } }
                 table data-filter="events" {
                     thead { tr { th scope="col" { "Time of the cluster" } th scope="col" { "What stands out" } } }
-                    tbody { @for one in &all[earlier..] { tr { td.time { (time(one.at.as_deref())) } td { (one.text) } } } }
+                    tbody { @for one in &all[earlier..] { tr { td.time { (time(one.at)) } td { (one.text) } } } }
                 }
             }
         }
@@ -53,7 +53,7 @@ pub fn incidents(document: &Document) -> Markup {
                 tbody {
                     @for one in &document.incidents {
                         tr {
-                            td.time { (span(one.from.as_deref(), one.to.as_deref())) }
+                            td.time { (span(one.from, one.to)) }
                             td { (one.nodes.join(", ")) }
                             td { a href=(format!("#diagnosis-{}", one.root)) { (one.root) ". " (one.title) } }
                             td.count { (one.symptoms) }
@@ -136,7 +136,7 @@ fn lives(node: &NodeLife, known: Option<&Node>) -> Markup {
                         @for life in &node.lifetimes[earlier..] {
                             tr {
                                 @for place in [&life.started, &life.synced, &life.ended] {
-                                    td.time { (place.as_ref().map_or_else(|| "-".to_owned(), |place| time(place.at.as_deref()))) }
+                                    td.time { (place.as_ref().map_or_else(|| "-".to_owned(), |place| time(place.at))) }
                                 }
                                 td { (life.ending) @if let Some(detail) = &life.detail { ", " (cut(detail, MESSAGE)) } }
                                 td { @if let Some(error) = &life.last_error { code { (cut(&error.text, 200)) } } }
@@ -212,7 +212,7 @@ pub fn inputs(ticket: &Ticket) -> Markup {
                             @if let Some(file) = stored { br; code.checksum { (file.sha256) } }
                             @for problem in &input.problems { br; span.problem { (problem) } }
                         }
-                        td.time { (span(input.first_time.as_deref(), input.last_time.as_deref())) }
+                        td.time { (span(input.first_time, input.last_time)) }
                         td.count { (input.lines) }
                         td.count {
                             (size(input.bytes))

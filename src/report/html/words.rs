@@ -1,8 +1,9 @@
 //! How things read on the page.
 
+use crate::document::moment::Moment;
 use crate::document::standing::Nothing;
 use crate::document::step::Stage;
-use crate::document::{Diagnosis, Document, EvidenceRole, Verdict, short_time};
+use crate::document::{Diagnosis, Document, EvidenceRole, Verdict};
 use crate::rules::schema::{Risk, Severity};
 
 pub fn verdict(verdict: Verdict) -> &'static str {
@@ -74,17 +75,16 @@ pub fn node(diagnosis: &Diagnosis) -> String {
 }
 
 /// A time of the document without its fraction.
-pub fn time(time: Option<&str>) -> String {
-    time.map_or_else(|| "unknown".to_owned(), short_time)
+pub fn time(time: Option<Moment>) -> String {
+    time.map_or_else(|| "unknown".to_owned(), Moment::short)
 }
 
 /// From and to, the day only once.
-pub fn span(from: Option<&str>, to: Option<&str>) -> String {
-    let (first, last) = (time(from), time(to));
-    match last.split_once(' ') {
-        _ if first == last || to.is_none() => first,
-        Some((day, clock)) if first.starts_with(day) => format!("{first} to {clock}"),
-        _ => format!("{first} to {last}"),
+pub fn span(from: Option<Moment>, to: Option<Moment>) -> String {
+    match (from, to) {
+        (Some(from), _) => from.span_to(to),
+        (None, Some(_)) => format!("{} to {}", time(from), time(to)),
+        (None, None) => time(None),
     }
 }
 
@@ -117,9 +117,12 @@ mod tests {
     #[test]
     fn spans_name_the_day_once() {
         let day = "2026-11-24T07:48:40.123";
-        assert_eq!(span(Some(day), Some("2026-11-24T07:49:13")), "2026-11-24 07:48:40 to 07:49:13");
-        assert_eq!(span(Some(day), Some("2026-11-25T07:49:13")), "2026-11-24 07:48:40 to 2026-11-25 07:49:13");
-        assert_eq!(span(Some(day), None), "2026-11-24 07:48:40");
+        assert_eq!(span(Moment::read(day), Moment::read("2026-11-24T07:49:13")), "2026-11-24 07:48:40 to 07:49:13");
+        assert_eq!(
+            span(Moment::read(day), Moment::read("2026-11-25T07:49:13")),
+            "2026-11-24 07:48:40 to 2026-11-25 07:49:13"
+        );
+        assert_eq!(span(Moment::read(day), None), "2026-11-24 07:48:40");
         assert_eq!(span(None, None), "unknown");
     }
 

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::kind::Kind;
 use super::{Origin, Secrets};
+use crate::document::moment::Moment;
 use crate::log::parse::places;
 use crate::log::parse::places::statement::Statement;
 
@@ -89,6 +90,8 @@ impl Secrets {
             return;
         }
         match value {
+            // A time must be read back, even where a node is called like its year.
+            Value::String(text) if Moment::read(text).is_some() => {}
             Value::String(text) if LINES.contains(&key) => *text = self.redact(text),
             Value::String(text) if COMMANDS.contains(&key) => *text = in_shell(&self.redact_text(text, true)),
             Value::String(text) => *text = self.redact_text(text, SETTINGS.contains(&key)),
@@ -114,7 +117,9 @@ impl Secrets {
     /// What is known and still stands in data that were redacted.
     fn add_left(&self, key: &str, value: &Value, left: &mut BTreeSet<String>) {
         match value {
-            Value::String(text) if !FIXED.contains(&key) => left.extend(self.stands_in(text)),
+            Value::String(text) if !FIXED.contains(&key) && Moment::read(text).is_none() => {
+                left.extend(self.stands_in(text))
+            }
             Value::Array(list) => list.iter().for_each(|one| self.add_left(key, one, left)),
             Value::Object(fields) if !is_fixed(key, value) => {
                 fields.iter().for_each(|(key, value)| self.add_left(key, value, left));

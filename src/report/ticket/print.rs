@@ -6,6 +6,7 @@
 use std::io::{self, Write};
 
 use crate::document::Diagnosis;
+use crate::document::moment::Moment;
 use crate::document::step::Stage;
 use crate::report::markdown::{
     escaped, fenced, nothing_found, risk, severity, verdict, write_diagnosis, write_incidents, write_missing,
@@ -77,7 +78,7 @@ fn page(out: &mut Vec<u8>, ticket: &Ticket, extent: Extent) -> io::Result<()> {
 
 /// Cause, node, time, proof and the next command.
 fn summary(out: &mut Vec<u8>, first: &Diagnosis) -> io::Result<()> {
-    let time = first.first_seen.as_deref().unwrap_or("time unknown");
+    let time = Moment::written_or(first.first_seen, "time unknown");
     let confidence = first.confidence * 100.0;
     writeln!(out, "**{}**\n", escaped(&first.title))?;
     writeln!(out, "{}\n", escaped(&first.cause))?;
@@ -182,8 +183,8 @@ fn write_inputs(out: &mut Vec<u8>, ticket: &Ticket) -> io::Result<()> {
             "| {} | {} | {} | {} | {sum} | {} |",
             escaped(&input.name),
             input.lines,
-            cell(&input.first_time),
-            cell(&input.last_time),
+            escaped(&Moment::written_or(input.first_time, "-")),
+            escaped(&Moment::written_or(input.last_time, "-")),
             escaped(&input.problems.join("; ")),
         )?;
     }

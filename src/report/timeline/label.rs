@@ -1,8 +1,9 @@
 //! A few words for each event, and the state that a node is in after it.
 
-use super::Names;
 use super::transfer::{Ends, said_by_all};
+use super::{Names, Phase, RowKind};
 use crate::log::parse::event::{Event, ViewMember};
+use crate::log::parse::vocabulary::ViewStatus;
 
 /// A member whose name is not printed any more.
 const GONE: &str = "(left)";
@@ -18,7 +19,7 @@ pub struct Telling<'a> {
 
 impl Telling<'_> {
     /// Kind and words of a row; `None` for events that the story does not tell.
-    pub fn label(&self, event: &Event) -> Option<(&'static str, String)> {
+    pub fn label(&self, event: &Event) -> Option<(RowKind, String)> {
         process(event)
             .or_else(|| state(event))
             .or_else(|| view(event, self))
@@ -29,18 +30,18 @@ impl Telling<'_> {
 }
 
 /// The state of the node after the event, as the log writes it.
-pub fn state_after(event: &Event) -> Option<String> {
+pub fn state_after(event: &Event) -> Option<Phase> {
     match event {
-        Event::Shift { to, .. } | Event::Restored { to, .. } => Some(to.to_string()),
-        Event::ServerStart { .. } => Some("STARTING".to_owned()),
+        Event::Shift { to, .. } | Event::Restored { to, .. } => Some(Phase::Logged(to.clone())),
+        Event::ServerStart { .. } => Some(Phase::Starting),
         Event::ShutdownComplete | Event::Aborting | Event::Crash { .. } | Event::ProcessEnded { .. } => {
-            Some("DOWN".to_owned())
+            Some(Phase::Down)
         }
         _ => None,
     }
 }
 
-fn process(event: &Event) -> Option<(&'static str, String)> {
+fn process(event: &Event) -> Option<(RowKind, String)> {
     let text = match event {
         Event::ServerStart { version, .. } => format!("start {}", version.split('-').next().unwrap_or(version)),
         Event::ServerReady { .. } => "ready for connections".to_owned(),
@@ -59,7 +60,7 @@ fn process(event: &Event) -> Option<(&'static str, String)> {
         Event::InactiveCheck { seconds } => format!("did not run for {seconds} s"),
         _ => return None,
     };
-    Some(("process", text))
+    Some((RowKind::Process, text))
 }
 
 /// A node without a state file prints a state of zeros that is safe to bootstrap from, which it is only when the
@@ -74,7 +75,7 @@ fn saved_state(uuid: &str, seqno: i64, safe: Option<u8>) -> String {
     }
 }
 
-fn state(event: &Event) -> Option<(&'static str, String)> {
+fn state(event: &Event) -> Option<(RowKind, String)> {
     let text = match event {
         Event::Shift { from, to, seqno } => format!("{from} -> {to} ({seqno})"),
         Event::Restored { from, to, seqno } => format!("{from} -> {to} again ({seqno})"),
@@ -82,13 +83,13 @@ fn state(event: &Event) -> Option<(&'static str, String)> {
         Event::PrimaryNotReached => "NO PRIMARY COMPONENT reached".to_owned(),
         _ => return None,
     };
-    Some(("state", text))
+    Some((RowKind::State, text))
 }
 
-fn view(event: &Event, telling: &Telling) -> Option<(&'static str, String)> {
+fn view(event: &Event, telling: &Telling) -> Option<(RowKind, String)> {
     let names = telling.names;
     let text = match event {
-        Event::GcommView { status, .. } if status == "PRIM" || status == "NON_PRIM" => members(event, telling)?,
+        Event::GcommView { status: ViewStatus::Primary | ViewStatus::NonPrimary, .. } => members(event, telling)?,
         Event::ClusterView { status, members, number, .. } => format!("view {number} {status}: {members} nodes"),
         Event::Component { bootstrap: true, members, .. } => format!("primary component of {members} BOOTSTRAPPED"),
         Event::NoPrimaryPeers => "no member comes from a primary component".to_owned(),
@@ -99,7 +100,7 @@ fn view(event: &Event, telling: &Telling) -> Option<(&'static str, String)> {
         Event::GroupMismatch { peer_group, .. } => format!("refuses group {peer_group}"),
         _ => return None,
     };
-    Some(("view", text))
+    Some((RowKind::View, text))
 }
 
 /// Group communication often leaves its list of the new ones empty: then the view before tells who they are.
@@ -125,7 +126,7 @@ fn members(event: &Event, telling: &Telling) -> Option<String> {
     Some(text)
 }
 
-fn transfer(event: &Event, ends: &Ends) -> Option<(&'static str, String)> {
+fn transfer(event: &Event, ends: &Ends) -> Option<(RowKind, String)> {
     let name = |end: &Option<String>| end.clone().unwrap_or_else(|| GONE.to_owned());
     let (from, to) = (name(&ends.from), name(&ends.to));
     let text = match event {
@@ -149,31 +150,33 @@ fn transfer(event: &Event, ends: &Ends) -> Option<(&'static str, String)> {
         Event::IstFirstMissing { seqno } => format!("IST impossible: {seqno} not in gcache"),
         _ => return None,
     };
-    Some(("transfer", text))
+    Some((RowKind::Transfer, text))
 }
 
-fn other(event: &Event) -> Option<(&'static str, String)> {
+fn other(event: &Event) -> Option<(RowKind, String)> {
     let (kind, text) = match event {
         Event::Vote { name, error, step, .. } => {
-            ("vote", format!("{name} {step} vote: {}", error.as_deref().unwrap_or_default().trim()))
+            (RowKind::Vote, format!("{name} {step} vote: {}", error.as_deref().unwrap_or_default().trim()))
         }
-        Event::VoteResult { winner, .. } => ("vote", format!("vote won by {winner}")),
+        Event::VoteResult { winner, .. } => (RowKind::Vote, format!("vote won by {winner}")),
         Event::Inconsistent { gtid } => (
-            "vote",
+            RowKind::Vote,
             gtid.as_ref().map_or_else(|| "INCONSISTENT".to_owned(), |gtid| format!("INCONSISTENT at {}", gtid.seqno)),
         ),
-        Event::ApplierError { error, .. } => ("vote", format!("applier: {}", error.as_deref().unwrap_or("failed"))),
-        Event::Desync { name, .. } => ("flow", format!("{name} desyncs")),
-        Event::Resync { name, .. } => ("flow", format!("{name} resyncs")),
-        Event::ProviderPaused { .. } => ("flow", "provider paused".to_owned()),
-        Event::ProviderResumed => ("flow", "provider resumed".to_owned()),
+        Event::ApplierError { error, .. } => {
+            (RowKind::Vote, format!("applier: {}", error.as_deref().unwrap_or("failed")))
+        }
+        Event::Desync { name, .. } => (RowKind::Flow, format!("{name} desyncs")),
+        Event::Resync { name, .. } => (RowKind::Flow, format!("{name} resyncs")),
+        Event::ProviderPaused { .. } => (RowKind::Flow, "provider paused".to_owned()),
+        Event::ProviderResumed => (RowKind::Flow, "provider resumed".to_owned()),
         _ => return None,
     };
     Some((kind, text))
 }
 
 /// What comes and goes between two nodes: it is much, and only what came of it makes the story.
-fn link(event: &Event, names: &Names<'_>) -> Option<(&'static str, String)> {
+fn link(event: &Event, names: &Names<'_>) -> Option<(RowKind, String)> {
     let text = match event {
         Event::ConnectionEstablished { peer, address } => format!("connected to {} at {address}", names.of(peer)),
         Event::ConnectFailed { reason } => format!("cannot connect: {reason}"),
@@ -188,5 +191,5 @@ fn link(event: &Event, names: &Names<'_>) -> Option<(&'static str, String)> {
         }
         _ => return None,
     };
-    Some(("link", text))
+    Some((RowKind::Link, text))
 }

@@ -12,14 +12,14 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::document::Document;
-use crate::document::moment_of;
+use crate::document::moment::Moment;
 use crate::document::printable::printable;
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::track::Tracked;
 use crate::engine::cluster::whose::NamesById;
-use crate::engine::diagnose::assemble::time_text;
-use crate::engine::diagnose::story::moment_text;
 use crate::log::parse::event::{Event, ViewMember};
+use crate::log::parse::vocabulary::{MemberState, ViewStatus};
+use crate::log::words::words;
 use label::Telling;
 use shared::{Entry, merged};
 use transfer::{Columns, Ends, Transfers, said_by_all};
@@ -27,8 +27,28 @@ use transfer::{Columns, Ends, Transfers, said_by_all};
 /// The name of this contract.
 pub const SCHEMA: &str = "galera-rca/timeline/1";
 
-/// The kinds of rows.
-pub const KINDS: &[&str] = &["process", "state", "view", "transfer", "vote", "link", "flow", "diagnosis"];
+words! {
+    /// What a row is about.
+    pub enum RowKind {
+        Process = "process",
+        State = "state",
+        View = "view",
+        Transfer = "transfer",
+        Vote = "vote",
+        Link = "link",
+        Flow = "flow",
+        Diagnosis = "diagnosis",
+    }
+}
+
+words! {
+    /// A node's state: as its log writes it, or before and after the time in which it writes one.
+    pub enum Phase {
+        Starting = "STARTING",
+        Down = "DOWN",
+        _ => Logged(MemberState),
+    }
+}
 
 /// All rows, in order of corrected time.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
@@ -64,12 +84,12 @@ pub struct Column {
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 pub struct Row {
     /// Corrected time, without zone; never earlier than that of the row before.
-    pub at: Option<String>,
+    pub at: Option<Moment>,
     /// The time as the log prints it.
-    pub printed: Option<String>,
+    pub printed: Option<Moment>,
     pub node: String,
     /// `process`, `state`, `view`, `transfer`, `vote`, `link`, `flow` or `diagnosis`.
-    pub kind: &'static str,
+    pub kind: RowKind,
     pub text: String,
     /// The donor of a transfer, where the log names it.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -81,16 +101,14 @@ pub struct Row {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub confirmed_by: Vec<String>,
     /// The node's state after this row, as the log writes it: `SYNCED`, `DONOR/DESYNCED`, `DOWN`…
-    pub state: Option<String>,
+    pub state: Option<Phase>,
     /// How often it happened in a row.
     pub count: u64,
     /// Corrected time of the last of several.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub last: Option<String>,
+    pub last: Option<Moment>,
     pub input: String,
     pub line: u64,
-    #[serde(skip)]
-    moment: Option<NaiveDateTime>,
 }
 
 impl Row {
@@ -148,13 +166,13 @@ fn entries_of(log: &Log, names: &Names<'_>, columns: &Columns) -> Vec<Entry> {
     let mut entries: Vec<Entry> = Vec::new();
     let mut transfers = Transfers::new(log, columns);
     let mut members: Vec<ViewMember> = Vec::new();
-    let mut state: Option<String> = None;
+    let mut state: Option<Phase> = None;
     let mut latest: Option<NaiveDateTime> = None;
     for tracked in log.track.in_order() {
-        if ended_unseen(&tracked.event, state.as_deref()) {
+        if ended_unseen(&tracked.event, state.as_ref()) {
             latest = latest.max(log.moment(tracked.time));
-            let words = ("process", "DIED, no end in the log".to_owned());
-            let died = row(log, tracked, latest, words, Ends::default(), Some("DOWN".to_owned()));
+            let words = (RowKind::Process, "DIED, no end in the log".to_owned());
+            let died = row(log, tracked, latest, words, Ends::default(), Some(Phase::Down));
             entries.push(Entry::new(died, None));
         }
         if let Some(next) = label::state_after(&tracked.event) {
@@ -176,15 +194,16 @@ fn entries_of(log: &Log, names: &Names<'_>, columns: &Columns) -> Vec<Entry> {
 }
 
 /// A server starts while the log still has it as a running member: it was killed, or lost its machine.
-fn ended_unseen(event: &Event, state: Option<&str>) -> bool {
-    matches!(event, Event::ServerStart { .. }) && !matches!(state, None | Some("DOWN" | "STARTING" | "CLOSED"))
+fn ended_unseen(event: &Event, state: Option<&Phase>) -> bool {
+    matches!(event, Event::ServerStart { .. })
+        && !matches!(state, None | Some(Phase::Down | Phase::Starting | Phase::Logged(MemberState::Closed)))
 }
 
 /// The members of the last view, so that the next one tells who is new.
 fn members_after(event: &Event, members: &mut Vec<ViewMember>) {
     match event {
         Event::ServerStart { .. } => members.clear(),
-        Event::GcommView { status, members: now, .. } if status == "PRIM" || status == "NON_PRIM" => {
+        Event::GcommView { status: ViewStatus::Primary | ViewStatus::NonPrimary, members: now, .. } => {
             members.clone_from(now);
         }
         _ => {}
@@ -195,14 +214,14 @@ fn row(
     log: &Log,
     tracked: &Tracked,
     at: Option<NaiveDateTime>,
-    (kind, text): (&'static str, String),
+    (kind, text): (RowKind, String),
     ends: Ends,
-    state: Option<String>,
+    state: Option<Phase>,
 ) -> Row {
     let repeated = tracked.count > 1;
     Row {
-        at: at.map(moment_text),
-        printed: tracked.time.map(time_text),
+        at: at.map(Moment::from),
+        printed: tracked.time.map(Moment::from),
         node: printable(log.name().as_bytes()),
         kind,
         text,
@@ -211,10 +230,9 @@ fn row(
         confirmed_by: Vec::new(),
         state,
         count: tracked.count,
-        last: log.moment(tracked.last).filter(|_| repeated).map(moment_text),
+        last: log.moment(tracked.last).filter(|_| repeated).map(Moment::from),
         input: log.files.get(tracked.file).map_or_else(String::new, |file| printable(file.path.as_bytes())),
         line: tracked.line,
-        moment: at,
     }
 }
 
@@ -225,13 +243,13 @@ fn mark_diagnoses(logs: &[&Log], document: &Document, entries: &mut [Vec<Entry>]
         let Some((log, entries)) = logs.iter().zip(&mut *entries).find(|(log, _)| log.name() == line.node) else {
             continue;
         };
-        let printed = line.time.clone();
-        let moment = printed.as_deref().and_then(moment_of).map(|moment| log.clock.correct(moment));
+        let printed = line.time;
+        let moment = printed.map(Moment::instant).map(|moment| log.clock.correct(moment));
         let row = Row {
-            at: moment.map(moment_text),
+            at: moment.map(Moment::from),
             printed,
             node: line.node.clone(),
-            kind: "diagnosis",
+            kind: RowKind::Diagnosis,
             text: format!("#{} {}", diagnosis.rank, diagnosis.title),
             from: None,
             to: None,
@@ -241,9 +259,8 @@ fn mark_diagnoses(logs: &[&Log], document: &Document, entries: &mut [Vec<Entry>]
             last: None,
             input: line.input.clone(),
             line: line.line,
-            moment,
         };
-        let place = entries.partition_point(|entry| entry.row.moment <= moment);
+        let place = entries.partition_point(|entry| entry.row.at <= row.at);
         entries.insert(place, Entry::new(row, None));
     }
 }

@@ -5,9 +5,12 @@ mod arrow;
 use std::io::{self, Write};
 
 use anstyle::{AnsiColor, Style};
+use chrono::NaiveDate;
 
+use crate::document::moment::Moment;
+use crate::log::parse::vocabulary::MemberState;
 use crate::report::text::Options;
-use crate::report::timeline::{Row, Timeline};
+use crate::report::timeline::{Phase, Row, RowKind, Timeline};
 use arrow::{Grid, arrow};
 
 /// Width of the time column, with its gap.
@@ -40,7 +43,7 @@ fn write_columns(out: &mut impl Write, timeline: &Timeline, options: Options, wi
     let head: Vec<String> = names.iter().map(|name| fitted(&shortened(name, width), width)).collect();
     writeln!(out, "{}", format!("{:TIME$}{}", "", head.join(" ")).trim_end())?;
     let mut states: Vec<char> = vec![' '; names.len()];
-    let mut day = String::new();
+    let mut day = None;
     for row in &timeline.rows {
         write_day(out, row, &mut day)?;
         let Some(column) = names.iter().position(|name| *name == row.node) else { continue };
@@ -62,7 +65,7 @@ fn write_row(out: &mut impl Write, row: &Row, column: usize, grid: &Grid, option
             let line = arrow.line.trim_end();
             let line = if options.color { paint(row, line) } else { line.to_owned() };
             writeln!(out, "{clock:TIME$}{line}")?;
-            clock = "";
+            clock.clear();
             arrow.rest
         }
         None => Some(words),
@@ -76,21 +79,21 @@ fn write_row(out: &mut impl Write, row: &Row, column: usize, grid: &Grid, option
         };
         let cells: Vec<String> = (0..grid.names.len()).map(cell).collect();
         writeln!(out, "{}", format!("{clock:TIME$}{}", cells.join(" ")).trim_end())?;
-        clock = "";
+        clock.clear();
     }
     Ok(())
 }
 
 fn write_list(out: &mut impl Write, timeline: &Timeline, options: Options) -> io::Result<()> {
     let longest = timeline.nodes.iter().map(|node| node.name.chars().count()).max().unwrap_or(0).min(16);
-    let mut day = String::new();
+    let mut day = None;
     for row in &timeline.rows {
         write_day(out, row, &mut day)?;
         let lead = format!(
             "{:TIME$}{} {} ",
             clock(row),
             fitted(&shortened(&row.node, longest), longest),
-            row.state.as_deref().map_or(' ', band)
+            row.state.as_ref().map_or(' ', band)
         );
         let indent = " ".repeat(lead.chars().count());
         for (index, line) in
@@ -103,24 +106,23 @@ fn write_list(out: &mut impl Write, timeline: &Timeline, options: Options) -> io
     Ok(())
 }
 
-fn write_day(out: &mut impl Write, row: &Row, day: &mut String) -> io::Result<()> {
-    let today = row.at.as_deref().and_then(|at| at.get(..10)).unwrap_or_default();
-    if !today.is_empty() && today != day {
-        today.clone_into(day);
+fn write_day(out: &mut impl Write, row: &Row, day: &mut Option<NaiveDate>) -> io::Result<()> {
+    if let Some(today) = row.at.map(Moment::day).filter(|today| *day != Some(*today)) {
+        *day = Some(today);
         writeln!(out, "{today}")?;
     }
     Ok(())
 }
 
-fn clock(row: &Row) -> &str {
-    row.at.as_deref().and_then(|at| at.get(11..19)).unwrap_or("?")
+fn clock(row: &Row) -> String {
+    row.at.map_or_else(|| "?".to_owned(), Moment::clock)
 }
 
 fn words(row: &Row) -> String {
-    if row.count < 2 || row.kind == "diagnosis" {
+    if row.count < 2 || row.kind == RowKind::Diagnosis {
         return row.text.clone();
     }
-    match row.last.as_deref().and_then(|last| last.get(11..19)).filter(|last| *last != clock(row)) {
+    match row.last.map(Moment::clock).filter(|last| *last != clock(row)) {
         Some(last) => format!("{} (x{} to {last})", row.text, row.count),
         None => format!("{} (x{})", row.text, row.count),
     }
@@ -133,14 +135,14 @@ fn confirmed(row: &Row) -> String {
 }
 
 /// One character for a state, drawn down the node's column.
-fn band(state: &str) -> char {
+fn band(state: &Phase) -> char {
     match state {
-        "SYNCED" => '|',
-        "JOINED" => '=',
-        "DONOR/DESYNCED" | "DONOR" => 'D',
-        "JOINER" => 'J',
-        "PRIMARY" => 'P',
-        "OPEN" | "STARTING" => ':',
+        Phase::Logged(MemberState::Synced) => '|',
+        Phase::Logged(MemberState::Joined) => '=',
+        Phase::Logged(MemberState::DonorOrDesynced | MemberState::Donor) => 'D',
+        Phase::Logged(MemberState::Joiner) => 'J',
+        Phase::Logged(MemberState::Primary) => 'P',
+        Phase::Logged(MemberState::Open) | Phase::Starting => ':',
         _ => '.',
     }
 }
@@ -162,9 +164,9 @@ fn fitted(text: &str, width: usize) -> String {
 
 fn paint(row: &Row, text: &str) -> String {
     let style = match row.kind {
-        "diagnosis" => AnsiColor::Red.on_default().bold(),
-        "transfer" => AnsiColor::Cyan.on_default(),
-        "vote" => AnsiColor::Yellow.on_default(),
+        RowKind::Diagnosis => AnsiColor::Red.on_default().bold(),
+        RowKind::Transfer => AnsiColor::Cyan.on_default(),
+        RowKind::Vote => AnsiColor::Yellow.on_default(),
         _ => Style::new(),
     };
     format!("{style}{text}{style:#}")

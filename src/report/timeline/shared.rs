@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use chrono::{NaiveDateTime, TimeDelta};
+use chrono::TimeDelta;
 
-use super::Row;
 use super::transfer::Ends;
-use crate::engine::diagnose::story::moment_text;
+use super::{Row, RowKind};
+use crate::document::moment::Moment;
 
 /// Nodes print the same moment at most so many seconds apart: their clocks are aligned to about a second, and stamps
 /// have whole seconds.
@@ -34,7 +34,7 @@ impl Entry {
 
 /// One moment, in the logs that have it.
 struct Group {
-    first: NaiveDateTime,
+    first: Moment,
     said: String,
     ends: Ends,
     /// Index of the entry by index of the log.
@@ -57,7 +57,7 @@ impl Group {
             .clone();
         names.remove(&row.node);
         row.confirmed_by = names.into_iter().collect();
-        row.moment = Some(self.first);
+        row.at = Some(self.first);
         Some(row)
     }
 }
@@ -68,7 +68,7 @@ pub fn merged(mut logs: Vec<Vec<Entry>>) -> Vec<Row> {
     let mut groups = grouped(&mut logs);
     let mut heads = vec![0; logs.len()];
     let mut rows = Vec::new();
-    let mut latest: Option<NaiveDateTime> = None;
+    let mut latest: Option<Moment> = None;
     while let Some(log) = next(&logs, &groups, &heads) {
         let entry = &logs[log][heads[log]];
         let told = match entry.group {
@@ -81,9 +81,9 @@ pub fn merged(mut logs: Vec<Vec<Entry>>) -> Vec<Row> {
         };
         heads[log] += 1;
         let Some(mut row) = told else { continue };
-        latest = latest.max(row.moment);
-        row.moment = row.moment.and(latest);
-        row.at = row.moment.map(moment_text);
+        latest = latest.max(row.at);
+        row.at = row.at.and(latest);
+
         rows.push(row);
     }
     folded(rows)
@@ -91,10 +91,10 @@ pub fn merged(mut logs: Vec<Vec<Entry>>) -> Vec<Row> {
 
 /// Finds out which entries of different logs are the same moment.
 fn grouped(logs: &mut [Vec<Entry>]) -> Vec<Group> {
-    let mut shared: Vec<(NaiveDateTime, usize, usize)> = Vec::new();
+    let mut shared: Vec<(Moment, usize, usize)> = Vec::new();
     for (log, entries) in logs.iter().enumerate() {
         let told = entries.iter().enumerate().filter(|(_, entry)| entry.said.is_some());
-        shared.extend(told.filter_map(|(index, entry)| Some((entry.row.moment?, log, index))));
+        shared.extend(told.filter_map(|(index, entry)| Some((entry.row.at?, log, index))));
     }
     shared.sort_unstable();
     let mut groups: Vec<Group> = Vec::new();
@@ -102,7 +102,7 @@ fn grouped(logs: &mut [Vec<Entry>]) -> Vec<Group> {
     for (moment, log, index) in shared {
         let entry = &mut logs[log][index];
         let (ends, said) = (entry.ends(), entry.said.clone().unwrap_or_default());
-        while open.front().is_some_and(|&group| moment - groups[group].first > APART) {
+        while open.front().is_some_and(|&group| moment.instant() - groups[group].first.instant() > APART) {
             open.pop_front();
         }
         let fits = |group: &Group| group.said == said && group.ends.agree(&ends) && !group.places.contains_key(&log);
@@ -126,7 +126,7 @@ fn next(logs: &[Vec<Entry>], groups: &[Group], heads: &[usize]) -> Option<usize>
     open.min_by_key(|(log, entry)| {
         let group = entry.group.map(|group| &groups[group]).filter(|group| !group.told);
         let waits = group.is_some_and(|group| group.places.iter().any(|(&log, &index)| heads[log] < index));
-        let moment = group.map_or(entry.row.moment, |group| Some(group.first));
+        let moment = group.map_or(entry.row.at, |group| Some(group.first));
         (waits, moment, entry.row.node.clone(), *log)
     })
     .map(|(log, _)| log)
@@ -137,11 +137,11 @@ fn folded(rows: Vec<Row>) -> Vec<Row> {
     let mut out: Vec<Row> = Vec::with_capacity(rows.len());
     let mut latest: BTreeMap<(String, bool), usize> = BTreeMap::new();
     for row in rows {
-        if row.kind == "diagnosis" {
+        if row.kind == RowKind::Diagnosis {
             out.push(row);
             continue;
         }
-        let place = (row.node.clone(), row.kind == "link");
+        let place = (row.node.clone(), row.kind == RowKind::Link);
         match latest.get(&place).and_then(|&index| out.get_mut(index)) {
             Some(last) if last.says_the_same(&row) => last.repeat(row),
             _ => {

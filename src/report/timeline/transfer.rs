@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::document::printable::printable;
 use crate::engine::cluster::log::Log;
 use crate::log::parse::event::Event;
+use crate::log::parse::vocabulary::TransferRole;
 
 /// The two ends of a transfer, as far as the event tells them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -88,9 +89,9 @@ impl<'a> Transfers<'a> {
             Event::TransferResult { donor_index, donor, joiner_index, joiner, .. } => {
                 Ends { from: present(*donor_index, donor), to: present(*joiner_index, joiner) }
             }
-            Event::SstRun { role, .. } if role == "donor" => Ends { from: own(), to: self.served.clone() },
+            Event::SstRun { role: TransferRole::Donor, .. } => Ends { from: own(), to: self.served.clone() },
             Event::IstSending { .. } => Ends { from: own(), to: self.served.clone() },
-            Event::SstRun { role, .. } if role == "joiner" => Ends { from: None, to: own() },
+            Event::SstRun { role: TransferRole::Joiner, .. } => Ends { from: None, to: own() },
             _ => Ends::default(),
         }
     }

@@ -10,12 +10,14 @@ mod seek;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use crate::document::moment::Moment;
 use crate::document::printable::printable;
-use crate::document::story::Place;
+use crate::document::story::LogPosition;
 use crate::engine::cluster::identity::history::Fact;
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::process::Spot;
-use crate::engine::diagnose::story::{moment_text, node_name, place};
+use crate::engine::diagnose::story::{node_name, place};
+use crate::log::words::words;
 use seek::{Asked, Found, found};
 
 /// The name of this contract.
@@ -45,21 +47,32 @@ pub struct Card {
     pub facts: Vec<Row>,
 }
 
+words! {
+    /// What a fact is about, in the order of a card.
+    pub enum FactKind {
+        Name = "name",
+        Uuid = "uuid",
+        Address = "address",
+        Cluster = "cluster",
+        Process = "process",
+    }
+}
+
 /// One fact, with the line that proves it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 pub struct Row {
     /// `name`, `uuid`, `address`, `cluster` or `process`.
-    pub what: &'static str,
+    pub what: FactKind,
     pub value: String,
     /// In the time of the cluster: from the first line that says so to the last one.
-    pub from: Option<String>,
-    pub to: Option<String>,
+    pub from: Option<Moment>,
+    pub to: Option<Moment>,
     /// The node whose log says so.
     pub told_by: String,
     pub input: String,
     pub line: u64,
     /// The time as that log prints it.
-    pub printed: Option<String>,
+    pub printed: Option<Moment>,
     pub text: String,
 }
 
@@ -93,7 +106,7 @@ fn card(logs: &[Log], found: &Found<'_>) -> Card {
     }
     facts.sort_by(|left, right| order(left).cmp(&order(right)));
     facts.dedup_by(|later, first| same_fact(first, later));
-    facts.sort_by(|left, right| (kind(left), &left.from).cmp(&(kind(right), &right.from)));
+    facts.sort_by(|left, right| (left.what, &left.from).cmp(&(right.what, &right.from)));
     let mut files: Vec<String> =
         found.logs.iter().flat_map(|&log| &logs[log].files).map(|file| clean(&file.path)).collect();
     files.sort();
@@ -101,34 +114,28 @@ fn card(logs: &[Log], found: &Found<'_>) -> Card {
     Card { name: found.name.as_deref().map(clean), logs: files, host: hosts.next().map(clean), facts }
 }
 
-/// The place of its kind on a card.
-fn kind(row: &Row) -> Option<usize> {
-    const WHAT: [&str; 5] = ["name", "uuid", "address", "cluster", "process"];
-    WHAT.iter().position(|what| *what == row.what)
-}
-
 /// What is told of one thing stands together, first told first.
 fn order(row: &Row) -> impl Ord + use<'_> {
-    let process = (row.what == "process").then_some((&row.from, row.line));
-    (kind(row), process, &row.value, &row.from, &row.input, row.line)
+    let process = (row.what == FactKind::Process).then_some((&row.from, row.line));
+    (row.what, process, &row.value, &row.from, &row.input, row.line)
 }
 
 /// Several logs say the same: the first of them is proof enough, and tells for how long together.
 fn same_fact(first: &mut Row, later: &Row) -> bool {
-    let same = first.what == later.what && first.value == later.value && first.what != "process";
+    let same = first.what == later.what && first.value == later.value && first.what != FactKind::Process;
     if same {
-        first.to = first.to.take().max(later.to.clone());
+        first.to = first.to.take().max(later.to);
     }
     same
 }
 
-fn row(log: &Log, what: &'static str, value: String, fact: &Fact) -> Row {
-    let Place { input, line, time, at } = place(log, fact.first.spot);
+fn row(log: &Log, what: FactKind, value: String, fact: &Fact) -> Row {
+    let LogPosition { input, line, time, at } = place(log, fact.first.spot);
     Row {
         what,
         value,
         from: at,
-        to: fact.to(&log.clock).map(moment_text),
+        to: fact.to(&log.clock).map(Moment::from),
         told_by: node_name(log),
         input,
         line,
@@ -140,8 +147,8 @@ fn row(log: &Log, what: &'static str, value: String, fact: &Fact) -> Row {
 fn names_and_ids(log: &Log, found: &Found<'_>, rows: &mut Vec<Row>) {
     for (uuid, fact) in log.identity.names.iter() {
         if found.has_id(uuid) {
-            rows.push(row(log, "uuid", clean(uuid), fact));
-            rows.push(row(log, "name", clean(&fact.value), fact));
+            rows.push(row(log, FactKind::Uuid, clean(uuid), fact));
+            rows.push(row(log, FactKind::Name, clean(&fact.value), fact));
         }
     }
 }
@@ -149,10 +156,10 @@ fn names_and_ids(log: &Log, found: &Found<'_>, rows: &mut Vec<Row>) {
 fn addresses(log: &Log, found: &Found<'_>, rows: &mut Vec<Row>) {
     for (host, fact) in log.identity.peers.iter() {
         if found.has_id(&fact.value) {
-            rows.push(row(log, "address", clean(host), fact));
+            rows.push(row(log, FactKind::Address, clean(host), fact));
             // A short id whose full form no view told is all that is known of its process.
             if !found.ids.iter().any(|id| id.len() > fact.value.len()) {
-                rows.push(row(log, "uuid", clean(&fact.value), fact));
+                rows.push(row(log, FactKind::Uuid, clean(&fact.value), fact));
             }
         }
     }
@@ -161,17 +168,17 @@ fn addresses(log: &Log, found: &Found<'_>, rows: &mut Vec<Row>) {
 /// What a node's own log says of itself.
 fn own_facts(log: &Log, rows: &mut Vec<Row>) {
     let identity = &log.identity;
-    rows.extend(identity.own_names().map(|fact| row(log, "name", clean(&fact.value), fact)));
+    rows.extend(identity.own_names().map(|fact| row(log, FactKind::Name, clean(&fact.value), fact)));
     let full = identity.own_ids().filter(|fact| fact.value.len() == FULL);
-    rows.extend(full.map(|fact| row(log, "uuid", clean(&fact.value), fact)));
+    rows.extend(full.map(|fact| row(log, FactKind::Uuid, clean(&fact.value), fact)));
     for (way, fact) in identity.addresses.iter() {
-        rows.push(row(log, "address", clean(&format!("{} ({way})", fact.value)), fact));
+        rows.push(row(log, FactKind::Address, clean(&format!("{} ({way})", fact.value)), fact));
     }
-    rows.extend(identity.groups().map(|fact| row(log, "cluster", clean(&fact.value), fact)));
+    rows.extend(identity.groups().map(|fact| row(log, FactKind::Cluster, clean(&fact.value), fact)));
     for process in log.processes.iter().filter(|process| process.start_seen || process.synced) {
         let version = process.version.as_deref().map_or_else(String::new, |version| format!(" {version}"));
         let Some(spot) = process.started.or(process.synced_at) else { continue };
-        let value = clean(&format!("server{version}, ended: {}", process.ending.name()));
+        let value = clean(&format!("server{version}, ended: {}", process.ending));
         rows.push(process_row(log, value, spot, process.ended));
     }
 }
@@ -180,12 +187,12 @@ fn own_facts(log: &Log, rows: &mut Vec<Row>) {
 const FULL: usize = 36;
 
 fn process_row(log: &Log, value: String, start: Spot, end: Option<Spot>) -> Row {
-    let Place { input, line, time, at } = place(log, start);
+    let LogPosition { input, line, time, at } = place(log, start);
     Row {
-        what: "process",
+        what: FactKind::Process,
         value,
         from: at,
-        to: end.and_then(|end| log.moment(end.time)).map(moment_text),
+        to: end.and_then(|end| log.moment(end.time)).map(Moment::from),
         told_by: node_name(log),
         input,
         line,

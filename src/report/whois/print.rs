@@ -4,7 +4,6 @@ use std::io::{self, Write};
 
 use anstyle::Style;
 
-use crate::document::short_time;
 use crate::report::text::Options;
 use crate::report::whois::{Answer, Card, Row};
 
@@ -35,10 +34,10 @@ fn write_card(out: &mut impl Write, card: &Card, options: Options) -> io::Result
     if let Some(host) = &card.host {
         field(out, "host", host, options)?;
     }
-    let mut before = "";
+    let mut before = None;
     for row in &card.facts {
-        let what = if row.what == before { "" } else { row.what };
-        before = row.what;
+        let what = if before == Some(row.what) { "" } else { row.what.as_str() };
+        before = Some(row.what);
         write_row(out, what, row, options)?;
     }
     Ok(())
@@ -78,15 +77,7 @@ fn faint(out: &mut impl Write, text: &str, options: Options) -> io::Result<()> {
 }
 
 fn span(row: &Row) -> String {
-    match (&row.from, &row.to) {
-        (Some(from), Some(to)) if from.get(..19) != to.get(..19) => {
-            let to =
-                if from.get(..10) == to.get(..10) { to.get(11..19).unwrap_or(to).to_owned() } else { short_time(to) };
-            format!("{} to {to}, ", short_time(from))
-        }
-        (Some(from), _) => format!("{}, ", short_time(from)),
-        _ => String::new(),
-    }
+    row.from.map_or_else(String::new, |from| format!("{}, ", from.span_to(row.to)))
 }
 
 fn paint(style: Style, text: &str) -> String {

@@ -64,7 +64,7 @@ fn rotated(text: &str) -> String {
 
 /// The line as the component prints it.
 fn headed(component: &str, level: Option<Level>, line: &str) -> String {
-    let word = level.map_or("Note", Level::name);
+    let word = level.map_or("Note", Level::as_str);
     match component {
         "garbd" => {
             let word = match level {

@@ -101,8 +101,8 @@ pub fn event<'a>(
 
 fn level(checked: &mut Checked<'_>, index: usize, one: &Match) {
     for word in &one.level {
-        if !LEVELS.iter().any(|level| level.name().eq_ignore_ascii_case(word)) {
-            let hint = hint(word, LEVELS.iter().map(|level| level.name()));
+        if !LEVELS.iter().any(|level| level.as_str().eq_ignore_ascii_case(word)) {
+            let hint = hint(word, LEVELS.iter().map(|level| level.as_str()));
             checked.say(&format!("match.{index}.level"), word, &format!("there is no level '{word}'{hint}"));
         }
     }

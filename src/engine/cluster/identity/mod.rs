@@ -14,7 +14,7 @@ use chrono::NaiveDateTime;
 use super::clock::Clock;
 use crate::log::parse::stamp::Stamp;
 use history::{Fact, History};
-pub use observe::Place;
+pub use observe::EventLine;
 
 /// What facts about the log's own node are kept under.
 const OWN: &str = "";

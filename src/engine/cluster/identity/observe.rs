@@ -6,6 +6,7 @@ use super::{Identity, OWN, is_full, way};
 use crate::engine::cluster::process::{Quote, Spot};
 use crate::log::parse::event::{Event, ViewMember};
 use crate::log::parse::stamp::Stamp;
+use crate::log::parse::vocabulary::{ClusterViewStatus, ServerViewStatus, TransferRole};
 use crate::log::transport::InnerLine;
 
 /// How far behind its first line a record's row is looked for.
@@ -16,7 +17,7 @@ const BASE_HOST: &str = "base_host";
 
 /// Where an event stands.
 #[derive(Clone, Copy, Debug)]
-pub struct Place<'a> {
+pub struct EventLine<'a> {
     pub file: usize,
     /// 1-based line number in the file.
     pub line: u64,
@@ -29,7 +30,7 @@ pub struct Place<'a> {
     pub inner: &'a [InnerLine],
 }
 
-impl Place<'_> {
+impl EventLine<'_> {
     /// The same place without the text behind this part of it.
     fn up_to(&self, part: &str) -> Self {
         let end = memchr::memmem::find(self.text, part.as_bytes()).map_or(0, |at| at + part.len());
@@ -59,7 +60,7 @@ impl Place<'_> {
 
 impl Identity {
     /// Takes in what an event tells of identities.
-    pub fn observe(&mut self, event: &Event, place: &Place<'_>) {
+    pub fn observe(&mut self, event: &Event, place: &EventLine<'_>) {
         let proof = || place.proof();
         match event {
             Event::ServerConnected { name, uuid, .. } => {
@@ -69,9 +70,9 @@ impl Identity {
             }
             Event::OwnUuid { uuid } => self.note_own_id(uuid, place, proof),
             Event::ServerView { members, own_index, status, .. } => {
-                self.observe_view(members, *own_index, status == "primary", place);
+                self.observe_view(members, *own_index, *status == ServerViewStatus::Primary, place);
             }
-            Event::ClusterView { status, .. } => self.primary |= status == "Primary",
+            Event::ClusterView { status, .. } => self.primary |= *status == ClusterViewStatus::Primary,
             Event::Listening { uuid, address } => {
                 self.note_own_id(uuid, place, proof);
                 self.note_own_address(way::LISTENS, address, place);
@@ -79,7 +80,7 @@ impl Identity {
             Event::OwnAddress { address } => self.note_own_address(way::MET, address, place),
             Event::IstReceiver { address, .. } => self.note_own_address(way::IST, address, place),
             // What follows the address may hold the password of `wsrep_sst_auth`.
-            Event::SstRun { role, address: Some(address), .. } if role == "joiner" => {
+            Event::SstRun { role: TransferRole::Joiner, address: Some(address), .. } => {
                 self.note_own_address(way::SST, address, &place.up_to(address));
             }
             Event::ProviderOptions { options } => {
@@ -100,7 +101,7 @@ impl Identity {
         }
     }
 
-    fn observe_link(&mut self, event: &Event, place: &Place<'_>) {
+    fn observe_link(&mut self, event: &Event, place: &EventLine<'_>) {
         match event {
             Event::ConnectionEstablished { peer, address } => self.note_peer(peer, address, place),
             Event::PeerTimeout { peer, address, .. } if is_nobody(peer) => self.note_sought(address, place),
@@ -112,7 +113,7 @@ impl Identity {
         }
     }
 
-    fn observe_view(&mut self, members: &[ViewMember], own_index: i32, primary: bool, place: &Place<'_>) {
+    fn observe_view(&mut self, members: &[ViewMember], own_index: i32, primary: bool, place: &EventLine<'_>) {
         self.primary |= primary && !members.is_empty();
         for member in members {
             if let Some(name) = member.name.as_deref() {
@@ -130,7 +131,7 @@ impl Identity {
     }
 
     /// Two members of one view are two nodes, whatever their names.
-    fn note_rivals(&mut self, members: &[ViewMember], place: &Place<'_>) {
+    fn note_rivals(&mut self, members: &[ViewMember], place: &EventLine<'_>) {
         for (index, one) in members.iter().enumerate() {
             let name = one.name.as_deref().filter(|name| is_name(name));
             for other in members[index + 1..].iter().filter(|other| name.is_some() && other.name.as_deref() == name) {
@@ -141,47 +142,47 @@ impl Identity {
         }
     }
 
-    fn note_name(&mut self, uuid: &str, name: &str, place: &Place<'_>, proof: impl FnOnce() -> Quote) {
+    fn note_name(&mut self, uuid: &str, name: &str, place: &EventLine<'_>, proof: impl FnOnce() -> Quote) {
         if is_name(name) && !is_nobody(uuid) {
             self.names.note(uuid, name, place.time, proof);
         }
     }
 
-    fn note_own_name(&mut self, name: &str, place: &Place<'_>, proof: impl FnOnce() -> Quote) {
+    fn note_own_name(&mut self, name: &str, place: &EventLine<'_>, proof: impl FnOnce() -> Quote) {
         if is_name(name) {
             self.own_names.note(OWN, name, place.time, proof);
         }
     }
 
-    fn note_own_id(&mut self, id: &str, place: &Place<'_>, proof: impl FnOnce() -> Quote) {
+    fn note_own_id(&mut self, id: &str, place: &EventLine<'_>, proof: impl FnOnce() -> Quote) {
         if !is_nobody(id) {
             self.own_ids.note(OWN, id, place.time, proof);
             self.alive = is_full(id);
         }
     }
 
-    fn note_own_address(&mut self, way: &str, address: &str, place: &Place<'_>) {
+    fn note_own_address(&mut self, way: &str, address: &str, place: &EventLine<'_>) {
         let host = host_of(address.trim());
         if !host.is_empty() {
             self.addresses.note(way, host, place.time, || place.proof());
         }
     }
 
-    fn note_sought(&mut self, address: &str, place: &Place<'_>) {
+    fn note_sought(&mut self, address: &str, place: &EventLine<'_>) {
         let host = host_of(address.trim());
         if is_telling(host) {
             self.sought.note(host, "", place.time, || place.proof());
         }
     }
 
-    fn note_peer(&mut self, peer: &str, address: &str, place: &Place<'_>) {
+    fn note_peer(&mut self, peer: &str, address: &str, place: &EventLine<'_>) {
         if !address.is_empty() && !is_nobody(peer) {
             self.peers.note(host_of(address), peer, place.time, || place.proof());
         }
     }
 
     /// A line about a lost link may come when another node has got the address, so it does not give it back.
-    fn note_lost_peer(&mut self, peer: &str, address: &str, place: &Place<'_>) {
+    fn note_lost_peer(&mut self, peer: &str, address: &str, place: &EventLine<'_>) {
         let host = host_of(address);
         let is_peer = |fact: &Fact| fact.value == peer;
         let current = self.peers.latest_mut(host).is_none_or(|fact| is_peer(fact));

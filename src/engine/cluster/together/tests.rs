@@ -1,7 +1,7 @@
 use chrono::{NaiveDateTime, TimeDelta};
 
 use super::*;
-use crate::engine::cluster::identity::Place;
+use crate::engine::cluster::identity::EventLine;
 use crate::engine::cluster::log::File;
 use crate::engine::cluster::whose::{NamesById, name_of_host};
 use crate::log::parse::event::{Event, Gtid, OptionList, ViewMember};
@@ -28,7 +28,7 @@ fn log(stem: &str, from: i64, to: i64) -> Log {
 
 fn tell(log: &mut Log, second: i64, event: &Event) {
     let (time, before) = (stamp(second), stamp(second - 1));
-    let place = Place { file: 0, line: second.unsigned_abs(), time, before, text: b"a line\n", inner: &[] };
+    let place = EventLine { file: 0, line: second.unsigned_abs(), time, before, text: b"a line\n", inner: &[] };
     log.identity.observe(event, &place);
 }
 

@@ -3,8 +3,9 @@
 use super::{clean, node_name, place, said, spot_of};
 use crate::document::story::{Lifetime, NodeLife, StateSpan};
 use crate::engine::cluster::log::Log;
-use crate::engine::cluster::process::{Ending, Process};
+use crate::engine::cluster::process::Process;
 use crate::log::parse::event::Event;
+use crate::log::parse::vocabulary::Ending;
 
 /// Processes told per node: the latest ones.
 const MOST_LIVES: usize = 50;
@@ -61,7 +62,7 @@ fn lifetime(log: &Log, index: usize, process: &Process) -> Lifetime {
         provider_loaded: process.provider_loaded.map(at),
         connected: process.connected.map(at),
         synced: process.synced_at.map(at),
-        ending: process.ending.name().into(),
+        ending: process.ending,
         ended: process.ended.map(at),
         detail: detail(process),
         first_error: process.first_error.as_ref().map(|quote| said(log, quote)),
@@ -89,9 +90,11 @@ fn states(log: &Log, process: usize) -> Vec<StateSpan> {
     let own = log.track.events.iter().filter(|one| one.process == process);
     let mut states: Vec<StateSpan> = own
         .filter_map(|one| match &one.event {
-            Event::Shift { to, seqno, .. } | Event::Restored { to, seqno, .. } => {
-                Some(StateSpan { state: clean(to), seqno: *seqno, from: place(log, spot_of(one)) })
-            }
+            Event::Shift { to, seqno, .. } | Event::Restored { to, seqno, .. } => Some(StateSpan {
+                state: clean(to.as_str()).as_str().into(),
+                seqno: *seqno,
+                from: place(log, spot_of(one)),
+            }),
             _ => None,
         })
         .collect();

@@ -8,11 +8,9 @@ pub mod transfer;
 pub mod view;
 pub mod vote;
 
-use chrono::NaiveDateTime;
-
-use super::assemble::time_text;
+use crate::document::moment::Moment;
 use crate::document::printable::printable;
-use crate::document::story::{Place, Said, Story};
+use crate::document::story::{LogPosition, Said, Story};
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::process::{Quote, Spot};
 use crate::engine::cluster::track::Tracked;
@@ -40,18 +38,13 @@ pub fn node_name(log: &Log) -> String {
     clean(log.name())
 }
 
-/// A moment in the time of the cluster, as the documents write it.
-pub fn moment_text(moment: NaiveDateTime) -> String {
-    moment.format("%Y-%m-%dT%H:%M:%S%.f").to_string()
-}
-
 /// A place as the documents write it.
-pub fn place(log: &Log, spot: Spot) -> Place {
-    Place {
+pub fn place(log: &Log, spot: Spot) -> LogPosition {
+    LogPosition {
         input: log.files.get(spot.file).map_or_else(String::new, |file| clean(&file.path)),
         line: spot.line,
-        time: spot.time.map(time_text),
-        at: log.moment(spot.time).map(moment_text),
+        time: spot.time.map(Moment::from),
+        at: log.moment(spot.time).map(Moment::from),
     }
 }
 

@@ -7,11 +7,13 @@ use std::collections::{BTreeMap, HashMap};
 
 use chrono::{NaiveDateTime, TimeDelta};
 
-use super::{clean, in_order, moment_text, node_name, place, said, spot_of};
-use crate::document::story::{Confirmation, Failure, Step, Transfer};
+use super::{clean, in_order, node_name, place, said, spot_of};
+use crate::document::moment::Moment;
+use crate::document::story::{Confirmation, Failure, Transfer, TransferStep};
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::track::Tracked;
 use crate::log::parse::event::{Event, Gtid};
+use crate::log::parse::vocabulary::{ScriptStep, SstMethod, TransferKind, TransferOutcome, TransferRole};
 use crate::log::parse::wsrep::code_behind;
 
 /// Transfers told: the latest ones.
@@ -88,7 +90,7 @@ fn hand_reasons_on(all: &mut [Transfer]) {
             one.why = open.get(&one.joiner).cloned();
         }
         match &one.why {
-            Some(why) if one.outcome == "no donor" => open.insert(one.joiner.clone(), why.clone()),
+            Some(why) if one.outcome == TransferOutcome::NoDonor => open.insert(one.joiner.clone(), why.clone()),
             _ => open.remove(&one.joiner),
         };
     }
@@ -163,8 +165,8 @@ fn is_of_a_transfer(event: &Event) -> bool {
 fn announces(logs: &[Log], draft: &Draft<'_>, log: usize, one: &Tracked) -> bool {
     let said_before = match &one.event {
         Event::TransferRequired { .. } | Event::IstReceiver { .. } => true,
-        Event::SstRun { role, .. } => role == "joiner",
-        Event::SstStage { role, step, .. } => role == "joiner" && step == "started",
+        Event::SstRun { role, .. } => *role == TransferRole::Joiner,
+        Event::SstStage { role, step, .. } => *role == TransferRole::Joiner && *step == ScriptStep::Started,
         _ => false,
     };
     let just_before =
@@ -182,11 +184,11 @@ fn follows(logs: &[Log], draft: &Draft<'_>, log: usize, one: &Tracked) -> bool {
     let is_joiner = own.is_of(draft.joiner);
     let is_donor = draft.donor.is_some_and(|donor| own.is_of(donor));
     match &one.event {
-        Event::SstRun { role, .. } => role == "donor" && is_donor,
-        Event::SstStage { role, step, .. } if role == "joiner" => is_joiner && step == "completed",
+        Event::SstRun { role, .. } => *role == TransferRole::Donor && is_donor,
+        Event::SstStage { role: TransferRole::Joiner, step, .. } => is_joiner && *step == ScriptStep::Completed,
         Event::SstStage { .. } | Event::SstSent { .. } | Event::IstSending { .. } => is_donor,
         Event::SstScriptFailed { role, .. } => {
-            if role == "donor" {
+            if *role == TransferRole::Donor {
                 is_donor
             } else {
                 is_joiner
@@ -215,22 +217,22 @@ fn transfer(logs: &[Log], draft: &Draft<'_>) -> Transfer {
     let failure = first_failure(logs, draft, &facts);
     // A joiner without any state is ready for write-sets from the first one on.
     let range = facts.range.filter(|(first, _)| *first > 0);
-    let method = facts.method.map(clean);
+    let method = facts.method.map(|method| SstMethod::from(clean(method.as_str()).as_str()));
     let outcome = facts.outcome(draft);
-    let ended = facts.ended.filter(|_| outcome != "unknown");
+    let ended = facts.ended.filter(|_| outcome != TransferOutcome::Unknown);
     Transfer {
         joiner: clean(draft.joiner),
         donor: draft.donor.map(clean),
-        kind: facts.kind().into(),
-        ask_for: ask_for(draft, outcome, method.as_deref()),
+        kind: facts.kind(),
+        ask_for: ask_for(draft, outcome, method.as_ref()),
         method,
         why: why(&facts),
         first_seqno: range.map(|(first, _)| first),
         last_seqno: range.map(|(_, last)| last),
-        requested: draft.at.map(moment_text),
-        ended: ended.map(moment_text),
+        requested: draft.at.map(Moment::from),
+        ended: ended.map(Moment::from),
         seconds: draft.at.zip(ended).map(|(from, to)| (to - from).num_seconds()),
-        outcome: outcome.into(),
+        outcome,
         first_failure: failure,
         exit_code: facts.exit_code(),
         steps: steps(logs, draft),
@@ -241,9 +243,9 @@ fn transfer(logs: &[Log], draft: &Draft<'_>) -> Transfer {
 /// What the events of a transfer say.
 #[derive(Default)]
 struct Facts<'a> {
-    method: Option<&'a str>,
+    method: Option<&'a SstMethod>,
     /// The donor's script or the joiner's last stage named it.
-    transfer: Option<&'a str>,
+    transfer: Option<TransferKind>,
     bypass: Option<bool>,
     group: Option<&'a Gtid>,
     local: Option<&'a Gtid>,
@@ -254,7 +256,7 @@ struct Facts<'a> {
     joiner_complete: bool,
     joiner_left: bool,
     failed: bool,
-    code: Option<(i32, &'a str)>,
+    code: Option<(i32, &'a TransferRole)>,
     error: Option<&'a str>,
     ended: Option<NaiveDateTime>,
 }
@@ -274,24 +276,24 @@ impl<'a> Facts<'a> {
             Event::TransferRequired { group, local } => (self.group, self.local) = (Some(group), Some(local)),
             Event::SstRun { role, method, command, .. } => {
                 self.method = Some(method);
-                if role == "donor" {
+                if *role == TransferRole::Donor {
                     self.bypass = Some(command.contains("--bypass"));
                 }
             }
             Event::SstStage { method, transfer, step, role } => {
                 self.method = Some(method);
                 // The joiner's script starts before anyone knows what it will get.
-                if role == "donor" || step == "completed" {
-                    self.transfer = Some(transfer);
+                if *role == TransferRole::Donor || *step == ScriptStep::Completed {
+                    self.transfer = Some(*transfer);
                 }
             }
             Event::SstScriptFailed { method, role, code, .. } => {
                 self.method = Some(method);
                 self.failed = true;
-                self.code = self.code.or(code.map(|code| (code, role.as_str())));
+                self.code = self.code.or(code.map(|code| (code, role)));
             }
             Event::SstReceived { .. } => self.sst_received = true,
-            Event::SstSent { outcome, .. } => self.failed |= outcome == "failed",
+            Event::SstSent { outcome, .. } => self.failed |= *outcome == TransferOutcome::Failed,
             Event::IstReceiver { first: Some(first), last: Some(last), .. } => {
                 self.range = self.range.or(Some((*first, *last)));
             }
@@ -302,41 +304,41 @@ impl<'a> Facts<'a> {
             Event::IstFirstMissing { seqno } => self.not_in_gcache = Some(*seqno),
             Event::IstFailed { .. } | Event::NeverReceives => self.failed = true,
             Event::TransferResult { outcome, error, by, joiner_index, .. } => {
-                self.failed |= outcome == "failed";
+                self.failed |= *outcome == TransferOutcome::Failed;
                 self.joiner_left |= *joiner_index < 0;
-                self.joiner_complete |= outcome == "complete" && by == "joiner";
+                self.joiner_complete |= *outcome == TransferOutcome::Complete && *by == TransferRole::Joiner;
                 self.error = self.error.or(error.as_deref());
             }
             _ => {}
         }
     }
 
-    fn kind(&self) -> &'static str {
+    fn kind(&self) -> TransferKind {
         match (self.transfer, self.bypass) {
-            (Some("IST"), _) | (None, Some(true)) => "IST",
-            (Some(_), _) | (None, Some(false)) => "SST",
-            (None, None) if self.ist_received && !self.sst_received => "IST",
-            (None, None) if self.method.is_some() && self.sst_received => "SST",
-            (None, None) => "unknown",
+            (Some(TransferKind::Ist), _) | (None, Some(true)) => TransferKind::Ist,
+            (Some(_), _) | (None, Some(false)) => TransferKind::Sst,
+            (None, None) if self.ist_received && !self.sst_received => TransferKind::Ist,
+            (None, None) if self.method.is_some() && self.sst_received => TransferKind::Sst,
+            (None, None) => TransferKind::Unknown,
         }
     }
 
-    fn outcome(&self, draft: &Draft<'_>) -> &'static str {
+    fn outcome(&self, draft: &Draft<'_>) -> TransferOutcome {
         if draft.no_donor.is_some() {
-            "no donor"
+            TransferOutcome::NoDonor
         } else if self.joiner_complete {
-            "complete"
+            TransferOutcome::Complete
         } else if self.failed {
-            "failed"
+            TransferOutcome::Failed
         } else if self.joiner_left {
-            "joiner left"
+            TransferOutcome::JoinerLeft
         } else {
-            "unknown"
+            TransferOutcome::Unknown
         }
     }
 
     fn exit_code(&self) -> Option<String> {
-        let named = || self.error.and_then(code_behind).map(|code| (code, "donor"));
+        let named = || self.error.and_then(code_behind).map(|code| (code, &TransferRole::Donor));
         let (code, role) = self.code.or_else(named)?;
         Some(format!("{code} of the {role}'s script: {}", meaning(code)))
     }
@@ -373,7 +375,7 @@ fn why(facts: &Facts<'_>) -> Option<String> {
         "the joiner has no state, or one that can't be trusted".to_owned()
     } else if local.uuid != group.uuid {
         format!("the joiner has another history: {} instead of {}", local.uuid, group.uuid)
-    } else if facts.kind() == "SST" {
+    } else if facts.kind() == TransferKind::Sst {
         let (local, group) = (local.seqno, group.seqno);
         format!("the joiner is at {local}, the group at {group}, and the donor gave all data instead of the write-sets")
     } else {
@@ -392,8 +394,8 @@ fn first_failure(logs: &[Log], draft: &Draft<'_>, facts: &Facts<'_>) -> Option<F
     for log in logs {
         let is_donor = draft.donor.is_some_and(|donor| log.is_of(donor));
         let side = match (log.is_of(draft.joiner), is_donor) {
-            (true, _) => "joiner",
-            (_, true) => "donor",
+            (true, _) => TransferRole::Joiner,
+            (_, true) => TransferRole::Donor,
             _ => continue,
         };
         for quote in &log.errors {
@@ -401,7 +403,7 @@ fn first_failure(logs: &[Log], draft: &Draft<'_>, facts: &Facts<'_>) -> Option<F
             let during = draft.at.is_none_or(|asked| at >= asked)
                 && ended.is_none_or(|ended| at < ended + TimeDelta::seconds(1));
             if during {
-                failures.push((at, Failure { side: side.into(), said: said(log, quote) }));
+                failures.push((at, Failure { side: side.clone(), said: said(log, quote) }));
             }
         }
     }
@@ -416,18 +418,18 @@ fn first_failure(logs: &[Log], draft: &Draft<'_>, facts: &Facts<'_>) -> Option<F
     failures.into_iter().next().map(|(_, failure)| failure)
 }
 
-fn ask_for(draft: &Draft<'_>, outcome: &str, method: Option<&str>) -> Vec<String> {
-    if !matches!(outcome, "failed" | "unknown") {
+fn ask_for(draft: &Draft<'_>, outcome: TransferOutcome, method: Option<&SstMethod>) -> Vec<String> {
+    if !matches!(outcome, TransferOutcome::Failed | TransferOutcome::Unknown) {
         return Vec::new();
     }
     let donor = draft.donor.map_or_else(|| "the donor".to_owned(), clean);
     let joiner = clean(draft.joiner);
     match method {
-        Some("mariabackup") => vec![
+        Some(SstMethod::Mariabackup) => vec![
             format!("mariabackup.backup.log in the data directory of {donor}"),
             format!("mariabackup.prepare.log and mariabackup.move.log in the data directory of {joiner}"),
         ],
-        Some(method) if method.starts_with("xtrabackup") => vec![
+        Some(method) if method.is_xtrabackup() => vec![
             format!("innobackup.backup.log in the data directory of {donor}"),
             format!("innobackup.prepare.log and innobackup.move.log in the data directory of {joiner}"),
         ],
@@ -435,12 +437,12 @@ fn ask_for(draft: &Draft<'_>, outcome: &str, method: Option<&str>) -> Vec<String
     }
 }
 
-fn steps(logs: &[Log], draft: &Draft<'_>) -> Vec<Step> {
+fn steps(logs: &[Log], draft: &Draft<'_>) -> Vec<TransferStep> {
     let told = draft.events.iter().filter_map(|(log, one)| {
         let what = step(&one.event)?;
-        Some(Step { node: node_name(&logs[*log]), what: clean(&what), place: place(&logs[*log], spot_of(one)) })
+        Some(TransferStep { node: node_name(&logs[*log]), what: clean(&what), place: place(&logs[*log], spot_of(one)) })
     });
-    let mut steps: Vec<Step> = Vec::new();
+    let mut steps: Vec<TransferStep> = Vec::new();
     for step in told {
         // All members print how it ended.
         let ended = step.what.contains(", says the ");

@@ -6,12 +6,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{NaiveDateTime, TimeDelta};
 
-use super::{in_order, moment_text, names, node_name, place, spot_of};
+use super::{in_order, names, node_name, place, spot_of};
+use crate::document::moment::Moment;
 use crate::document::story::{Confirmation, QuorumLoss, View};
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::track::Tracked;
 use crate::engine::cluster::whose::NamesById;
 use crate::log::parse::event::Event;
+use crate::log::parse::vocabulary::ViewStatus;
 
 /// Views told: the latest ones.
 const MOST_VIEWS: usize = 500;
@@ -28,8 +30,8 @@ pub fn views(logs: &[Log], known: &NamesById<'_>) -> Vec<View> {
         else {
             continue;
         };
-        let primary = status == "PRIM";
-        if !primary && (status != "NON_PRIM" || leaving.contains(&(log, one.file, one.line))) {
+        let primary = *status == ViewStatus::Primary;
+        if !primary && (*status != ViewStatus::NonPrimary || leaving.contains(&(log, one.file, one.line))) {
             continue;
         }
         let new = || View {
@@ -39,7 +41,7 @@ pub fn views(logs: &[Log], known: &NamesById<'_>) -> Vec<View> {
             joined: Vec::new(),
             left: Vec::new(),
             partitioned: Vec::new(),
-            at: one.at.map(moment_text),
+            at: one.at.map(Moment::from),
             confirmed_by: Vec::new(),
         };
         let (_, view) = found.entry((primary, id, *seq)).or_insert_with(|| (one.at, new()));
@@ -71,11 +73,11 @@ pub fn quorum_losses(logs: &[Log], known: &NamesById<'_>) -> Vec<QuorumLoss> {
     for (log, one) in in_order(logs) {
         let Event::GcommView { status, members, left, partitioned, .. } = &one.event else { continue };
         let now = names(known, &logs[log], members);
-        match status.as_str() {
-            "PRIM" => {
+        match status {
+            ViewStatus::Primary => {
                 primary.insert(log, (one.process, now));
             }
-            "NON_PRIM" => {
+            ViewStatus::NonPrimary => {
                 let Some((process, before)) = primary.remove(&log) else { continue };
                 if process != one.process || members.is_empty() || leaving.contains(&(log, one.file, one.line)) {
                     continue;
@@ -87,7 +89,7 @@ pub fn quorum_losses(logs: &[Log], known: &NamesById<'_>) -> Vec<QuorumLoss> {
                 }
                 let lost = names(known, &logs[log], partitioned);
                 let mut loss = QuorumLoss {
-                    at: one.at.map(moment_text),
+                    at: one.at.map(Moment::from),
                     nodes: Vec::new(),
                     of: before.len(),
                     remained: now.len(),
@@ -111,8 +113,8 @@ fn leaving(logs: &[Log]) -> BTreeSet<(usize, usize, u64)> {
         let mut before: Option<&Tracked> = None;
         for one in &log.track.events {
             let Event::GcommView { status, .. } = &one.event else { continue };
-            match (status.as_str(), before) {
-                ("empty", Some(last)) if last.process == one.process && together(last.at, one.at) => {
+            match (status, before) {
+                (ViewStatus::Empty, Some(last)) if last.process == one.process && together(last.at, one.at) => {
                     found.insert((index, last.file, last.line));
                 }
                 _ => {}

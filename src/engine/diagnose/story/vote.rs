@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use chrono::{NaiveDateTime, TimeDelta};
 use compact_str::CompactString;
 
-use super::{clean, in_order, moment_text, node_name};
-use crate::document::Word;
-use crate::document::story::Vote;
+use super::{clean, in_order, node_name};
+use crate::document::moment::Moment;
+use crate::document::story::{Vote, Winner};
 use crate::engine::cluster::log::Log;
 use crate::log::parse::event::{Event, Id};
 
@@ -94,18 +94,18 @@ fn vote((history, seqno): (Id, i64), mut ballot: Ballot) -> Vote {
     };
     let (failed, succeeded) = (side(false), side(true));
     ballot.expelled.sort();
-    let winner = ballot.winner.as_deref().map(|hash| if is_success(hash) { "success" } else { "error" });
+    let winner = ballot.winner.as_deref().map(|hash| if is_success(hash) { Winner::Success } else { Winner::Error });
     Vote {
         write_set_file: format!("GRA_*_{seqno}*.log in the data directory"),
-        majority_may_be_wrong: winner == Some("error") && !ballot.expelled.is_empty(),
+        majority_may_be_wrong: winner == Some(Winner::Error) && !ballot.expelled.is_empty(),
         seqno,
         history: clean(&history),
-        at: ballot.at.map(moment_text),
+        at: ballot.at.map(Moment::from),
         table: ballot.table,
         error: ballot.error,
         failed,
         succeeded,
-        winner: winner.map(Word::from),
+        winner,
         expelled: ballot.expelled,
     }
 }

@@ -1,5 +1,6 @@
 use super::*;
 use crate::log::parse::event::Gtid;
+use crate::log::parse::vocabulary::ComponentStatus;
 
 const HISTORY: &str = "ab4561a0-e7d9-11f1-b1f2-4f1a549f113b";
 
@@ -21,7 +22,9 @@ fn components() {
 #[test]
 fn steps_of_a_state_exchange() {
     let step = |line: String| match state_exchange(line.as_bytes()) {
-        Some(Event::StateExchange { step, uuid, index, name }) => Some((step, uuid.is_some(), index, name)),
+        Some(Event::StateExchange { step, uuid, index, name }) => {
+            Some((CompactString::from(step.as_str()), uuid.is_some(), index, name))
+        }
         _ => None,
     };
     let expected = |word: &str, uuid, index, name: Option<&str>| {
@@ -37,7 +40,7 @@ fn steps_of_a_state_exchange() {
     assert_eq!(step(format!("STATE EXCHANGE: failed for: {HISTORY}: -1 (x)")), None);
 }
 
-fn quorum_of(rows: &str) -> Option<(CompactString, i64, u32, u32)> {
+fn quorum_of(rows: &str) -> Option<(ComponentStatus, i64, u32, u32)> {
     match quorum(format!("Quorum results:{rows}\n\tgroup UUID = {HISTORY}").as_bytes())? {
         Event::Quorum { component, conf_id, joined, total, .. } => Some((component, conf_id, joined, total)),
         _ => None,
@@ -139,7 +142,9 @@ fn a_request_finds_none() {
 
 fn result(line: &str) -> Option<(CompactString, CompactString, CompactString, Option<CompactString>)> {
     match transfer_result(line.as_bytes())? {
-        Event::TransferResult { donor, joiner, outcome, error, .. } => Some((donor, joiner, outcome, error)),
+        Event::TransferResult { donor, joiner, outcome, error, .. } => {
+            Some((donor, joiner, outcome.as_str().into(), error))
+        }
         _ => None,
     }
 }
@@ -183,7 +188,7 @@ fn votes() {
             gtid: at(23),
             hash: "b137e9ce4f39fffe".into(),
             error: Some("Duplicate entry '7', Error_code: 1062;".into()),
-            step: "initiates".into(),
+            step: VoteStep::Initiates,
         })
     );
     let line = format!("Member 0(node1) responds to vote on {HISTORY}:23,0000000000000000: Success");
@@ -195,7 +200,7 @@ fn votes() {
             gtid: at(23),
             hash: "0000000000000000".into(),
             error: None,
-            step: "responds".into(),
+            step: VoteStep::Responds,
         })
     );
 }
@@ -233,4 +238,12 @@ fn a_node_that_is_ahead_of_its_group() {
     let old = "Local state seqno (3494) is greater than group seqno (18): states diverged. Aborting to avoid";
     assert_eq!(read(old), Some((Some(3494), Some(18), None)));
     assert_eq!(read("Reversing history"), None);
+}
+
+#[test]
+fn a_state_of_a_newer_release_is_kept() {
+    let event = shift(b"Shifting SYNCED -> RESTING (TO: 15)").expect("an event");
+    assert!(matches!(event, Event::Shift { from: MemberState::Synced, to: MemberState::Other(_), .. }));
+    assert_eq!(event.field("from").as_deref(), Some("SYNCED"));
+    assert_eq!(event.field("to").as_deref(), Some("RESTING"));
 }

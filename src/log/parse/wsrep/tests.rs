@@ -84,7 +84,7 @@ fn the_two_positions_of_a_transfer() {
     assert_eq!(transfer_required(b"State transfer required: "), None);
 }
 
-fn run(line: &str) -> Option<(CompactString, CompactString, Option<CompactString>, Option<CompactString>)> {
+fn run(line: &str) -> Option<(TransferRole, SstMethod, Option<CompactString>, Option<CompactString>)> {
     match sst_run(line.as_bytes())? {
         Event::SstRun { role, method, address, datadir, .. } => Some((role, method, address, datadir)),
         _ => None,
@@ -115,7 +115,7 @@ fn scripts_of_each_generation() {
     assert_eq!(run("Running: 'wsrep_notify.sh --status joined'"), None);
 }
 
-fn failure(line: &str) -> Option<(CompactString, CompactString, Option<i32>, Option<CompactString>)> {
+fn failure(line: &str) -> Option<(SstMethod, TransferRole, Option<i32>, Option<CompactString>)> {
     match sst_script_failed(line.as_bytes())? {
         Event::SstScriptFailed { method, role, code, error } => Some((method, role, code, error)),
         _ => None,
@@ -151,7 +151,9 @@ fn ends_of_a_snapshot_transfer() {
     let received = format!("SST received: {HISTORY}:13");
     assert_eq!(sst_received(received.as_bytes()), Some(Event::SstReceived { position: at(13) }));
     assert_eq!(sst_received(b"SST received"), None);
-    let sent = |outcome: &str, code| Some(Event::SstSent { outcome: outcome.into(), code });
+    let sent = |outcome: &str, code| {
+        Some(Event::SstSent { outcome: TransferOutcome::named(outcome).expect("an outcome"), code })
+    };
     assert_eq!(sst_sent(format!("SST sent: {HISTORY}:13").as_bytes()), sent("complete", None));
     assert_eq!(sst_sent(b"SST sending failed: -255"), sent("failed", Some(-255)));
 }
@@ -253,7 +255,9 @@ fn pauses() {
 #[test]
 fn scripts_tell_their_stage() {
     let stage = |line: &str| match sst_stage(line.as_bytes())? {
-        Event::SstStage { method, transfer, step, role } => Some([method, transfer, step, role].join(" ")),
+        Event::SstStage { method, transfer, step, role } => {
+            Some([method.as_str(), transfer.as_str(), step.as_str(), role.as_str()].join(" "))
+        }
         _ => None,
     };
     assert_eq!(stage("rsync IST started on joiner").as_deref(), Some("rsync IST started joiner"));
@@ -273,6 +277,6 @@ fn an_incremental_transfer_has_two_ends_and_an_sst_its_steps() {
     let never = b"./gcs/src/gcs_group.cpp:gcs_group_handle_join_msg():1225: Will never receive state. Need to abort.";
     assert_eq!(never_receives(never), Some(Event::NeverReceives));
     let step = b"WSREP_SST: [INFO] Preparing the backup at /var/lib/mysql/.sst (20261124 08:12:32.929)";
-    assert_eq!(sst_step(step), Some(Event::SstStep { step: "preparing".into() }));
+    assert_eq!(sst_step(step), Some(Event::SstStep { step: JoinerStep::Preparing }));
     assert_eq!(sst_step(b"WSREP_SST: [INFO] Progress: Proceeding with SST"), None);
 }

@@ -3,13 +3,14 @@
 use maud::{Markup, html};
 
 use super::axis::Axis;
-use super::lanes::{Band, End, Lane, bands, ending_word, ends, look};
+use super::lanes::{Band, End, Lane, bands, ending_word, ends};
 use super::marks::{Arrow, Weight, arrows, cluster_events, diagnoses, told, transfer_kind, transfer_text};
-use super::moment::{Clocks, length, written};
+use super::moment::{Clocks, length, time_at};
 use super::room::{Area, Room, shortened, text_width};
 use super::{CLUSTER_LANE, LEFT, NAMES, RIGHT};
-use crate::document::story::Place;
-use crate::document::{Document, short_time};
+use crate::document::Document;
+use crate::document::story::LogPosition;
+use crate::log::parse::vocabulary::{Ending, TransferOutcome};
 use crate::report::html::anchors::Anchors;
 use crate::report::html::words::severity;
 
@@ -69,16 +70,16 @@ impl Drawing<'_> {
         let mut today = String::new();
         let mut ticks = Vec::new();
         for at in self.axis.ticks() {
-            let (x, text) = (self.axis.x(at), written(at));
-            let Some((date, clock)) = text.split_once(' ') else { continue };
-            if !self.fits(clock, x, 24.0, SMALL) {
+            let (x, time) = (self.axis.x(at), time_at(at));
+            let (date, clock) = (time.day().to_string(), time.clock());
+            if !self.fits(&clock, x, 24.0, SMALL) {
                 continue;
             }
-            let day = (date != today && self.fits(date, x, 11.0, SMALL)).then(|| date.to_owned());
+            let day = (date != today && self.fits(&date, x, 11.0, SMALL)).then_some(date);
             if let Some(day) = &day {
                 today.clone_from(day);
             }
-            ticks.push(Tick { x, clock: clock.to_owned(), day });
+            ticks.push(Tick { x, clock, day });
         }
         ticks
     }
@@ -173,15 +174,12 @@ impl Drawing<'_> {
     fn band(&mut self, lane: &Lane<'_>, band: &Band<'_>) -> Markup {
         let (top, width) = (lane.band(), (band.right - band.left).max(1.0));
         let (left, baseline) = (band.left + 4.0, top + 12.0);
-        let short = band.state.split('/').next().unwrap_or_default();
+        let short = band.state.as_str().split('/').next().unwrap_or_default();
         let fits = text_width(short, SMALL) + 8.0 <= width && self.fits(short, left, baseline, SMALL);
-        let from = band.from.and_then(|place| place.at.as_deref()).map_or_else(String::new, |at| {
-            let at = short_time(at);
-            format!(" from {at}")
-        });
+        let from = band.from.and_then(|place| place.at).map_or_else(String::new, |at| format!(" from {}", at.short()));
         let states = if band.states > 1 { format!(", the last of {} states", band.states) } else { String::new() };
         html! {
-            g.(look(band.state)) {
+            g.(band.state.look()) {
                 title { (lane.name) ": " (band.state) (from) (states) }
                 rect x=(px(band.left)) y=(px(top)) width=(px(width)) height=(px(BAND)) {}
                 @if fits { text x=(px(left)) y=(px(baseline)) { (short) } }
@@ -190,11 +188,11 @@ impl Drawing<'_> {
     }
 
     fn end(&mut self, lane: &Lane<'_>, end: &End<'_>) -> Markup {
-        let word = ending_word(&end.life.ending);
+        let word = ending_word(end.life.ending);
         let word = if end.count > 1 { format!("{word} ×{}", end.count) } else { word.to_owned() };
         let (left, baseline) = (end.x + 8.0, lane.band() + 12.0);
         let fits = left + text_width(&word, SMALL) < end.until && self.fits(&word, left, baseline, SMALL);
-        let bad = if &*end.life.ending == "shutdown" { "end" } else { "end bad" };
+        let in_order = end.life.ending == Ending::Shutdown;
         let (top, middle) = (lane.band(), lane.band() + BAND / 2.0);
         let cross = format!("M{0} {1}l6 6m0 -6l-6 6", px(end.x - 3.0), px(middle - 3.0));
         let bar = format!("M{} {}v{BAND}", px(end.x), px(top));
@@ -202,10 +200,10 @@ impl Drawing<'_> {
         linked(
             self.anchors,
             end.life.ended.as_ref(),
-            bad,
+            if in_order { "end" } else { "end bad" },
             html! {
                 title { (lane.name) ": " (word) (detail) }
-                path d=(if bad == "end" { bar } else { cross }) {}
+                path d=(if in_order { bar } else { cross }) {}
                 @if fits { text x=(px(left)) y=(px(baseline)) { (word) } }
             },
         )
@@ -220,7 +218,8 @@ impl Drawing<'_> {
     fn arrow(&mut self, arrow: &Arrow<'_>) -> Markup {
         let joiner = &self.lanes[arrow.to];
         let Some(last) = arrow.transfers.last() else { return Markup::default() };
-        let failed = arrow.transfers.iter().any(|one| matches!(&*one.outcome, "failed" | "no donor"));
+        let failed =
+            arrow.transfers.iter().any(|one| matches!(one.outcome, TransferOutcome::Failed | TransferOutcome::NoDonor));
         let count = arrow.transfers.len();
         let kind = transfer_kind(last);
         let label = if count > 1 { format!("{kind} ×{count}") } else { kind.to_owned() };
@@ -262,7 +261,7 @@ impl Drawing<'_> {
 }
 
 /// A link to the line where an excerpt has it, else only a group.
-fn linked(anchors: &Anchors<'_>, place: Option<&Place>, look: &str, content: Markup) -> Markup {
+fn linked(anchors: &Anchors<'_>, place: Option<&LogPosition>, look: &str, content: Markup) -> Markup {
     match place.and_then(|place| anchors.link_to(place)) {
         Some(link) => html! { a class=(look) href=(link) { (content) } },
         None => html! { g class=(look) { (content) } },

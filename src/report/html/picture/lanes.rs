@@ -1,20 +1,18 @@
 //! One lane per node: its states as bands, and how its servers ended.
 
 use super::axis::Axis;
-use super::moment::moment;
+use super::moment::millis;
 use super::{FIRST_LANE, LANE, LEFT, RIGHT};
 use crate::document::Document;
-use crate::document::story::Place;
-use crate::document::story::{Lifetime, NodeLife};
+use crate::document::story::{Lifetime, LogPosition, NodeLife};
+use crate::log::parse::vocabulary::{Ending, MemberState};
+use crate::log::words::words;
 
 /// More nodes than anybody can compare; the rest is named below the picture.
 pub const MOST_LANES: usize = 40;
 
 /// Ends that are nearer to each other are one mark.
 const APART: f64 = 9.0;
-
-/// A state that the log calls like one of a start.
-pub const NOT_PRIMARY: &str = "not primary";
 
 /// A lane.
 #[derive(Clone, Debug)]
@@ -55,9 +53,9 @@ pub fn lane_of(lanes: &[Lane<'_>], name: &str, at: i64) -> Option<usize> {
 }
 
 fn covers(life: &Lifetime, at: i64) -> bool {
-    let time = |place: Option<&Place>| place.and_then(|place| moment(place.at.as_deref()));
+    let time = |place: Option<&LogPosition>| place.and_then(|place| millis(place.at));
     let begun = time(life.started.as_ref()).is_none_or(|start| start <= at);
-    begun && (life.ending == "running" || time(last_word(life)).is_some_and(|end| at <= end))
+    begun && (life.ending == Ending::Running || time(last_word(life)).is_some_and(|end| at <= end))
 }
 
 /// A stretch in one state, or several short ones.
@@ -66,8 +64,8 @@ pub struct Band<'a> {
     pub left: f64,
     pub right: f64,
     /// The last one.
-    pub state: &'a str,
-    pub from: Option<&'a Place>,
+    pub state: BandState,
+    pub from: Option<&'a LogPosition>,
     pub states: usize,
 }
 
@@ -77,7 +75,9 @@ pub fn bands<'a>(node: &'a NodeLife, axis: &Axis, least: f64) -> Vec<Band<'a>> {
     for band in node.lifetimes.iter().enumerate().flat_map(|(index, life)| spans(life, index == 0, axis)) {
         match bands.last_mut() {
             // All steps of a start are one band.
-            Some(last) if look(last.state) == "starting" && look(band.state) == "starting" => last.right = band.right,
+            Some(last) if last.state.look() == Look::Starting && band.state.look() == Look::Starting => {
+                last.right = band.right
+            }
             Some(last) if band.right - last.left < least => {
                 *last = Band { left: last.left, states: last.states + 1, ..band };
             }
@@ -88,33 +88,42 @@ pub fn bands<'a>(node: &'a NodeLife, axis: &Axis, least: f64) -> Vec<Band<'a>> {
 }
 
 fn spans<'a>(life: &'a Lifetime, first: bool, axis: &Axis) -> Vec<Band<'a>> {
-    let x = |place: &Place| moment(place.at.as_deref()).map(|at| axis.x(at));
-    let end = if life.ending == "running" { RIGHT } else { last_word(life).and_then(x).unwrap_or(LEFT) };
-    let mut starts: Vec<(f64, &str, Option<&Place>)> = Vec::new();
+    let x = |place: &LogPosition| millis(place.at).map(|at| axis.x(at));
+    let end = if life.ending == Ending::Running { RIGHT } else { last_word(life).and_then(x).unwrap_or(LEFT) };
+    let mut starts: Vec<(f64, BandState, Option<&LogPosition>)> = Vec::new();
     match &life.started {
-        Some(place) => starts.extend(x(place).map(|left| (left, "starting", Some(place)))),
+        Some(place) => starts.extend(x(place).map(|left| (left, BandState::Starting, Some(place)))),
         // The log begins while the server runs.
-        None if first => starts.push((LEFT, "up", None)),
+        None if first => starts.push((LEFT, BandState::Up, None)),
         None => {}
     }
-    let joined = life.states.iter().position(|one| !matches!(look(&one.state), "starting" | "out"));
+    let joined = life.states.iter().position(|one| !matches!(Look::of(&one.state), Look::Starting | Look::Out));
     let states = life.states.iter().enumerate().filter_map(|(index, one)| {
         // A server is open while it starts, and again when it has lost the primary component.
-        let lost = one.state == "OPEN" && joined.is_some_and(|joined| index > joined);
-        Some((x(&one.from)?, if lost { NOT_PRIMARY } else { one.state.as_str() }, Some(&one.from)))
+        let lost = one.state == MemberState::Open && joined.is_some_and(|joined| index > joined);
+        Some((
+            x(&one.from)?,
+            if lost { BandState::NotPrimary } else { BandState::Logged(one.state.clone()) },
+            Some(&one.from),
+        ))
     });
     starts.extend(states);
     let ends = starts.iter().skip(1).map(|(left, ..)| *left).chain([end]).collect::<Vec<_>>();
     let band = |((left, state, from), right): (_, f64)| Band { left, right: right.max(left), state, from, states: 1 };
-    starts.into_iter().zip(ends).map(band).filter(|band| band.right > band.left || band.state != "up").collect()
+    starts
+        .into_iter()
+        .zip(ends)
+        .map(band)
+        .filter(|band| band.right > band.left || band.state != BandState::Up)
+        .collect()
 }
 
 /// The line that tells the end; of a server that was killed the last one that is known.
-pub fn last_word(life: &Lifetime) -> Option<&Place> {
+pub fn last_word(life: &Lifetime) -> Option<&LogPosition> {
     let errors = life.last_error.iter().map(|error| &error.place);
     let steps = [&life.started, &life.provider_loaded, &life.connected, &life.synced].into_iter().flatten();
     let known = steps.chain(life.states.iter().map(|state| &state.from)).chain(errors);
-    life.ended.as_ref().or_else(|| known.max_by_key(|place| moment(place.at.as_deref())))
+    life.ended.as_ref().or_else(|| known.max_by_key(|place| millis(place.at)))
 }
 
 /// How servers ended, at one place.
@@ -132,10 +141,10 @@ pub struct End<'a> {
 pub fn ends<'a>(node: &'a NodeLife, axis: &Axis) -> Vec<End<'a>> {
     let mut ends: Vec<End<'_>> = Vec::new();
     for (index, life) in node.lifetimes.iter().enumerate() {
-        let place = last_word(life).filter(|_| !matches!(&*life.ending, "running" | "recovery"));
-        let Some(at) = place.and_then(|place| moment(place.at.as_deref())) else { continue };
+        let place = last_word(life).filter(|_| !matches!(life.ending, Ending::Running | Ending::Recovery));
+        let Some(at) = place.and_then(|place| millis(place.at)) else { continue };
         let next = node.lifetimes.get(index + 1).and_then(|next| next.started.as_ref());
-        let until = next.and_then(|next| moment(next.at.as_deref())).map_or(RIGHT, |at| axis.x(at));
+        let until = next.and_then(|next| millis(next.at)).map_or(RIGHT, |at| axis.x(at));
         let x = axis.x(at);
         match ends.last_mut().filter(|last| x - last.x < APART) {
             Some(last) => *last = End { x: last.x, life, count: last.count + 1, until },
@@ -146,25 +155,62 @@ pub fn ends<'a>(node: &'a NodeLife, axis: &Axis) -> Vec<End<'a>> {
 }
 
 /// How an end reads.
-pub fn ending_word(ending: &str) -> &str {
+pub fn ending_word(ending: Ending) -> &'static str {
     match ending {
-        "shutdown" => "stopped",
-        "abort" => "gave up",
-        "crash" => "crashed",
-        other => other,
+        Ending::Shutdown => "stopped",
+        Ending::Abort => "gave up",
+        Ending::Crash => "crashed",
+        other => other.as_str(),
     }
 }
 
-/// The look of a state.
-pub fn look(state: &str) -> &'static str {
-    match state {
-        "SYNCED" => "synced",
-        "JOINED" => "joined",
-        "DONOR/DESYNCED" | "DONOR" => "donor",
-        "JOINER" => "joiner",
-        "PRIMARY" | "OPEN" | "starting" | "STARTING" => "starting",
-        "up" => "up",
-        NOT_PRIMARY => "lost",
-        _ => "out",
+words! {
+    /// What a band says.
+    pub enum BandState {
+        Starting = "starting",
+        /// The log begins while the server runs.
+        Up = "up",
+        /// A state that the log calls like one of a start.
+        NotPrimary = "not primary",
+        _ => Logged(MemberState),
+    }
+}
+
+impl BandState {
+    /// How it is drawn.
+    pub fn look(&self) -> Look {
+        match self {
+            Self::Starting => Look::Starting,
+            Self::Up => Look::Up,
+            Self::NotPrimary => Look::Lost,
+            Self::Logged(state) => Look::of(state),
+        }
+    }
+}
+
+words! {
+    /// How a band is drawn: its class in the style sheet.
+    pub enum Look {
+        Starting = "starting",
+        Joiner = "joiner",
+        Joined = "joined",
+        Synced = "synced",
+        Donor = "donor",
+        Up = "up",
+        Lost = "lost",
+        Out = "out",
+    }
+}
+
+impl Look {
+    fn of(state: &MemberState) -> Self {
+        match state {
+            MemberState::Synced => Self::Synced,
+            MemberState::Joined => Self::Joined,
+            MemberState::DonorOrDesynced | MemberState::Donor => Self::Donor,
+            MemberState::Joiner => Self::Joiner,
+            MemberState::Primary | MemberState::Open => Self::Starting,
+            MemberState::Closed | MemberState::Destroyed | MemberState::Other(_) => Self::Out,
+        }
     }
 }

@@ -6,10 +6,11 @@ use std::collections::BTreeMap;
 
 use super::axis::Axis;
 use super::lanes::{Lane, lane_of};
-use super::moment::{Clocks, first_seen, moment, written};
-use crate::document::story::Place;
-use crate::document::story::Transfer;
+use super::moment::{Clocks, first_seen, millis, written};
+use crate::document::moment::Moment;
+use crate::document::story::{LogPosition, Transfer};
 use crate::document::{Diagnosis, Document};
+use crate::log::parse::vocabulary::TransferKind;
 
 /// Distances under which marks of a kind are one.
 const VIEWS_APART: f64 = 10.0;
@@ -82,15 +83,15 @@ pub struct ClusterEvent<'a> {
     pub weight: Weight,
     pub label: String,
     pub text: String,
-    pub place: Option<&'a Place>,
+    pub place: Option<&'a LogPosition>,
 }
 
 /// Views, votes and lost quorums.
 pub fn cluster_events<'a>(document: &'a Document, axis: &Axis) -> Vec<Group<ClusterEvent<'a>>> {
     let story = &document.story;
     let mut all = Vec::new();
-    let mut add = |at: &Option<String>, weight, label: String, text: String, place| {
-        if let Some(at) = moment(at.as_deref()) {
+    let mut add = |at: Option<Moment>, weight, label: String, text: String, place| {
+        if let Some(at) = millis(at) {
             let text = format!("{} {text}", written(at));
             all.push((axis.x(at), ClusterEvent { weight, label, text, place }));
         }
@@ -104,16 +105,16 @@ pub fn cluster_events<'a>(document: &'a Document, axis: &Axis) -> Vec<Group<Clus
                 text.push_str(&format!("; {what}: {}", who.join(", ")));
             }
         }
-        add(&view.at, weight, view.members.len().to_string(), text, view.confirmed_by.first().map(|one| &one.place));
+        add(view.at, weight, view.members.len().to_string(), text, view.confirmed_by.first().map(|one| &one.place));
     }
     for vote in &story.votes {
         let text = format!("vote on write-set {}: failed on {}", vote.seqno, vote.failed.join(", "));
-        add(&vote.at, Weight::Vote, "vote".to_owned(), text, None);
+        add(vote.at, Weight::Vote, "vote".to_owned(), text, None);
     }
     for loss in &story.quorum_losses {
         let nodes: Vec<&str> = loss.nodes.iter().map(|one| one.node.as_str()).collect();
         let text = format!("no quorum on {}: {}", nodes.join(", "), loss.reason);
-        add(&loss.at, Weight::NoQuorum, "no quorum".to_owned(), text, loss.nodes.first().map(|one| &one.place));
+        add(loss.at, Weight::NoQuorum, "no quorum".to_owned(), text, loss.nodes.first().map(|one| &one.place));
     }
     grouped(all, VIEWS_APART)
 }
@@ -132,7 +133,7 @@ pub struct Arrow<'a> {
 pub fn arrows<'a>(document: &'a Document, lanes: &[Lane<'_>], axis: &Axis) -> Vec<Arrow<'a>> {
     let mut by_pair: BTreeMap<_, Vec<(f64, &Transfer)>> = BTreeMap::new();
     for one in &document.story.transfers {
-        let at = moment(one.requested.as_deref().or(one.ended.as_deref()));
+        let at = millis(one.requested.or(one.ended));
         let Some(at) = at else { continue };
         let Some(to) = lane_of(lanes, &one.joiner, at) else { continue };
         by_pair
@@ -149,16 +150,16 @@ pub fn arrows<'a>(document: &'a Document, lanes: &[Lane<'_>], axis: &Axis) -> Ve
 
 /// A transfer in one line.
 pub fn transfer_text(one: &Transfer) -> String {
-    let at = moment(one.requested.as_deref()).map_or_else(|| "time unknown".to_owned(), written);
+    let at = millis(one.requested).map_or_else(|| "time unknown".to_owned(), written);
     let from = one.donor.as_deref().unwrap_or("no donor");
-    let method = one.method.as_deref().map_or_else(String::new, |method| format!(" by {method}"));
+    let method = one.method.as_ref().map_or_else(String::new, |method| format!(" by {method}"));
     let seconds = one.seconds.map_or_else(String::new, |seconds| format!(" after {seconds} s"));
     format!("{at} {}{method}, {from} to {}: {}{seconds}", transfer_kind(one), one.joiner, one.outcome)
 }
 
 /// `SST`, `IST`, or a word for what no log tells.
 pub fn transfer_kind(one: &Transfer) -> &str {
-    if one.kind == "unknown" { "transfer" } else { &one.kind }
+    if one.kind == TransferKind::Unknown { "transfer" } else { one.kind.as_str() }
 }
 
 #[cfg(test)]

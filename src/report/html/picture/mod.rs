@@ -13,7 +13,7 @@ use super::anchors::Anchors;
 use crate::document::Document;
 use axis::Axis;
 use draw::Drawing;
-use moment::{Clocks, first_seen, moment};
+use moment::{Clocks, first_seen, millis};
 use room::Room;
 
 /// Sizes in points of the picture, which is shown without scaling.
@@ -69,7 +69,7 @@ fn moments(document: &Document, clocks: &Clocks) -> Vec<i64> {
     let votes = story.votes.iter().map(|one| &one.at);
     let transfers = story.transfers.iter().flat_map(|one| [&one.requested, &one.ended]);
     let told = places.chain(views).chain(losses).chain(votes).chain(transfers);
-    let mut all: Vec<i64> = told.filter_map(|at| moment(at.as_deref())).collect();
+    let mut all: Vec<i64> = told.filter_map(|at| millis(*at)).collect();
     all.extend(document.diagnoses.iter().filter_map(|one| first_seen(one, clocks)));
     all
 }

@@ -5,18 +5,22 @@ use std::collections::BTreeMap;
 use chrono::DateTime;
 
 use crate::document::Diagnosis;
-use crate::document::moment_of;
-use crate::document::story::{Place, Story};
+use crate::document::moment::Moment;
+use crate::document::story::{LogPosition, Story};
 
-/// A time as the document writes it.
-pub fn moment(text: Option<&str>) -> Option<i64> {
-    moment_of(text?).map(|time| time.and_utc().timestamp_millis())
+/// A time of the document as the axis counts it.
+pub fn millis(time: Option<Moment>) -> Option<i64> {
+    Some(time?.instant().and_utc().timestamp_millis())
 }
 
-/// A moment as date and clock.
-pub fn written(moment: i64) -> String {
-    let time = DateTime::from_timestamp_millis(moment).unwrap_or_default();
-    time.format("%Y-%m-%d %H:%M:%S").to_string()
+/// The time at a count of the axis.
+pub fn time_at(millis: i64) -> Moment {
+    DateTime::from_timestamp_millis(millis).unwrap_or_default().naive_utc().into()
+}
+
+/// The same as date and clock.
+pub fn written(millis: i64) -> String {
+    time_at(millis).short()
 }
 
 /// A length of time in its two largest units.
@@ -65,14 +69,14 @@ impl Clocks {
     }
 }
 
-fn difference(place: &Place) -> Option<(i64, i64)> {
-    let printed = moment(place.time.as_deref())?;
-    Some((printed, moment(place.at.as_deref())? - printed))
+fn difference(place: &LogPosition) -> Option<(i64, i64)> {
+    let printed = millis(place.time)?;
+    Some((printed, millis(place.at)? - printed))
 }
 
 /// When a diagnosis was first seen, in the time of the cluster.
 pub fn first_seen(diagnosis: &Diagnosis, clocks: &Clocks) -> Option<i64> {
-    let printed = moment(diagnosis.first_seen.as_deref())?;
+    let printed = millis(diagnosis.first_seen)?;
     let same = diagnosis.evidence.iter().find(|proof| proof.time == diagnosis.first_seen);
     let node = same.or(diagnosis.evidence.first()).map_or(diagnosis.node.as_str(), |proof| proof.node.as_str());
     Some(printed + clocks.add_at(node, printed))

@@ -16,7 +16,7 @@ fn observe(identity: &mut Identity, second: i64, event: &Event, text: &str) {
     let stamp = |second| Some(Stamp::local(at(second)));
     let line = second.unsigned_abs();
     let place =
-        Place { file: 0, line, time: stamp(second), before: stamp(second - 1), text: text.as_bytes(), inner: &[] };
+        EventLine { file: 0, line, time: stamp(second), before: stamp(second - 1), text: text.as_bytes(), inner: &[] };
     identity.observe(event, &place);
 }
 

@@ -1,0 +1,220 @@
+//! The words of which a field of an event has one. Where the log gives the word, one that is not known here is kept.
+
+use compact_str::CompactString;
+
+use crate::log::words::words;
+
+words! {
+    /// How a server process ended, as far as the logs tell.
+    pub enum Ending {
+        /// The log ends with the process alive, as far as it tells.
+        Running = "running",
+        /// An orderly shutdown.
+        Shutdown = "shutdown",
+        /// The server gave up by itself.
+        Abort = "abort",
+        /// A signal was caught and printed.
+        Crash = "crash",
+        /// The next start stands in the log without any end of this process.
+        Killed = "killed",
+        /// The log ends in the middle of life while the logs of peers go on.
+        Silent = "silent",
+        /// The process only printed its recovered position (`--wsrep-recover`).
+        Recovery = "recovery",
+        /// The next start stands in the log, which does not tell what became of this process: it has nothing but its
+        /// start line, since the rest went to another file, or lines that are later than that next start.
+        Unknown = "unknown",
+    }
+}
+
+words! {
+    /// The kind of a view of group communication (`gcomm/src/view.cpp`).
+    pub enum ViewStatus {
+        Primary = "PRIM",
+        NonPrimary = "NON_PRIM",
+        Transitional = "TRANS",
+        Regular = "REG",
+        /// The view of a node that leaves.
+        Empty = "empty",
+        _ => Other(CompactString),
+    }
+}
+
+words! {
+    /// The status of a view as the server prints it (`wsrep-lib/src/view.cpp`).
+    pub enum ServerViewStatus {
+        Primary = "primary",
+        NonPrimary = "non-primary",
+        Disconnected = "disconnected",
+        _ => Other(CompactString),
+    }
+}
+
+words! {
+    /// The status of a view as the servers for Galera 25.3 print it.
+    pub enum ClusterViewStatus {
+        Primary = "Primary",
+        NonPrimary = "non-Primary",
+        Disconnected = "Disconnected",
+        _ => Other(CompactString),
+    }
+}
+
+words! {
+    /// What a quorum makes of a component.
+    pub enum ComponentStatus {
+        Primary = "PRIMARY",
+        NonPrimary = "NON-PRIMARY",
+        _ => Other(CompactString),
+    }
+}
+
+words! {
+    /// What a peer says of the component that it comes from.
+    pub enum PeerState {
+        Prim = "prim",
+        /// The same, as Percona spells it.
+        Primary = "primary",
+        _ => Other(CompactString),
+    }
+}
+
+words! {
+    /// A member's state in the group (`gcs/src/gcs.cpp`).
+    pub enum MemberState {
+        Closed = "CLOSED",
+        Open = "OPEN",
+        Primary = "PRIMARY",
+        Joiner = "JOINER",
+        Joined = "JOINED",
+        Synced = "SYNCED",
+        DonorOrDesynced = "DONOR/DESYNCED",
+        Donor = "DONOR",
+        Destroyed = "DESTROYED",
+        _ => Other(CompactString),
+    }
+}
+
+words! {
+    /// The server's own state (`wsrep-lib/src/server_state.cpp`).
+    pub enum ServerStatus {
+        Disconnected = "disconnected",
+        Initializing = "initializing",
+        Initialized = "initialized",
+        Connected = "connected",
+        Joiner = "joiner",
+        Joined = "joined",
+        Donor = "donor",
+        Synced = "synced",
+        Disconnecting = "disconnecting",
+        _ => Other(CompactString),
+    }
+}
+
+words! {
+    /// A step of a state exchange.
+    pub enum ExchangeStep {
+        Sent = "sent",
+        Got = "got",
+        Waiting = "waiting",
+    }
+}
+
+words! {
+    /// How a member takes part in a vote.
+    pub enum VoteStep {
+        Initiates = "initiates",
+        Responds = "responds",
+    }
+}
+
+words! {
+    /// How the scan of the write-set cache ended.
+    pub enum GcacheOutcome {
+        Recovered = "recovered",
+        Empty = "empty",
+        Failed = "failed",
+        Skipped = "skipped",
+    }
+}
+
+words! {
+    /// Where a node's clock stands against that of most others.
+    pub enum ClockDirection {
+        Ahead = "ahead of",
+        Behind = "behind",
+    }
+}
+
+words! {
+    /// A side of a state transfer.
+    pub enum TransferRole {
+        Donor = "donor",
+        Joiner = "joiner",
+        _ => Other(CompactString),
+    }
+}
+
+words! {
+    /// All data, or only the write-sets that are missing.
+    pub enum TransferKind {
+        Sst = "SST",
+        Ist = "IST",
+        /// Neither side's log tells.
+        Unknown = "unknown",
+    }
+}
+
+words! {
+    /// How a transfer ended. One line says only the first two; the others follow from several.
+    pub enum TransferOutcome {
+        Complete = "complete",
+        Failed = "failed",
+        NoDonor = "no donor",
+        /// The donor was done after that.
+        JoinerLeft = "joiner left",
+        /// The logs tell no end.
+        Unknown = "unknown",
+    }
+}
+
+words! {
+    /// `wsrep_sst_method`: the name of a script, which anybody may write.
+    pub enum SstMethod {
+        Rsync = "rsync",
+        RsyncWan = "rsync_wan",
+        Mariabackup = "mariabackup",
+        Backup = "backup",
+        Mysqldump = "mysqldump",
+        Skip = "skip",
+        _ => Other(CompactString),
+    }
+}
+
+words! {
+    /// The beginning or the end of a transfer script.
+    pub enum ScriptStep {
+        Started = "started",
+        Completed = "completed",
+    }
+}
+
+words! {
+    /// What the joiner's script is at.
+    pub enum JoinerStep {
+        Receiving = "receiving",
+        Preparing = "preparing",
+    }
+}
+
+impl SstMethod {
+    /// One of Percona's scripts: `xtrabackup`, `xtrabackup-v2`, or a copy under a longer name.
+    pub fn is_xtrabackup(&self) -> bool {
+        self.as_str().starts_with("xtrabackup")
+    }
+
+    /// `rsync`, `rsync_wan`, or a copy under a longer name.
+    pub fn is_rsync(&self) -> bool {
+        self.as_str().starts_with("rsync")
+    }
+}
