@@ -2,26 +2,12 @@
 #![no_main]
 
 use galera_rca::log::transport::{Decoded, Decoder, Transport, detect};
-use libfuzzer_sys::fuzz_target;
+use libfuzzer_sys::{fuzz_target};
 
-const TRANSPORTS: [Transport; 12] = [
-    Transport::Plain,
-    Transport::Syslog,
-    Transport::JournaldShort,
-    Transport::JournaldIso,
-    Transport::JournaldJson,
-    Transport::JournaldExport,
-    Transport::DockerJson,
-    Transport::Cri,
-    Transport::ContainerPrefix,
-    Transport::OperatorJson,
-    Transport::FluentBit,
-    Transport::Prefixed,
-];
 
 fuzz_target!(|raw: &[u8]| {
     let _ = detect(raw);
-    for transport in TRANSPORTS {
+    for transport in Transport::ALL {
         let (mut decoder, mut out) = (Decoder::new(2026), Decoded::default());
         decoder.decode(raw, 1, transport, &mut out);
         decoder.finish(&mut out);

@@ -18,7 +18,7 @@ use super::{EXIT_QUIET, EXIT_TROUBLE, terminal};
 use crate::document::Document;
 use crate::document::printable::printable;
 use crate::input::{InputProblem, STDIN, open};
-use crate::report::redact::{Place, Secrets};
+use crate::report::redact::{OpenStatement, Secrets};
 use twice::Known;
 
 /// A longer line is read in pieces, cut between words.
@@ -192,7 +192,7 @@ fn write(log: Log, bytes: u64, secrets: &Secrets, shown: bool, out: &mut impl Wr
     let path = log.path().to_path_buf();
     let mut lines = Lines::new(log.known.again()?.take(bytes));
     let mut line = Vec::new();
-    let mut place = Place::default();
+    let mut place = OpenStatement::default();
     while lines.next(&mut line).with_context(|| format!("the rest of {} is not written", path.display()))? {
         let text = without_end(&line);
         let redacted = secrets.redact_line(text, &mut place);

@@ -11,7 +11,7 @@ use crate::engine::cluster::identity::id::host_of;
 use crate::engine::cluster::track;
 use crate::report::json;
 use crate::report::whois::print as whois;
-use crate::report::whois::{Answer, whois as build};
+use crate::report::whois::{Cards, whois as build};
 use crate::rules::nearest::nearest_few;
 
 /// Names offered when the asked one is unknown.
@@ -46,7 +46,7 @@ fn as_printed(who: &str) -> String {
     address.map_or_else(|_| who.to_owned(), |address| address.to_string())
 }
 
-fn unknown(answer: &Answer) -> String {
+fn unknown(answer: &Cards) -> String {
     let near = nearest_few(&answer.asked, answer.known_names.iter().map(String::as_str), OFFERED);
     let names = if near.is_empty() { "they name no node".to_owned() } else { format!("they know {}", near.join(", ")) };
     format!("these logs do not know '{}'; {names}", answer.asked)

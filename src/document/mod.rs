@@ -1,26 +1,24 @@
 //! The diagnosis as data: the JSON contract `galera-rca/diagnosis/1`. Fields are only ever added.
 
-pub mod expected;
-pub mod incident;
+pub mod check;
 pub mod moment;
 pub mod printable;
 pub mod standing;
 pub mod step;
 pub mod story;
 
+use std::borrow::Cow;
+
 use chrono::NaiveDateTime;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::document::expected::Expected;
-use crate::document::incident::Incident;
 use crate::document::moment::Moment;
 use crate::document::story::Story;
 use crate::log::parse::head::Level;
 use crate::log::parse::vocabulary::Ending;
-use crate::log::words::words;
 use crate::rules::schema::{Place, Risk, Role, Severity};
-use standing::Grounds;
+pub use check::{Answer, CommandKind, Says, Verify};
 
 /// The name of this contract, the first field of every document.
 pub const SCHEMA: &str = "galera-rca/diagnosis/1";
@@ -56,8 +54,8 @@ pub struct Document {
 /// The tool that made the document.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Tool {
-    pub name: String,
-    pub version: String,
+    pub name: Cow<'static, str>,
+    pub version: Cow<'static, str>,
     /// Number of rules in force.
     pub rules: usize,
 }
@@ -67,6 +65,17 @@ impl Tool {
     pub fn with_rules(rules: usize) -> Self {
         Self { name: env!("CARGO_PKG_NAME").into(), version: env!("CARGO_PKG_VERSION").into(), rules }
     }
+}
+
+/// What was read, as far as the verdict depends on it.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Grounds {
+    /// Something that tells of a database server was read.
+    pub readable: bool,
+    /// Something that was given could not be read, or only in part.
+    pub in_part: bool,
+    /// A log ends while its node starts or joins, or its lines stand in no order that can be judged.
+    pub unsettled: bool,
 }
 
 /// The whole in one word.
@@ -171,6 +180,25 @@ impl Diagnosis {
     }
 }
 
+/// One incident: a root cause and what came with it.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Incident {
+    /// 1 is the first one in time.
+    pub number: usize,
+    /// In the time of the cluster; missing where the lines carry no time.
+    pub from: Option<Moment>,
+    pub to: Option<Moment>,
+    /// Rank of the diagnosis that is its root.
+    pub root: usize,
+    pub title: String,
+    /// Ranks of all diagnoses in it, the root first.
+    pub diagnoses: Vec<usize>,
+    /// Nodes that printed any of it.
+    pub nodes: Vec<String>,
+    /// Symptoms that are folded under its causes.
+    pub symptoms: u64,
+}
+
 /// One line that proves, supports or contradicts a diagnosis.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Evidence {
@@ -210,73 +238,6 @@ pub struct Alternative {
     pub on: String,
 }
 
-/// A read-only command that confirms or refutes the diagnosis.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
-pub struct Verify {
-    pub run: String,
-    /// Node name, or `peer`, `donor`, `joiner`, `every`, `client`.
-    pub on: String,
-    /// `shell` or `sql`.
-    pub kind: CommandKind,
-    /// It only reads.
-    pub safe: bool,
-    pub confirms: String,
-    pub refutes: String,
-    /// Arguments that the logs could not fill; they stand in `run` as `'<name>'`.
-    pub missing: Vec<String>,
-    /// The command that prints missing arguments from the option files, where they stand there.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub told_by: String,
-    /// What came out, after `galera-rca verify`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub answer: Option<Answer>,
-    /// Only known where the document is made.
-    #[serde(skip)]
-    pub expected: Expected,
-}
-
-words! {
-    /// What reads a command.
-    #[derive(Default)]
-    pub enum CommandKind {
-        #[default]
-        Shell = "shell",
-        Sql = "sql",
-    }
-}
-
-impl CommandKind {
-    /// The kind of a command as it is typed.
-    pub fn of(run: &str) -> Self {
-        if run.starts_with("mariadb ") { Self::Sql } else { Self::Shell }
-    }
-}
-
-/// What a check of the present state says to a diagnosis.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Answer {
-    pub says: Says,
-    /// One sentence: what was found, or why nothing was.
-    pub why: String,
-    /// The first lines that the command printed.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub output: Vec<String>,
-}
-
-/// A judgement in one word.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Says {
-    /// The diagnosis holds now.
-    Confirmed,
-    /// It does not hold now: it never did, or the fault was mended.
-    Refuted,
-    /// It was looked at, and a person has to judge.
-    Unclear,
-    /// It was not looked at.
-    NotRun,
-}
-
 /// One step of the way out.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Remedy {
@@ -314,18 +275,6 @@ pub struct BenignCount {
     pub rule: String,
     pub title: String,
     pub count: u64,
-}
-
-impl Says {
-    /// For people.
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Confirmed => "confirmed",
-            Self::Refuted => "refuted",
-            Self::Unclear => "unclear",
-            Self::NotRun => "not looked at",
-        }
-    }
 }
 
 impl Document {

@@ -3,20 +3,9 @@
 
 use std::cmp::Reverse;
 
-use super::{Diagnosis, Document, Says, Verdict};
+use super::{Diagnosis, Document, Grounds, Says, Verdict};
 use crate::log::parse::head::Level;
 use crate::rules::schema::{Role, Severity};
-
-/// What was read, as far as the verdict depends on it.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Grounds {
-    /// Something that tells of a database server was read.
-    pub readable: bool,
-    /// Something that was given could not be read, or only in part.
-    pub in_part: bool,
-    /// A log ends while its node starts or joins, or its lines stand in no order that can be judged.
-    pub unsettled: bool,
-}
 
 /// What a caller is told by the exit status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use anstyle::{AnsiColor, Style};
 
 use super::text::{Options, Page};
-use crate::document::expected::Argument;
+use crate::document::check::Argument;
 use crate::document::printable::printable;
 use crate::document::{Document, Verify};
 use crate::machine::probe::program::Launch;

@@ -1,5 +1,6 @@
 //! Following logs: what is said while they grow is what a run over the same bytes says.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
@@ -22,7 +23,7 @@ use galera_rca::rules::schema::Severity;
 use galera_rca::rules::table::Table;
 use proptest::prelude::*;
 
-const TOOL: Tool = Tool { name: "galera-rca".into(), version: "test".into(), rules: 0 };
+const TOOL: Tool = Tool { name: Cow::Borrowed("galera-rca"), version: Cow::Borrowed("test"), rules: 0 };
 
 fn scanner() -> &'static Scanner {
     static SCANNER: OnceLock<Scanner> = OnceLock::new();

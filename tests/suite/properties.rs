@@ -1,5 +1,6 @@
 //! What holds for any bytes: nothing is lost, nothing panics, nothing raw gets out, order and cuts make no difference.
 
+use std::borrow::Cow;
 use std::fs;
 use std::path::PathBuf;
 use std::sync::OnceLock;
@@ -24,21 +25,6 @@ use galera_rca::rules::load;
 use galera_rca::rules::table::Table;
 use proptest::prelude::*;
 use tempfile::TempDir;
-
-const TRANSPORTS: [Transport; 12] = [
-    Transport::Plain,
-    Transport::Syslog,
-    Transport::JournaldShort,
-    Transport::JournaldIso,
-    Transport::JournaldJson,
-    Transport::JournaldExport,
-    Transport::DockerJson,
-    Transport::Cri,
-    Transport::ContainerPrefix,
-    Transport::OperatorJson,
-    Transport::FluentBit,
-    Transport::Prefixed,
-];
 
 /// The built-in rules, ready to scan with: making them takes longer than a case.
 fn scanner() -> &'static Scanner {
@@ -119,7 +105,7 @@ fn any_log() -> impl Strategy<Value = Vec<u8>> {
     prop::collection::vec(piece, 0..30).prop_map(|pieces| pieces.concat())
 }
 
-const TOOL: Tool = Tool { name: "test".into(), version: "0".into(), rules: 0 };
+const TOOL: Tool = Tool { name: Cow::Borrowed("test"), version: Cow::Borrowed("0"), rules: 0 };
 
 /// The whole way from files to the document.
 fn document(paths: &[PathBuf], named: &[(String, PathBuf)]) -> Document {
@@ -277,7 +263,7 @@ proptest! {
     #[test]
     fn transports_lose_no_byte(log in any_log(), cuts in prop::collection::vec(any::<prop::sample::Index>(), 0..4)) {
         let _ = detect(&log);
-        for transport in TRANSPORTS {
+        for transport in Transport::ALL {
             let whole = decoded(&log, transport, &[]);
             let mut at = 0;
             for line in &whole.lines {

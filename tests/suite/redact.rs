@@ -4,7 +4,7 @@ use std::io::Read as _;
 use std::path::PathBuf;
 
 use crate::support::{Sandbox, ran, sample};
-use galera_rca::report::redact::{Place, Secrets};
+use galera_rca::report::redact::{OpenStatement, Secrets};
 use proptest::prelude::*;
 use serde_json::Value;
 
@@ -303,7 +303,7 @@ fn others_do_not_pretend_to_redact() {
 fn redacted(text: &[u8]) -> Vec<u8> {
     let mut secrets = Secrets::new(false);
     secrets.read_lines(text);
-    let mut place = Place::default();
+    let mut place = OpenStatement::default();
     let lines: Vec<_> = text.split(|byte| *byte == b'\n').map(|line| secrets.redact_line(line, &mut place)).collect();
     lines.join(&b'\n')
 }

@@ -5,17 +5,15 @@ use std::collections::BTreeMap;
 use super::blame::{self, Blamed};
 use super::finding::Finding;
 use super::incident::{Occurrence, incidents};
+use super::last_state::{in_service_since, is_unfinished, rest_of};
 use super::missing::{missing, order, strangers};
-use super::unfinished::{is_unfinished, rest_of};
 use super::values::Values;
-use super::{coverage, fill, recovery};
-use crate::document::incident::Incident;
+use super::{coverage, fill};
 use crate::document::moment::Moment;
 use crate::document::printable::printable;
-use crate::document::standing::{self, Grounds};
 use crate::document::{
-    BenignCount, Cluster, Diagnosis, Document, Evidence, EvidenceRole, Explained, Input, Node, Tool, Unexplained,
-    Verdict,
+    BenignCount, Cluster, Diagnosis, Document, Evidence, EvidenceRole, Explained, Grounds, Incident, Input, Node, Tool,
+    Unexplained, Verdict, standing,
 };
 use crate::engine::cluster::burst::Hit;
 use crate::engine::cluster::log::Log;
@@ -154,7 +152,7 @@ impl Context<'_> {
         let end = findings.filter_map(|&one| self.findings[one].burst(self.logs)?.last().instant()).max()?;
         let own =
             blamed.log.map_or_else(|| members.iter().map(|&index| self.findings[index].log).collect(), |log| vec![log]);
-        let since: Option<Vec<_>> = own.iter().map(|&log| recovery::in_service_since(&self.logs[log], end)).collect();
+        let since: Option<Vec<_>> = own.iter().map(|&log| in_service_since(&self.logs[log], end)).collect();
         since?.into_iter().max_by_key(|one| one.at)?.time
     }
 

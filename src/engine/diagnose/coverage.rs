@@ -4,9 +4,8 @@
 use chrono::{NaiveDateTime, TimeDelta};
 
 use super::story::node_name;
-use crate::document::incident::Incident;
 use crate::document::moment::Moment;
-use crate::document::{Diagnosis, MissingEvidence};
+use crate::document::{Diagnosis, Incident, MissingEvidence};
 use crate::engine::cluster::log::Log;
 use crate::log::parse::vocabulary::Ending;
 use crate::rules::schema::{Blame, Relation, Severity};

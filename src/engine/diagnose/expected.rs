@@ -1,7 +1,7 @@
 //! What the answer of a check must be, filled in for one diagnosis: for `galera-rca verify`, never written.
 
 use super::fill::{Lookup, Piece, pieces, value};
-use crate::document::expected::{Argument, Expected, FilledClaim};
+use crate::document::check::{Argument, Expected, FilledClaim};
 use crate::rules::claim::{self, Claim};
 use crate::rules::schema::Verify;
 

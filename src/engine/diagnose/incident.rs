@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::{NaiveDateTime, TimeDelta};
 
 use super::finding::Finding;
-use crate::document::incident::Incident;
+use crate::document::Incident;
 use crate::document::moment::Moment;
 use crate::engine::cluster::log::Log;
 use crate::rules::schema::{Role, Severity};

@@ -11,14 +11,13 @@ pub mod fill;
 pub mod finding;
 pub mod folding;
 pub mod incident;
+mod last_state;
 pub mod missing;
 pub mod quote;
-mod recovery;
 mod spans;
 pub mod story;
 #[cfg(test)]
 mod tests;
-mod unfinished;
 mod values;
 
 use crate::document::{Document, Tool};

@@ -2,20 +2,17 @@
 
 use super::calendar::Calendar;
 use super::container::Exit;
-use super::envelope::{Envelope, Stream};
-use super::export::{self, Outcome};
-use super::facts::{self, Facts};
-use super::ledger::Ledger;
+use super::envelope::{BYTE_ORDER_MARK, Envelope, Stream};
+use super::export::{self, Exported};
+use super::ledger::{Decoded, Ledger};
 use super::paste::Paste;
 use super::prefix::Prefix;
-use super::servers::{Servers, is_of_server};
-use super::{Decoded, Transport, colour, container, escaped, fold, heading, json, operator, syslog};
+use super::servers::{Senders, Servers, is_of_server, note};
+use super::table::{Opening, Transport};
+use super::{colour, escaped, fold, heading, json, syslog};
 use crate::log::parse::head::parse_head;
 use crate::log::parse::stamp::Stamp;
 use std::borrow::Cow;
-
-/// What editors on Windows put before the first line.
-pub(super) const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// A line that a container engine cut is joined up to this length, then taken as it is.
 const LONGEST_JOINED: usize = 1 << 20;
@@ -29,13 +26,27 @@ const MOST_CARRIERS: usize = 32;
 /// Lines looked back at for the latest time.
 const LATEST: usize = 100;
 
+/// Says whether the bytes have to go through a [`Decoder`] at all.
+///
+/// A plain log without colour codes, carriage returns, a byte order mark or the zero bytes that a truncated file
+/// begins with is already what a decoder would give.
+#[must_use]
+pub fn needs_decoding(chunk: &[u8], transport: Transport) -> bool {
+    // One search for the first bytes of all that would have to go spares plain logs three.
+    let suspicious = || memchr::memchr3(b'\r', colour::ESCAPE, colour::ARROW[0], chunk).is_some();
+    transport != Transport::Plain
+        || chunk.starts_with(BYTE_ORDER_MARK)
+        || chunk.first() == Some(&0)
+        || (suspicious() && (memchr::memchr(b'\r', chunk).is_some() || colour::is_coloured(chunk)))
+}
+
 /// Takes the transport off one input, chunk after chunk.
 ///
 /// `Nov 24 07:43:17 db1 mariadbd[812]: 2026-11-24  7:43:17 0 [Note] …` gives `2026-11-24  7:43:17 0 [Note] …`, and
 /// `Nov 24 07:43:17 db1 kernel: Out of memory: …` gives `kernel: Out of memory: …`.
 #[derive(Clone, Debug)]
 pub struct Decoder {
-    facts: Facts,
+    facts: Senders,
     calendar: Calendar,
     carriers: Vec<Vec<u8>>,
     ledger: Ledger,
@@ -76,7 +87,7 @@ impl Decoder {
     #[must_use]
     pub fn new(year: i32) -> Self {
         Self {
-            facts: Facts::default(),
+            facts: Senders::default(),
             calendar: Calendar::new(year),
             carriers: Vec::new(),
             ledger: Ledger::default(),
@@ -109,7 +120,7 @@ impl Decoder {
     /// Learns from the first lines, [cleaned](Self::cleaned), what their transport alone does not tell: an unknown
     /// prefix, broken lines.
     ///
-    /// Says whether lines have to be decoded for what was learned, whatever [`super::needs_decoding`] says.
+    /// Says whether lines have to be decoded for what was learned, whatever [`needs_decoding`] says.
     pub fn learn(&mut self, first: &[u8], transport: Transport) -> bool {
         let is_plain = transport == Transport::Plain;
         self.width = fold::width(first).filter(|_| is_plain);
@@ -127,7 +138,7 @@ impl Decoder {
     ///
     /// A last line without a line feed counts as whole.
     pub fn decode(&mut self, raw: &[u8], first_line: u64, transport: Transport, out: &mut Decoded) {
-        if transport == Transport::JournaldExport {
+        if matches!(transport.opening(), Opening::Entries) {
             self.export(raw, first_line, false, out);
             return;
         }
@@ -152,7 +163,7 @@ impl Decoder {
         }
     }
 
-    /// Counts bytes that the caller took as they are (see [`super::needs_decoding`]), so that later raw ranges stay right.
+    /// Counts bytes that the caller took as they are (see [`needs_decoding`]), so that later raw ranges stay right.
     pub fn skip(&mut self, bytes: u64, out: &mut Decoded) {
         self.finish(out);
         self.ledger.skip(bytes);
@@ -174,7 +185,7 @@ impl Decoder {
 
     /// Host, pod, container and unit seen so far.
     #[must_use]
-    pub const fn facts(&self) -> &Facts {
+    pub const fn facts(&self) -> &Senders {
         &self.facts
     }
 
@@ -215,7 +226,7 @@ impl Decoder {
     }
 
     fn begin_calendar(&mut self, raw: &[u8], transport: Transport) {
-        if !matches!(transport, Transport::Syslog | Transport::JournaldShort) {
+        if !matches!(transport.opening(), Opening::Head { yearless: true, .. }) {
             return;
         }
         let year = self.calendar.year;
@@ -225,44 +236,35 @@ impl Decoder {
     }
 
     fn open<'a>(&mut self, line: &'a [u8], transport: Transport) -> Option<Envelope<'a>> {
-        let envelope = match transport {
-            Transport::JournaldExport => return None,
-            Transport::Plain if self.continued => return Some(fold::continued(line)),
-            Transport::Plain => {
-                let unfinished = fold::columns(line) == self.width?;
-                return Some(Envelope { unfinished, ..Envelope::of(line) });
-            }
-            Transport::Prefixed => return self.prefix.open(line),
-            Transport::Syslog | Transport::JournaldShort | Transport::JournaldIso => {
-                return self.open_syslog(line, transport);
-            }
-            Transport::JournaldJson | Transport::DockerJson | Transport::OperatorJson => json::open(line)?.1,
-            Transport::Cri => container::cri(line)?,
-            Transport::ContainerPrefix => container::prefixed(line)?,
-            Transport::FluentBit => operator::fluent_bit(line)?,
-        };
-        Some(open_nested(envelope))
+        match transport.opening() {
+            Opening::Line(open) => open(line).map(open_nested),
+            Opening::Bare if self.continued => Some(fold::continued(line)),
+            Opening::Bare => Some(Envelope { unfinished: fold::columns(line) == self.width?, ..Envelope::of(line) }),
+            Opening::Head { journal, .. } => self.open_syslog(line, journal),
+            Opening::Learned => self.prefix.open(line),
+            Opening::Entries => None,
+        }
     }
 
-    fn open_syslog<'a>(&mut self, line: &'a [u8], transport: Transport) -> Option<Envelope<'a>> {
+    fn open_syslog<'a>(&mut self, line: &'a [u8], journal: bool) -> Option<Envelope<'a>> {
         let Some((_, envelope)) = syslog::open(line, self.calendar.year) else {
             // journalctl prints the further lines of one message indented by the width of its head.
-            let width = Some(self.indent).filter(|width| *width > 0 && transport != Transport::Syslog)?;
+            let width = Some(self.indent).filter(|width| *width > 0 && journal)?;
             let (blanks, text) = line.split_at_checked(width)?;
             return blanks.iter().all(|byte| *byte == b' ').then(|| Envelope::of(text));
         };
         self.indent = line.len() - envelope.text.len();
-        if transport == Transport::Syslog {
+        if !journal {
             return Some(Envelope { text: syslog::unescaped(envelope.text), ..envelope });
         }
         Some(envelope)
     }
 
     fn accept(&mut self, mut envelope: Envelope<'_>, raw_line: u64, out: &mut Decoded) {
-        facts::note(&mut self.facts.host, envelope.host.as_deref());
-        facts::note(&mut self.facts.pod, envelope.pod.as_deref());
-        facts::note(&mut self.facts.container, envelope.container.as_deref());
-        facts::note(&mut self.facts.unit, envelope.unit.as_deref());
+        note(&mut self.facts.host, envelope.host.as_deref());
+        note(&mut self.facts.pod, envelope.pod.as_deref());
+        note(&mut self.facts.container, envelope.container.as_deref());
+        note(&mut self.facts.unit, envelope.unit.as_deref());
         if envelope.yearless {
             envelope.outer = envelope.outer.map(|outer| self.calendar.dated(outer, &envelope.text));
         }
@@ -337,8 +339,8 @@ impl Decoder {
         let mut rest = &input[..];
         while let Some(outcome) = self.journal.next(&mut rest, last, &mut self.ledger) {
             match outcome {
-                Outcome::Entry(line, envelope) => self.accept(envelope, line, out),
-                Outcome::Foreign(line, text) => self.ledger.give(text, line, None, out),
+                Exported::Entry(line, envelope) => self.accept(envelope, line, out),
+                Exported::Foreign(line, text) => self.ledger.give(text, line, None, out),
             }
         }
         self.journal.keep(rest);

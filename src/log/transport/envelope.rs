@@ -1,7 +1,11 @@
-//! What one raw line turned out to be once its transport is taken off.
+//! What one raw line turned out to be once its transport is taken off, and where in the line that stood.
 
 use crate::log::parse::stamp::Stamp;
 use std::borrow::Cow;
+use std::ops::Range;
+
+/// What editors on Windows put before the first line.
+pub(super) const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// One raw line, opened. Every transport fills what it knows.
 #[derive(Clone, Debug, Default)]
@@ -41,4 +45,36 @@ impl<'a> Envelope<'a> {
     pub(super) fn of(text: &'a [u8]) -> Self {
         Self { text: Cow::Borrowed(text), ..Self::default() }
     }
+}
+
+/// What stands before the server's own line.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Wrapping {
+    /// Where the server's line begins.
+    pub length: usize,
+    /// Names, each by its place in the whole line.
+    pub names: Vec<Name>,
+}
+
+/// A name around the server's line.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Name {
+    pub range: Range<usize>,
+    /// The transport says that it is one; otherwise it is a word of a prefix that nobody knows.
+    pub is_certain: bool,
+}
+
+pub(super) fn of_envelope(line: &[u8], envelope: Envelope<'_>) -> Option<Wrapping> {
+    let Cow::Borrowed(text) = envelope.text else { return None };
+    let names = [envelope.host, envelope.pod, envelope.container].into_iter().flatten();
+    let names = names.filter_map(|name| certain(line, &name)).collect();
+    Some(Wrapping { length: line.len().checked_sub(text.len())?, names })
+}
+
+/// A name that a parser took out of the line, at its place there.
+pub(super) fn certain(line: &[u8], name: &[u8]) -> Option<Name> {
+    let start = memchr::memmem::find(line, name)?;
+    let distance = (name.as_ptr() as usize).checked_sub(line.as_ptr() as usize);
+    let start = distance.filter(|at| line.get(*at..at + name.len()) == Some(name)).unwrap_or(start);
+    (!name.is_empty()).then(|| Name { range: start..start + name.len(), is_certain: true })
 }

@@ -1,16 +1,17 @@
 //! The pieces of `journalctl -o export`: text fields, binary fields and the empty line after each entry.
 //! Source: "Journal Export Formats" of systemd.
 
-use super::envelope::Envelope;
+use super::envelope::{Envelope, Name, Wrapping};
 use super::journald::Entry;
 use super::ledger::Ledger;
+use super::strings::names_machine;
 use memchr::{memchr, memchr_iter};
 
 /// The longest binary field that is believed; a longer one is more likely damage than a log line.
 const LONGEST: u64 = 1 << 20;
 
 /// What came out of the stream, with the number of its first raw line.
-pub(super) enum Outcome<'a> {
+pub(super) enum Exported<'a> {
     /// An entry with a message.
     Entry(u64, Envelope<'static>),
     /// A line that is no part of the format.
@@ -41,7 +42,7 @@ impl Reader {
     }
 
     /// The next outcome, taken from the front of `rest`; `last` completes what is open as far as possible.
-    pub(super) fn next<'a>(&mut self, rest: &mut &'a [u8], last: bool, ledger: &mut Ledger) -> Option<Outcome<'a>> {
+    pub(super) fn next<'a>(&mut self, rest: &mut &'a [u8], last: bool, ledger: &mut Ledger) -> Option<Exported<'a>> {
         while let Some((piece, length)) = piece(rest, last) {
             // Pasted entries sometimes lack the empty line between them, and each begins with its cursor.
             if matches!(piece, Piece::Field(b"__CURSOR", _) | Piece::Foreign(_))
@@ -60,7 +61,7 @@ impl Reader {
                     None
                 }
                 Piece::End => self.finish_entry(),
-                Piece::Foreign(text) => Some(Outcome::Foreign(line, text)),
+                Piece::Foreign(text) => Some(Exported::Foreign(line, text)),
             };
             if outcome.is_some() {
                 return outcome;
@@ -74,9 +75,9 @@ impl Reader {
         self.waiting = rest.to_vec();
     }
 
-    fn finish_entry<'a>(&mut self) -> Option<Outcome<'a>> {
+    fn finish_entry<'a>(&mut self) -> Option<Exported<'a>> {
         let (line, entry) = self.entry.take()?;
-        entry.finish().map(|envelope| Outcome::Entry(line, envelope))
+        entry.finish().map(|envelope| Exported::Entry(line, envelope))
     }
 }
 
@@ -142,4 +143,15 @@ fn binary(input: &[u8]) -> Binary<'_> {
 /// Journal field names hold capitals, digits and underscores only.
 pub(super) fn is_name(name: &[u8]) -> bool {
     !name.is_empty() && name.iter().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || *byte == b'_')
+}
+
+/// `_HOSTNAME=db1`, `MESSAGE=…` (`journalctl -o export`).
+pub(super) fn wrapping(line: &[u8]) -> Option<Wrapping> {
+    let equals = memchr::memchr(b'=', line.get(..64.min(line.len()))?)?;
+    let name = line.get(..equals).filter(|name| is_name(name))?;
+    let value = equals + 1..line.len();
+    if std::str::from_utf8(name).is_ok_and(|name| names_machine(&[name])) && !value.is_empty() {
+        return Some(Wrapping { length: line.len(), names: vec![Name { range: value, is_certain: true }] });
+    }
+    Some(Wrapping { length: equals + 1, names: Vec::new() })
 }

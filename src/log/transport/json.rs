@@ -1,7 +1,7 @@
 //! Lines that are one JSON object each: Docker's json-file, the PXC operator, the journal's json form, agents written in Go.
 
 use super::envelope::{Envelope, Stream};
-use super::{Transport, journald};
+use super::journald;
 use crate::log::parse::stamp::{self, Stamp};
 use serde_json::{Map, Value};
 use std::borrow::Cow;
@@ -42,10 +42,23 @@ pub(super) const HOSTS: &[KeyPath] = &[
     &["source"],
 ];
 
+/// Who wrote an object, by its keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Shape {
+    Journal,
+    Docker,
+    Other,
+}
+
+/// As [`open`], whoever wrote it.
+pub(super) fn envelope(line: &[u8]) -> Option<Envelope<'_>> {
+    Some(open(line)?.1)
+}
+
 /// Opens an object that holds a log text; any other line is no envelope.
 ///
 /// All three transports are tried by shape, because a pod's log mixes them.
-pub(super) fn open(line: &[u8]) -> Option<(Transport, Envelope<'static>)> {
+pub(super) fn open(line: &[u8]) -> Option<(Shape, Envelope<'static>)> {
     // Reading JSON costs a microsecond; a shell trace between the objects shall not.
     if !(line.starts_with(b"{") && line.trim_ascii_end().ends_with(b"}")) {
         return None;
@@ -54,14 +67,14 @@ pub(super) fn open(line: &[u8]) -> Option<(Transport, Envelope<'static>)> {
     // What Elasticsearch gives out has the document inside.
     let fields = whole.get("_source").unwrap_or(&whole).as_object()?;
     if fields.contains_key("__REALTIME_TIMESTAMP") || fields.contains_key("MESSAGE") {
-        return Some((Transport::JournaldJson, journald::from_json(fields)));
+        return Some((Shape::Journal, journald::from_json(fields)));
     }
     let text = text(fields)?;
     let stream = string(fields, "stream");
-    let transport = if stream.is_some() { Transport::DockerJson } else { Transport::OperatorJson };
+    let shape = if stream.is_some() { Shape::Docker } else { Shape::Other };
     let envelope = Envelope {
         // Docker cuts a line after 16 KiB; only the last part keeps its line feed. Other writers may drop it always.
-        unfinished: transport == Transport::DockerJson && fields.contains_key("log") && !text.ends_with('\n'),
+        unfinished: shape == Shape::Docker && fields.contains_key("log") && !text.ends_with('\n'),
         text: Cow::Owned(text.as_bytes().to_vec()),
         outer: ["time", "@timestamp", "timestamp", "ts"].iter().find_map(|key| time(fields.get(*key)?)),
         stream: Stream::named(stream.unwrap_or_default().as_bytes()),
@@ -70,7 +83,7 @@ pub(super) fn open(line: &[u8]) -> Option<(Transport, Envelope<'static>)> {
         host: name(fields, HOSTS),
         ..Envelope::default()
     };
-    Some((transport, envelope))
+    Some((shape, envelope))
 }
 
 /// The log line. Loggers of Go programs keep the reason apart: `"msg":"error getting SQL client","error":"Error 1045: …"`.

@@ -1,8 +1,42 @@
 //! Keeps account of raw bytes: each one is given out with exactly one inner line.
 
-use super::{Decoded, InnerLine, colour};
+use super::colour;
 use crate::log::parse::stamp::Stamp;
 use memchr::memchr2;
+use std::ops::Range;
+
+/// Inner lines with their text. Reused from chunk to chunk; [`super::Decoder::decode`] appends.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Decoded {
+    /// The inner lines, each ended by `\n`, without `\r` and colour codes.
+    pub text: Vec<u8>,
+    /// One entry for each line of `text`, in order.
+    pub lines: Vec<InnerLine>,
+}
+
+impl Decoded {
+    /// Empties both lists and keeps their memory.
+    pub fn clear(&mut self) {
+        self.text.clear();
+        self.lines.clear();
+    }
+}
+
+/// Where an inner line came from.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct InnerLine {
+    /// Number of the raw line in which it begins, counted as the caller counts.
+    pub raw_line: u64,
+    /// Raw bytes, counted from the first byte the decoder was given.
+    ///
+    /// Raw bytes that print nothing by themselves (a field of a journal entry, the first half of a split line) belong to
+    /// the next inner line. Where one raw line holds several inner lines, the first has the range and the others are empty.
+    pub raw: Range<u64>,
+    /// The transport's own time. The time inside the line is the server's and wins where both exist.
+    pub outer: Option<Stamp>,
+    /// Index into [`super::Decoder::servers`].
+    pub server: u16,
+}
 
 /// Where the decoder stands in the raw input.
 #[derive(Clone, Debug, Default)]
@@ -14,7 +48,7 @@ pub(super) struct Ledger {
     read: u64,
     /// Number of the raw line being read.
     pub(super) line: u64,
-    /// The server that prints it, see [`super::InnerLine`].
+    /// The server that prints it, see [`InnerLine`].
     pub(super) server: u16,
 }
 

@@ -1,8 +1,7 @@
 //! The margin of a quoted or indented text: `    `, `> `, `### ` before nearly all lines, whatever their transport.
 
-use super::Transport;
-use super::detect::vote;
 use super::prefix::inner_head;
+use super::table::{Transport, vote};
 
 /// What comes off each line before its transport is told. Empty for a log that is no paste.
 #[derive(Clone, Debug, Default)]

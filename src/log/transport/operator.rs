@@ -1,6 +1,6 @@
 //! fluent-bit's stdout output, as the log container of the PXC operator writes it.
 
-use super::envelope::Envelope;
+use super::envelope::{Envelope, Name, Wrapping};
 use crate::log::parse::stamp::{Parsed, Stamp};
 use memchr::memmem;
 use nom::Parser;
@@ -76,4 +76,14 @@ fn unescaped(value: &[u8]) -> Cow<'_, [u8]> {
         rest = after;
     }
     Cow::Owned(plain)
+}
+
+/// `[1] db-0.mysqld-error.log: [1610702394.259356066, {"log"=>"…"}]`: the tag begins with the pod.
+pub(super) fn wrapping(line: &[u8]) -> Option<Wrapping> {
+    fluent_bit(line)?;
+    let start = memchr::memchr(b' ', line)? + 1;
+    let end = start + memchr::memmem::find(line.get(start..)?, b": ")?;
+    let tag = line.get(start..end)?;
+    let pod = memchr::memchr(b'.', tag).unwrap_or(tag.len());
+    Some(Wrapping { length: end + 2, names: vec![Name { range: start..start + pod, is_certain: true }] })
 }

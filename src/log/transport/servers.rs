@@ -1,4 +1,5 @@
-//! The servers whose lines share one stream, told apart by pod, container or machine.
+//! The servers whose lines share one stream, told apart by pod, container or machine; and these names as they
+//! are seen along the way.
 
 use super::container::Exit;
 use super::envelope::Envelope;
@@ -78,4 +79,41 @@ fn machine<'a>(envelope: &'a Envelope<'_>) -> Option<&'a [u8]> {
 
 pub(super) fn is_of_server(text: &[u8]) -> bool {
     parse_head(text).is_some_and(|head| head.level.is_some() && head.stamp.is_some())
+}
+
+/// The first and the last value seen of one name. They differ when one file holds several machines or a pod was replaced.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SenderName {
+    /// The value of the first line that had one.
+    pub first: String,
+    /// The value of the latest line that had one.
+    pub last: String,
+}
+
+/// Names that the transport prints around the server's lines.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Senders {
+    /// `db1` in `Nov 24 07:43:17 db1 mariadbd[812]: …`, `_HOSTNAME` of the journal, the node of a Kubernetes pod.
+    pub host: Option<SenderName>,
+    /// `cluster1-pxc-0` in `[pod/cluster1-pxc-0/pxc] …`.
+    pub pod: Option<SenderName>,
+    /// `db-1` in `db-1  | …`, `pxc` in `[pod/cluster1-pxc-0/pxc] …`, `CONTAINER_NAME` of the journal.
+    pub container: Option<SenderName>,
+    /// `_SYSTEMD_UNIT` of the journal: `mariadb.service`.
+    pub unit: Option<SenderName>,
+}
+
+/// Takes note of a value. Nearly all lines repeat the last one, so that comparison comes first.
+pub(super) fn note(slot: &mut Option<SenderName>, value: Option<&[u8]>) {
+    let Some(value) = value.filter(|value| !value.is_empty()) else {
+        return;
+    };
+    match slot {
+        Some(seen) if seen.last.as_bytes() == value => {}
+        Some(seen) => seen.last = String::from_utf8_lossy(value).into_owned(),
+        None => {
+            let first = String::from_utf8_lossy(value).into_owned();
+            *slot = Some(SenderName { last: first.clone(), first });
+        }
+    }
 }

@@ -1,6 +1,6 @@
 //! The head that syslog daemons and `journalctl`'s short forms put before a message.
 
-use super::envelope::Envelope;
+use super::envelope::{BYTE_ORDER_MARK, Envelope, Wrapping, of_envelope};
 use crate::log::parse::head::parse_head;
 use crate::log::parse::stamp::{self, Parsed, Stamp};
 use memchr::memchr;
@@ -56,6 +56,14 @@ pub(super) fn open(line: &[u8], year: i32) -> Option<(Form, Envelope<'_>)> {
         ..Envelope::of(text)
     };
     Some((form, envelope))
+}
+
+/// Any year does, where times are not asked for.
+pub(super) const LEAP_YEAR: i32 = 2000;
+
+/// The head, with the place of the host in it.
+pub(super) fn wrapping(line: &[u8]) -> Option<Wrapping> {
+    of_envelope(line, open(line, LEAP_YEAR)?.1)
 }
 
 /// Time and text of a line whose head carries no year.
@@ -158,7 +166,7 @@ fn structured(input: &[u8]) -> Parsed<'_, Envelope<'_>> {
     let (rest, _) = terminated(word, space1).parse(rest)?;
     let (rest, ()) = structured_data(rest)?;
     let text = rest.strip_prefix(b" ").unwrap_or(rest);
-    let text = text.strip_prefix(super::decoder::BYTE_ORDER_MARK).unwrap_or(text);
+    let text = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text);
     let present = |field: &'_ [u8]| field != b"-";
     let envelope = Envelope {
         outer,

@@ -1,24 +1,9 @@
 //! One sample of each transport, mixtures, and the two promises: no panic, no byte lost.
 
-use super::{Decoded, Decoder, Facts, Transport, detect, needs_decoding};
+use super::{Decoded, Decoder, Senders, Transport, detect, needs_decoding};
 use proptest::prelude::*;
 
-const ALL: [Transport; 12] = [
-    Transport::Plain,
-    Transport::Syslog,
-    Transport::JournaldShort,
-    Transport::JournaldIso,
-    Transport::JournaldJson,
-    Transport::JournaldExport,
-    Transport::DockerJson,
-    Transport::Cri,
-    Transport::ContainerPrefix,
-    Transport::OperatorJson,
-    Transport::FluentBit,
-    Transport::Prefixed,
-];
-
-fn decoded(raw: &[u8], transport: Transport) -> (Decoded, Facts) {
+fn decoded(raw: &[u8], transport: Transport) -> (Decoded, Senders) {
     let mut decoder = Decoder::new(2026);
     let mut out = Decoded::default();
     decoder.decode(raw, 1, transport, &mut out);
@@ -477,7 +462,7 @@ proptest! {
     fn no_byte_is_lost(pieces in prop::collection::vec(fragment(), 0..24), cuts in any::<u64>()) {
         let raw = pieces.concat();
         let _ = detect(&raw);
-        for transport in ALL {
+        for transport in Transport::ALL {
             decoded(&raw, transport);
             let (mut decoder, mut out) = (Decoder::new(2026), Decoded::default());
             decoder.learn_paste(&raw);

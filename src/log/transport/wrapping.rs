@@ -2,34 +2,17 @@
 //!
 //! The same parsers as for reading a log, asked line by line: whoever hides names has no list of its own.
 
-use std::borrow::Cow;
 use std::ops::Range;
 
-use super::envelope::Envelope;
-use super::strings::names_machine;
-use super::{container, export, heading, operator, prefix, syslog};
+use super::envelope::certain;
+pub use super::envelope::{Name, Wrapping};
+use super::table::Transport;
+use super::{heading, prefix};
 use crate::log::parse::head::{Producer, parse_head};
 use crate::log::parse::stamp;
 
 /// Transports inside of transports: `[pod/db-0/pxc] 2026-11-24T07:43:17Z stderr F …`.
 const DEEPEST: usize = 4;
-
-/// What stands before the server's own line.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Wrapping {
-    /// Where the server's line begins.
-    pub length: usize,
-    /// Names, each by its place in the whole line.
-    pub names: Vec<Name>,
-}
-
-/// A name around the server's line.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Name {
-    pub range: Range<usize>,
-    /// The transport says that it is one; otherwise it is a word of a prefix that nobody knows.
-    pub is_certain: bool,
-}
 
 /// Takes the wrapping off one raw line, without its end.
 pub fn wrapping(line: &[u8]) -> Wrapping {
@@ -58,52 +41,8 @@ fn outermost(line: &[u8]) -> Option<Wrapping> {
     if parse_head(line).is_some_and(|head| head.thread.is_some() && head.producer != Producer::Host) {
         return None;
     }
-    journal_field(line)
-        .or_else(|| fluent_bit(line))
-        .or_else(|| of_envelope(line, container::cri(line)?))
-        .or_else(|| of_envelope(line, container::prefixed(line)?))
-        .or_else(|| of_envelope(line, syslog::open(line, LEAP_YEAR)?.1))
-        .or_else(|| machine_of_heading(line))
-        .or_else(|| unknown(line))
-}
-
-/// Any year does, since times are not asked for.
-const LEAP_YEAR: i32 = 2000;
-
-fn of_envelope(line: &[u8], envelope: Envelope<'_>) -> Option<Wrapping> {
-    let Cow::Borrowed(text) = envelope.text else { return None };
-    let names = [envelope.host, envelope.pod, envelope.container].into_iter().flatten();
-    let names = names.filter_map(|name| certain(line, &name)).collect();
-    Some(Wrapping { length: line.len().checked_sub(text.len())?, names })
-}
-
-/// A name that a parser took out of the line, at its place there.
-fn certain(line: &[u8], name: &[u8]) -> Option<Name> {
-    let start = memchr::memmem::find(line, name)?;
-    let distance = (name.as_ptr() as usize).checked_sub(line.as_ptr() as usize);
-    let start = distance.filter(|at| line.get(*at..at + name.len()) == Some(name)).unwrap_or(start);
-    (!name.is_empty()).then(|| Name { range: start..start + name.len(), is_certain: true })
-}
-
-/// `_HOSTNAME=db1`, `MESSAGE=…` (`journalctl -o export`).
-fn journal_field(line: &[u8]) -> Option<Wrapping> {
-    let equals = memchr::memchr(b'=', line.get(..64.min(line.len()))?)?;
-    let name = line.get(..equals).filter(|name| export::is_name(name))?;
-    let value = equals + 1..line.len();
-    if std::str::from_utf8(name).is_ok_and(|name| names_machine(&[name])) && !value.is_empty() {
-        return Some(Wrapping { length: line.len(), names: vec![Name { range: value, is_certain: true }] });
-    }
-    Some(Wrapping { length: equals + 1, names: Vec::new() })
-}
-
-/// `[1] db-0.mysqld-error.log: [1610702394.259356066, {"log"=>"…"}]`: the tag begins with the pod.
-fn fluent_bit(line: &[u8]) -> Option<Wrapping> {
-    operator::fluent_bit(line)?;
-    let start = memchr::memchr(b' ', line)? + 1;
-    let end = start + memchr::memmem::find(line.get(start..)?, b": ")?;
-    let tag = line.get(start..end)?;
-    let pod = memchr::memchr(b'.', tag).unwrap_or(tag.len());
-    Some(Wrapping { length: end + 2, names: vec![Name { range: start..start + pod, is_certain: true }] })
+    let known = Transport::ALL.into_iter().find_map(|transport| transport.wrapping(line));
+    known.or_else(|| machine_of_heading(line)).or_else(|| unknown(line))
 }
 
 /// `db1 | CHANGED | rc=0 >>`, `[root@db1 ~]# tail …`.

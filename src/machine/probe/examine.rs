@@ -12,7 +12,7 @@ use super::client;
 use super::look::{self, look};
 use super::program::{Launch, Ran};
 use super::question::{Question, World};
-use crate::document::expected::FilledClaim;
+use crate::document::check::FilledClaim;
 use crate::document::printable::printable;
 use crate::document::{Answer, Says, Verify};
 use crate::machine::verify::plan::How;
@@ -134,7 +134,7 @@ fn without_secrets(line: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::document::expected::Expected;
+    use crate::document::check::Expected;
 
     #[test]
     fn expressions_judge_the_answer() {

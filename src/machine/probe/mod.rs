@@ -10,7 +10,6 @@ pub mod examine;
 pub mod file;
 pub mod handshake;
 pub mod look;
-mod name;
 mod option;
 pub mod peer;
 mod port;

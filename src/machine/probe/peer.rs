@@ -6,7 +6,7 @@ use super::handshake::{self, Answer, Identity};
 use super::port::{self, Reached};
 use super::question::Question;
 use super::site::{self, Site};
-use super::{Found, file, name};
+use super::{Found, file};
 use crate::node::certificate::{read_certificates, read_key};
 use crate::rules::claim::OfWay;
 
@@ -52,7 +52,7 @@ impl Question<'_> {
         let mut told = Vec::new();
         for address in &addresses {
             let host = port::parts(address).0;
-            match name::addresses(host, self.world.limit) {
+            match port::addresses(host, self.world.limit) {
                 Ok(found) => {
                     return Found::no(format!(
                         "{host} resolves to {}",
@@ -78,7 +78,7 @@ impl Question<'_> {
         let mut told = Vec::new();
         for address in &addresses {
             let (host, port) = port::parts(address);
-            let resolved = name::addresses(host, self.world.limit).ok().and_then(|all| all.first().copied());
+            let resolved = port::addresses(host, self.world.limit).ok().and_then(|all| all.first().copied());
             let Some(ip) = resolved else { return Found::unknown(format!("{host} does not resolve")) };
             let shown = handshake::shake(SocketAddr::new(ip, port), identity, self.world.limit.min(handshake::LIMIT));
             match (shown.answer, shown.tls) {

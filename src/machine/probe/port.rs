@@ -1,10 +1,11 @@
 //! Whether a port of another machine answers. One connection, closed at once.
 
 use std::io::ErrorKind;
-use std::net::{SocketAddr, TcpStream};
+use std::net::{IpAddr, SocketAddr, TcpStream, ToSocketAddrs};
+use std::sync::mpsc;
+use std::thread;
 use std::time::Duration;
 
-use super::name;
 use crate::rules::claim::TRANSFER_PORTS;
 
 /// Where nodes talk to each other, unless they say otherwise.
@@ -41,7 +42,7 @@ pub fn reach(address: &str, limit: Duration) -> Reached {
             "port {port} takes the connection of a state transfer only, so it was not tried"
         ));
     }
-    let addresses = match name::addresses(host, limit) {
+    let addresses = match addresses(host, limit) {
         Ok(addresses) => addresses,
         Err(why) => return Reached::Untried(format!("{host} does not resolve: {why}")),
     };
@@ -51,6 +52,26 @@ pub fn reach(address: &str, limit: Duration) -> Reached {
         Err(error) if error.kind() == ErrorKind::ConnectionRefused => Reached::Refused,
         Err(error) if error.kind() == ErrorKind::TimedOut => Reached::Silent("no answer".to_owned()),
         Err(error) => Reached::Silent(error.to_string()),
+    }
+}
+
+/// Looks a name up as the server does. A resolver may take long to say nothing.
+///
+/// # Errors
+/// It does not resolve, and this is what the resolver says.
+pub fn addresses(host: &str, limit: Duration) -> Result<Vec<IpAddr>, String> {
+    if let Ok(address) = host.trim_matches(['[', ']']).parse() {
+        return Ok(vec![address]);
+    }
+    let (sender, answer) = mpsc::channel();
+    let name = host.to_owned();
+    thread::spawn(move || {
+        sender.send((name.as_str(), 0).to_socket_addrs().map(|all| all.map(|one| one.ip()).collect()))
+    });
+    match answer.recv_timeout(limit) {
+        Ok(Ok(addresses)) => Ok(addresses),
+        Ok(Err(error)) => Err(error.to_string()),
+        Err(_) => Err(format!("no answer within {} s", limit.as_secs())),
     }
 }
 

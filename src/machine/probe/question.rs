@@ -7,7 +7,7 @@ use chrono::{DateTime, Utc};
 
 use super::Found;
 use super::site::Site;
-use crate::document::expected::{Argument, FilledClaim};
+use crate::document::check::{Argument, FilledClaim};
 
 /// What all looks have in common.
 #[derive(Clone, Debug)]

@@ -35,7 +35,7 @@ fn verdict(checks: &[Verify]) -> Option<Answer> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::document::expected::Expected;
+    use crate::document::check::Expected;
 
     fn check(says: Says, decides: bool) -> Verify {
         let expected = Expected { confirmed_by: decides.then(|| "x".to_owned()), ..Expected::default() };

@@ -5,7 +5,6 @@
 mod events;
 mod nearest;
 pub mod print;
-mod printer;
 mod rule;
 
 use std::collections::BTreeSet;
@@ -18,11 +17,11 @@ use crate::engine::scan::block::Scanned;
 use crate::engine::scan::scanner::Scanner;
 use crate::engine::scan::unwrap::unwrapped;
 use crate::log::parse::event::Event;
-use crate::log::parse::head::{Head, Level, parse_head};
+use crate::log::parse::head::{Head, Level, Producer, parse_head};
 use crate::log::parse::record::records;
-use crate::rules::schema::{Risk, Severity};
 use crate::rules::table::{Subject, Table};
 pub use nearest::Near;
+pub use rule::{Command, Meaning, Neighbour, Step};
 
 /// The name of this contract.
 pub const SCHEMA: &str = "galera-rca/explain/1";
@@ -67,56 +66,6 @@ pub enum Normal {
     Depends,
     Yes,
     Unknown,
-}
-
-/// What one rule or event says.
-#[derive(Clone, Debug, Serialize)]
-pub struct Meaning {
-    pub rule: Option<String>,
-    pub event: Option<String>,
-    pub title: String,
-    pub severity: Option<Severity>,
-    pub normal: Normal,
-    /// Only together with other lines, which the rule asks for.
-    pub needs_more: bool,
-    /// Source files.
-    pub printed_by: Vec<String>,
-    pub says: String,
-    pub why: String,
-    pub impact: String,
-    /// What to look for above the line, in any of the logs.
-    pub before: Vec<Neighbour>,
-    pub more_before: usize,
-    /// What to look for below it.
-    pub after: Vec<Neighbour>,
-    pub more_after: usize,
-    pub alternatives: Vec<Command>,
-    pub verify: Vec<Command>,
-    pub remedy: Vec<Step>,
-}
-
-/// Another message in the chain of cause and effect.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Neighbour {
-    /// Empty where it is told in words only.
-    pub rule: String,
-    pub title: String,
-}
-
-/// Something to check.
-#[derive(Clone, Debug, Serialize)]
-pub struct Command {
-    /// What it confirms.
-    pub text: String,
-    pub run: String,
-    pub on: &'static str,
-}
-
-/// A step of the way out.
-#[derive(Clone, Debug, Serialize)]
-pub struct Step {
-    pub step: String,
-    pub risk: Risk,
 }
 
 /// Explains the messages of a text, as it was pasted: wrapped by a transport or not, with or without heads.
@@ -200,7 +149,7 @@ fn explained(scanner: &Scanner, pasted: &Pasted) -> Message {
     let printed = parse_head(&pasted.record).filter(|_| !pasted.bare);
     Message {
         text: printable(&cut(if pasted.bare { pasted.message.as_bytes() } else { first_line(&pasted.record) })),
-        printed_by: printed.as_ref().map_or_else(|| by_source(&meanings), printer::name),
+        printed_by: printed.as_ref().map_or_else(|| by_source(&meanings), printer),
         level: printed.and_then(|head| head.level),
         normal: normal(&meanings),
         used_by: users(table, &subjects, &meanings),
@@ -271,4 +220,36 @@ fn first_line(record: &[u8]) -> &[u8] {
 
 fn cut(text: &[u8]) -> Vec<u8> {
     text[..text.len().min(SHOWN)].to_vec()
+}
+
+/// Who printed a line: the program, and the part of it where the head tells.
+fn printer(head: &Head<'_>) -> String {
+    let program = match head.producer {
+        Producer::Server => return part_of_server(head),
+        Producer::Garbd => "garbd, the arbitrator",
+        Producer::Safe => "mysqld_safe, the start script",
+        Producer::SstScript => "the script of the state transfer",
+        Producer::Crash => "the server's crash handler",
+        Producer::Innodb => "InnoDB, by itself",
+        Producer::Socat => "socat, the pipe of a state transfer",
+        Producer::Backup => "mariadb-backup or xtrabackup",
+        Producer::Stunnel => "stunnel, the TLS wrapper of a state transfer",
+        Producer::Rsync => "rsync, of a state transfer",
+        Producer::Entrypoint => "the start script of the container image",
+        Producer::Host => "another program of the machine",
+    };
+    program.to_owned()
+}
+
+fn part_of_server(head: &Head<'_>) -> String {
+    if let Some(origin) = head.origin {
+        return format!("the Galera provider, {}:{}", printable(origin.file), origin.line);
+    }
+    match head.subsystem {
+        Some(b"WSREP") => "the server's replication part (wsrep) or the Galera provider".to_owned(),
+        Some(b"Galera") => "the Galera provider".to_owned(),
+        Some(b"InnoDB") => "InnoDB".to_owned(),
+        Some(other) => format!("the server, subsystem {}", printable(other)),
+        None => "the server".to_owned(),
+    }
 }

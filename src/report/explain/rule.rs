@@ -3,13 +3,65 @@
 
 use std::collections::BTreeSet;
 
+use serde::Serialize;
+
 use crate::document::place_name;
 use crate::document::printable::printable;
 use crate::engine::diagnose::fill;
-use crate::rules::schema::{Blame, CaptureType, Role, Rule, When};
+use crate::rules::schema::{Blame, CaptureType, Risk, Role, Rule, Severity, When};
 use crate::rules::table::{CompiledCondition, CompiledRule, Subject, Table};
 
-use super::{Command, Meaning, Neighbour, Normal, Step};
+use super::Normal;
+
+/// What one rule or event says.
+#[derive(Clone, Debug, Serialize)]
+pub struct Meaning {
+    pub rule: Option<String>,
+    pub event: Option<String>,
+    pub title: String,
+    pub severity: Option<Severity>,
+    pub normal: Normal,
+    /// Only together with other lines, which the rule asks for.
+    pub needs_more: bool,
+    /// Source files.
+    pub printed_by: Vec<String>,
+    pub says: String,
+    pub why: String,
+    pub impact: String,
+    /// What to look for above the line, in any of the logs.
+    pub before: Vec<Neighbour>,
+    pub more_before: usize,
+    /// What to look for below it.
+    pub after: Vec<Neighbour>,
+    pub more_after: usize,
+    pub alternatives: Vec<Command>,
+    pub verify: Vec<Command>,
+    pub remedy: Vec<Step>,
+}
+
+/// Another message in the chain of cause and effect.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Neighbour {
+    /// Empty where it is told in words only.
+    pub rule: String,
+    pub title: String,
+}
+
+/// Something to check.
+#[derive(Clone, Debug, Serialize)]
+pub struct Command {
+    /// What it confirms.
+    pub text: String,
+    pub run: String,
+    pub on: &'static str,
+}
+
+/// A step of the way out.
+#[derive(Clone, Debug, Serialize)]
+pub struct Step {
+    pub step: String,
+    pub risk: Risk,
+}
 
 /// Neighbours named at most on each side.
 const MOST: usize = 6;

@@ -60,7 +60,7 @@ enum Origin {
 
 /// The lines of one log while they are redacted in order: statements can go over several.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Place(Statement);
+pub struct OpenStatement(Statement);
 
 impl Secrets {
     /// Nothing known yet. UUIDs tell histories and server processes apart, but no person, so they stay unless told.
@@ -148,17 +148,17 @@ impl Secrets {
 
     /// The text without what is secret. All texts must have been read before the first one is written.
     pub fn redact(&self, text: &str) -> String {
-        let mut place = Place::default();
+        let mut place = OpenStatement::default();
         let lines: Vec<_> = text.split('\n').map(|line| self.redact_line(line.as_bytes(), &mut place)).collect();
         String::from_utf8_lossy(&lines.join(&b'\n')).into_owned()
     }
 
     /// A line of a log, without its end, as it is stored: what is not secret stays to the byte.
-    pub fn redact_line<'a>(&self, line: &'a [u8], place: &mut Place) -> Cow<'a, [u8]> {
+    pub fn redact_line<'a>(&self, line: &'a [u8], place: &mut OpenStatement) -> Cow<'a, [u8]> {
         self.redact_raw(line, place, DEEPEST)
     }
 
-    fn redact_raw<'a>(&self, line: &'a [u8], place: &mut Place, depth: usize) -> Cow<'a, [u8]> {
+    fn redact_raw<'a>(&self, line: &'a [u8], place: &mut OpenStatement, depth: usize) -> Cow<'a, [u8]> {
         let (parts, length) = around(line);
         let (before, inner) = line.split_at(length);
         let inner = match strings(inner).filter(|_| depth > 0) {
@@ -171,7 +171,13 @@ impl Secrets {
         Cow::Owned([self.replaced_in(before, &parts, Origin::Log), inner].concat())
     }
 
-    fn redact_strings<'a>(&self, line: &'a [u8], strings: &[Quoted], place: &mut Place, depth: usize) -> Cow<'a, [u8]> {
+    fn redact_strings<'a>(
+        &self,
+        line: &'a [u8],
+        strings: &[Quoted],
+        place: &mut OpenStatement,
+        depth: usize,
+    ) -> Cow<'a, [u8]> {
         let before = outside(line, strings);
         let rewritten = rewrite(line, strings, |string| {
             if is_name(string) {
@@ -187,7 +193,7 @@ impl Secrets {
         }
     }
 
-    fn redact_inner<'a>(&self, line: &'a [u8], place: &mut Place) -> Cow<'a, [u8]> {
+    fn redact_inner<'a>(&self, line: &'a [u8], place: &mut OpenStatement) -> Cow<'a, [u8]> {
         if place.0.goes_on(line) && !is_kept(&String::from_utf8_lossy(line.trim_ascii())) {
             let text = line.trim_ascii();
             let start = line.len() - line.trim_ascii_start().len();

@@ -1,12 +1,27 @@
 //! A few words for each event, and the state that a node is in after it.
 
+use super::row::{Phase, RowKind};
 use super::transfer::{Ends, said_by_all};
-use super::{Names, Phase, RowKind};
+use crate::engine::cluster::log::Log;
+use crate::engine::cluster::whose::NamesById;
 use crate::log::parse::event::{Event, ViewMember};
 use crate::log::parse::vocabulary::ViewStatus;
 
 /// A member whose name is not printed any more.
 const GONE: &str = "(left)";
+
+/// Member names by UUID and short id, as one log may print them.
+pub struct Names<'a> {
+    pub all: &'a NamesById<'a>,
+    pub log: &'a Log,
+}
+
+impl Names<'_> {
+    /// The member's name, else the id itself.
+    pub fn of<'a>(&'a self, uuid: &'a str) -> &'a str {
+        self.all.of(self.log, uuid).unwrap_or(uuid)
+    }
+}
 
 /// What an event is told with.
 pub struct Telling<'a> {

@@ -4,6 +4,7 @@
 
 mod label;
 pub mod print;
+mod row;
 mod shared;
 mod transfer;
 
@@ -19,36 +20,13 @@ use crate::engine::cluster::track::Tracked;
 use crate::engine::cluster::whose::NamesById;
 use crate::log::parse::event::{Event, ViewMember};
 use crate::log::parse::vocabulary::{MemberState, ViewStatus};
-use crate::log::words::words;
-use label::Telling;
+use label::{Names, Telling};
+pub use row::{Phase, Row, RowKind};
 use shared::{Entry, merged};
 use transfer::{Columns, Ends, Transfers, said_by_all};
 
 /// The name of this contract.
 pub const SCHEMA: &str = "galera-rca/timeline/1";
-
-words! {
-    /// What a row is about.
-    pub enum RowKind {
-        Process = "process",
-        State = "state",
-        View = "view",
-        Transfer = "transfer",
-        Vote = "vote",
-        Link = "link",
-        Flow = "flow",
-        Diagnosis = "diagnosis",
-    }
-}
-
-words! {
-    /// A node's state: as its log writes it, or before and after the time in which it writes one.
-    pub enum Phase {
-        Starting = "STARTING",
-        Down = "DOWN",
-        _ => Logged(MemberState),
-    }
-}
 
 /// All rows, in order of corrected time.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
@@ -80,53 +58,6 @@ pub struct Column {
     pub clock_correction: f64,
 }
 
-/// One thing that happened on one node.
-#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
-pub struct Row {
-    /// Corrected time, without zone; never earlier than that of the row before.
-    pub at: Option<Moment>,
-    /// The time as the log prints it.
-    pub printed: Option<Moment>,
-    pub node: String,
-    /// `process`, `state`, `view`, `transfer`, `vote`, `link`, `flow` or `diagnosis`.
-    pub kind: RowKind,
-    pub text: String,
-    /// The donor of a transfer, where the log names it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub from: Option<String>,
-    /// The joiner of a transfer, where the log names it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub to: Option<String>,
-    /// The other nodes whose logs have this moment too.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub confirmed_by: Vec<String>,
-    /// The node's state after this row, as the log writes it: `SYNCED`, `DONOR/DESYNCED`, `DOWN`…
-    pub state: Option<Phase>,
-    /// How often it happened in a row.
-    pub count: u64,
-    /// Corrected time of the last of several.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub last: Option<Moment>,
-    pub input: String,
-    pub line: u64,
-}
-
-impl Row {
-    fn says_the_same(&self, other: &Self) -> bool {
-        (self.kind, &self.text, &self.from, &self.to) == (other.kind, &other.text, &other.from, &other.to)
-    }
-
-    fn repeat(&mut self, again: Self) {
-        self.count += again.count;
-        self.last = again.last.or(again.at).or(self.last.take());
-        for name in again.confirmed_by {
-            if let Err(place) = self.confirmed_by.binary_search(&name) {
-                self.confirmed_by.insert(place, name);
-            }
-        }
-    }
-}
-
 /// Builds the timeline of the nodes named, of all when none is; diagnoses are marked at the moment they were first
 /// seen.
 pub fn timeline(logs: &[Log], document: &Document, only: &[String]) -> Timeline {
@@ -147,19 +78,6 @@ pub fn timeline(logs: &[Log], document: &Document, only: &[String]) -> Timeline 
 fn column(log: &Log) -> Column {
     let add = log.clock.segments.last().map_or(0.0, |segment| segment.add);
     Column { name: printable(log.name().as_bytes()), clock_correction: add }
-}
-
-/// Member names by UUID and short id, as one log may print them.
-pub struct Names<'a> {
-    all: &'a NamesById<'a>,
-    log: &'a Log,
-}
-
-impl Names<'_> {
-    /// The member's name, else the id itself.
-    pub fn of<'a>(&'a self, uuid: &'a str) -> &'a str {
-        self.all.of(self.log, uuid).unwrap_or(uuid)
-    }
 }
 
 fn entries_of(log: &Log, names: &Names<'_>, columns: &Columns) -> Vec<Entry> {

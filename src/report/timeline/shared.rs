@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use chrono::TimeDelta;
 
+use super::row::{Row, RowKind};
 use super::transfer::Ends;
-use super::{Row, RowKind};
 use crate::document::moment::Moment;
 
 /// Nodes print the same moment at most so many seconds apart: their clocks are aligned to about a second, and stamps

@@ -18,14 +18,14 @@ use crate::engine::cluster::log::Log;
 use crate::engine::cluster::process::Spot;
 use crate::engine::diagnose::story::{node_name, place};
 use crate::log::words::words;
-use seek::{Asked, Found, found};
+use seek::{Asked, Meant, found};
 
 /// The name of this contract.
 pub const SCHEMA: &str = "galera-rca/whois/1";
 
 /// The answer.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
-pub struct Answer {
+pub struct Cards {
     pub schema: &'static str,
     pub asked: String,
     /// One per node, in order of names; empty when the logs do not know it.
@@ -44,7 +44,7 @@ pub struct Card {
     /// Host, pod or container by the transport of its log.
     pub host: Option<String>,
     /// Names, UUIDs, addresses, cluster names and server processes, in this order and each in order of time.
-    pub facts: Vec<Row>,
+    pub facts: Vec<FactRow>,
 }
 
 words! {
@@ -60,7 +60,7 @@ words! {
 
 /// One fact, with the line that proves it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
-pub struct Row {
+pub struct FactRow {
     /// `name`, `uuid`, `address`, `cluster` or `process`.
     pub what: FactKind,
     pub value: String,
@@ -77,7 +77,7 @@ pub struct Row {
 }
 
 /// Looks for an identity in all logs.
-pub fn whois(logs: &[Log], asked: &str) -> Answer {
+pub fn whois(logs: &[Log], asked: &str) -> Cards {
     let mut nodes: Vec<Card> = found(logs, &Asked::new(asked)).iter().map(|one| card(logs, one)).collect();
     nodes.sort_by(|left, right| (&left.name, &left.facts).cmp(&(&right.name, &right.facts)));
     let mut known_names: Vec<String> = Vec::new();
@@ -88,14 +88,14 @@ pub fn whois(logs: &[Log], asked: &str) -> Answer {
         known_names.sort();
         known_names.dedup();
     }
-    Answer { schema: SCHEMA, asked: clean(asked), nodes, known_names }
+    Cards { schema: SCHEMA, asked: clean(asked), nodes, known_names }
 }
 
 fn clean(text: &str) -> String {
     printable(text.as_bytes())
 }
 
-fn card(logs: &[Log], found: &Found<'_>) -> Card {
+fn card(logs: &[Log], found: &Meant<'_>) -> Card {
     let mut facts = Vec::new();
     for log in logs.iter().filter(|log| log.cluster == found.cluster) {
         names_and_ids(log, found, &mut facts);
@@ -115,13 +115,13 @@ fn card(logs: &[Log], found: &Found<'_>) -> Card {
 }
 
 /// What is told of one thing stands together, first told first.
-fn order(row: &Row) -> impl Ord + use<'_> {
+fn order(row: &FactRow) -> impl Ord + use<'_> {
     let process = (row.what == FactKind::Process).then_some((&row.from, row.line));
     (row.what, process, &row.value, &row.from, &row.input, row.line)
 }
 
 /// Several logs say the same: the first of them is proof enough, and tells for how long together.
-fn same_fact(first: &mut Row, later: &Row) -> bool {
+fn same_fact(first: &mut FactRow, later: &FactRow) -> bool {
     let same = first.what == later.what && first.value == later.value && first.what != FactKind::Process;
     if same {
         first.to = first.to.take().max(later.to);
@@ -129,9 +129,9 @@ fn same_fact(first: &mut Row, later: &Row) -> bool {
     same
 }
 
-fn row(log: &Log, what: FactKind, value: String, fact: &Fact) -> Row {
+fn row(log: &Log, what: FactKind, value: String, fact: &Fact) -> FactRow {
     let LogPosition { input, line, time, at } = place(log, fact.first.spot);
-    Row {
+    FactRow {
         what,
         value,
         from: at,
@@ -144,7 +144,7 @@ fn row(log: &Log, what: FactKind, value: String, fact: &Fact) -> Row {
     }
 }
 
-fn names_and_ids(log: &Log, found: &Found<'_>, rows: &mut Vec<Row>) {
+fn names_and_ids(log: &Log, found: &Meant<'_>, rows: &mut Vec<FactRow>) {
     for (uuid, fact) in log.identity.names.iter() {
         if found.has_id(uuid) {
             rows.push(row(log, FactKind::Uuid, clean(uuid), fact));
@@ -153,7 +153,7 @@ fn names_and_ids(log: &Log, found: &Found<'_>, rows: &mut Vec<Row>) {
     }
 }
 
-fn addresses(log: &Log, found: &Found<'_>, rows: &mut Vec<Row>) {
+fn addresses(log: &Log, found: &Meant<'_>, rows: &mut Vec<FactRow>) {
     for (host, fact) in log.identity.peers.iter() {
         if found.has_id(&fact.value) {
             rows.push(row(log, FactKind::Address, clean(host), fact));
@@ -166,7 +166,7 @@ fn addresses(log: &Log, found: &Found<'_>, rows: &mut Vec<Row>) {
 }
 
 /// What a node's own log says of itself.
-fn own_facts(log: &Log, rows: &mut Vec<Row>) {
+fn own_facts(log: &Log, rows: &mut Vec<FactRow>) {
     let identity = &log.identity;
     rows.extend(identity.own_names().map(|fact| row(log, FactKind::Name, clean(&fact.value), fact)));
     let full = identity.own_ids().filter(|fact| fact.value.len() == FULL);
@@ -186,9 +186,9 @@ fn own_facts(log: &Log, rows: &mut Vec<Row>) {
 /// Letters of a full UUID.
 const FULL: usize = 36;
 
-fn process_row(log: &Log, value: String, start: Spot, end: Option<Spot>) -> Row {
+fn process_row(log: &Log, value: String, start: Spot, end: Option<Spot>) -> FactRow {
     let LogPosition { input, line, time, at } = place(log, start);
-    Row {
+    FactRow {
         what: FactKind::Process,
         value,
         from: at,

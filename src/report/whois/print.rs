@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use anstyle::Style;
 
 use crate::report::text::Options;
-use crate::report::whois::{Answer, Card, Row};
+use crate::report::whois::{Card, Cards, FactRow};
 
 /// Width of the column that says what a fact is.
 const WHAT: usize = 9;
@@ -14,7 +14,7 @@ const WHAT: usize = 9;
 ///
 /// # Errors
 /// Writing fails.
-pub fn write_text(out: &mut impl Write, answer: &Answer, options: Options) -> io::Result<()> {
+pub fn write_text(out: &mut impl Write, answer: &Cards, options: Options) -> io::Result<()> {
     for (index, card) in answer.nodes.iter().enumerate() {
         if index > 0 {
             writeln!(out)?;
@@ -43,7 +43,7 @@ fn write_card(out: &mut impl Write, card: &Card, options: Options) -> io::Result
     Ok(())
 }
 
-fn write_row(out: &mut impl Write, what: &str, row: &Row, options: Options) -> io::Result<()> {
+fn write_row(out: &mut impl Write, what: &str, row: &FactRow, options: Options) -> io::Result<()> {
     field(out, what, &row.value, options)?;
     let place = format!("{}{}:{}", span(row), row.input, row.line);
     // The line number stands at its end, so it is never cut.
@@ -76,7 +76,7 @@ fn faint(out: &mut impl Write, text: &str, options: Options) -> io::Result<()> {
     writeln!(out, "{:width$}{line}", "", width = WHAT + 2)
 }
 
-fn span(row: &Row) -> String {
+fn span(row: &FactRow) -> String {
     row.from.map_or_else(String::new, |from| format!("{}, ", from.span_to(row.to)))
 }
 

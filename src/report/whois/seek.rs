@@ -31,34 +31,34 @@ impl<'a> Asked<'a> {
 }
 
 /// A node: its name, its ids, its own logs.
-pub struct Found<'a> {
+pub struct Meant<'a> {
     pub cluster: usize,
     pub name: Option<String>,
     pub ids: BTreeSet<&'a str>,
     pub logs: Vec<usize>,
 }
 
-impl Found<'_> {
+impl Meant<'_> {
     pub fn has_id(&self, id: &str) -> bool {
         self.ids.iter().any(|known| same_id(known, id))
     }
 }
 
 /// All nodes that the asked one may be.
-pub fn found<'a>(logs: &'a [Log], asked: &Asked<'_>) -> Vec<Found<'a>> {
+pub fn found<'a>(logs: &'a [Log], asked: &Asked<'_>) -> Vec<Meant<'a>> {
     let clusters: BTreeSet<usize> = logs.iter().map(|log| log.cluster).collect();
     clusters.into_iter().flat_map(|cluster| found_in(logs, cluster, asked)).collect()
 }
 
-fn found_in<'a>(logs: &'a [Log], cluster: usize, asked: &Asked<'_>) -> Vec<Found<'a>> {
+fn found_in<'a>(logs: &'a [Log], cluster: usize, asked: &Asked<'_>) -> Vec<Meant<'a>> {
     let own: Vec<usize> = (0..logs.len()).filter(|&log| logs[log].cluster == cluster).collect();
     let ids = seeds(logs, &own, asked);
-    let mut nodes: Vec<Found<'a>> = Vec::new();
+    let mut nodes: Vec<Meant<'a>> = Vec::new();
     for &log in own.iter().filter(|&&log| is_node(&logs[log], asked, &ids)) {
         let name = logs[log].name();
         let at = nodes.iter().position(|node| node.name.as_deref() == Some(name));
         let at = at.unwrap_or_else(|| {
-            nodes.push(Found { cluster, name: Some(name.to_owned()), ids: BTreeSet::new(), logs: Vec::new() });
+            nodes.push(Meant { cluster, name: Some(name.to_owned()), ids: BTreeSet::new(), logs: Vec::new() });
             nodes.len() - 1
         });
         nodes[at].logs.push(log);
@@ -71,7 +71,7 @@ fn found_in<'a>(logs: &'a [Log], cluster: usize, asked: &Asked<'_>) -> Vec<Found
         let name = name_of(logs, &own, id);
         match nodes.iter_mut().find(|node| name.is_some() && node.name.as_deref() == name) {
             Some(node) => _ = node.ids.insert(id),
-            None => nodes.push(Found {
+            None => nodes.push(Meant {
                 cluster,
                 name: name.map(str::to_owned),
                 ids: BTreeSet::from([id]),

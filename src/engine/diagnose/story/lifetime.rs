@@ -1,6 +1,6 @@
 //! The lives of the servers: start, how far each came, how it ended, the states it was in, restart loops.
 
-use super::{clean, node_name, place, said, spot_of};
+use super::telling::{clean, node_name, place, said, spot_of};
 use crate::document::story::{Lifetime, NodeLife, StateSpan};
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::process::Process;

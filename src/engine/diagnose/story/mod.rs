@@ -4,18 +4,15 @@
 //! latest ones ([`crate::engine::cluster::track`]), so memory is bounded by these.
 
 pub mod lifetime;
+mod telling;
 pub mod transfer;
 pub mod view;
 pub mod vote;
 
-use crate::document::moment::Moment;
-use crate::document::printable::printable;
-use crate::document::story::{LogPosition, Said, Story};
+use crate::document::story::Story;
 use crate::engine::cluster::log::Log;
-use crate::engine::cluster::process::{Quote, Spot};
-use crate::engine::cluster::track::Tracked;
 use crate::engine::cluster::whose::NamesById;
-use crate::log::parse::event::ViewMember;
+pub use telling::{node_name, place};
 
 /// Tells the story of all logs.
 pub fn story(logs: &[Log], names: &NamesById<'_>) -> Story {
@@ -27,48 +24,4 @@ pub fn story(logs: &[Log], names: &NamesById<'_>) -> Story {
         votes: vote::votes(logs),
         forgotten_events: logs.iter().map(|log| log.track.forgotten).sum(),
     }
-}
-
-fn clean(text: &str) -> String {
-    printable(text.as_bytes())
-}
-
-/// The node's name as the documents write it.
-pub fn node_name(log: &Log) -> String {
-    clean(log.name())
-}
-
-/// A place as the documents write it.
-pub fn place(log: &Log, spot: Spot) -> LogPosition {
-    LogPosition {
-        input: log.files.get(spot.file).map_or_else(String::new, |file| clean(&file.path)),
-        line: spot.line,
-        time: spot.time.map(Moment::from),
-        at: log.moment(spot.time).map(Moment::from),
-    }
-}
-
-fn said(log: &Log, quote: &Quote) -> Said {
-    Said { node: node_name(log), place: place(log, quote.spot), text: printable(&quote.text) }
-}
-
-fn spot_of(tracked: &Tracked) -> Spot {
-    Spot { file: tracked.file, line: tracked.line, time: tracked.time }
-}
-
-/// The names of a view's members, as far as any log knows them, in the view's order.
-fn names(known: &NamesById<'_>, log: &Log, members: &[ViewMember]) -> Vec<String> {
-    let name = |member: &ViewMember| {
-        let name = known.of(log, &member.uuid).or(member.name.as_deref()).unwrap_or(&member.uuid);
-        clean(name)
-    };
-    members.iter().map(name).collect()
-}
-
-/// All tracked events of all logs in the order of the cluster: by time, then by node and place.
-fn in_order(logs: &[Log]) -> Vec<(usize, &Tracked)> {
-    let mut all: Vec<(usize, &Tracked)> =
-        logs.iter().enumerate().flat_map(|(log, entry)| entry.track.events.iter().map(move |one| (log, one))).collect();
-    all.sort_by_key(|(log, one)| (one.at, logs[*log].name(), one.file, one.line));
-    all
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use chrono::{NaiveDateTime, TimeDelta};
 
-use super::{clean, in_order, node_name, place, said, spot_of};
+use super::telling::{clean, in_order, node_name, place, said, spot_of};
 use crate::document::moment::Moment;
 use crate::document::story::{Confirmation, Failure, Transfer, TransferStep};
 use crate::engine::cluster::log::Log;

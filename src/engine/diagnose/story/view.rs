@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{NaiveDateTime, TimeDelta};
 
-use super::{in_order, names, node_name, place, spot_of};
+use super::telling::{in_order, names, node_name, place, spot_of};
 use crate::document::moment::Moment;
 use crate::document::story::{Confirmation, QuorumLoss, View};
 use crate::engine::cluster::log::Log;
@@ -35,7 +35,7 @@ pub fn views(logs: &[Log], known: &NamesById<'_>) -> Vec<View> {
             continue;
         }
         let new = || View {
-            id: super::clean(&format!("{id},{seq}")),
+            id: super::telling::clean(&format!("{id},{seq}")),
             primary,
             members: names(known, &logs[log], members),
             joined: Vec::new(),

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use chrono::{NaiveDateTime, TimeDelta};
 use compact_str::CompactString;
 
-use super::{clean, in_order, node_name};
+use super::telling::{clean, in_order, node_name};
 use crate::document::moment::Moment;
 use crate::document::story::{Vote, Winner};
 use crate::engine::cluster::log::Log;

@@ -2,7 +2,6 @@
 //!
 //! Only the C logger writes it (`GU_LOG_FORMAT` in `galerautils/src/gu_log.c`), at level error and above.
 
-use super::Origin;
 use memchr::{memchr, memmem};
 use nom::Parser;
 use nom::bytes::complete::tag;
@@ -11,6 +10,17 @@ use nom::sequence::terminated;
 
 /// The longest file name and function signature looked at; real ones stay under 300 bytes.
 const REACH: usize = 1024;
+
+/// Where in Galera's sources an error was printed: `./gcs/src/gcs_group.cpp:group_post_state_exchange():453: ` (`galerautils/src/gu_log.c`).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Origin<'a> {
+    /// `./gcs/src/gcs.cpp`, `/home/buildbot/buildbot/build/gcs/src/gcs.cpp`, `gcs/src/gcs.cpp`: it depends on the build.
+    pub file: &'a [u8],
+    /// `gcs_open`, in Galera 3 built as C++ also `long int gcs_open(gcs_conn_t*, const char*, const char*, bool)`.
+    pub function: &'a [u8],
+    /// Line number in that file.
+    pub line: u32,
+}
 
 /// Splits the position from the message after it; a message without one comes back whole.
 ///

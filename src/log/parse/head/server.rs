@@ -1,11 +1,12 @@
 //! Lines that begin with a date: the server of every generation, garbd, `mysqld_safe`, the crash handler, `InnoDB`.
 
-use super::{Head, Level, Producer, origin, trimmed};
+use super::origin;
+use super::parts::{Head, Level, Producer, level, plain, sst, trimmed};
 use crate::log::parse::stamp::{self, Parsed, Stamp};
 use memchr::memmem;
 use nom::Parser;
 use nom::branch::alt;
-use nom::bytes::complete::{tag, take_while, take_while_m_n, take_while1};
+use nom::bytes::complete::{tag, take_while_m_n, take_while1};
 use nom::character::complete::{hex_digit1, space0, space1, u64 as number};
 use nom::combinator::opt;
 use nom::sequence::{delimited, preceded, terminated};
@@ -47,7 +48,7 @@ fn modern(stamp: Stamp, rest: &[u8]) -> Option<Head<'_>> {
         .or_else(|| garbd(rest))
         .or_else(|| safe(rest))
         .or_else(|| innodb(rest))
-        .or_else(|| super::tools::sst(rest.trim_ascii_start()))
+        .or_else(|| sst(rest.trim_ascii_start()))
         .map(|head| Head { stamp: head.stamp.or(Some(stamp)), ..head })
 }
 
@@ -64,22 +65,6 @@ fn thread_and_level(input: &[u8]) -> Parsed<'_, (Option<u64>, Level)> {
 fn masked_thread(input: &[u8]) -> Parsed<'_, &[u8]> {
     let masked = take_while1(|byte: u8| byte.is_ascii_digit() || matches!(byte, b'*' | b'x' | b'X'));
     terminated(masked, space1).parse(input)
-}
-
-/// `[Note]`, with the three common words first.
-#[inline]
-pub(super) fn level(input: &[u8]) -> Parsed<'_, Level> {
-    match input {
-        [b'[', b'N', b'o', b't', b'e', b']', rest @ ..] => Ok((rest, Level::Note)),
-        [b'[', b'E', b'R', b'R', b'O', b'R', b']', rest @ ..] => Ok((rest, Level::Error)),
-        [b'[', b'W', b'a', b'r', b'n', b'i', b'n', b'g', b']', rest @ ..] => Ok((rest, Level::Warning)),
-        _ => {
-            let (rest, word) =
-                delimited(tag(&b"["[..]), take_while1(|byte: u8| byte.is_ascii_alphabetic()), tag(&b"]"[..]))
-                    .parse(input)?;
-            Level::from_word(word).map_or(Err(nom::Err::Error(())), |level| Ok((rest, level)))
-        }
-    }
 }
 
 /// What stands after the level: code, subsystem, origin, message.
@@ -231,14 +216,4 @@ fn utc_crash(input: &[u8]) -> Option<Head<'_>> {
 fn is_crash(message: &[u8]) -> bool {
     message.ends_with(b";")
         && [&b" got signal "[..], b" got exception 0x"].iter().any(|words| memmem::find(message, words).is_some())
-}
-
-/// A head with nothing but a producer and a message.
-pub(super) const fn plain(producer: Producer, message: &[u8]) -> Head<'_> {
-    Head { stamp: None, thread: None, level: None, code: None, subsystem: None, producer, origin: None, message }
-}
-
-/// The name of a program: `mysqld`, `systemd-coredump`, `-wsrep-sst-joiner`.
-pub(super) fn program(input: &[u8]) -> Parsed<'_, &[u8]> {
-    take_while(|byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.' | b'/' | b'@')).parse(input)
 }

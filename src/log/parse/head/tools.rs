@@ -1,13 +1,12 @@
 //! Lines of the programs around the server: SST scripts, socat, rsync, stunnel, backup tools, container scripts,
 //! and other programs of the machine that a syslog file brings along.
 
-use super::server::{level, plain, program, safe, undated};
-use super::{Head, Level, Producer, trimmed};
-use crate::log::parse::stamp::{self, Parsed, Stamp};
-use memchr::memrchr;
+use super::parts::{Head, Level, Producer, plain, sst, trimmed};
+use super::server::{safe, undated};
+use crate::log::parse::stamp::{self, Parsed};
 use nom::Parser;
 use nom::branch::alt;
-use nom::bytes::complete::{tag, take, take_while_m_n};
+use nom::bytes::complete::{tag, take, take_while, take_while_m_n};
 use nom::character::complete::{space0, space1, u64 as number};
 use nom::combinator::{opt, value};
 use nom::sequence::{delimited, preceded};
@@ -44,24 +43,6 @@ pub(super) fn indented_sst(line: &[u8]) -> Option<Head<'_>> {
     let (rest, stamp) = stamp::iso(line.trim_ascii_start()).ok()?;
     let head = sst(rest.trim_ascii_start())?;
     Some(Head { stamp: head.stamp.or(Some(stamp)), ..head })
-}
-
-/// `WSREP_SST: [INFO] text (20261124 07:41:08.123)`; the script puts its time at the end.
-pub(super) fn sst(line: &[u8]) -> Option<Head<'_>> {
-    let text = trimmed(line.strip_prefix(b"WSREP_SST:")?);
-    let (text, level) = opt(level).parse(text).ok()?;
-    let (message, stamp) = closing_stamp(text);
-    Some(Head { stamp, level, subsystem: line.get(..9), ..plain(Producer::SstScript, trimmed(message)) })
-}
-
-/// Splits ` (20261124 07:41:08.123)` off the end. A message of several lines carries it on its last line only.
-fn closing_stamp(text: &[u8]) -> (&[u8], Option<Stamp>) {
-    let found = text.strip_suffix(b")").and_then(|inner| {
-        let (before, stamp) = inner.split_at_checked(memrchr(b'(', inner)?)?;
-        let (rest, stamp) = stamp::joined(stamp.get(1..)?).ok()?;
-        rest.is_empty().then_some((before, stamp))
-    });
-    found.map_or((text, None), |(before, stamp)| (before, Some(stamp)))
 }
 
 /// ` socat[1749839] E SSL_write(): Connection reset by peer`.
@@ -153,4 +134,9 @@ fn bitnami(line: &[u8]) -> Option<Head<'_>> {
     let word = take_while_m_n(4, 5, |byte: u8| byte.is_ascii_uppercase());
     let (rest, word) = delimited(space1::<_, ()>, word, (space1, tag(&b"==>"[..]))).parse(rest).ok()?;
     Some(Head { level: Level::from_word(word), ..plain(Producer::Entrypoint, trimmed(rest)) })
+}
+
+/// The name of a program: `mysqld`, `systemd-coredump`, `-wsrep-sst-joiner`.
+fn program(input: &[u8]) -> Parsed<'_, &[u8]> {
+    take_while(|byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.' | b'/' | b'@')).parse(input)
 }

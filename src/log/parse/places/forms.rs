@@ -5,7 +5,8 @@ use std::sync::LazyLock;
 use aho_corasick::AhoCorasick;
 use regex::bytes::Regex;
 
-use super::{Found, Kind, Part, is_of_every_server};
+use super::common::{is_makers, is_system_schema};
+use super::part::{Found, Kind, Part};
 
 /// Texts of which each line of the form has one, in any case and with bars between them, and the expression. The names of
 /// groups say what a part is; a digit after them means nothing.
@@ -213,6 +214,16 @@ pub(super) fn parts(line: &[u8]) -> (Vec<Found>, Vec<Found>) {
         }
     }
     (found, of_every_server)
+}
+
+/// The schema of a table that every server has, or an address of the software's makers.
+fn is_of_every_server(line: &[u8], found: Found) -> bool {
+    let value = &line[found.start..found.end];
+    match found.part {
+        Part::Named(Kind::Schema) => is_system_schema(value),
+        Part::Named(Kind::Host) => std::str::from_utf8(value).is_ok_and(is_makers),
+        _ => false,
+    }
 }
 
 #[cfg(test)]

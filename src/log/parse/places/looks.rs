@@ -6,7 +6,7 @@ use core::net::Ipv6Addr;
 use regex::bytes::Regex;
 
 use super::common::is_makers;
-use super::{Found, Kind, Part};
+use super::part::{Found, Kind, Part};
 
 /// Endings by which two words with a dot are a host. `shop.info` is rather a table.
 const DOMAINS: &[&str] = &[

@@ -7,58 +7,11 @@
 pub mod common;
 mod forms;
 pub mod looks;
+mod part;
 mod secrets;
 pub mod statement;
 
-use common::{is_makers, is_system_schema};
-
-/// What a value names. A value that names several things is the first of them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Kind {
-    Node,
-    Cluster,
-    Address,
-    Host,
-    User,
-    Schema,
-    Table,
-    /// Columns, keys and constraints.
-    Name,
-    Mail,
-    /// A part of a certificate's subject.
-    Subject,
-    Folder,
-    File,
-    Uuid,
-}
-
-/// What a part of a message is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Part {
-    Named(Kind),
-    /// Hosts of a cluster address, with commas between them.
-    Hosts,
-    /// A statement. One that goes to the end of its line may go on in the next one.
-    Sql,
-    /// A value of a row.
-    Value,
-    /// A password.
-    Password,
-}
-
-/// A part found in a text: byte range and what it is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Found {
-    pub start: usize,
-    pub end: usize,
-    pub part: Part,
-}
-
-impl Found {
-    fn holds(self, other: Self) -> bool {
-        self.start <= other.start && other.end <= self.end
-    }
-}
+pub use part::{Found, Kind, Part, of_field};
 
 /// All parts of a line that have a name, in no order; they may overlap.
 pub fn parts(line: &[u8]) -> Vec<Found> {
@@ -74,27 +27,4 @@ pub fn parts(line: &[u8]) -> Vec<Found> {
         }
     }
     found
-}
-
-/// The schema of a table that every server has, or an address of the software's makers.
-fn is_of_every_server(line: &[u8], found: Found) -> bool {
-    let value = &line[found.start..found.end];
-    match found.part {
-        Part::Named(Kind::Schema) => is_system_schema(value),
-        Part::Named(Kind::Host) => std::str::from_utf8(value).is_ok_and(is_makers),
-        _ => false,
-    }
-}
-
-/// What captures of rules and fields of events hold, by their names.
-pub fn of_field(name: &str) -> Option<Kind> {
-    Some(match name {
-        "node" | "member" | "joiner" | "donor" | "joiner_name" | "donor_name" | "name" | "wanted" => Kind::Node,
-        "group" | "mine" | "peer_group" | "own_group" => Kind::Cluster,
-        "host" | "master" => Kind::Host,
-        "user" => Kind::User,
-        "schema" => Kind::Schema,
-        "column" => Kind::Name,
-        _ => return None,
-    })
 }

@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 
 use aho_corasick::AhoCorasick;
 
-use super::{Found, Kind, Part};
+use super::part::{Found, Kind, Part};
 
 /// What a key has that holds a secret.
 const KEYS: &[&str] = &[

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use aho_corasick::AhoCorasick;
 use regex::bytes::Regex;
 
-use super::{Found, Part};
+use super::part::{Found, Part};
 use crate::log::parse::head::parse_head;
 use crate::log::transport::inner_head;
 

@@ -10,9 +10,18 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::sign::CertifiedKey;
 use rustls::{AlertDescription, ClientConfig, ClientConnection, Error, ProtocolVersion};
 
+use super::greeting;
 use super::recorder::Recorder;
-use super::{Alert, Answer, Handshake, Identity, Service, Tls, greeting};
-use crate::node::certificate::read_certificate;
+use super::shown::{Answer, Handshake, Service, Tls, TlsAlert};
+use crate::node::certificate::{Certificate, Key, read_certificate};
+
+/// What we show to a peer that asks for a certificate. Galera does so both ways.
+#[derive(Clone, Copy, Debug)]
+pub struct Identity<'a> {
+    /// Our own certificate first.
+    pub chain: &'a [Certificate],
+    pub key: &'a Key,
+}
 
 /// Goes through the handshake, and waits for the greeting after it: with TLS 1.3 a peer refuses us only then.
 pub(super) fn talk(mut stream: TcpStream, identity: Option<Identity>, end: Instant) -> Handshake {
@@ -118,7 +127,7 @@ fn greeted(connection: &mut ClientConnection) -> Answer {
 fn failed(error: Error, heard: &[u8]) -> Answer {
     match error {
         Error::AlertReceived(AlertDescription::CloseNotify) => Answer::Closed,
-        Error::AlertReceived(alert) => Answer::Refused(Alert(alert.into())),
+        Error::AlertReceived(alert) => Answer::Refused(TlsAlert(alert.into())),
         Error::InvalidMessage(_) if !heard.is_empty() && !is_record(heard) => greeting::read(heard),
         Error::PeerIncompatible(_) => Answer::NothingInCommon(None),
         _ => Answer::OtherService(Service::Other),

@@ -1,6 +1,6 @@
 //! The first words of a peer.
 
-use super::{Answer, Service};
+use super::shown::{Answer, Service};
 
 /// Length of a node's greeting: 8 bytes of frame, 4 of message head, two identifiers.
 pub(super) const LENGTH: usize = 44;

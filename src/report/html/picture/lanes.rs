@@ -2,7 +2,7 @@
 
 use super::axis::Axis;
 use super::moment::millis;
-use super::{FIRST_LANE, LANE, LEFT, RIGHT};
+use super::room::{FIRST_LANE, LANE, LEFT, RIGHT};
 use crate::document::Document;
 use crate::document::story::{Lifetime, LogPosition, NodeLife};
 use crate::log::parse::vocabulary::{Ending, MemberState};

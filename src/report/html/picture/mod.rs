@@ -14,19 +14,7 @@ use crate::document::Document;
 use axis::Axis;
 use draw::Drawing;
 use moment::{Clocks, first_seen, millis};
-use room::Room;
-
-/// Sizes in points of the picture, which is shown without scaling.
-const WIDTH: f64 = 1104.0;
-const LEFT: f64 = 128.0;
-const RIGHT: f64 = 1098.0;
-/// Servers that still run go on to the right edge, after the last moment.
-const TAIL: f64 = 60.0;
-/// The names stand in a picture of their own, which stays in sight when the other one is scrolled.
-const NAMES: f64 = 120.0;
-const CLUSTER_LANE: f64 = 38.0;
-const FIRST_LANE: f64 = 68.0;
-const LANE: f64 = 46.0;
+use room::{FIRST_LANE, LANE, LEFT, NAMES, RIGHT, Room, TAIL, WIDTH};
 
 /// The picture; nothing where the logs carry no time.
 pub fn picture(document: &Document, anchors: &Anchors<'_>) -> Option<Markup> {

@@ -1,6 +1,20 @@
+//! The sizes of the picture, and the room in it.
+//!
 //! Room for texts: one that would lie on another one is left out; the tooltip of its mark still says it.
 
 use textwrap::core::display_width;
+
+/// Sizes in points of the picture, which is shown without scaling.
+pub const WIDTH: f64 = 1104.0;
+pub const LEFT: f64 = 128.0;
+pub const RIGHT: f64 = 1098.0;
+/// Servers that still run go on to the right edge, after the last moment.
+pub const TAIL: f64 = 60.0;
+/// The names stand in a picture of their own, which stays in sight when the other one is scrolled.
+pub const NAMES: f64 = 120.0;
+pub const CLUSTER_LANE: f64 = 38.0;
+pub const FIRST_LANE: f64 = 68.0;
+pub const LANE: f64 = 46.0;
 
 /// Width of a character of the fixed-width fonts that the page uses, per point of size, rounded up.
 const CHARACTER: f64 = 0.62;

@@ -1,8 +1,13 @@
-//! Logs that end while their node starts or joins: what went wrong, if anything did, stands in later lines.
+//! Where a node stands when its log ends. If it starts or joins, what went wrong stands in later lines; if it is back in
+//! service, a fault may be over: old faults are most of a long log.
+
+use chrono::NaiveDateTime;
 
 use super::story::node_name;
 use crate::document::MissingEvidence;
 use crate::engine::cluster::log::Log;
+use crate::engine::cluster::process::Process;
+use crate::engine::cluster::track::Tracked;
 use crate::log::parse::event::Event;
 use crate::log::parse::vocabulary::MemberState;
 
@@ -46,4 +51,15 @@ pub fn rest_of(log: &Log) -> MissingEvidence {
         what: format!("the log of {}{after}", node_name(log)),
         why: "it ends while the node starts or joins, and what came of that stands in later lines".to_owned(),
     }
+}
+
+/// When the node became synced for the last time, if that was after `end` and it has stayed so.
+pub fn in_service_since(log: &Log, end: NaiveDateTime) -> Option<&Tracked> {
+    let runs = log.processes.last().is_some_and(Process::runs);
+    let state = log.track.events.iter().rev().find_map(|one| match &one.event {
+        Event::Shift { to, .. } | Event::Restored { to, .. } => Some((one, to)),
+        _ => None,
+    });
+    let (latest, _) = state.filter(|(_, to)| runs && **to == MemberState::Synced)?;
+    latest.at.is_some_and(|at| at > end).then_some(latest)
 }
