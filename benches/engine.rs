@@ -4,12 +4,12 @@ use std::hint::black_box;
 use std::path::Path;
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
-use galera_rca::engine::pipeline::{self, Settings};
-use galera_rca::engine::scan::block::{Block, Scratch};
+use galera_rca::engine::Session;
+use galera_rca::engine::scan::block::Scratch;
 use galera_rca::engine::scan::scanner::Scanner;
-use galera_rca::input::LogSource;
 use galera_rca::log::parse::head::parse_head;
 use galera_rca::log::parse::record::records;
+use galera_rca::log::unwrap::Block;
 use galera_rca::rules::frequency::Frequencies;
 use galera_rca::rules::load;
 use galera_rca::rules::read::{LoadedRule, from_text};
@@ -105,12 +105,14 @@ fn families(criterion: &mut Criterion) {
 
 fn whole(criterion: &mut Criterion) {
     let scanner = Scanner::new(table(500)).expect("they fit");
-    let source = LogSource { files: vec![SAMPLE.into()], stem: "node3".to_owned(), node: None };
-    let settings = Settings { threads: 1, year: 2026, ..Settings::default() };
     let mut group = criterion.benchmark_group("pipeline");
     group.throughput(Throughput::Bytes(sample().len() as u64));
     group.bench_function("one log", |bencher| {
-        bencher.iter(|| pipeline::run(&scanner, std::slice::from_ref(&source), settings, &|_| {}).logs.len());
+        bencher.iter(|| {
+            let mut session = Session::new(&scanner);
+            session.read(&[SAMPLE.into()], &[], 1, &|_, _| {});
+            session.end().logs.len()
+        });
     });
 }
 

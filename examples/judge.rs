@@ -1,17 +1,15 @@
 //! Logs in, first diagnosis out: `cargo run --example judge -- node1.log node2.log`.
 
-use galera_rca::engine::{scan::scanner::Scanner, session::Session};
-use galera_rca::rules::load::whole_table;
+use galera_rca::engine::{Session, scan::scanner::Scanner};
 
 #[allow(clippy::print_stdout, reason = "an example shows")]
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let scanner = Scanner::new(whole_table()?)?;
-    let mut session = Session::new(&scanner, 2026);
+    let rules = Scanner::new(galera_rca::rules::load::whole_table()?)?;
+    let mut session = Session::new(&rules);
     for log in std::env::args().skip(1) {
         session.feed(&log, &std::fs::read(&log)?);
     }
-    if let Some(first) = session.document().diagnoses.first() {
-        println!("{}: {}", first.node, first.cause);
-    }
+    let first = session.document().diagnoses.into_iter().next().ok_or("nothing was found")?;
+    println!("{}: {}", first.node, first.cause);
     Ok(())
 }

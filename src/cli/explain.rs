@@ -4,21 +4,37 @@ use std::io::{self, BufWriter, IsTerminal, Read, Write};
 
 use anyhow::{Context, Result, bail};
 use chrono::{Datelike, Local};
+use clap::Args;
 
-use super::arguments::{Explain, TextOrJson};
-use super::{EXIT_FOUND, EXIT_QUIET, rules, terminal};
+use super::options::{RulesFolders, TextOrJson, table_with_examples};
+use super::terminal::{self, EXIT_FOUND, EXIT_QUIET, Terminal};
 use crate::engine::scan::scanner::Scanner;
 use crate::log::parse::event::Event;
 use crate::report;
 use crate::report::explain::{self, Answer, Normal};
 use crate::rules::nearest::nearest_few;
 
+/// The options of `explain`.
+#[derive(Debug, Args)]
+pub struct Explain {
+    /// A log line (in quotes), the id of a rule or the kind of an event; - or nothing reads lines from standard input.
+    #[arg(value_name = "LINE|RULE-ID|-", allow_hyphen_values = true)]
+    pub what: Vec<String>,
+    /// How to print.
+    #[arg(long, value_enum, default_value_t = TextOrJson::Text)]
+    pub format: TextOrJson,
+    #[command(flatten)]
+    pub rules: RulesFolders,
+    #[command(flatten)]
+    pub terminal: Terminal,
+}
+
 /// More of standard input is not read: this explains lines, `analyze` reads logs.
 const MOST_BYTES: u64 = 1 << 20;
 
 /// Runs the command and gives the exit status: 0 all is known, 1 something is not.
 pub fn run(options: &Explain) -> Result<u8> {
-    let scanner = Scanner::new(rules::table_with_examples(&options.rules)?)?;
+    let scanner = Scanner::new(table_with_examples(&options.rules)?)?;
     let answer = answer(&scanner, options)?;
     let mut out = BufWriter::new(io::stdout().lock());
     match options.format {

@@ -1,17 +1,19 @@
 //! The command line: arguments, standard streams, colour, exit codes. The only part that prints.
 
 mod analyze;
-mod arguments;
 mod bootstrap;
 mod check;
 mod explain;
 mod follow;
+mod logs;
 mod moment;
+mod options;
 mod output;
 mod redact;
 mod report;
 mod rules;
 mod runbook;
+mod secrets;
 mod terminal;
 mod timeline;
 mod verify;
@@ -21,16 +23,54 @@ use std::ffi::OsString;
 use std::io;
 use std::process::ExitCode;
 
-use clap::Parser;
+use clap::error::{ContextKind, ErrorKind};
+use clap::{CommandFactory, Parser, Subcommand};
 
-use arguments::{Cli, Command};
+use terminal::{EXIT_QUIET, EXIT_TROUBLE};
 
-/// Nothing at or above `--fail-on`.
-pub const EXIT_QUIET: u8 = 0;
-/// Something at or above `--fail-on`.
-pub const EXIT_FOUND: u8 = 1;
-/// Wrong usage, or an input that could not be (fully) read.
-pub const EXIT_TROUBLE: u8 = 2;
+/// Reads MariaDB Galera error logs and names the root cause.
+#[derive(Debug, Parser)]
+#[command(name = "galera-rca", version, args_conflicts_with_subcommands = true, subcommand_precedence_over_arg = true)]
+#[command(
+    after_help = "Exit status: 0 nothing at or above --fail-on, 1 something found, 2 wrong usage, an input that \
+                        could not be read (the rest is still analysed), or no line that could be judged.\n\nExamples:\n  galera-rca node1.log node2.log \
+                        node3.log\n  galera-rca /var/log/mysql\n  journalctl -u mariadb -o json | galera-rca\n  galera-rca \
+                        rules show tls-peer-certificate-expired"
+)]
+struct Cli {
+    #[command(subcommand)]
+    command: Option<Command>,
+    #[command(flatten)]
+    analyze: analyze::Analyze,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Analyse logs and name the root cause (the default).
+    Analyze(analyze::Analyze),
+    /// Show what happened when, one column per node, in corrected time.
+    Timeline(timeline::Timeline),
+    /// Tell all that the logs know of a node by its name, UUID or address.
+    Whois(whois::Whois),
+    /// Watch growing logs and tell the cause of a failure while it happens.
+    Follow(follow::Follow),
+    /// Tell which node may be bootstrapped after all are down, or what is not known for that.
+    Bootstrap(bootstrap::Bootstrap),
+    /// Check the diagnoses against this machine as it is now: confirmed, refuted, or what is still to be looked at.
+    Verify(verify::Verify),
+    /// Check configurations before they fail: as the server reads them, against the provider's options and good practice.
+    Check(check::Check),
+    /// Print the way out step by step: for the first diagnosis of logs, or for planned work such as a new CA.
+    Runbook(runbook::Runbook),
+    /// Write a report for a support ticket: one page, or a bundle, with names and addresses replaced.
+    Report(report::Report),
+    /// Replace names, addresses, statements and other secrets in logs: a filter.
+    Redact(redact::Redact),
+    /// Tell what a log line means: who prints it, whether it is normal, what to look for around it.
+    Explain(explain::Explain),
+    /// List, show, check and test the rules.
+    Rules(rules::Rules),
+}
 
 /// Runs the command with the process's arguments.
 pub fn main() -> ExitCode {
@@ -40,6 +80,13 @@ pub fn main() -> ExitCode {
 fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let cli = match Cli::try_parse_from(arguments) {
         Ok(cli) => cli,
+        Err(error) if asks_to_redact(&error) => {
+            terminal::complain(
+                "this command can't replace names and addresses, so nothing is shown; give it logs that `galera-rca redact` has \
+                 written",
+            );
+            return ExitCode::from(EXIT_TROUBLE);
+        }
         Err(error) if error.use_stderr() => {
             terminal::complain_plainly(&error.render().to_string());
             return ExitCode::from(EXIT_TROUBLE);
@@ -67,6 +114,10 @@ fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     match done {
         Ok(code) => ExitCode::from(code),
         Err(error) if is_closed_pipe(&error) => ExitCode::from(EXIT_QUIET),
+        Err(error) if error.is::<logs::NothingGiven>() => {
+            let _ = Cli::command().print_long_help();
+            ExitCode::from(EXIT_TROUBLE)
+        }
         Err(error) => {
             terminal::complain(&format!("{error:#}"));
             ExitCode::from(EXIT_TROUBLE)
@@ -81,4 +132,10 @@ fn is_closed_pipe(error: &anyhow::Error) -> bool {
         let json = cause.downcast_ref::<serde_json::Error>().and_then(serde_json::Error::io_error_kind);
         io.or(json) == Some(io::ErrorKind::BrokenPipe)
     })
+}
+
+/// `--redact` was given to a command that has no such option.
+fn asks_to_redact(error: &clap::Error) -> bool {
+    let argument = error.get(ContextKind::InvalidArg);
+    error.kind() == ErrorKind::UnknownArgument && argument.is_some_and(|name| name.to_string() == "--redact")
 }

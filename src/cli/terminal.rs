@@ -1,10 +1,39 @@
-//! Standard streams: colour, width, and messages on standard error.
+//! Standard streams: colour, width, messages on standard error, and the exit status.
 
 use std::io::{self, IsTerminal, Write};
 
-use super::arguments::{Color, Terminal};
+use clap::{Args, ValueEnum};
+
 use crate::document::printable::printable;
+use crate::document::standing::Outcome;
 use crate::report::text;
+
+/// Nothing at or above `--fail-on`.
+pub const EXIT_QUIET: u8 = 0;
+
+/// Something at or above `--fail-on`.
+pub const EXIT_FOUND: u8 = 1;
+
+/// Wrong usage, or an input that could not be (fully) read.
+pub const EXIT_TROUBLE: u8 = 2;
+
+/// How the terminal is written to.
+#[derive(Clone, Debug, Args)]
+pub struct Terminal {
+    /// Use colour: auto looks for a terminal and NO_COLOR.
+    #[arg(long, value_enum, default_value_t = Color::Auto)]
+    pub color: Color,
+    /// Columns of the text report (default: those of the terminal, else 80).
+    #[arg(long, value_name = "COLUMNS", value_parser = clap::value_parser!(u16).range(20..=1000))]
+    pub width: Option<u16>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Color {
+    Auto,
+    Always,
+    Never,
+}
 
 const DEFAULT_WIDTH: usize = 80;
 
@@ -39,5 +68,14 @@ fn write_lines(message: &str, start: &str) {
     let mut out = io::stderr().lock();
     for line in message.lines() {
         let _ = writeln!(out, "{start}{}", printable(line.as_bytes()));
+    }
+}
+
+/// The exit status of an outcome.
+pub fn status(outcome: Outcome) -> u8 {
+    match outcome {
+        Outcome::Quiet => EXIT_QUIET,
+        Outcome::Found => EXIT_FOUND,
+        Outcome::Trouble => EXIT_TROUBLE,
     }
 }

@@ -3,42 +3,62 @@
 use std::io::{self, BufWriter, Write};
 
 use anyhow::{Result, bail};
+use clap::Args;
 
-use super::arguments::{Format, Timeline};
-use super::{EXIT_QUIET, EXIT_TROUBLE, analyze, redact, terminal};
+use super::logs::Judging;
+use super::options::RowsFormat;
+use super::terminal::{self, Terminal};
 use crate::engine::cluster::track;
 use crate::report::json;
 use crate::report::timeline::print as timeline;
 use crate::report::timeline::{KINDS, timeline as build};
+
+/// The options of `timeline`.
+#[derive(Debug, Args)]
+pub struct Timeline {
+    #[command(flatten)]
+    pub judging: Judging,
+    /// How to print.
+    #[arg(long, value_enum, default_value_t = RowsFormat::Text)]
+    pub format: RowsFormat,
+    #[command(flatten)]
+    pub terminal: Terminal,
+    /// Show only this node (may be given several times).
+    #[arg(long, value_name = "NAME")]
+    pub only: Vec<String>,
+    /// Show only rows of this kind: process, state, view, transfer, vote, link, flow, diagnosis.
+    #[arg(long, value_name = "KIND")]
+    pub kind: Vec<String>,
+    /// Show all rows: text leaves out those of kind link, the comings and goings between two nodes.
+    #[arg(long)]
+    pub all: bool,
+}
 
 /// Runs the command and gives the exit status: 2 when an input could not be read, else 0.
 pub fn run(options: &Timeline) -> Result<u8> {
     if let Some(unknown) = options.kind.iter().find(|kind| !KINDS.contains(&kind.as_str())) {
         bail!("there are no rows of kind '{unknown}'; the kinds are {}", KINDS.join(", "));
     }
-    redact::refuse(&options.analyze.redaction, "timeline")?;
-    let Some(mut analysis) = analyze::analysis(&options.analyze, track::FOR_TIMELINE)? else { return analyze::usage() };
-    analysis.document.hide_below(options.analyze.min_severity.into());
-    let mut story = build(&analysis.logs, &analysis.document, &options.only);
+    let analysis = options.judging.analysis_with(track::FOR_TIMELINE, |logs, _| logs.or_pipe())?;
+    let mut story = build(&analysis.reading.logs, &analysis.document, &options.only);
     story.keep(|row| options.kind.is_empty() || options.kind.iter().any(|kind| kind == row.kind));
     let mut links = 0;
-    if options.analyze.format == Format::Text && options.kind.is_empty() && !options.all {
+    if options.format == RowsFormat::Text && options.kind.is_empty() && !options.all {
         let all = story.rows.len();
         story.keep(|row| row.kind != "link");
         links = all - story.rows.len();
     }
     let mut out = BufWriter::new(io::stdout().lock());
-    match options.analyze.format {
-        Format::Text => {
-            timeline::write_text(&mut out, &story, terminal::options(&options.analyze.terminal))?;
+    match options.format {
+        RowsFormat::Text => {
+            timeline::write_text(&mut out, &story, terminal::options(&options.terminal))?;
             if links > 0 {
                 writeln!(out, "Links between nodes: {links} rows are not shown; --all or --kind link shows them.")?;
             }
         }
-        Format::Json => json::write(&mut out, &story)?,
-        Format::Ndjson => json::write_each(&mut out, &story.rows)?,
-        Format::Markdown => bail!("a timeline is written as text, json or ndjson"),
+        RowsFormat::Json => json::write(&mut out, &story)?,
+        RowsFormat::Ndjson => json::write_each(&mut out, &story.rows)?,
     }
     out.flush()?;
-    Ok(if analysis.status == EXIT_TROUBLE { EXIT_TROUBLE } else { EXIT_QUIET })
+    Ok(analysis.status(false))
 }

@@ -2,39 +2,67 @@
 
 use std::collections::BTreeSet;
 use std::io::{self, IsTerminal, Write};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
 use chrono::{DateTime, Local, NaiveDateTime, Utc};
+use clap::Args;
 
-use super::arguments::Verify;
-use super::{EXIT_QUIET, EXIT_TROUBLE, analyze, redact, terminal};
+use super::logs::Judging;
+use super::options::{Failing, Printing, named_file};
+use super::terminal::{self, EXIT_TROUBLE};
 use crate::engine::cluster::log::Log;
-use crate::engine::cluster::track;
+use crate::engine::verify::judge::judge;
+use crate::engine::verify::plan::{Check, How, Nodes, plan};
 use crate::machine::probe::examine::{commands, examine};
 use crate::machine::probe::peer::peers;
 use crate::machine::probe::question::World;
 use crate::machine::probe::site::{Said, sites};
-use crate::machine::verify::judge::judge;
-use crate::machine::verify::plan::{Check, How, Nodes, plan};
 use crate::report::verify as report;
-use crate::rules::schema::Severity;
+
+/// The options of `verify`.
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Only looks: files, ports, names, disks, the configuration, and commands that read. Nothing goes through a shell.\n\
+                        Exit status: that of analyze, where a refuted diagnosis no longer counts; 2 when nobody could be asked.\n\n\
+                        Examples:\n  galera-rca verify /var/log/mysql/error.log\n  galera-rca verify --yes --on db1 --config db1=/etc/mysql/my.cnf \
+                        db1.log db2.log db3.log"
+)]
+pub struct Verify {
+    #[command(flatten)]
+    pub judging: Judging,
+    #[command(flatten)]
+    pub failing: Failing,
+    #[command(flatten)]
+    pub printing: Printing,
+    /// Don't ask before looking, for scripts.
+    #[arg(short, long)]
+    pub yes: bool,
+    /// Only show what would be looked at.
+    #[arg(long, conflicts_with = "yes")]
+    pub dry_run: bool,
+    /// This machine is node NAME, and no other one that is not named, too (may be given several times).
+    #[arg(long, value_name = "NAME")]
+    pub on: Vec<String>,
+    /// The option file with which a node of this machine starts now (may be given several times).
+    #[arg(long, value_name = "[NAME=]FILE", value_parser = maybe_named_file)]
+    pub config: Vec<(Option<String>, PathBuf)>,
+    /// Seconds for each look and each command.
+    #[arg(long, value_name = "SECONDS", default_value_t = 5, value_parser = clap::value_parser!(u8).range(1..=60))]
+    pub limit: u8,
+}
 
 /// Runs the command and gives the exit status.
 pub fn run(options: &Verify) -> Result<u8> {
-    // The plan shows each command as it will run, with its names.
-    redact::refuse(&options.analyze.redaction, "verify")?;
-    let Some(mut analysis) = analyze::analysis(&options.analyze, track::FOR_DIAGNOSIS)? else {
-        return analyze::usage();
-    };
-    let least = Severity::from(options.analyze.min_severity);
+    let mut analysis = options.judging.analysis()?;
     let said = Said { here: options.on.clone(), files: options.config.clone() };
     let world = World {
-        sites: sites(&analysis.logs, &said),
+        sites: sites(&analysis.reading.logs, &said),
         now: Utc::now(),
         limit: Duration::from_secs(u64::from(options.limit)),
     };
-    let checks = plan(&analysis.document, &nodes(&analysis.logs, &world), least);
+    let checks = plan(&analysis.document, &nodes(&analysis.reading.logs, &world));
     let whole = |check: Check| {
         let verify = &analysis.document.diagnoses[check.diagnosis].verify[check.verify];
         let commands = commands(&world, verify, &check.how);
@@ -42,10 +70,10 @@ pub fn run(options: &Verify) -> Result<u8> {
     };
     let checks: Vec<_> = checks.into_iter().map(whole).collect();
     let mut shown = Vec::new();
-    report::write_plan(&mut shown, &analysis.document, &checks, terminal::options(&options.analyze.terminal))?;
+    report::write_plan(&mut shown, &analysis.document, &checks, terminal::options(&options.printing.terminal))?;
     if options.dry_run {
         io::stdout().lock().write_all(&shown)?;
-        return Ok(if analysis.status == EXIT_TROUBLE { EXIT_TROUBLE } else { EXIT_QUIET });
+        return Ok(analysis.status(false));
     }
     let something = checks.iter().any(|(check, _)| !matches!(check.how, How::Not(_)));
     if something && !options.yes && !may_ask() {
@@ -67,10 +95,8 @@ pub fn run(options: &Verify) -> Result<u8> {
         one.answer = Some(examine(&world, seen, one, how, commands));
     }
     judge(&mut analysis.document);
-    let status = analyze::exit_status(&options.analyze, &analysis.document);
-    analysis.document.hide_below(least);
-    analyze::show(&options.analyze, &analysis)?;
-    Ok(status)
+    options.printing.print(&analysis.document, io::stdout().lock())?;
+    Ok(options.failing.status(&analysis.document))
 }
 
 /// All nodes that the logs know, by whether they are this machine.
@@ -100,4 +126,11 @@ fn agreed() -> Result<bool> {
     let mut answer = String::new();
     io::stdin().read_line(&mut answer).context("cannot read the answer")?;
     Ok(["y", "yes"].contains(&answer.trim().to_lowercase().as_str()))
+}
+
+fn maybe_named_file(text: &str) -> Result<(Option<String>, PathBuf), String> {
+    match text.split_once('=') {
+        Some(_) => named_file(text).map(|(name, file)| (Some(name), file)),
+        None => Ok((None, PathBuf::from(text))),
+    }
 }

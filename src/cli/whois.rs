@@ -3,41 +3,51 @@
 use std::io::{self, BufWriter, Write};
 use std::net::Ipv6Addr;
 
-use anyhow::{Result, bail};
+use anyhow::Result;
+use clap::Args;
 
-use super::arguments::{Format, Whois};
-use super::{EXIT_FOUND, EXIT_QUIET, EXIT_TROUBLE, analyze, redact, terminal};
+use super::logs::Logs;
+use super::options::RowsFormat;
+use super::terminal::{self, Terminal};
 use crate::engine::cluster::identity::id::host_of;
-use crate::engine::cluster::track;
 use crate::report::json;
 use crate::report::whois::print as whois;
 use crate::report::whois::{Answer, whois as build};
 use crate::rules::nearest::nearest_few;
+
+/// The options of `whois`.
+#[derive(Debug, Args)]
+pub struct Whois {
+    /// A node name, a full or short UUID (b63c1f5a-9f1a), or an address, with or without scheme and port.
+    #[arg(value_name = "NAME|UUID|ADDRESS")]
+    pub who: String,
+    #[command(flatten)]
+    pub logs: Logs,
+    /// How to print.
+    #[arg(long, value_enum, default_value_t = RowsFormat::Text)]
+    pub format: RowsFormat,
+    #[command(flatten)]
+    pub terminal: Terminal,
+}
 
 /// Names offered when the asked one is unknown.
 const OFFERED: usize = 5;
 
 /// Runs the command and gives the exit status: 0 known, 1 unknown, 2 when an input could not be read.
 pub fn run(options: &Whois) -> Result<u8> {
-    redact::refuse(&options.analyze.redaction, "whois")?;
-    let Some(analysis) = analyze::analysis(&options.analyze, track::FOR_DIAGNOSIS)? else { return analyze::usage() };
-    let answer = build(&analysis.logs, &as_printed(&options.who));
+    let analysis = options.logs.clone().whole().analysis()?;
+    let answer = build(&analysis.reading.logs, &as_printed(&options.who));
     let mut out = BufWriter::new(io::stdout().lock());
-    match options.analyze.format {
-        Format::Text => whois::write_text(&mut out, &answer, terminal::options(&options.analyze.terminal))?,
-        Format::Json => json::write(&mut out, &answer)?,
-        Format::Ndjson => json::write_each(&mut out, &answer.nodes)?,
-        Format::Markdown => bail!("an identity is written as text, json or ndjson"),
+    match options.format {
+        RowsFormat::Text => whois::write_text(&mut out, &answer, terminal::options(&options.terminal))?,
+        RowsFormat::Json => json::write(&mut out, &answer)?,
+        RowsFormat::Ndjson => json::write_each(&mut out, &answer.nodes)?,
     }
     out.flush()?;
     if answer.nodes.is_empty() {
         terminal::complain(&unknown(&answer));
     }
-    Ok(match (analysis.status, answer.nodes.is_empty()) {
-        (EXIT_TROUBLE, _) => EXIT_TROUBLE,
-        (_, true) => EXIT_FOUND,
-        (_, false) => EXIT_QUIET,
-    })
+    Ok(analysis.status(answer.nodes.is_empty()))
 }
 
 /// An address of IPv6 as the server writes it, in small letters and with its zeros left out; all else as it is.

@@ -15,6 +15,19 @@ pub struct Grounds {
     pub in_part: bool,
     /// A log ends while its node starts or joins, or its lines stand in no order that can be judged.
     pub unsettled: bool,
+    /// The worst of what stands and is not shown.
+    pub hidden: Option<Severity>,
+}
+
+impl Grounds {
+    /// What to tell a caller, where what was looked for was `found` or not.
+    pub fn outcome(self, found: bool) -> Outcome {
+        match (self.in_part || !self.readable, found) {
+            (true, _) => Outcome::Trouble,
+            (false, true) => Outcome::Found,
+            (false, false) => Outcome::Quiet,
+        }
+    }
 }
 
 /// What a caller is told by the exit status.
@@ -62,7 +75,8 @@ impl Document {
     /// Takes away what is milder. The verdict stays: it is about all that was found.
     pub fn hide_below(&mut self, least: Severity) {
         let all = self.diagnoses.len();
-        self.diagnoses.retain(|one| one.severity >= least);
+        let milder = self.diagnoses.extract_if(.., |one| one.severity < least).filter(|one| !one.is_refuted());
+        self.grounds.hidden = milder.map(|one| one.severity).max().max(self.grounds.hidden);
         self.hidden += all - self.diagnoses.len();
         let places: Vec<usize> = self.diagnoses.iter().map(|one| one.rank).collect();
         self.incidents.retain(|one| places.contains(&one.root));
@@ -70,20 +84,14 @@ impl Document {
         self.renumber(&places);
     }
 
-    /// What to tell a caller who asks for findings of this severity or worse. Ask before anything is hidden.
+    /// What to tell a caller who asks for findings of this severity or worse, shown or not.
     pub fn outcome(&self, fail_on: Severity) -> Outcome {
-        if self.grounds.in_part || !self.grounds.readable {
-            Outcome::Trouble
-        } else if self.worst().is_some_and(|worst| worst >= fail_on) {
-            Outcome::Found
-        } else {
-            Outcome::Quiet
-        }
+        self.grounds.outcome(self.worst().is_some_and(|worst| worst >= fail_on))
     }
 
     /// The worst severity of what stands: what the present state refutes does not.
     pub fn worst(&self) -> Option<Severity> {
-        self.diagnoses.iter().filter(|one| !one.is_refuted()).map(|one| one.severity).max()
+        self.diagnoses.iter().filter(|one| !one.is_refuted()).map(|one| one.severity).max().max(self.grounds.hidden)
     }
 
     /// Errors were read that no rule knows.
@@ -92,7 +100,7 @@ impl Document {
     }
 
     fn judged(&self) -> Verdict {
-        let Grounds { readable, in_part, unsettled } = self.grounds;
+        let Grounds { readable, in_part, unsettled, .. } = self.grounds;
         match self.worst() {
             Some(Severity::Error | Severity::Critical) => Verdict::Failure,
             Some(Severity::Warning) => Verdict::Warning,

@@ -5,7 +5,8 @@ pub mod check;
 pub mod cluster;
 pub mod diagnose;
 pub mod follow;
-#[cfg(feature = "program")]
-pub mod pipeline;
 pub mod scan;
 pub mod session;
+pub mod verify;
+
+pub use session::Session;

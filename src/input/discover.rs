@@ -6,18 +6,8 @@ use std::path::PathBuf;
 
 use super::problem::InputProblem;
 use super::search::Search;
-use super::{copy, sibling, stem};
-
-/// One log: a file with its rotated siblings, a pipe, or standard input (`-`).
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct LogSource {
-    /// What to pass to [`open`](super::open()), oldest first, never empty.
-    pub files: Vec<PathBuf>,
-    /// Short name, unique among the sources of one call: `node1`, `node3.mariabackup.backup`.
-    pub stem: String,
-    /// The node it belongs to, when the user said so or the name of a backup log does.
-    pub node: Option<String>,
-}
+use super::stem::{self, LogSource};
+use super::{copy, sibling};
 
 /// Finds the logs behind the arguments: files, folders or `-`; `named` are pairs of a node name
 /// and a file or folder.

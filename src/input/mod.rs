@@ -9,8 +9,7 @@
 //! What it does not know: it parses no line, knows no time stamp format (the caller passes in a
 //! function that finds one), reads no clock, prints nothing and, but for what is followed, holds no
 //! state between calls.
-//! Whether a text file is a database log at all is decided by the parser, which then uses
-//! [`InputProblem::NotADatabaseLog`].
+//! Whether a text file is a database log at all is decided by the engine.
 #![forbid(unsafe_code)]
 
 mod backwards;
@@ -35,13 +34,9 @@ pub mod tail;
 pub use backwards::{LineStart, last_line_with};
 pub use chunk::{Chunk, ChunkReader, CutLine, Limits};
 pub use content::Content;
-pub use discover::{LogSource, discover};
+pub use discover::discover;
 pub use excerpt::{Checksum, NumberedLine, checksum, checksum_of, lines_of};
-pub use open::{Opened, STDIN, open, open_file};
-pub use problem::{InputProblem, SourceError};
-
-/// The rotation number in a file's name: 2 for `error.log.2.gz`, 0 for none.
-#[must_use]
-pub fn rotation(path: &std::path::Path) -> u32 {
-    path.file_name().map_or(0, |name| name::LogName::parse(&name.to_string_lossy()).number)
-}
+pub use name::rotation;
+pub use open::{Opened, is_once_only, open, open_file};
+pub use problem::{InputProblem, STDIN, SourceError};
+pub use stem::LogSource;

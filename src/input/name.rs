@@ -174,5 +174,11 @@ fn date_digits(text: &str) -> Option<String> {
     (calendar || seconds).then_some(digits)
 }
 
+/// The rotation number in a file's name: 2 for `error.log.2.gz`, 0 for none.
+#[must_use]
+pub fn rotation(path: &std::path::Path) -> u32 {
+    path.file_name().map_or(0, |name| LogName::parse(&name.to_string_lossy()).number)
+}
+
 #[cfg(test)]
 mod tests;

@@ -9,10 +9,7 @@ use std::path::{Path, PathBuf};
 
 use super::content::{self, Content, Oddity};
 use super::decoder;
-use super::problem::{InputProblem, SourceError};
-
-/// The argument that means standard input.
-pub const STDIN: &str = "-";
+use super::problem::{InputProblem, STDIN, SourceError};
 
 /// Bytes looked at to tell text from everything else.
 const HEAD: usize = 8 * 1024;
@@ -142,6 +139,11 @@ impl Read for Joined {
             None => self.rest.read(buffer),
         }
     }
+}
+
+/// Standard input and named pipes.
+pub fn is_once_only(path: &Path) -> bool {
+    path == Path::new(STDIN) || path.metadata().is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir())
 }
 
 #[cfg(test)]

@@ -10,6 +10,9 @@ use thiserror::Error;
 
 use super::decoder::{BrokenStream, Why};
 
+/// The argument that means standard input.
+pub const STDIN: &str = "-";
+
 /// The error of [`open`](super::open()): the same texts serve as error and as collected problem.
 pub type SourceError = InputProblem;
 
@@ -103,14 +106,6 @@ pub enum InputProblem {
         shown(path)
     )]
     LongLines { path: PathBuf, lines: u64, first: u64, dropped: u64 },
-
-    /// Text, but without one line of a known log format. Found by the parser.
-    #[error(
-        "{}: no line looks like a database log; give the server's own: the file of log_error, journalctl -u mariadb, \
-         or kubectl logs --previous",
-        shown(path)
-    )]
-    NotADatabaseLog { path: PathBuf },
 }
 
 impl InputProblem {
@@ -162,8 +157,7 @@ impl InputProblem {
             | Self::Copy { path, .. }
             | Self::OtherName { path, .. }
             | Self::NamedTwice { path, .. }
-            | Self::LongLines { path, .. }
-            | Self::NotADatabaseLog { path } => path,
+            | Self::LongLines { path, .. } => path,
         }
     }
 
@@ -196,7 +190,7 @@ impl InputProblem {
 
 /// A path for a message, on one line whatever its name holds. Who prints the message makes the rest of it harmless.
 pub(super) fn shown(path: &Path) -> String {
-    if path == Path::new(super::STDIN) {
+    if path == Path::new(STDIN) {
         return "standard input".to_owned();
     }
     let mut text = String::new();

@@ -9,8 +9,8 @@ use std::hash::{DefaultHasher, Hasher as _};
 use std::path::{Path, PathBuf};
 
 use super::likeness::Likeness;
-use super::open::{STDIN, open, read_up_to};
-use super::problem::InputProblem;
+use super::open::{open, read_up_to};
+use super::problem::{InputProblem, STDIN};
 use super::sibling::LogFile;
 use super::{copy, folder};
 

@@ -5,12 +5,22 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use super::discover::LogSource;
 use super::folder::file_name;
 use super::name::{is_generic, is_generic_folder};
 use super::sibling::Family;
+
+/// One log: a file with its rotated siblings, a pipe, or standard input (`-`).
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct LogSource {
+    /// What to pass to [`open`](super::open()), oldest first, never empty.
+    pub files: Vec<PathBuf>,
+    /// Short name, unique among the sources of one call: `node1`, `node3.mariabackup.backup`.
+    pub stem: String,
+    /// The node it belongs to, when the user said so or the name of a backup log does.
+    pub node: Option<String>,
+}
 
 /// Names the families and sorts them by name.
 pub(super) fn name_all(families: Vec<Family>) -> Vec<LogSource> {

@@ -3,3 +3,4 @@
 
 pub mod parse;
 pub mod transport;
+pub mod unwrap;

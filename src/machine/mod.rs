@@ -1,4 +1,4 @@
 //! Looks at this host and its peers, and says what the answers mean for a diagnosis.
 
+pub mod host;
 pub mod probe;
-pub mod verify;

@@ -2,3 +2,6 @@
 
 pub mod certificate;
 pub mod configuration;
+pub mod kind;
+pub mod state_file;
+pub mod status;

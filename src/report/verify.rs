@@ -8,8 +8,8 @@ use super::text::{Options, Page};
 use crate::document::expected::Argument;
 use crate::document::printable::printable;
 use crate::document::{Document, Verify};
+use crate::engine::verify::plan::{Check, How};
 use crate::machine::probe::program::Launch;
-use crate::machine::verify::plan::{Check, How};
 
 /// Writes the checks by diagnosis: what is looked at, what can't be done here, and what runs, whole.
 ///

@@ -26,7 +26,7 @@ const PURE: [&str; 12] = [
     "engine/check",
     "engine/bootstrap",
     "engine/follow",
-    "machine/verify",
+    "engine/verify",
     "report",
 ];
 

@@ -5,9 +5,10 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use galera_rca::engine::scan::block::{Block, Scratch};
+use galera_rca::engine::scan::block::Scratch;
 use galera_rca::engine::scan::naive;
 use galera_rca::engine::scan::scanner::Scanner;
+use galera_rca::log::unwrap::Block;
 use galera_rca::rules::table::Table;
 use galera_rca::rules::{literal, load};
 use wait4::Wait4 as _;

@@ -7,15 +7,13 @@ use std::sync::OnceLock;
 use crate::support::{root, sample};
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca::document::{Document, Tool};
+use galera_rca::engine::Session;
 use galera_rca::engine::cluster::log::Log;
 use galera_rca::engine::cluster::whose::NamesById;
 use galera_rca::engine::diagnose::diagnose;
 use galera_rca::engine::diagnose::story::story;
 use galera_rca::engine::follow::alerts::{Alerts, Change, Moment, Patience, Transition};
-use galera_rca::engine::follow::intake::Intake;
-use galera_rca::engine::follow::judge::{Judged, judge};
 use galera_rca::engine::follow::state::{NodeState, states};
-use galera_rca::engine::pipeline::{self, Settings};
 use galera_rca::engine::scan::scanner::Scanner;
 use galera_rca::input::discover;
 use galera_rca::rules::load;
@@ -23,55 +21,22 @@ use galera_rca::rules::schema::Severity;
 use galera_rca::rules::table::Table;
 use proptest::prelude::*;
 
-const TOOL: Tool = Tool { name: Cow::Borrowed("galera-rca"), version: Cow::Borrowed("test"), rules: 0 };
-
-fn scanner() -> &'static Scanner {
+pub fn scanner() -> &'static Scanner {
     static SCANNER: OnceLock<Scanner> = OnceLock::new();
     SCANNER.get_or_init(|| {
         Scanner::new(Table::new(load::embedded().expect("built in")).expect("they compile")).expect("they fit")
     })
 }
 
-fn intake(stem: &str) -> Intake<'static> {
-    let mut intake = Intake::new(scanner(), Log { stem: stem.to_owned(), ..Log::default() }, 2026);
-    intake.begin_file(scanner(), &format!("{stem}.log"));
-    intake
+/// A session that follows the logs of these nodes.
+fn following(nodes: &[&str]) -> Session<'static> {
+    let mut session = Session::new(scanner());
+    nodes.iter().for_each(|node| session.begin_log(node, node));
+    session
 }
 
-/// A document without what tells how the logs were read.
-fn told(mut document: Document) -> String {
-    document.inputs.clear();
-    serde_json::to_string_pretty(&document).expect("JSON")
-}
-
-/// The document with the story, which a look leaves out, from the logs of that look.
-fn whole(Judged { document, logs }: Judged) -> Document {
-    Document { story: story(&logs, &NamesById::new(&logs)), ..document }
-}
-
-fn batch(folder: &str) -> Document {
-    let (sources, problems) = discover(&[root().join("samples").join(folder)], &[], |_| None);
-    assert!(problems.iter().all(galera_rca::input::InputProblem::is_note), "{problems:?}");
-    let settings = Settings {
-        threads: 1,
-        year: 2026,
-        room: galera_rca::engine::cluster::track::FOR_DIAGNOSIS,
-        ..Settings::default()
-    };
-    let mut run = pipeline::run(scanner(), &sources, settings, &|_| {});
-    for log in &mut run.logs {
-        for file in &mut log.files {
-            file.path = format!("{}.log", log.stem);
-        }
-    }
-    diagnose(&scanner().table, &run.logs, TOOL)
-}
-
-/// The whole lines of a text, cut into pieces of about this many lines.
-fn pieces(text: &[u8], lines: usize) -> Vec<(u64, Vec<u8>)> {
-    let all: Vec<&[u8]> = text.split_inclusive(|byte| *byte == b'\n').collect();
-    let numbered = all.chunks(lines.max(1)).enumerate();
-    numbered.map(|(index, part)| ((index * lines.max(1)) as u64 + 1, part.concat())).collect()
+fn told(session: &Session<'_>) -> String {
+    serde_json::to_string_pretty(&session.document()).expect("JSON")
 }
 
 const FOLDERS: [&str; 4] = ["tls-untrusted-ca", "incons-two-node", "sst-user-missing", "second-cluster-bootstrapped"];
@@ -80,42 +45,38 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 12, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn what_follow_says_is_what_a_whole_run_says(folder in 0..FOLDERS.len(), lines in 1usize..40, looks in 1usize..30) {
-        let folder = FOLDERS[folder];
-        let names = ["node1", "node2", "node3"];
-        let texts: Vec<_> = names.iter().map(|name| root().join("samples").join(folder).join(format!("{name}.log")))
-            .filter(|path| path.exists()).map(|path| std::fs::read(path).expect("a log")).collect();
-        let mut intakes: Vec<Intake<'_>> = names.iter().take(texts.len()).map(|name| intake(name)).collect();
-        let parts: Vec<_> = texts.iter().map(|text| pieces(text, lines)).collect();
-        for step in 0..parts.iter().map(Vec::len).max().unwrap_or(0) {
-            for (intake, parts) in intakes.iter_mut().zip(&parts) {
-                if let Some((number, bytes)) = parts.get(step) {
-                    intake.push(scanner(), bytes, *number);
-                }
+    fn what_follow_says_is_what_a_whole_run_says(folder in 0..FOLDERS.len(), bytes in 40usize..4000, looks in 1usize..30) {
+        let paths = ["node1", "node2", "node3"].map(|node| root().join(format!("samples/{}/{node}.log", FOLDERS[folder])));
+        let paths: Vec<_> = paths.into_iter().filter(|path| path.exists()).collect();
+        let texts: Vec<_> = paths.iter().map(|path| (path.to_string_lossy(), std::fs::read(path).expect("a log"))).collect();
+        let (mut growing, mut whole) = (Session::new(scanner()), Session::new(scanner()));
+        texts.iter().zip(1..).for_each(|((source, _), number)| growing.begin_log(source, &format!("node{number}")));
+        for step in 0..texts.iter().map(|(_, text)| text.len().div_ceil(bytes)).max().unwrap_or(0) {
+            for (source, text) in &texts {
+                growing.feed(source, text.chunks(bytes).nth(step).unwrap_or_default());
             }
             if step % looks == 0 {
                 // A look must not change what is known.
-                intakes.iter_mut().for_each(Intake::prepare);
-                let _ = judge(scanner(), &intakes, TOOL);
+                growing.look().judgement(&scanner().table);
             }
         }
-        prop_assert_eq!(told(whole(judge(scanner(), &intakes, TOOL))), told(batch(folder)));
+        whole.read(&paths, &[], 1, &|_, _| {});
+        prop_assert_eq!(told(&growing), told(&whole));
     }
 }
 
 #[test]
 fn a_rotation_changes_no_judgement() {
     let text = sample("kill9-one-restart/node3.log");
-    let whole = pieces(&text, 100_000);
-    let mut one = intake("node3");
-    one.push(scanner(), &whole[0].1, 1);
-    let mut two = intake("node3");
+    let mut one = following(&["node3"]);
+    one.feed("node3", &text);
+    let mut two = following(&["node3"]);
     let half = text.len() / 2 + text[text.len() / 2..].iter().position(|byte| *byte == b'\n').expect("a line") + 1;
-    two.push(scanner(), &text[..half], 1);
-    two.begin_file(scanner(), "node3.log");
-    two.push(scanner(), &text[half..], 1);
-    let rules = |intake: Intake<'static>| {
-        let document = judge(scanner(), &[intake], TOOL).document;
+    two.feed("node3", &text[..half]);
+    two.begin_file("node3", 1);
+    two.feed("node3", &text[half..]);
+    let rules = |session: Session<'static>| {
+        let document = session.document();
         document.diagnoses.into_iter().map(|one| (one.rule, one.node, one.count)).collect::<Vec<_>>()
     };
     assert_eq!(rules(one), rules(two));
@@ -130,8 +91,8 @@ fn at(second: i64) -> NaiveDateTime {
 
 /// The logs of a sample, fed second by second of their own time; what was told on the way.
 fn live(folder: &str) -> Vec<Transition> {
-    let mut lines: Vec<(NaiveDateTime, usize, Vec<u8>)> = Vec::new();
-    let mut intakes = Vec::new();
+    let mut lines: Vec<(NaiveDateTime, &str, Vec<u8>)> = Vec::new();
+    let mut session = following(&[]);
     for name in ["node1", "node2", "node3"] {
         let path = root().join("samples").join(folder).join(format!("{name}.log"));
         let Ok(text) = std::fs::read(path) else { continue };
@@ -139,34 +100,32 @@ fn live(folder: &str) -> Vec<Transition> {
         for line in text.split_inclusive(|byte| *byte == b'\n') {
             let stamp = galera_rca::log::parse::head::parse_head(line).and_then(|head| head.stamp);
             now = stamp.map_or(now, |stamp| stamp.time).max(now);
-            lines.push((now, intakes.len(), line.to_vec()));
+            lines.push((now, name, line.to_vec()));
         }
-        intakes.push(intake(name));
+        session.begin_log(name, name);
     }
     lines.sort_by_key(|(time, log, _)| (*time, *log));
-    let mut numbers = vec![1u64; intakes.len()];
     let mut alerts = Alerts::default();
     let mut told = Vec::new();
     let mut last = lines.first().map(|(time, _, _)| *time).expect("lines");
     for (time, log, line) in lines {
         while last < time {
-            told.extend(look(&mut alerts, &intakes, last));
+            told.extend(look(&mut alerts, &mut session, last));
             last = (last + TimeDelta::seconds(1)).min(time);
         }
-        intakes[log].push(scanner(), &line, numbers[log]);
-        numbers[log] += 1;
+        session.feed(log, &line);
     }
     for second in 0..20 {
-        told.extend(look(&mut alerts, &intakes, last + TimeDelta::seconds(second)));
+        told.extend(look(&mut alerts, &mut session, last + TimeDelta::seconds(second)));
     }
     told
 }
 
-fn look(alerts: &mut Alerts, intakes: &[Intake<'_>], now: NaiveDateTime) -> Vec<Transition> {
-    let judged = judge(scanner(), intakes, TOOL);
+fn look(alerts: &mut Alerts, session: &mut Session<'_>, now: NaiveDateTime) -> Vec<Transition> {
+    let judged = session.look();
     let states: BTreeMap<String, NodeState> = states(&judged.logs);
-    let Judged { document, logs } = &judged;
-    alerts.update(&Moment { document, logs, states: &states, now, hold: &|_| 0 }, PATIENCE)
+    let (document, logs) = (&judged.judgement(&scanner().table), &judged.logs);
+    alerts.update(&Moment { document, logs, states: &states, now, hold: &|_| 0, is_last: false }, PATIENCE)
 }
 
 fn shown(told: &[Transition]) -> Vec<String> {
@@ -188,13 +147,14 @@ fn a_quiet_node_is_gone_only_when_its_peers_lose_it() {
     let until = |node: &str, time: &str| {
         let text = sample(&format!("kill9-one-restart/{node}.log"));
         let at = text.windows(time.len()).position(|window| window == time.as_bytes()).expect("the time");
-        let mut intake = intake(node);
-        intake.push(scanner(), &text[..at], 1);
-        intake
+        text[..at].to_vec()
     };
     let states = |node1_until: &str| {
-        let judged = judge(scanner(), &[until("node1", node1_until), until("node3", "2026-11-24  8:03:56")], TOOL);
-        let rules: Vec<String> = judged.document.diagnoses.into_iter().map(|one| one.rule).collect();
+        let mut session = following(&["node1", "node3"]);
+        session.feed("node1", &until("node1", node1_until));
+        session.feed("node3", &until("node3", "2026-11-24  8:03:56"));
+        let judged = session.look();
+        let rules: Vec<String> = session.document().diagnoses.into_iter().map(|one| one.rule).collect();
         (states(&judged.logs)["node3"].state.clone(), rules.contains(&"node-died-silently".to_owned()))
     };
     assert_eq!(states("2026-11-24  8:03:51"), ("SYNCED".to_owned(), false));

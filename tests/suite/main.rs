@@ -18,6 +18,7 @@ mod follow_cli;
 mod handshake;
 mod hidden;
 mod identity;
+mod matrix;
 mod page;
 mod properties;
 mod redact;

@@ -8,18 +8,19 @@ use std::sync::OnceLock;
 use crate::support::{assert_harmless, outside_of_code, root};
 use galera_rca::document::printable::printable;
 use galera_rca::document::{Document, Tool};
+use galera_rca::engine::Session;
 use galera_rca::engine::cluster::collect::{Collector, Window};
 use galera_rca::engine::cluster::log::{File, Log};
 use galera_rca::engine::cluster::track;
 use galera_rca::engine::diagnose::diagnose;
-use galera_rca::engine::pipeline::{self, Settings};
-use galera_rca::engine::scan::block::{Block, Scanned, Scratch};
+use galera_rca::engine::scan::block::{Scanned, Scratch};
 use galera_rca::engine::scan::naive;
 use galera_rca::engine::scan::scanner::Scanner;
 use galera_rca::input::{ChunkReader, Limits, discover};
 use galera_rca::log::parse::head::parse_head;
 use galera_rca::log::parse::record::records;
 use galera_rca::log::transport::{Decoded, Decoder, Transport, detect};
+use galera_rca::log::unwrap::Block;
 use galera_rca::report::{json, markdown, text};
 use galera_rca::rules::load;
 use galera_rca::rules::table::Table;
@@ -124,14 +125,9 @@ const TOOL: Tool = Tool { name: Cow::Borrowed("test"), version: Cow::Borrowed("0
 
 /// The whole way from files to the document.
 fn document(paths: &[PathBuf], named: &[(String, PathBuf)]) -> Document {
-    let first_time = |bytes: &[u8]| {
-        let stamp = bytes.split(|byte| *byte == b'\n').find_map(|line| parse_head(line)?.stamp)?;
-        Some(stamp.instant().and_utc().timestamp_millis())
-    };
-    let (sources, _) = discover(paths, named, first_time);
-    let settings = Settings { threads: 1, year: 2026, window: Window::default(), room: track::FOR_DIAGNOSIS };
-    let run = pipeline::run(scanner(), &sources, settings, &|_| {});
-    diagnose(&scanner().table, &run.logs, TOOL)
+    let mut session = Session::new(scanner());
+    session.read(paths, named, 1, &|_, _| {});
+    session.document()
 }
 
 /// All reports, by the name of their form.

@@ -523,7 +523,7 @@ fn a_hundred_kinds_of_secrets_survive_in_no_output() {
     assert!(left.is_empty(), "{}", left.join("\n"));
 }
 
-/// Whoever accepts `--redact` obeys it, or says that it can't and prints nothing.
+/// Whoever is given `--redact` obeys it, or says that it can't and prints nothing.
 #[test]
 fn each_command_with_redact_obeys_or_refuses() {
     let sandbox = Sandbox::new();
@@ -534,7 +534,8 @@ fn each_command_with_redact_obeys_or_refuses() {
     let commands = commands.take_while(|line| !line.is_empty()).filter_map(|line| line.split_whitespace().next());
     let mut accept = 0;
     for command in commands.filter(|command| *command != "help") {
-        if !sandbox.run(&[command, "--help"]).text().contains("--redact[") {
+        // Only these read no logs, or always redact.
+        if ["explain", "rules", "redact"].contains(&command) {
             continue;
         }
         accept += 1;

@@ -1,6 +1,12 @@
-//! One incident under every transport: the diagnosis is that of the plain log.
+//! One incident under every transport: the answer is that of the plain log, through `analyze`, `follow -` and `redact`,
+//! and when it comes line by line.
+
+use std::sync::LazyLock;
 
 use crate::support::{Sandbox, sample};
+use galera_rca::engine::session::{Session, Settings};
+use galera_rca::log::transport::Transport;
+use regex::Regex;
 use serde_json::{Value, json};
 
 /// Logs by the name of their node.
@@ -72,7 +78,7 @@ fn diagnosed(logs: &Logs, wrap: &dyn Fn(&[Line<'_>]) -> Vec<u8>) -> Value {
 }
 
 fn plain(logs: &Logs) -> Value {
-    diagnosed(logs, &|lines| lines.iter().map(|line| format!("{}\n", line.text)).collect::<String>().into_bytes())
+    diagnosed(logs, &bare)
 }
 
 /// A line without a time of its own has that of its transport, which differs by less than a second.
@@ -118,6 +124,66 @@ fn check_logs(logs: &Logs, format: &str, host: Option<&str>, with_lines: bool, w
         let name = node["name"].as_str().expect("a name");
         let expected = host.map(|host| host.replace("{node}", name));
         assert_eq!(node["host"].as_str(), expected.as_deref(), "{format}");
+    }
+    // The large log is about the ends of blocks, of which lines that come one by one have enough.
+    if logs.len() > 1 {
+        static FOLLOWED: LazyLock<Value> = LazyLock::new(|| followed(&incident()[..1], &bare));
+        static REDACTED: LazyLock<String> = LazyLock::new(|| redacted(&incident(), &bare));
+        assert_eq!(line_by_line(logs, wrap), wrapped, "{format}");
+        assert_eq!(followed(&logs[..1], wrap), *FOLLOWED, "follow: {format}");
+        assert_eq!(redacted(logs, wrap), *REDACTED, "redact: {format}");
+        if host.is_some() {
+            assert_eq!(followed(logs, wrap)[2], alerts(&plain["diagnoses"]), "one stream: {format}");
+        }
+    }
+}
+
+fn bare(lines: &[Line<'_>]) -> Vec<u8> {
+    before(|_| String::new())(lines)
+}
+
+/// The document of logs that grow.
+fn line_by_line(logs: &Logs, wrap: &dyn Fn(&[Line<'_>]) -> Vec<u8>) -> Value {
+    let mut session = Session::with(crate::follow::scanner(), Settings { year: 2026, ..Settings::default() });
+    for (node, log) in logs {
+        let source = format!("./{node}.log");
+        session.begin_log(&source, node);
+        wrap(&lines(log, node)).split_inclusive(|byte| *byte == b'\n').for_each(|line| session.feed(&source, line));
+    }
+    serde_json::to_value(session.document()).expect("JSON")
+}
+
+/// What alerts and diagnoses have in common.
+fn alerts(all: &Value) -> Value {
+    let of = |one: &Value| {
+        let told = ["rule", "node", "title", "category", "cause", "severity", "confidence", "count"];
+        json!([told.map(|key| &one[key]), second(&one["first_seen"]), second(&one["last_seen"])])
+    };
+    all.as_array().expect("a list").iter().filter(|one| one["severity"] != "info").map(of).collect()
+}
+
+/// Where `follow -` stands at the end of these logs in one stream. What it says on the way depends on when it looks.
+fn followed(logs: &[(&str, String)], wrap: &dyn Fn(&[Line<'_>]) -> Vec<u8>) -> Value {
+    let mut mixed: Vec<Line<'_>> = logs.iter().flat_map(|(node, log)| lines(log, node)).collect();
+    mixed.sort_by_key(|line| line.second);
+    let ran = Sandbox::new().run_with_input(&["follow", "-", "--format", "ndjson"], &wrap(&mixed));
+    let summary: Value = serde_json::from_str(ran.text().lines().last().expect("a summary")).expect("JSON");
+    json!([ran.code, summary["nodes"], alerts(&summary["open"])])
+}
+
+/// What is said of the logs that `redact` wrote. A transport has names of its own, which shift the numbers of pseudonyms.
+fn redacted(logs: &Logs, wrap: &dyn Fn(&[Line<'_>]) -> Vec<u8>) -> String {
+    let sandbox = Sandbox::new();
+    logs.iter().for_each(|(node, log)| drop(sandbox.write(&format!("{node}.log"), wrap(&lines(log, node)))));
+    assert_eq!(sandbox.run(&["redact", "--into", "out", "node1.log", "node2.log", "node3.log"]).code, 0);
+    let told = essence(&sandbox.run(&["out", "--format", "json"]).json(), false).to_string();
+    Regex::new(r"\b(host|ip|path|name)-\d+").expect("an expression").replace_all(&told, "$1").into_owned()
+}
+
+#[test]
+fn no_transport_is_left_out() {
+    for transport in Transport::ALL {
+        assert!(include_str!("transports.rs").contains(&format!("check(\"{}\"", transport.name())), "{transport}");
     }
 }
 

@@ -4,15 +4,18 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, Result, bail};
-use chrono::{Datelike, Local};
+use clap::ValueEnum;
 
-use super::super::arguments::{Follow, FollowFrom};
-use super::super::redact::is_once_only;
-use crate::engine::cluster::log::Log;
-use crate::engine::follow::intake::Intake;
-use crate::engine::scan::scanner::Scanner;
+use crate::engine::Session;
 use crate::input::tail::{Checkpoint, Delivery, FileId, Note, Poke, Sink, Start, Stream, Tail};
-use crate::input::{Content, InputProblem, LineStart, STDIN, last_line_with, open};
+use crate::input::{Content, InputProblem, LineStart, STDIN, discover, is_once_only, last_line_with, open};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum FollowFrom {
+    LastStart,
+    Start,
+    End,
+}
 
 /// What the first line of a server process says, in all versions.
 const SERVER_START: [&[u8]; 2] = [b"Starting MariaDB ", b") starting as process "];
@@ -21,10 +24,9 @@ const SERVER_START: [&[u8]; 2] = [b"Starting MariaDB ", b") starting as process 
 pub type Word = (String, String, bool);
 
 /// One log.
-pub struct Followed<'a> {
+pub struct Followed {
     /// As given.
     pub input: String,
-    pub intake: Intake<'a>,
     pub lines: u64,
     /// A stream that came to its end.
     pub ended: bool,
@@ -33,7 +35,8 @@ pub struct Followed<'a> {
     /// Where the reading began.
     pub begin: Option<Checkpoint>,
     reader: Reader,
-    file: Option<FileId>,
+    /// File and line at which the last piece ended.
+    next: Option<(FileId, u64)>,
 }
 
 /// None of either once it was finished.
@@ -43,14 +46,16 @@ enum Reader {
 }
 
 /// All inputs, each with where it begins: where an earlier run began, else where the user says.
-pub fn followed<'a>(
-    scanner: &'a Scanner,
-    options: &Follow,
+pub fn followed(
+    session: &mut Session<'_>,
+    paths: &[PathBuf],
+    nodes: &[(String, PathBuf)],
+    from: FollowFrom,
     earlier: &[Checkpoint],
     poke: &Poke,
-) -> Result<Vec<Followed<'a>>> {
-    let named = options.nodes.iter().map(|(node, path)| (path, Some(node.clone())));
-    let all: Vec<(&PathBuf, Option<String>)> = options.inputs.iter().map(|path| (path, None)).chain(named).collect();
+) -> Result<Vec<Followed>> {
+    let named = nodes.iter().map(|(node, path)| (path, Some(node.clone())));
+    let all: Vec<(&PathBuf, Option<String>)> = paths.iter().map(|path| (path, None)).chain(named).collect();
     for (index, (path, _)) in all.iter().enumerate() {
         if path.is_dir() {
             bail!("{} is a folder; give the log file in it, which need not be there yet", path.display());
@@ -60,7 +65,15 @@ pub fn followed<'a>(
             bail!("{} is given twice", path.display());
         }
     }
-    all.into_iter().map(|(path, node)| Followed::new(scanner, path, node, options.from, earlier, poke)).collect()
+    // Logs that are there are called as `analyze` calls them.
+    let (known, _) = discover(paths, nodes, |_| None);
+    for (path, node) in &all {
+        let source = path.to_string_lossy();
+        let stem = known.iter().find(|log| log.files.contains(path)).map(|log| log.stem.as_str());
+        node.iter().for_each(|node| session.name_node(&source, node));
+        session.begin_log(&source, stem.unwrap_or(&path.file_stem().unwrap_or_default().to_string_lossy()));
+    }
+    all.into_iter().map(|(path, _)| Followed::new(path, from, earlier, poke)).collect()
 }
 
 /// A file that is there must be one that a server writes to; any other reads as a log in which nothing happens.
@@ -77,19 +90,9 @@ fn refuse_what_never_grows(path: &Path) -> Result<()> {
     }
 }
 
-impl<'a> Followed<'a> {
-    fn new(
-        scanner: &'a Scanner,
-        path: &Path,
-        node: Option<String>,
-        from: FollowFrom,
-        earlier: &[Checkpoint],
-        poke: &Poke,
-    ) -> Result<Self> {
+impl Followed {
+    fn new(path: &Path, from: FollowFrom, earlier: &[Checkpoint], poke: &Poke) -> Result<Self> {
         let input = path.display().to_string();
-        let stem = path.file_stem().map_or_else(|| input.clone(), |stem| stem.to_string_lossy().into_owned());
-        let log = Log { stem, given: node, ..Log::default() };
-        let intake = Intake::new(scanner, log, Local::now().year());
         let mut begin = earlier.iter().find(|checkpoint| checkpoint.path == path).cloned();
         let reader = if path == Path::new(STDIN) {
             Reader::Stream(Some(Stream::stdin(Some(poke.clone())).context("cannot read standard input")?))
@@ -105,13 +108,13 @@ impl<'a> Followed<'a> {
             };
             Reader::File(Some(Box::new(Tail::new(path.to_path_buf(), start))))
         };
-        Ok(Self { input, intake, lines: 0, ended: false, written: modified(path), begin, reader, file: None })
+        Ok(Self { input, lines: 0, ended: false, written: modified(path), begin, reader, next: None })
     }
 
     /// Reads all that is there; true when lines came.
-    pub fn read(&mut self, scanner: &Scanner, now: Instant, words: &mut Vec<Word>) -> bool {
+    pub fn read(&mut self, session: &mut Session<'_>, now: Instant, words: &mut Vec<Word>) -> bool {
         let before = self.lines;
-        self.deliver(scanner, words, |reader, sink| match reader {
+        self.deliver(session, words, |reader, sink| match reader {
             Reader::File(tail) => tail.iter_mut().for_each(|tail| tail.look(now, sink)),
             Reader::Stream(stream) => stream.iter_mut().for_each(|stream| stream.look(now, sink)),
         });
@@ -123,25 +126,30 @@ impl<'a> Followed<'a> {
     }
 
     /// Reads what is left, with the line that is not finished.
-    pub fn finish(&mut self, scanner: &Scanner, words: &mut Vec<Word>) {
+    pub fn finish(&mut self, session: &mut Session<'_>, words: &mut Vec<Word>) {
         let now = Instant::now();
-        self.deliver(scanner, words, |reader, sink| match reader {
+        self.deliver(session, words, |reader, sink| match reader {
             Reader::File(tail) => tail.take().into_iter().for_each(|tail| tail.finish(now, sink)),
             Reader::Stream(stream) => stream.take().into_iter().for_each(|stream| stream.finish(now, sink)),
         });
     }
 
     /// Takes in what the reader hands out.
-    fn deliver(&mut self, scanner: &Scanner, words: &mut Vec<Word>, read: impl FnOnce(&mut Reader, &mut Sink<'_>)) {
-        let Self { input, intake, lines, ended, reader, file, .. } = self;
+    fn deliver(
+        &mut self,
+        session: &mut Session<'_>,
+        words: &mut Vec<Word>,
+        read: impl FnOnce(&mut Reader, &mut Sink<'_>),
+    ) {
+        let Self { input, lines, ended, reader, next, .. } = self;
         let mut sink = |delivery| match delivery {
             Delivery::Piece(piece) => {
-                if *file != Some(piece.file) {
-                    *file = Some(piece.file);
-                    intake.begin_file(scanner, input);
+                let count = memchr::memchr_iter(b'\n', &piece.bytes).count() as u64;
+                if next.replace((piece.file, piece.first_line + count)) != Some((piece.file, piece.first_line)) {
+                    session.begin_file(input, piece.first_line);
                 }
-                *lines += memchr::memchr_iter(b'\n', &piece.bytes).count() as u64;
-                intake.push(scanner, &piece.bytes, piece.first_line);
+                *lines += count;
+                session.feed(input, &piece.bytes);
             }
             Delivery::Note(note) => {
                 *ended |= matches!(note, Note::Ended);

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::io::{self, IsTerminal, Write};
 
 use anyhow::Result;
+use clap::ValueEnum;
 use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 
-use super::super::arguments::FollowFormat;
 use super::hook::Hook;
 use super::metrics::Metrics;
 use crate::engine::follow::alerts::Alert;
@@ -14,6 +14,12 @@ use crate::engine::follow::event::Event;
 use crate::engine::follow::state::NodeState;
 use crate::report::text::Options;
 use crate::report::{follow, json};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum FollowFormat {
+    Text,
+    Ndjson,
+}
 
 /// All listeners.
 pub struct Listener {

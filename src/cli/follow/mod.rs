@@ -5,8 +5,8 @@ mod hook;
 mod inputs;
 mod listener;
 mod metrics;
-mod session;
 mod until;
+mod watch;
 
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
@@ -15,24 +15,77 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use chrono::TimeDelta;
+use chrono::{Datelike, Local, TimeDelta};
+use clap::Args;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 
-use super::arguments::Follow;
+use super::logs::NothingGiven;
+use super::options::{Level, RulesFolders, named_file, whole_table};
 use super::output::{Kept, Readers};
-use super::redact::is_once_only;
-use super::{EXIT_FOUND, EXIT_QUIET, analyze, rules, terminal};
+use super::terminal::{self, EXIT_FOUND, EXIT_QUIET, Terminal};
 use crate::engine::follow::alerts::Patience;
 use crate::engine::scan::scanner::Scanner;
+use crate::engine::session::{Session, Settings};
+use crate::input::is_once_only;
 use crate::input::tail::Wake;
 use crate::rules::nearest::nearest_few;
 use crate::rules::schema::Severity;
 use checkpoint::State;
 use hook::Hook;
-use listener::Listener;
+use inputs::FollowFrom;
+use listener::{FollowFormat, Listener};
 use metrics::Metrics;
-use session::Session;
 use until::Until;
+use watch::Watch;
+
+/// The options of `follow`.
+#[derive(Clone, Debug, Args)]
+pub struct Follow {
+    /// Log files, one per node, also such as are not there yet; named pipes; or - for standard input.
+    #[arg(value_name = "FILE|-")]
+    pub inputs: Vec<PathBuf>,
+    /// Follow FILE as the log of node NAME.
+    #[arg(long = "node", value_name = "NAME=FILE", value_parser = named_file)]
+    pub nodes: Vec<(String, PathBuf)>,
+    /// Where to begin: at the last server start of each log, at its start, or at its end.
+    #[arg(long, value_enum, default_value_t = FollowFrom::LastStart)]
+    pub from: FollowFrom,
+    /// How to print: text for people, or one JSON object per event.
+    #[arg(long, value_enum, default_value_t = FollowFormat::Text)]
+    pub format: FollowFormat,
+    /// Leave out diagnoses below this severity.
+    #[arg(long, value_enum, default_value_t = Level::Warning)]
+    pub min_severity: Level,
+    /// A program to start for each event about a diagnosis: JSON on its standard input, fields as GALERA_RCA_*
+    /// in its environment. It is started without a shell and takes no arguments; what it has started ends with it.
+    #[arg(long, value_name = "PROGRAM")]
+    pub on_diagnosis: Option<PathBuf>,
+    /// Write metrics in Prometheus' text format to this file, for node_exporter.
+    #[arg(long, value_name = "FILE")]
+    pub metrics: Option<PathBuf>,
+    /// Serve the same metrics at this address of the machine itself, such as 127.0.0.1:9105.
+    #[arg(long, value_name = "ADDRESS:PORT")]
+    pub metrics_listen: Option<std::net::SocketAddr>,
+    /// Keep in FILE what was told, so that a restart tells nothing twice.
+    #[arg(long, value_name = "FILE")]
+    pub state: Option<PathBuf>,
+    /// End when this happens: synced (all nodes), a severity, or the id of a rule.
+    #[arg(long, value_name = "RULE|SEVERITY|synced")]
+    pub exit_on: Option<String>,
+    /// End after so many seconds, with status 3 if --exit-on was not met.
+    #[arg(long, value_name = "SECONDS")]
+    pub timeout: Option<u64>,
+    /// A diagnosis is resolved when its nodes are synced for so many seconds.
+    #[arg(long, value_name = "SECONDS", default_value_t = 5)]
+    pub settled: u32,
+    /// Of a node that works, a diagnosis is resolved when there was no sign of it for so many seconds.
+    #[arg(long, value_name = "SECONDS", default_value_t = 300)]
+    pub quiet: u32,
+    #[command(flatten)]
+    pub rules: RulesFolders,
+    #[command(flatten)]
+    pub terminal: Terminal,
+}
 
 /// `--timeout` passed, and what was waited for did not happen.
 const EXIT_TIMEOUT: u8 = 3;
@@ -45,11 +98,11 @@ pub fn run(options: &Follow) -> Result<u8> {
     let mut options = options.clone();
     if options.inputs.is_empty() && options.nodes.is_empty() {
         if io::stdin().is_terminal() {
-            return analyze::usage();
+            bail!(NothingGiven);
         }
         options.inputs.push(PathBuf::from("-"));
     }
-    let scanner = Scanner::new(rules::whole_table(&options.rules)?)?;
+    let scanner = Scanner::new(whole_table(&options.rules)?)?;
     let until = until(&options, &scanner)?;
     let (state, problem) = options.state.as_deref().map(State::load).transpose()?.unwrap_or_default();
     let listener = Listener::new(
@@ -65,16 +118,18 @@ pub fn run(options: &Follow) -> Result<u8> {
     };
     let files = options.inputs.iter().chain(options.nodes.iter().map(|(_, path)| path));
     let wake = Wake::new(files.filter(|path| !is_once_only(path)).cloned().collect());
-    let logs = inputs::followed(&scanner, &options, &state.logs, &wake.poke())?;
-    let mut session = Session::new(&scanner, logs, state.alerts, patience, listener);
-    session.until = until;
+    let mut session = Session::with(&scanner, Settings { year: Local::now().year(), ..Settings::default() });
+    let logs =
+        inputs::followed(&mut session, &options.inputs, &options.nodes, options.from, &state.logs, &wake.poke())?;
+    let mut watch = Watch::new(&scanner.table, session, logs, state.alerts, patience, listener);
+    watch.until = until;
     if let Some(problem) = problem {
-        session.note(problem)?;
+        watch.note(problem)?;
     }
-    watch(&mut session, &options, &wake)
+    go_on(&mut watch, &options, &wake)
 }
 
-fn watch(session: &mut Session<'_>, options: &Follow, wake: &Wake) -> Result<u8> {
+fn go_on(watch: &mut Watch<'_>, options: &Follow, wake: &Wake) -> Result<u8> {
     let stop = Arc::new(AtomicBool::new(false));
     // Whoever starts it by nohup wants it to outlive the terminal.
     let hangup = (!ignores_hangup()).then_some(SIGHUP);
@@ -85,45 +140,39 @@ fn watch(session: &mut Session<'_>, options: &Follow, wake: &Wake) -> Result<u8>
     let deadline = options.timeout.map(|seconds| Instant::now() + Duration::from_secs(seconds));
     let mut saved: Option<Instant> = None;
     let code = loop {
-        session.step()?;
+        watch.step()?;
         if let Some(problem) = wake.problem() {
             terminal::complain(&problem.to_string());
         }
-        if session.is_met() {
-            break Some(if session.until == Some(Until::Synced) { EXIT_QUIET } else { EXIT_FOUND });
+        if watch.is_met() {
+            break Some(if watch.until == Some(Until::Synced) { EXIT_QUIET } else { EXIT_FOUND });
         }
-        if stop.load(Ordering::Relaxed) || session.has_ended() {
+        if stop.load(Ordering::Relaxed) || watch.has_ended() {
             break None;
         }
         if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
-            break session.until.is_some().then_some(EXIT_TIMEOUT);
+            break watch.until.is_some().then_some(EXIT_TIMEOUT);
         }
         // At once, too: where the state can't be saved, that is told while somebody looks.
         if saved.is_none_or(|saved| saved.elapsed() >= SAVE) {
-            if let Some(problem) = save(session, &mut state) {
-                session.note(problem)?;
+            if let Some(problem) = save(watch, &mut state) {
+                watch.note(problem)?;
             }
             saved = Some(Instant::now());
         }
-        wake.wait(session.rest());
+        wake.wait(watch.rest());
     };
-    session.finish()?;
-    let unsaved = save(session, &mut state);
-    for problem in unsaved.into_iter().chain(session.listener.finish()) {
+    watch.finish()?;
+    let unsaved = save(watch, &mut state);
+    for problem in unsaved.into_iter().chain(watch.listener.finish()) {
         terminal::complain(&problem);
     }
     // The last lines are judged only now.
-    Ok(code.unwrap_or_else(|| ended(session)))
+    Ok(code.unwrap_or_else(|| terminal::status(watch.outcome())))
 }
 
-/// Something bad is still open, or nothing.
-fn ended(session: &Session<'_>) -> u8 {
-    let bad = session.alerts.open().iter().any(|alert| alert.severity >= Severity::Error);
-    if bad { EXIT_FOUND } else { EXIT_QUIET }
-}
-
-fn save(session: &Session<'_>, file: &mut Option<Kept>) -> Option<String> {
-    State::save(file.as_mut()?, session.logs.iter().filter_map(|log| log.begin.clone()).collect(), &session.alerts)
+fn save(watch: &Watch<'_>, file: &mut Option<Kept>) -> Option<String> {
+    State::save(file.as_mut()?, watch.logs.iter().filter_map(|log| log.begin.clone()).collect(), &watch.alerts)
 }
 
 /// The first of the ignored signals, as the kernel tells them.

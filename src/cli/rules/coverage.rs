@@ -2,14 +2,39 @@
 
 use std::fs;
 use std::io::Write;
+use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
+use clap::Args;
 
-use super::super::arguments::{RulesCoverage, TextOrJson};
-use super::super::{EXIT_QUIET, EXIT_TROUBLE, terminal};
+use crate::cli::options::{RulesFolders, TextOrJson, table};
+use crate::cli::terminal::{self, EXIT_QUIET, EXIT_TROUBLE};
 use crate::engine::scan::scanner::Scanner;
 use crate::report;
 use crate::rules::catalogue::{self, Catalogue, Message};
+
+/// The options of `rules coverage`.
+#[derive(Debug, Args)]
+pub struct RulesCoverage {
+    /// Tab-separated columns with a header: component, severity, template; source if there is one. In a template
+    /// `<name>` is a value and `{a|b}` a choice.
+    #[arg(long, value_name = "FILE")]
+    pub messages: PathBuf,
+    /// Only messages of this component (may be given several times).
+    #[arg(long, value_name = "NAME")]
+    pub component: Vec<String>,
+    /// Only messages of this severity: fatal, error, warn, info (may be given several times).
+    #[arg(long, value_name = "WORD")]
+    pub severity: Vec<String>,
+    /// List the known messages too, each with the rules and events that know it.
+    #[arg(long)]
+    pub all: bool,
+    /// How to print.
+    #[arg(long, value_enum, default_value_t = TextOrJson::Text)]
+    pub format: TextOrJson,
+    #[command(flatten)]
+    pub rules: RulesFolders,
+}
 
 /// Reads the catalogue, judges it and prints; lines that can't be read cost the exit status, not the result.
 pub fn run(out: &mut impl Write, options: &RulesCoverage) -> Result<u8> {
@@ -20,7 +45,7 @@ pub fn run(out: &mut impl Write, options: &RulesCoverage) -> Result<u8> {
     if messages.is_empty() {
         bail!("{path} has no message of the components and severities asked for");
     }
-    let coverage = catalogue::coverage(&Scanner::new(super::table(&options.rules)?)?, &messages);
+    let coverage = catalogue::coverage(&Scanner::new(table(&options.rules)?)?, &messages);
     match options.format {
         TextOrJson::Text => report::coverage::text(out, &coverage, options.all)?,
         TextOrJson::Json => report::json::write(out, &coverage)?,

@@ -5,22 +5,32 @@ use std::io::Write;
 use std::path::PathBuf;
 
 use anyhow::Result;
-use chrono::{Datelike, Local};
+use clap::Args;
 
-use super::super::arguments::RulesHits;
-use super::super::{EXIT_FOUND, EXIT_QUIET, EXIT_TROUBLE, analyze, terminal};
-use crate::engine::cluster::collect::Window;
-use crate::engine::cluster::track;
-use crate::engine::pipeline::{self, Settings};
+use crate::cli::options::{RulesFolders, table_with_examples};
+use crate::cli::terminal::{self, EXIT_FOUND, EXIT_QUIET, EXIT_TROUBLE};
+use crate::engine::Session;
 use crate::engine::scan::scanner::Scanner;
-use crate::input::{InputProblem, discover};
 use crate::rules::lint;
 use crate::rules::schema::Rule;
 use crate::rules::table::{Subject, Table};
 
+/// The options of `rules hits`.
+#[derive(Debug, Args)]
+pub struct RulesHits {
+    /// Logs, or folders with one folder of logs per cluster.
+    #[arg(value_name = "FILE|DIR")]
+    pub inputs: Vec<PathBuf>,
+    /// List the rules that only an example hits, too, with its source.
+    #[arg(long)]
+    pub all: bool,
+    #[command(flatten)]
+    pub rules: RulesFolders,
+}
+
 /// Lists the rules that nothing proves; exit status 1 if there are any.
 pub fn run(out: &mut impl Write, options: &RulesHits) -> Result<u8> {
-    let scanner = Scanner::new(super::table_with_examples(&options.rules)?)?;
+    let scanner = Scanner::new(table_with_examples(&options.rules)?)?;
     let mut hit = BTreeSet::new();
     let mut all_read = true;
     for input in &options.inputs {
@@ -39,18 +49,14 @@ pub fn run(out: &mut impl Write, options: &RulesHits) -> Result<u8> {
 
 /// Notes what the logs of one cluster hit; false where an input could not be read.
 fn collect(scanner: &Scanner, case: PathBuf, hit: &mut BTreeSet<Subject>) -> bool {
-    let (sources, mut problems) = discover(&[case], &[], analyze::first_time);
-    let settings =
-        Settings { threads: 1, year: Local::now().year(), window: Window::default(), room: track::FOR_DIAGNOSIS };
-    let run = pipeline::run(scanner, &sources, settings, &|_| {});
-    for log in &run.logs {
+    let mut session = Session::new(scanner);
+    session.read(&[case], &[], 1, &|_, _| {});
+    let reading = session.end();
+    for log in &reading.logs {
         hit.extend(log.bursts.keys().chain(log.quiet.keys()));
     }
-    problems.extend(run.problems);
-    for problem in problems.iter().filter(|problem| !problem.is_note()) {
-        terminal::complain(&problem.to_string());
-    }
-    !problems.iter().any(InputProblem::is_fatal)
+    reading.problems.iter().for_each(|problem| terminal::complain(&problem.text));
+    !reading.problems.iter().any(|problem| problem.is_fatal)
 }
 
 /// Prints the rules that are not hit, and gives the number of those that no example proves either.

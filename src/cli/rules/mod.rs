@@ -8,53 +8,87 @@ use std::io::{self, BufWriter, Write};
 use std::path::PathBuf;
 
 use anyhow::{Result, bail};
+use clap::{Args, Subcommand, ValueEnum};
 
-use super::arguments::{Rules, RulesCommand, RulesFolders, SchemaOf};
-use super::{EXIT_FOUND, EXIT_QUIET};
+use super::options::{RulesFolders, loaded, table};
+use super::terminal::{EXIT_FOUND, EXIT_QUIET};
 use crate::document::Document;
 use crate::document::printable::printable;
 use crate::engine::check::practice::practice;
 use crate::engine::follow;
 use crate::log::parse::event::Event;
 use crate::rules::lint;
-use crate::rules::load;
 use crate::rules::nearest::nearest_few;
 use crate::rules::read::LoadedRule;
 use crate::rules::schema::{Role, of_files};
 use crate::rules::table::{Matcher, Signal, Table};
 
-/// The compiled rules: built in, the user's own from the configuration folder, those of `--rules`.
-pub fn table(folders: &RulesFolders) -> Result<Table> {
-    Ok(load::table_for_search(&all_folders(folders))?)
+/// The options of `rules`.
+#[derive(Debug, Args)]
+pub struct Rules {
+    #[command(subcommand)]
+    pub command: RulesCommand,
 }
 
-/// The same with the prose of all rules, for who judges again and again.
-pub fn whole_table(folders: &RulesFolders) -> Result<Table> {
-    let mut table = table(folders)?;
-    let all = (0..table.rules.len()).collect();
-    load::add_prose(&mut table, &all)?;
-    Ok(table)
+#[derive(Debug, Subcommand)]
+pub enum RulesCommand {
+    /// All rules, a line each.
+    List {
+        #[command(flatten)]
+        rules: RulesFolders,
+        /// Only rules of this area.
+        #[arg(long)]
+        area: Option<String>,
+    },
+    /// One rule with all its texts.
+    Show {
+        id: String,
+        #[command(flatten)]
+        rules: RulesFolders,
+    },
+    /// Check rule files for everything a person would forget.
+    Lint {
+        #[command(flatten)]
+        rules: RulesFolders,
+        /// Logs in which nothing is wrong: no cause may hit them.
+        #[arg(long, value_name = "DIR")]
+        healthy: Option<PathBuf>,
+    },
+    /// Run the examples of all rules, or of those named.
+    Test {
+        ids: Vec<String>,
+        #[command(flatten)]
+        rules: RulesFolders,
+    },
+    /// Print the signature expressions of all rules, one a line, for grep -E -f or rg -f.
+    Export {
+        /// Leave out the signatures of harmless messages.
+        #[arg(long)]
+        without_benign: bool,
+        #[command(flatten)]
+        rules: RulesFolders,
+    },
+    /// How much of a catalogue of message templates the rules and typed events know, and what they don't.
+    Coverage(coverage::RulesCoverage),
+    /// List the rules that these logs don't hit and no example with a named source proves.
+    Hits(hits::RulesHits),
+    /// The typed events that rules can match, with their fields.
+    Events,
+    /// A JSON Schema: of rule files, of the diagnosis document, of a report, or of the events of follow.
+    Schema {
+        #[arg(long, value_enum, default_value_t = SchemaOf::Rule)]
+        of: SchemaOf,
+    },
 }
 
-/// The same with the examples, which only people want.
-pub fn table_with_examples(folders: &RulesFolders) -> Result<Table> {
-    Ok(Table::new(loaded(folders)?)?)
-}
-
-fn loaded(folders: &RulesFolders) -> Result<Vec<LoadedRule>> {
-    Ok(load::load(&all_folders(folders))?)
-}
-
-fn all_folders(folders: &RulesFolders) -> Vec<PathBuf> {
-    let configured = configuration_folder().into_iter().filter(|folder| folder.is_dir());
-    configured.chain(folders.folders.iter().cloned()).collect()
-}
-
-/// `$XDG_CONFIG_HOME/galera-rca/rules`, else `~/.config/galera-rca/rules`.
-fn configuration_folder() -> Option<PathBuf> {
-    let set = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
-    let base = set("XDG_CONFIG_HOME").or_else(|| Some(set("HOME")?.join(".config")))?;
-    Some(base.join("galera-rca").join("rules"))
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub enum SchemaOf {
+    Rule,
+    Diagnosis,
+    /// The JSON form of a report: the diagnosis with more beside it.
+    Report,
+    /// The events of follow.
+    Event,
 }
 
 /// Runs one of the subcommands and gives the exit status.

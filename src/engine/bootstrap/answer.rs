@@ -3,11 +3,12 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::sides::Side;
 use super::steps::{comparison, recovery, way};
-use super::{Evidence, NO_HISTORY, Node, Position};
+use super::{Evidence, Node, Position, Refusal, Side};
+use crate::document::printable::printable;
 use crate::document::short_time;
 use crate::document::step::Step;
+use crate::node::state_file::NO_HISTORY;
 
 /// The name of this contract.
 pub const SCHEMA: &str = "galera-rca/bootstrap/1";
@@ -29,23 +30,13 @@ pub struct Answer {
     pub steps: Vec<Step>,
 }
 
-/// One doubt.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
-pub struct Refusal {
-    pub doubt: String,
-    /// What to find out, or to give.
-    pub ask: String,
-    /// The command that tells it, to be copied as it is.
-    pub run: Option<String>,
-}
-
-impl Refusal {
-    pub(super) fn new(doubt: String, ask: impl Into<String>) -> Self {
-        Self { doubt, ask: ask.into(), run: None }
-    }
-
-    fn with(doubt: String, ask: impl Into<String>, run: impl Into<String>) -> Self {
-        Self { run: Some(run.into()), ..Self::new(doubt, ask) }
+impl Answer {
+    /// An input was not read to its end. What is missing may be a later start, or a split: no node is named.
+    pub fn doubt_for(&mut self, problem: &str) {
+        let doubt = format!("Not all could be read: {}.", printable(problem.as_bytes()));
+        self.refusals
+            .push(Refusal::new(doubt, "Give it whole, or leave it out: what is missing may tell of later writes."));
+        (self.bootstrap, self.steps) = (None, Vec::new());
     }
 }
 

@@ -5,15 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{NaiveDateTime, TimeDelta};
 
-use super::answer::Refusal;
 use super::life::{Life, is_arbitrator, is_recovery, life};
 use super::sides::{Descent, sides};
 use super::sighting::{Sighting, sightings};
-use super::state_file::SavedState;
-use super::{Copy, Evidence, Node};
+use super::{Copy, Evidence, Node, Refusal};
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::whose::NamesById;
 use crate::engine::diagnose::story::{moment_text, node_name};
+use crate::node::state_file::SavedState;
 
 /// The name that an arbitrator has unless it is given another one.
 const ARBITRATOR: &str = "garb";
@@ -85,7 +84,7 @@ pub fn evidence(given: &Given<'_>) -> Evidence {
     }
 
     let files = given.saved.iter().filter(|saved| !is_gone(&saved.name)).map(|saved| Proof {
-        node: saved.state.node(saved.name.clone(), &saved.path),
+        node: Node::saved(&saved.state, saved.name.clone(), &saved.path),
         path: saved.path.clone(),
         at: None,
     });

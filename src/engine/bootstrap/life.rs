@@ -2,13 +2,14 @@
 
 use chrono::NaiveDateTime;
 
-use super::{NO_HISTORY, Node, Position};
+use super::{Node, Position};
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::process::Ending;
 use crate::engine::cluster::track::Tracked;
 use crate::engine::diagnose::story::{node_name, place};
 use crate::log::parse::event::{Event, Gtid};
 use crate::log::parse::head::{Producer, parse_head};
+use crate::node::state_file::NO_HISTORY;
 
 /// A node as far as its logs go.
 #[derive(Clone, Debug, Default)]

@@ -8,7 +8,6 @@ pub mod evidence;
 pub mod life;
 pub mod sides;
 pub mod sighting;
-pub mod state_file;
 mod steps;
 
 use std::collections::BTreeSet;
@@ -17,8 +16,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::log::parse::event::Gtid;
-use answer::Refusal;
-use sides::Side;
+use crate::node::state_file::{NO_HISTORY, SavedState};
 
 /// What is known of all nodes.
 #[derive(Clone, Debug, Default)]
@@ -89,5 +87,51 @@ impl Position {
     }
 }
 
-/// The identity of no history: a node without data.
-pub const NO_HISTORY: &str = "00000000-0000-0000-0000-000000000000";
+impl Node {
+    /// What a `grastate.dat` proves of its node. A seqno is written when the server stops in order, and taken out when it
+    /// starts, so only a file with one proves that the server had stopped.
+    pub fn saved(state: &SavedState, name: String, path: &str) -> Node {
+        let stopped = (state.seqno >= 0).then(|| format!("{path} has a seqno, which is written at a clean stop"));
+        let empty = state.uuid == NO_HISTORY;
+        let position = (state.seqno >= 0 || empty).then(|| Position {
+            uuid: state.uuid.clone(),
+            seqno: state.seqno,
+            clean: true,
+            proof: path.to_owned(),
+        });
+        Node { name, position, marked_safe: state.safe, stopped, ..Node::default() }
+    }
+}
+
+/// The nodes that have one history since the split.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct Side {
+    pub nodes: Vec<String>,
+    /// The last seqno that all sides have in common, as far as the logs tell.
+    pub after: Option<i64>,
+    /// The last one that this side has.
+    pub until: Option<i64>,
+    /// When it went on alone, in the time of the cluster.
+    pub from: Option<String>,
+    pub to: Option<String>,
+}
+
+/// One doubt.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct Refusal {
+    pub doubt: String,
+    /// What to find out, or to give.
+    pub ask: String,
+    /// The command that tells it, to be copied as it is.
+    pub run: Option<String>,
+}
+
+impl Refusal {
+    pub(super) fn new(doubt: String, ask: impl Into<String>) -> Self {
+        Self { doubt, ask: ask.into(), run: None }
+    }
+
+    fn with(doubt: String, ask: impl Into<String>, run: impl Into<String>) -> Self {
+        Self { run: Some(run.into()), ..Self::new(doubt, ask) }
+    }
+}

@@ -3,10 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
-use schemars::JsonSchema;
-use serde::Serialize;
 
-use super::Node;
+use super::{Node, Side};
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::split::{Lineage, Span, apart};
 use crate::engine::cluster::whose::NamesById;
@@ -15,19 +13,6 @@ use crate::log::parse::event::Event;
 
 /// What stands for a side that no log names.
 const UNKNOWN: &str = "another primary component";
-
-/// The nodes that have one history since the split.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
-pub struct Side {
-    pub nodes: Vec<String>,
-    /// The last seqno that all sides have in common, as far as the logs tell.
-    pub after: Option<i64>,
-    /// The last one that this side has.
-    pub until: Option<i64>,
-    /// When it went on alone, in the time of the cluster.
-    pub from: Option<String>,
-    pub to: Option<String>,
-}
 
 /// What one node has of its own.
 #[derive(Clone, Debug, Default)]

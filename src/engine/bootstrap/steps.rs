@@ -1,8 +1,7 @@
 //! The commands of the answer. Root copies them in a hurry, so each runs as it is printed: with the user of the server, and
 //! in the data directory of the node that it is for.
 
-use super::sides::Side;
-use super::{Evidence, Node};
+use super::{Evidence, Node, Side};
 use crate::document::printable::printable;
 use crate::document::step::{Stage, Step};
 use crate::engine::diagnose::quote::{quoted, shell_word};

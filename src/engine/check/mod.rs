@@ -7,7 +7,7 @@ pub mod add;
 pub mod cluster;
 pub mod configuration;
 pub mod finding;
-pub mod kind;
+pub mod given;
 pub mod node;
 pub mod practice;
 pub mod status;

@@ -70,13 +70,6 @@ impl Node {
         !self.cluster.members.is_empty() && self.cluster.members.iter().all(Member::is_loopback)
     }
 
-    /// Files and programs to look for on its machine.
-    pub fn needs(&self) -> impl Iterator<Item = &str> {
-        let library = self.server.value("wsrep_provider").filter(|_| self.has_provider());
-        let notify = self.server.value("wsrep_notify_cmd").and_then(|command| command.split_whitespace().next());
-        library.into_iter().chain(notify).chain(super::configuration::transfer::programs(self).iter().copied())
-    }
-
     /// The line with `wsrep_provider_options`.
     pub fn provider_line(&self) -> Option<&Setting> {
         self.server.get("wsrep_provider_options")

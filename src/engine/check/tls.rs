@@ -1,7 +1,8 @@
 //! The TLS files of nodes, before a connection fails over them: what their peers' OpenSSL would refuse.
 //!
-//! The files come in as bytes; [`findings`] looks at each node alone and then at what the nodes think of each other.
+//! The files come in as bytes; [`all::findings`] looks at each node alone and then at what the nodes think of each other.
 
+pub mod all;
 mod between;
 mod names;
 mod own;
@@ -14,7 +15,15 @@ use super::finding::{Finding, Proof};
 use crate::node::certificate::{Certificate, read_certificates, sent};
 use crate::node::configuration::load::Place;
 use crate::rules::schema::CaptureType;
-use settings::Expected;
+
+/// What a donor compares with the joiner's certificate before it sends anything.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Expected {
+    /// The address at which the joiner waits. Mariabackup's script does so where a CA is set, but no `ssl-mode`.
+    Host(String),
+    /// The common name that the joiner announces: `ssl-mode = VERIFY_IDENTITY`.
+    CommonName,
+}
 
 /// What the files are used for. A node may have others for each.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -71,19 +80,6 @@ pub struct Files {
 pub struct Moment {
     pub now: DateTime<Utc>,
     pub ahead: TimeDelta,
-}
-
-/// All that speaks against the files of these nodes.
-pub fn findings(files: &[Files], moment: Moment) -> Vec<Finding> {
-    let (repeated, files): (Vec<&Files>, Vec<&Files>) = files.iter().partition(|one| one.repeats_any(files));
-    let mut found: Vec<Finding> = files.iter().flat_map(|one| own::findings(one, moment)).collect();
-    found.extend(repeated.iter().filter_map(|one| names::finding(&one.read(moment.now)?)));
-    for purpose in [Purpose::Group, Purpose::Transfer] {
-        let compared = files.iter().filter(|one| one.purpose == purpose && one.is_verified());
-        let compared: Vec<Read> = compared.filter_map(|one| one.read(moment.now)).collect();
-        found.extend(between::findings(&compared, moment));
-    }
-    found
 }
 
 /// What could be made of a node's files.
@@ -143,6 +139,11 @@ impl Files {
 }
 
 impl File {
+    /// A file of which only the content is known.
+    pub fn new(path: &std::path::Path, text: Result<Vec<u8>, String>) -> Self {
+        Self { path: path.display().to_string(), text, place: None, denied: None, open: None }
+    }
+
     /// Cites the file itself, in words: its lines are base64.
     fn proves(&self, finding: Finding, line: usize, text: &str) -> Finding {
         finding.proof(&self.path, line as u64, text)

@@ -10,7 +10,6 @@ pub mod facts;
 pub mod identity;
 pub mod log;
 pub mod process;
-pub mod servers;
 mod sets;
 pub mod split;
 pub mod template;

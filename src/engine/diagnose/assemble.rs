@@ -77,7 +77,7 @@ pub fn document(
         unexplained: unexplained(logs),
         benign: benign(table, logs),
         incidents,
-        grounds: Grounds { readable: is_readable(logs), in_part: false, unsettled },
+        grounds: Grounds { readable: is_readable(logs), unsettled, ..Grounds::default() },
         ..Document::empty(tool)
     };
     document.settle();

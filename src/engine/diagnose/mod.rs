@@ -33,11 +33,6 @@ pub fn diagnose(table: &Table, logs: &[Log], tool: Tool) -> Document {
     Document { story: story::story(logs, &names), ..judge(table, logs, &names, tool) }
 }
 
-/// The story alone, for who has judged without it.
-pub fn story_of(logs: &[Log]) -> crate::document::story::Story {
-    story::story(logs, &NamesById::new(logs))
-}
-
 /// The same without the story, which takes most of the time and changes no judgement.
 pub fn judge(table: &Table, logs: &[Log], names: &NamesById<'_>, tool: Tool) -> Document {
     let nodes = Nodes::new(logs);

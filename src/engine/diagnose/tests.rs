@@ -7,8 +7,9 @@ use crate::engine::cluster::collect::{Collector, Window};
 use crate::engine::cluster::compare::compare;
 use crate::engine::cluster::log::{File, Log};
 use crate::engine::cluster::whose::NamesById;
-use crate::engine::scan::block::{Block, Scratch};
+use crate::engine::scan::block::Scratch;
 use crate::engine::scan::scanner::Scanner;
+use crate::log::unwrap::Block;
 use crate::rules::load::table_for_search;
 
 static SCANNER: LazyLock<Scanner> =

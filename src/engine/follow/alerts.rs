@@ -93,6 +93,8 @@ pub struct Moment<'a> {
     pub now: NaiveDateTime,
     /// Seconds for which the absence that a rule asks for must have lasted before its diagnosis is believed.
     pub hold: &'a dyn Fn(&str) -> i64,
+    /// No line can come any more, so nothing is waited for.
+    pub is_last: bool,
 }
 
 impl Alerts {
@@ -129,8 +131,11 @@ impl Alerts {
                 self.over.insert(key, diagnosis.count);
                 return Some(transition(Change::Resolved, alert, why, diagnosis));
             }
-            let why = self.open[at].news(diagnosis)?;
-            return Some(self.revise(at, diagnosis, why));
+            let why = self.open[at].news(diagnosis);
+            if moment.is_last {
+                self.open[at] = Alert { number: self.open[at].number, ..Alert::of(diagnosis) };
+            }
+            return Some(self.revise(at, diagnosis, why?));
         }
         if self.over.get(&key) == Some(&diagnosis.count) {
             return None;
@@ -177,7 +182,7 @@ impl Alerts {
             return Some(format!("a consequence of '{}'", cause.title));
         }
         let since = *self.doubted.entry(alert.number).or_insert(moment.now);
-        (moment.now - since >= patience.settled).then(|| "the logs no longer support it".to_owned())
+        (moment.is_last || moment.now - since >= patience.settled).then(|| "the logs no longer support it".to_owned())
     }
 }
 
@@ -249,7 +254,7 @@ fn explains(diagnosis: &Diagnosis, alert: &Alert) -> bool {
 /// A rule that rests on something's absence is not believed before that could have come.
 fn is_too_early(diagnosis: &Diagnosis, moment: &Moment<'_>) -> bool {
     let Some(last) = diagnosis.last_seen.as_deref().and_then(moment_of) else { return false };
-    moment.now - last < TimeDelta::seconds((moment.hold)(&diagnosis.rule))
+    !moment.is_last && moment.now - last < TimeDelta::seconds((moment.hold)(&diagnosis.rule))
 }
 
 /// How a diagnosis ended.

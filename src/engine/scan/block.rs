@@ -7,41 +7,19 @@ use std::ops::Range;
 
 use smallvec::SmallVec;
 
+use super::line::{Line, line_around, line_end, line_start};
 use super::literals::LiteralHit;
 use super::scanner::{Scanner, Target};
 use crate::log::parse::event::Event;
-use crate::log::parse::head::{Head, Level, Producer, parse_head};
+use crate::log::parse::head::{Level, Producer, parse_head};
 use crate::log::parse::stamp::Stamp;
 use crate::log::parse::trigger::TRIGGERS;
 use crate::log::transport::InnerLine;
-
-/// Expressions see at most this much of a line; a match further right is not found, which the input's notes say.
-pub const MATCHED_BYTES: usize = 64 << 10;
+use crate::log::unwrap::Block;
 
 /// How far back or forward a record's other lines are looked for.
 const RECORD_LINES: usize = 400;
 const RECORD_BYTES: usize = 64 << 10;
-
-/// Decoded text of one input, in whole lines.
-#[derive(Debug, Default)]
-pub struct Block {
-    pub text: Vec<u8>,
-    /// 1-based number of the first line.
-    pub first_line: u64,
-    /// For each line what its transport said; empty for plain text.
-    pub inner: Vec<InnerLine>,
-    /// The server that these lines are of, where several share a file.
-    pub server: Option<Server>,
-}
-
-/// One of several servers in one file.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Server {
-    /// In order of appearance.
-    pub index: usize,
-    /// Name of its pod or container.
-    pub name: String,
-}
 
 /// A line that matched something, or that must be explained.
 #[derive(Clone, Debug, PartialEq)]
@@ -88,34 +66,6 @@ impl Scanned {
 pub struct Scratch {
     literals: Vec<LiteralHit>,
     quiet: Vec<Quiet>,
-}
-
-/// A line, and its head once it was asked for.
-#[derive(Debug)]
-pub struct Line<'a> {
-    pub text: &'a [u8],
-    head: Option<Option<Head<'a>>>,
-}
-
-impl<'a> Line<'a> {
-    pub fn new(text: &'a [u8]) -> Self {
-        Self { text, head: None }
-    }
-
-    /// The part that expressions see.
-    pub fn matched(&self) -> &'a [u8] {
-        &self.text[..self.text.len().min(MATCHED_BYTES)]
-    }
-
-    /// The line's head, if it begins a record.
-    pub fn head(&mut self) -> Option<&Head<'a>> {
-        self.head.get_or_insert_with(|| parse_head(self.text)).as_ref()
-    }
-
-    /// The level of that head.
-    pub fn level(&mut self) -> Option<Level> {
-        self.head().and_then(|head| head.level)
-    }
 }
 
 impl Scanner {
@@ -239,12 +189,6 @@ fn same_moment(one: Stamp, other: Stamp) -> bool {
     apart <= SLACK || apart >= QUARTER - SLACK
 }
 
-/// Is the level one of these words? No words mean any level, and none.
-pub fn level_is(levels: &[String], level: Option<Level>) -> bool {
-    let is = |level: Level| levels.iter().any(|wanted| wanted.eq_ignore_ascii_case(level.name()));
-    levels.is_empty() || level.is_some_and(is)
-}
-
 /// What a start script with `set -x` is about to run: `+ grep 'some message' log` quotes a message and prints none.
 pub fn is_shell_trace(line: &[u8]) -> bool {
     let pluses = line.iter().take_while(|byte| **byte == b'+').count();
@@ -272,19 +216,6 @@ fn parse_event(text: &[u8], range: &Range<usize>, triggers: &[u32], line: &mut L
 /// Where a part of a line begins in it; the end of the message is no guide, since a head may trim it.
 fn offset_in(line: &[u8], part: &[u8]) -> usize {
     (part.as_ptr().addr()).saturating_sub(line.as_ptr().addr()).min(line.len())
-}
-
-/// The bounds of the line that has this byte, without its newline.
-pub fn line_around(text: &[u8], at: usize) -> Range<usize> {
-    line_start(text, at)..line_end(text, at)
-}
-
-fn line_start(text: &[u8], at: usize) -> usize {
-    memchr::memrchr(b'\n', &text[..at]).map_or(0, |newline| newline + 1)
-}
-
-fn line_end(text: &[u8], at: usize) -> usize {
-    memchr::memchr(b'\n', &text[at..]).map_or(text.len(), |newline| at + newline)
 }
 
 /// Where the record that has the line ending here ends: before the next line that begins a record.

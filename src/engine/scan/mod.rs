@@ -6,7 +6,7 @@
 
 pub mod block;
 pub mod expression;
+pub mod line;
 pub mod literals;
 pub mod naive;
 pub mod scanner;
-pub mod unwrap;

@@ -2,7 +2,8 @@
 //!
 //! Tests hold the fast engine against it; nothing else uses it.
 
-use super::block::{MATCHED_BYTES, is_shell_trace, level_is};
+use super::block::is_shell_trace;
+use super::line::{MATCHED_BYTES, level_is};
 use crate::log::parse::head::parse_head;
 use crate::rules::table::{Matcher, Signal, Table};
 

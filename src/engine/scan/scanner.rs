@@ -2,8 +2,8 @@
 
 use std::collections::HashSet;
 
-use super::block::{self, Line};
 use super::expression::{Expression, SharedRoom};
+use super::line::{Line, level_is, line_around};
 use super::literals::{LiteralError, LiteralHit, Literals};
 use crate::log::parse::trigger::{TRIGGERS, Trigger};
 use crate::rules::table::{Matcher, Signal, Table};
@@ -80,7 +80,7 @@ impl Scanner {
             Matcher::Regex(_) | Matcher::Text => true,
         };
         // Only a rule that narrows the level pays for the head.
-        matched && (signal.levels.is_empty() || block::level_is(&signal.levels, line.level()))
+        matched && (signal.levels.is_empty() || level_is(&signal.levels, line.level()))
     }
 
     /// For each signal, the lines that had its literal and the lines that it matched: what checks watch.
@@ -90,7 +90,7 @@ impl Scanner {
         self.literals.hits(text, &mut hits);
         let mut seen = HashSet::new();
         for hit in hits {
-            let range = block::line_around(text, hit.at());
+            let range = line_around(text, hit.at());
             for target in self.targets(hit) {
                 if let Target::Signal(index) | Target::Counted(index) = *target
                     && seen.insert((range.start, index))

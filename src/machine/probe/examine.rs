@@ -15,7 +15,7 @@ use super::question::{Question, World};
 use crate::document::expected::FilledClaim;
 use crate::document::printable::printable;
 use crate::document::{Answer, Says, Verify};
-use crate::machine::verify::plan::How;
+use crate::engine::verify::plan::How;
 
 /// Lines of output that are kept for the reader, and how long each may be.
 const MOST_LINES: usize = 12;

@@ -3,13 +3,11 @@
 use std::fs::File;
 use std::io::{ErrorKind, Read};
 use std::os::unix::fs::MetadataExt;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
 use super::Found;
-use crate::node::configuration::load::{Absent, Files};
-
-/// Option files, certificates and state files have some kilobytes; more than this is something else.
-const LONGEST: u64 = 4 << 20;
+use crate::node::configuration::load::{Absent, Files, copy_of};
+use crate::node::kind::{HEAD, LONGEST};
 
 /// The file system of this machine, as the reader of configurations wants it.
 pub struct Disk;
@@ -45,14 +43,9 @@ pub struct Copies {
 }
 
 impl Copies {
-    /// `/etc/mysql/conf.d` is `conf.d` or `mysql/conf.d` in the folder of the copy.
+    /// Where the copy of a file or folder is.
     pub fn place(&self, path: &Path) -> Option<PathBuf> {
-        if path.starts_with(&self.folder) {
-            return Some(path.to_path_buf());
-        }
-        let parts: Vec<Component<'_>> = path.components().filter(|part| matches!(part, Component::Normal(_))).collect();
-        let tails = (0..parts.len()).map(|from| parts[from..].iter().collect::<PathBuf>());
-        tails.map(|tail| self.folder.join(tail)).find(|path| path.exists())
+        copy_of(path, &self.folder, Path::exists)
     }
 }
 
@@ -68,12 +61,21 @@ impl Files for Copies {
 
 /// Reads a file of reasonable size. Reading a pipe or a device could wait for ever.
 pub fn read(path: &Path) -> std::io::Result<Vec<u8>> {
+    read_up_to(path, LONGEST)
+}
+
+/// Enough of a file to tell its kind; nothing of a pipe, or of what can't be read.
+pub fn head(path: &Path) -> Vec<u8> {
+    read_up_to(path, HEAD).unwrap_or_default()
+}
+
+fn read_up_to(path: &Path, most: usize) -> std::io::Result<Vec<u8>> {
     let about = path.metadata()?;
     if !about.is_file() {
         return Err(std::io::Error::other("it is no file"));
     }
     let mut text = Vec::new();
-    File::open(path)?.take(LONGEST).read_to_end(&mut text)?;
+    File::open(path)?.take(most as u64).read_to_end(&mut text)?;
     Ok(text)
 }
 

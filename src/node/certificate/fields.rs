@@ -6,10 +6,10 @@ use x509_parser::prelude::{FromDer, GeneralName, ParsedExtension};
 use x509_parser::signature_algorithm::RsaSsaPssParams;
 use x509_parser::x509::{AlgorithmIdentifier, SubjectPublicKeyInfo, X509Name};
 
-use super::authority::Issuing;
 use super::doubt::Role;
+use super::names::{attribute_text, comparable, distinguished};
 use super::pem::{Malformed, blocks, other};
-use super::{KeyType, Names, SignatureAlgorithm, distinguished};
+use super::{KeyType, Names, SignatureAlgorithm};
 
 /// What a file of certificates is searched for.
 const WANTED: &str = "certificate";
@@ -83,11 +83,11 @@ pub fn read_certificate(der: &[u8]) -> Option<Certificate> {
     let extensions = Extensions::of(&parsed);
     let (subject, issuer) = (parsed.subject(), parsed.issuer());
     let is_first_version = parsed.version.0 == 0;
-    let subject_comparable = distinguished::comparable(subject);
-    let issuer_comparable = distinguished::comparable(issuer);
+    let subject_comparable = comparable(subject);
+    let issuer_comparable = comparable(issuer);
     Some(Certificate {
-        subject: distinguished::text(subject),
-        issuer: distinguished::text(issuer),
+        subject: distinguished(subject),
+        issuer: distinguished(issuer),
         not_before: DateTime::from_timestamp(parsed.validity().not_before.timestamp(), 0)?,
         not_after: DateTime::from_timestamp(parsed.validity().not_after.timestamp(), 0)?,
         names: Names { common_name: common_name(subject), ..extensions.names },
@@ -114,7 +114,7 @@ pub fn read_certificate(der: &[u8]) -> Option<Certificate> {
 }
 
 fn common_name(subject: &X509Name) -> Option<String> {
-    subject.iter_common_name().last().map(distinguished::value)
+    subject.iter_common_name().last().map(attribute_text)
 }
 
 fn key_type(key: &SubjectPublicKeyInfo) -> KeyType {
@@ -180,7 +180,7 @@ impl Extensions {
                     found.issuing.issuer_serial = authority.authority_cert_serial.map(<[u8]>::to_vec);
                     found.issuing.issuer_of_issuer =
                         authority.authority_cert_issuer.iter().flatten().find_map(|name| match name {
-                            GeneralName::DirectoryName(name) => Some(distinguished::comparable(name)),
+                            GeneralName::DirectoryName(name) => Some(comparable(name)),
                             _ => None,
                         });
                 }
@@ -205,4 +205,37 @@ impl Extensions {
 fn address(bytes: &[u8]) -> Option<core::net::IpAddr> {
     let four = <[u8; 4]>::try_from(bytes).map(Into::into);
     four.or_else(|_| <[u8; 16]>::try_from(bytes).map(Into::into)).ok()
+}
+
+/// What the extensions say on issuing.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Issuing {
+    /// Identifier of the own key, and of the key that signed this certificate.
+    pub own_key: Option<Vec<u8>>,
+    pub issuer_key: Option<Vec<u8>>,
+    /// Name of the issuer's issuer and serial number of the issuer's certificate.
+    pub issuer_of_issuer: Option<String>,
+    pub issuer_serial: Option<Vec<u8>>,
+    /// How many authorities may stand between this one and a node's certificate.
+    pub path_length: Option<u32>,
+}
+
+impl Certificate {
+    /// Whether this one names `issuer` as the one who signed it. The signature is not looked at.
+    pub(super) fn names_as_issuer(&self, issuer: &Certificate) -> bool {
+        let differs = |own: &Option<Vec<u8>>, other: Option<&Vec<u8>>| matches!((own, other), (Some(own), Some(other)) if own != other);
+        let issuing = &self.details.issuing;
+        self.details.issuer == issuer.details.subject
+            && !differs(&issuing.issuer_key, issuer.details.issuing.own_key.as_ref())
+            && !differs(&issuing.issuer_serial, Some(&issuer.details.serial))
+            && issuer.details.may_sign_certificates
+    }
+
+    /// Whether it stands for itself: a root, or the certificate of a node that made its own.
+    pub fn is_self_signed(&self) -> bool {
+        self.details.issuer == self.details.subject && {
+            let issuing = &self.details.issuing;
+            issuing.issuer_key.is_none() || issuing.own_key.is_none() || issuing.issuer_key == issuing.own_key
+        }
+    }
 }

@@ -7,14 +7,12 @@
 //! All texts of a certificate are as hostile as any other input: pass them through
 //! `document::printable` before they are shown.
 
-mod authority;
 mod chain;
 #[cfg(feature = "program")]
 mod computed;
 #[cfg(not(feature = "program"))]
 #[path = "uncomputed.rs"]
 mod computed;
-mod distinguished;
 mod doubt;
 mod fields;
 mod judge;

@@ -1,6 +1,7 @@
 //! The names and addresses that a certificate stands for.
 
 use core::net::IpAddr;
+use x509_parser::x509::{AttributeTypeAndValue, X509Name};
 
 /// Subject and subject alternative names. Galera compares none of them; scripts of the state
 /// transfer, SQL clients and people do.
@@ -34,6 +35,29 @@ fn is_same(pattern: &str, host: &str) -> bool {
     };
     let rest = host.split_once('.').filter(|(label, _)| !label.is_empty());
     domain.contains('.') && rest.is_some_and(|(_, rest)| rest.eq_ignore_ascii_case(domain))
+}
+
+/// For example `O=Example Ltd, CN=db1`.
+pub(super) fn distinguished(name: &X509Name) -> String {
+    name.to_string_with_registry(x509_parser::objects::oid_registry())
+        .unwrap_or_else(|_| name.iter_attributes().map(attribute_text).collect::<Vec<_>>().join(", "))
+}
+
+/// Equal for two names that OpenSSL takes for the same: letter case and runs of blanks do not count.
+pub(super) fn comparable(name: &X509Name) -> String {
+    let part = |attribute: &AttributeTypeAndValue| {
+        let words: Vec<String> =
+            attribute_text(attribute).split_ascii_whitespace().map(str::to_ascii_lowercase).collect();
+        format!("{}={}", attribute.attr_type(), words.join(" "))
+    };
+    name.iter_attributes().map(part).collect::<Vec<_>>().join("\n")
+}
+
+pub(super) fn attribute_text(attribute: &AttributeTypeAndValue) -> String {
+    match attribute.as_str() {
+        Ok(text) => text.to_owned(),
+        Err(_) => String::from_utf8_lossy(attribute.as_slice()).into_owned(),
+    }
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Follows the includes of an option file in the server's order.
 
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use super::option_file::{Line, lines, normal};
 
@@ -26,6 +26,17 @@ pub trait Files {
     /// # Errors
     /// There is none, it can't be listed, or it was not given.
     fn list(&self, folder: &Path) -> Result<Vec<PathBuf>, Absent>;
+}
+
+/// Where a file of another machine is among copies: `/etc/mysql/conf.d` is `conf.d` or `mysql/conf.d` in their folder.
+pub fn copy_of(path: &Path, folder: &Path, is_there: impl Fn(&Path) -> bool) -> Option<PathBuf> {
+    // Each path begins with the empty one, which is the folder of a bare `my.cnf`.
+    if path.starts_with(folder) && path.is_absolute() == folder.is_absolute() {
+        return Some(path.to_path_buf());
+    }
+    let parts: Vec<Component<'_>> = path.components().filter(|part| matches!(part, Component::Normal(_))).collect();
+    let tails = (0..parts.len()).map(|from| parts[from..].iter().collect::<PathBuf>());
+    tails.map(|tail| folder.join(tail)).find(|path| is_there(path))
 }
 
 /// Why there is nothing to read.

@@ -64,7 +64,9 @@ impl Common {
 fn paths() -> &'static [Path] {
     static PATHS: OnceLock<Vec<Path>> = OnceLock::new();
     // The file is part of the program, and a test reads it.
-    PATHS.get_or_init(|| toml::from_str::<Paths>(include_str!("../../rules/tables/paths.toml")).map(|all| all.path).unwrap_or_default())
+    PATHS.get_or_init(|| {
+        toml::from_str::<Paths>(include_str!("../../rules/tables/paths.toml")).map(|all| all.path).unwrap_or_default()
+    })
 }
 
 /// The path of an area.

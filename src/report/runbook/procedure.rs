@@ -30,7 +30,8 @@ struct Procedures {
 /// All procedures.
 pub fn procedures() -> &'static [Procedure] {
     static ALL: OnceLock<Vec<Procedure>> = OnceLock::new();
-    let read = || toml::from_str::<Procedures>(include_str!("../../rules/tables/procedures.toml")).map(|all| all.procedure);
+    let read =
+        || toml::from_str::<Procedures>(include_str!("../../rules/tables/procedures.toml")).map(|all| all.procedure);
     // The file is part of the program, and a test reads it.
     ALL.get_or_init(|| read().unwrap_or_default())
 }
@@ -45,7 +46,9 @@ mod tests {
 
     #[test]
     fn the_procedures_are_right() {
-        let all = toml::from_str::<Procedures>(include_str!("../../rules/tables/procedures.toml")).expect("it can be read").procedure;
+        let all = toml::from_str::<Procedures>(include_str!("../../rules/tables/procedures.toml"))
+            .expect("it can be read")
+            .procedure;
         let rules: BTreeSet<String> = embedded().expect("rules").into_iter().map(|one| one.rule.id).collect();
         for procedure in &all {
             for rule in &procedure.rules {

@@ -8,19 +8,12 @@ use super::page::Page;
 use super::trial::Trial;
 use super::{LintError, Remark};
 use crate::document::Tool;
-use crate::engine::cluster::collect::Window;
+use crate::engine::Session;
 use crate::engine::cluster::log::Log;
-use crate::engine::cluster::track;
 use crate::engine::diagnose::diagnose;
 use crate::engine::diagnose::finding::{Finding, Nodes, findings};
-use crate::engine::pipeline::{Settings, run};
-use crate::input::discover;
-use crate::log::parse::head::parse_head;
 use crate::rules::read::RuleError;
 use crate::rules::schema::{Maturity, Role, Severity};
-
-/// A leap year, so that a stamp of 29 February without a year can be read.
-const ANY_YEAR: i32 = 2024;
 
 /// Analyses each folder below `folder` as one cluster, or `folder` itself if it holds the logs.
 pub fn check(trial: &Trial, folder: &Path) -> Result<Vec<Remark>, LintError> {
@@ -52,9 +45,9 @@ pub fn cases(folder: &Path) -> Result<Vec<PathBuf>, RuleError> {
 }
 
 fn check_case(trial: &Trial, case: &Path) -> Vec<Remark> {
-    let (sources, _) = discover(&[case.to_path_buf()], &[], first_time);
-    let settings = Settings { threads: 1, year: ANY_YEAR, window: Window::default(), room: track::FOR_DIAGNOSIS };
-    let logs = run(&trial.scanner, &sources, settings, &|_| {}).logs;
+    let mut session = Session::new(&trial.scanner);
+    session.read(&[case.to_path_buf()], &[], 1, &|_, _| {});
+    let logs = session.end().logs;
     let mut told = BTreeSet::new();
     let mut remarks = Vec::new();
     for finding in findings(trial.table(), &logs, &Nodes::new(&logs)) {
@@ -97,10 +90,4 @@ fn stable_cause(
         String::from_utf8_lossy(&hit.text)
     );
     Some(Page::new(&compiled.file).remark("match", "", &problem))
-}
-
-/// The first time stamp of a text, for ordering rotated files.
-fn first_time(bytes: &[u8]) -> Option<i64> {
-    let stamp = bytes.split(|byte| *byte == b'\n').find_map(|line| parse_head(line)?.stamp)?;
-    Some(stamp.instant().and_utc().timestamp_millis())
 }

@@ -1,9 +1,17 @@
 //! `gcache.size` against the time that a node may be away.
 
-use super::Wishes;
 use crate::engine::check::finding::Finding;
 use crate::engine::check::node::Node;
 use crate::node::configuration::value::size;
+
+/// What the user expects of the cluster.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Wishes {
+    /// Seconds that a node may be away and still catch up without a full copy.
+    pub downtime: Option<f64>,
+    /// Bytes that the cluster replicates per second, where a status snapshot tells it.
+    pub write_rate: Option<f64>,
+}
 
 /// The provider's own size, in bytes.
 const DEFAULT: i64 = 128 << 20;

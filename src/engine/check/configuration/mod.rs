@@ -4,7 +4,6 @@ mod address;
 mod channel;
 mod cipher;
 mod gcache;
-mod library;
 mod option;
 mod port;
 mod server;
@@ -13,15 +12,7 @@ pub mod transfer;
 
 use super::finding::{Change, Finding};
 use super::node::Node;
-
-/// What the user expects of the cluster.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Wishes {
-    /// Seconds that a node may be away and still catch up without a full copy.
-    pub downtime: Option<f64>,
-    /// Bytes that the cluster replicates per second, where a status snapshot tells it.
-    pub write_rate: Option<f64>,
-}
+pub use gcache::Wishes;
 
 /// All that speaks against the configuration of a node.
 pub fn findings(node: &Node, wishes: Wishes) -> Vec<Finding> {
@@ -31,7 +22,7 @@ pub fn findings(node: &Node, wishes: Wishes) -> Vec<Finding> {
         found.extend(address::findings(node));
         found.extend(channel::findings(node));
         found.extend(cipher::findings(node));
-        found.extend(library::findings(node));
+        found.extend(server::missing_files(node));
         found.extend(gcache::findings(node, wishes));
         found.extend(port::findings(node));
         found.extend(timeout::findings(node));
@@ -62,4 +53,11 @@ fn write_provider_lines(node: &Node, found: &mut [Finding]) {
         let changes: Vec<_> = all.map(|change| (change.key.as_str(), change.value.as_deref())).collect();
         finding.fix = vec![node.provider.with(&changes)];
     }
+}
+
+/// Files and programs to look for on the machine of a node.
+pub fn needs(node: &Node) -> impl Iterator<Item = &str> {
+    let library = node.server.value("wsrep_provider").filter(|_| node.has_provider());
+    let notify = node.server.value("wsrep_notify_cmd").and_then(|command| command.split_whitespace().next());
+    library.into_iter().chain(notify).chain(transfer::programs(node).iter().copied())
 }

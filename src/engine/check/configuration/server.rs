@@ -5,6 +5,7 @@ use crate::engine::check::node::Node;
 use crate::node::configuration::Setting;
 use crate::node::configuration::server::switch;
 use crate::rules::nearest::nearest_few;
+use crate::rules::schema::CaptureType;
 
 /// Variables of MariaDB 10.3 to 11.x that begin with `wsrep_`; Galera's own server adds none.
 const WSREP: &str = include_str!("../../../rules/tables/wsrep_variables.txt");
@@ -104,4 +105,15 @@ fn force_recovery(node: &Node) -> Option<Finding> {
 fn row_limit(node: &Node) -> Option<Finding> {
     let setting = node.server.get("wsrep_max_ws_rows").filter(|setting| setting.value != "0")?;
     Some(Finding::new("row-limit-set", &node.name).of([setting]).text("value", &setting.value))
+}
+
+/// The provider library and the user's own program, where the configuration is that of this machine.
+pub fn missing_files(node: &Node) -> Vec<Finding> {
+    let all = [("wsrep_provider", "library-missing"), ("wsrep_notify_cmd", "notification-command-failed")];
+    let found = all.into_iter().filter_map(|(variable, practice)| {
+        let setting = node.server.get(variable)?;
+        let path = setting.value.split_whitespace().next().filter(|path| node.lacks.contains(*path))?;
+        Some(Finding::new(practice, &node.name).of([setting]).value("path", path, CaptureType::Path))
+    });
+    found.collect()
 }

@@ -1,7 +1,8 @@
 //! Two snapshots of one node: what happened between them, at which rate.
 
-use super::node::{FEW, PAUSED, REFUSED};
-use super::{Finding, Snapshot, percent, proven};
+use super::node::{FEW, PAUSED, REFUSED, percent, proven};
+use crate::engine::check::Finding;
+use crate::node::status::Snapshot;
 
 /// Write-sets by which a queue must have grown to be called growing.
 const GROWN: f64 = 10.0;

@@ -2,8 +2,28 @@
 
 use std::collections::BTreeSet;
 
-use super::{Circumstances, Finding, Position, Snapshot, percent, proven};
+use super::node::{percent, proven};
+use crate::engine::check::Finding;
+use crate::node::status::Snapshot;
 use crate::rules::schema::CaptureType;
+
+/// What else is known when snapshots are judged.
+#[derive(Clone, Debug, Default)]
+pub struct Circumstances {
+    /// Seconds between two snapshots of one node, where they don't tell themselves.
+    pub interval: Option<f64>,
+    /// Where nodes stopped that have no snapshot, from their saved state or their logs.
+    pub stopped: Vec<Position>,
+}
+
+/// How far a node has come in a history.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Position {
+    pub node: String,
+    /// State UUID of the history.
+    pub uuid: String,
+    pub seqno: i64,
+}
 
 /// What only the snapshots of all nodes together tell.
 pub fn findings(nodes: &[&Snapshot], circumstances: &Circumstances) -> Vec<Finding> {

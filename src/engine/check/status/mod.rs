@@ -6,33 +6,15 @@ pub mod change;
 pub mod cluster;
 pub mod names;
 pub mod node;
-pub mod read;
 
 use std::collections::BTreeMap;
 
 use super::Finding;
-pub use read::{Snapshot, snapshots};
+use crate::node::status::Snapshot;
+pub use cluster::{Circumstances, Position};
 
 /// The format of an input that is a status snapshot.
 pub const STATUS: &str = "status snapshot";
-
-/// What else is known when snapshots are judged.
-#[derive(Clone, Debug, Default)]
-pub struct Circumstances {
-    /// Seconds between two snapshots of one node, where they don't tell themselves.
-    pub interval: Option<f64>,
-    /// Where nodes stopped that have no snapshot, from their saved state or their logs.
-    pub stopped: Vec<Position>,
-}
-
-/// How far a node has come in a history.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Position {
-    pub node: String,
-    /// State UUID of the history.
-    pub uuid: String,
-    pub seqno: i64,
-}
 
 /// All findings of all snapshots. Of several ones of a node the last is judged, and the change since the first.
 pub fn findings(all: &[Snapshot], circumstances: &Circumstances) -> Vec<Finding> {
@@ -82,18 +64,4 @@ pub fn write_rate(all: &[Snapshot], interval: Option<f64>) -> Option<f64> {
         before.and_then(|first| between(first, last)).or_else(|| since_start(last))
     });
     rates.filter(|rate| *rate > 0.0).max_by(f64::total_cmp)
-}
-
-/// A finding about a snapshot, proven by the variables that are there; `{variable}` stands for their values.
-fn proven(practice: &'static str, snapshot: &Snapshot, names: &[&'static str]) -> Finding {
-    names.iter().fold(Finding::new(practice, &snapshot.node), |finding, name| match snapshot.get(name) {
-        Some(variable) => finding.proof(&snapshot.input, variable.line, &variable.text).text(name, &variable.value),
-        None => finding,
-    })
-}
-
-/// Per cent, without a false zero.
-fn percent(share: f64) -> String {
-    let percent = share * 100.0;
-    if percent > 0.0 && percent < 1.0 { "less than 1".to_owned() } else { format!("{percent:.0}") }
 }

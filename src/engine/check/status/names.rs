@@ -1,7 +1,7 @@
 //! Whose snapshot it is: status variables carry no node name.
 
-use super::Snapshot;
 use crate::engine::cluster::identity::id::{host_of, same_id};
+use crate::node::status::Snapshot;
 
 /// A node that is known from elsewhere, as from a log or a configuration.
 #[derive(Clone, Debug, Default)]
@@ -51,8 +51,8 @@ fn is_of(known: &Known, snapshot: &Snapshot) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::super::snapshots;
     use super::*;
+    use crate::node::status::snapshots;
 
     fn named(text: &str, given: Option<&str>) -> Vec<String> {
         let known = Known { name: "db2".into(), host: Some("10.0.0.2".into()), uuids: vec!["80e8a7ad-b781".into()] };

@@ -1,6 +1,7 @@
 //! One node: is it in the cluster, does it take writes, does it keep up?
 
-use super::{Finding, Snapshot, percent, proven};
+use crate::engine::check::Finding;
+use crate::node::status::Snapshot;
 
 /// Share of the time that flow control may stand still before anybody notices.
 pub(super) const PAUSED: f64 = 0.1;
@@ -84,4 +85,18 @@ fn delayed(snapshot: &Snapshot) -> Option<Finding> {
 /// Somebody has set wsrep_desync, which stays until it is taken back.
 fn desync(snapshot: &Snapshot) -> Option<Finding> {
     (snapshot.is_on("wsrep_desync") == Some(true)).then(|| proven("status-desync", snapshot, &["wsrep_desync"]))
+}
+
+/// A finding about a snapshot, proven by the variables that are there; `{variable}` stands for their values.
+pub(super) fn proven(practice: &'static str, snapshot: &Snapshot, names: &[&'static str]) -> Finding {
+    names.iter().fold(Finding::new(practice, &snapshot.node), |finding, name| match snapshot.get(name) {
+        Some(variable) => finding.proof(&snapshot.input, variable.line, &variable.text).text(name, &variable.value),
+        None => finding,
+    })
+}
+
+/// Per cent, without a false zero.
+pub(super) fn percent(share: f64) -> String {
+    let percent = share * 100.0;
+    if percent > 0.0 && percent < 1.0 { "less than 1".to_owned() } else { format!("{percent:.0}") }
 }

@@ -1,7 +1,6 @@
 //! Names in certificates. Galera compares none; a donor may, before it sends the state.
 
-use super::Read;
-use super::settings::Expected;
+use super::{Expected, Read};
 use crate::engine::check::finding::Finding;
 use crate::node::certificate::Names;
 use crate::rules::schema::CaptureType;

@@ -1,6 +1,6 @@
 //! Which TLS files a configuration names, and for what.
 
-use super::Purpose;
+use super::{Expected, Purpose};
 use crate::engine::check::Node;
 use crate::engine::check::configuration::transfer::{Encryption, script_option};
 use crate::engine::cluster::identity::id::host_of;
@@ -23,15 +23,6 @@ pub struct Wanted {
     pub authorities: Option<Named>,
     pub has_password: bool,
     pub donor_expects: Option<Expected>,
-}
-
-/// What a donor compares with the joiner's certificate before it sends anything.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Expected {
-    /// The address at which the joiner waits. Mariabackup's script does so where a CA is set, but no `ssl-mode`.
-    Host(String),
-    /// The common name that the joiner announces: `ssl-mode = VERIFY_IDENTITY`.
-    CommonName,
 }
 
 /// All TLS files that a member of a cluster uses in it. Those for SQL clients alone are another matter.

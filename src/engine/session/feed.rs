@@ -4,14 +4,13 @@ use std::collections::VecDeque;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
+use super::intake::BLOCK;
+use super::reading::Problem;
 use crate::engine::cluster::log::{File, Log};
-use crate::engine::scan::block::Block;
-use crate::engine::scan::unwrap::Unwrap;
 use crate::input::{ChunkReader, CutLine, InputProblem, Limits, LogSource, open, rotation};
-use crate::log::transport::Transport;
+use crate::log::unwrap::{Block, LONGEST_LINE, Unwrap};
 
-/// A block stays in the processor's cache, together with the filters of the search.
-const LIMITS: Limits = Limits { block: 96 << 10, search: 64 << 10, line: 1 << 20, read: 128 << 10 };
+const LIMITS: Limits = Limits { block: BLOCK, search: 64 << 10, line: LONGEST_LINE, read: 128 << 10 };
 
 /// One thing that was read.
 pub enum Step {
@@ -23,8 +22,7 @@ pub enum Step {
 pub struct FileEnd {
     pub path: PathBuf,
     pub bytes: u64,
-    pub format: &'static str,
-    pub host: Option<String>,
+    pub unwrap: Box<Unwrap>,
     pub problems: Vec<InputProblem>,
 }
 
@@ -37,6 +35,12 @@ pub fn empty_log(source: &LogSource) -> Log {
         files: source.files.iter().map(file).collect(),
         ..Log::default()
     }
+}
+
+/// A problem as the user is told of it; none for what nobody needs to act upon.
+pub fn told(problem: &InputProblem) -> Option<Problem> {
+    let input = problem.loses_lines().then(|| problem.path().display().to_string());
+    (!problem.is_note()).then(|| Problem { input, text: problem.to_string(), is_fatal: problem.is_fatal() })
 }
 
 /// All blocks of all logs, in order.
@@ -52,7 +56,6 @@ struct Current {
     log: usize,
     file: usize,
     reader: Option<ChunkReader<Box<dyn Read + Send>>>,
-    unwrap: Unwrap,
     /// Blocks of other servers in the same lines.
     ready: VecDeque<Block>,
     cut: Cut,
@@ -112,13 +115,8 @@ impl Iterator for Feed<'_> {
 
 impl Current {
     fn open(log: usize, file: usize, path: &Path, year: i32) -> Self {
-        let mut end = FileEnd {
-            path: path.to_path_buf(),
-            bytes: 0,
-            format: Transport::Plain.name(),
-            host: None,
-            problems: Vec::new(),
-        };
+        let mut end =
+            FileEnd { path: path.to_path_buf(), bytes: 0, unwrap: Box::new(Unwrap::new(year)), problems: Vec::new() };
         let reader = match open(path) {
             Ok(opened) => Some(ChunkReader::with_limits(opened.reader, 1, LIMITS)),
             Err(problem) => {
@@ -126,7 +124,7 @@ impl Current {
                 None
             }
         };
-        Self { log, file, reader, unwrap: Unwrap::new(year), ready: VecDeque::new(), cut: Cut::default(), end }
+        Self { log, file, reader, ready: VecDeque::new(), cut: Cut::default(), end }
     }
 
     fn next_block(&mut self) -> Option<Block> {
@@ -148,7 +146,7 @@ impl Current {
             };
             self.end.bytes = chunk.offset + chunk.bytes.len() as u64;
             self.note_cut_lines(&chunk.cut_lines);
-            self.ready.extend(self.unwrap.push(chunk.bytes, chunk.first_line));
+            self.ready.extend(self.end.unwrap.push(chunk.bytes, chunk.first_line));
         }
     }
 
@@ -161,9 +159,7 @@ impl Current {
     }
 
     fn last_block(&mut self) -> Option<Block> {
-        self.ready.extend(self.unwrap.finish());
-        self.end.format = self.unwrap.format();
-        self.end.host = self.unwrap.host();
+        self.ready.extend(self.end.unwrap.finish());
         if self.cut.lines > 0 {
             let Cut { lines, first, dropped } = self.cut;
             self.end.problems.push(InputProblem::LongLines { path: self.end.path.clone(), lines, first, dropped });

@@ -4,6 +4,12 @@ use super::status::snapshots;
 use crate::log::parse::head::parse_head;
 use crate::node::configuration::option_file::{Line, lines};
 
+/// Bytes that tell what an input is.
+pub const HEAD: usize = 64 << 10;
+
+/// Option files, certificates and state files have some kilobytes; more than this is something else.
+pub const LONGEST: usize = 4 << 20;
+
 /// Kinds of inputs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
@@ -11,14 +17,17 @@ pub enum Kind {
     Configuration,
     /// What a client printed for `SHOW STATUS` or `SHOW VARIABLES`.
     Status,
-    /// `grastate.dat`, in which the provider keeps how far the node has come.
+    /// `grastate.dat` or `gvwstate.dat`, in which the provider keeps how far the node has come, and with whom.
     SavedState,
+    /// Certificates or a key.
+    Pem,
     /// Anything else is for the reader of logs, which says what is wrong with it.
     Log,
 }
 
-/// Tells the kind from the first kilobytes.
+/// Tells the kind from the first [`HEAD`] bytes.
 pub fn kind(head: &[u8]) -> Kind {
+    let head = &head[..head.len().min(HEAD)];
     let is_log = || head.split(|byte| *byte == b'\n').any(|line| parse_head(line).is_some());
     let is_word = |name: &str| name.starts_with(char::is_alphabetic) && name.chars().all(|c| c.is_ascii_graphic());
     let says_options = |line: &Line| match line {
@@ -30,8 +39,10 @@ pub fn kind(head: &[u8]) -> Kind {
     let first = lines(head).into_iter().next();
     let is_configuration = first.is_some_and(|first| says_options(&first.line) || is_lonely_option(&first.text));
     let text = String::from_utf8_lossy(head);
-    if text.trim_start().starts_with("# GALERA saved state") {
+    if ["# GALERA saved state", "my_uuid:"].iter().any(|start| text.trim_start().starts_with(start)) {
         Kind::SavedState
+    } else if text.lines().any(|line| line.starts_with("-----BEGIN ")) && !is_log() {
+        Kind::Pem
     } else if is_configuration && !is_log() {
         Kind::Configuration
     } else if !snapshots(&text).is_empty() && !is_log() {

@@ -7,18 +7,48 @@
 use std::collections::BTreeMap;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
-use super::feed::{Feed, Step};
-use super::{Done, Gather};
+use super::feed::{Feed, FileEnd, Step, told};
+use super::intake::Intake;
+use super::reading::Problem;
 use crate::engine::scan::block::{Scanned, Scratch};
 use crate::engine::scan::scanner::Scanner;
 
+/// A step after scanning.
+enum Done {
+    Scanned { log: usize, file: usize, scanned: Scanned },
+    End { log: usize, file: usize, end: FileEnd },
+}
+
+/// Where the steps go.
+pub struct Gather<'a, 'r> {
+    pub logs: &'a mut [Intake<'r>],
+    pub problems: &'a mut Vec<Problem>,
+}
+
+impl Gather<'_, '_> {
+    /// Collects a step; gives back what can be used again.
+    fn take(&mut self, done: Done) -> Option<Scanned> {
+        match done {
+            Done::Scanned { log, file, mut scanned } => {
+                self.logs[log].take(file, &mut scanned);
+                Some(scanned)
+            }
+            Done::End { log, file, end } => {
+                self.logs[log].end_file(file, end.bytes, &end.unwrap);
+                self.problems.extend(end.problems.iter().filter_map(told));
+                None
+            }
+        }
+    }
+}
+
 /// What the threads share.
-pub struct Workers<'a> {
+pub struct Workers<'a, 'r> {
     scanner: &'a Scanner,
     /// Blocks that may wait for an earlier one.
     most_waiting: usize,
     feed: Mutex<(u64, Feed<'a>)>,
-    order: Mutex<Order<'a>>,
+    order: Mutex<Order<'a, 'r>>,
     /// Told when blocks were collected.
     collected: Condvar,
     /// For each thread a result whose room it can use again. A thread gets back its own, since freeing what another
@@ -27,19 +57,19 @@ pub struct Workers<'a> {
 }
 
 /// Scanned steps on their way to be collected.
-struct Order<'a> {
+struct Order<'a, 'r> {
     /// With the thread that scanned it.
     waiting: BTreeMap<u64, (usize, Done)>,
     next: u64,
     /// Taken by the thread that is collecting.
-    gather: Option<Gather<'a>>,
+    gather: Option<Gather<'a, 'r>>,
     /// A thread panicked: nobody may wait for its block.
     broken: bool,
 }
 
-impl<'a> Workers<'a> {
+impl<'a, 'r> Workers<'a, 'r> {
     /// Runs all steps of the feed, on this thread and `threads - 1` others.
-    pub fn run(scanner: &'a Scanner, feed: Feed<'a>, gather: Gather<'a>, threads: usize) -> Option<Gather<'a>> {
+    pub fn run(scanner: &'a Scanner, feed: Feed<'a>, gather: Gather<'a, 'r>, threads: usize) {
         let order = Order { waiting: BTreeMap::new(), next: 0, gather: Some(gather), broken: false };
         let workers = Self {
             scanner,
@@ -56,7 +86,6 @@ impl<'a> Workers<'a> {
             }
             workers.work(0);
         });
-        workers.order.into_inner().unwrap_or_else(PoisonError::into_inner).gather
     }
 
     fn work(&self, thread: usize) {
@@ -101,7 +130,7 @@ impl<'a> Workers<'a> {
     }
 
     /// Collects the steps that are due, unless another thread is at it.
-    fn collect<'o>(&'o self, mut order: MutexGuard<'o, Order<'a>>) -> MutexGuard<'o, Order<'a>> {
+    fn collect<'o>(&'o self, mut order: MutexGuard<'o, Order<'a, 'r>>) -> MutexGuard<'o, Order<'a, 'r>> {
         let Some(mut gather) = order.gather.take() else { return order };
         loop {
             let due = order.next;
@@ -125,9 +154,9 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 /// Frees the waiting threads when this one panics.
-struct Watch<'w, 'a>(&'w Workers<'a>);
+struct Watch<'w, 'a, 'r>(&'w Workers<'a, 'r>);
 
-impl Drop for Watch<'_, '_> {
+impl Drop for Watch<'_, '_, '_> {
     fn drop(&mut self) {
         if std::thread::panicking() {
             lock(&self.0.order).broken = true;

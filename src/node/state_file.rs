@@ -1,7 +1,10 @@
 //! The files in which the provider keeps its state: `grastate.dat` (`galera/src/saved_state.cpp`) and `gvwstate.dat`
 //! (`gcomm/src/pc.cpp`).
 
-use super::{NO_HISTORY, Node, Position};
+use std::path::Path;
+
+/// The identity of no history: a node without data.
+pub const NO_HISTORY: &str = "00000000-0000-0000-0000-000000000000";
 
 /// What a file was recognised as.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,20 +53,13 @@ fn is_uuid(text: &str) -> bool {
     text.len() == 36 && text.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-')
 }
 
-impl SavedState {
-    /// What the file proves of its node. A seqno is written when the server stops in order, and taken out when it
-    /// starts, so only a file with one proves that the server had stopped.
-    pub fn node(&self, name: String, path: &str) -> Node {
-        let stopped = (self.seqno >= 0).then(|| format!("{path} has a seqno, which is written at a clean stop"));
-        let empty = self.uuid == NO_HISTORY;
-        let position = (self.seqno >= 0 || empty).then(|| Position {
-            uuid: self.uuid.clone(),
-            seqno: self.seqno,
-            clean: true,
-            proof: path.to_owned(),
-        });
-        Node { name, position, marked_safe: self.safe, stopped, ..Node::default() }
-    }
+/// `db1/grastate.dat` and `db1-grastate.dat` are of db1.
+pub fn name_of(path: &Path) -> String {
+    let stem = path.file_stem().map_or_else(String::new, |stem| stem.to_string_lossy().into_owned());
+    let own = stem.replace("grastate", "");
+    let own = own.trim_matches(['.', '-', '_']);
+    let folder = || path.parent().and_then(Path::file_name).map(|name| name.to_string_lossy().into_owned());
+    if own.is_empty() { folder().unwrap_or(stem) } else { own.to_owned() }
 }
 
 #[cfg(test)]
@@ -99,5 +95,12 @@ mod tests {
         let view = "my_uuid: a\n#vwbeg\nview_id: 3 a 4\nbootstrap: 0\nmember: a 0\nmember: b 0\n#vwend\n";
         assert_eq!(read(view), Some(StateFile::View(vec!["a".into(), "b".into()])));
         assert_eq!(read("my_uuid: a\n#vwbeg\nmember: a 0\n"), None, "torn");
+    }
+
+    #[test]
+    fn whose_a_file_is() {
+        for path in ["db1/grastate.dat", "copies/db1-grastate.dat", "db1.grastate.dat", "x/db1.dat"] {
+            assert_eq!(name_of(Path::new(path)), "db1", "{path}");
+        }
     }
 }

@@ -2,13 +2,39 @@
 //!
 //! Pure, and fed by pieces, so that a file that grows is read as one that is complete.
 
-use super::block::{Block, Server};
 use crate::log::parse::head::parse_head;
-use crate::log::transport::{Decoded, Decoder, Transport, detect, needs_decoding};
+use crate::log::transport::{Decoded, Decoder, InnerLine, Transport, detect, needs_decoding};
+
+/// Decoded text of one input, in whole lines.
+#[derive(Debug, Default)]
+pub struct Block {
+    pub text: Vec<u8>,
+    /// 1-based number of the first line.
+    pub first_line: u64,
+    /// For each line what its transport said; empty for plain text.
+    pub inner: Vec<InnerLine>,
+    /// The server that these lines are of, where several share a file.
+    pub server: Option<Server>,
+}
+
+/// One of several servers in one file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Server {
+    /// In order of appearance.
+    pub index: usize,
+    /// Name of its pod or container.
+    pub name: String,
+}
 
 /// Bytes looked at to tell the transport of a file's first block, and whether a later one changes it.
 const FIRST_SAMPLE: usize = 8 << 10;
 const SAMPLE: usize = 2 << 10;
+
+/// Of a longer line only the head is kept.
+pub const LONGEST_LINE: usize = 1 << 20;
+
+/// Raw lines of one record that wait for more of it; a longer record is judged in parts.
+const WAITING: usize = 256 << 10;
 
 /// A record that is held back for its next lines may be this long.
 const HELD: usize = 64 << 10;
@@ -19,6 +45,7 @@ pub struct Unwrap {
     decoder: Decoder,
     transport: Transport,
     format: &'static str,
+    begun: bool,
     /// Lines with a head were seen, which tell what was done to all lines.
     settled: bool,
     /// Even plain lines have to be decoded.
@@ -34,6 +61,7 @@ impl Unwrap {
             decoder: Decoder::new(year),
             transport: Transport::Plain,
             format: Transport::Plain.name(),
+            begun: false,
             settled: false,
             altered: false,
             held: vec![Decoded::default()],
@@ -42,9 +70,10 @@ impl Unwrap {
 
     /// Takes whole raw lines that end where a record ends, and gives out what can be judged: one block for each server.
     pub fn push(&mut self, bytes: Vec<u8>, first_line: u64) -> Vec<Block> {
-        let sample = if first_line == 1 { FIRST_SAMPLE } else { SAMPLE };
+        let is_first = !std::mem::replace(&mut self.begun, true);
+        let sample = if is_first { FIRST_SAMPLE } else { SAMPLE };
         let sample = &bytes[..bytes.len().min(sample)];
-        let is_new = first_line == 1 || !self.settled;
+        let is_new = !self.settled;
         if is_new {
             self.decoder.learn_paste(sample);
         }
@@ -140,6 +169,56 @@ fn block(held: &mut Decoded, last: bool) -> Option<Block> {
     Some(Block { text: whole.text, first_line, inner: whole.lines, server: None })
 }
 
+/// Bytes that are cut anywhere, to the pieces that [`Unwrap::push`] takes.
+#[derive(Clone, Debug)]
+pub struct Records {
+    waiting: Vec<u8>,
+    /// Bytes of `waiting` that are whole lines.
+    whole: usize,
+    /// Number of the first line that waits.
+    line: u64,
+    begun: bool,
+}
+
+impl Records {
+    /// The first byte will be of the line with this number.
+    pub fn new(line: u64) -> Self {
+        Self { waiting: Vec::new(), whole: 0, line, begun: false }
+    }
+
+    /// Takes at most [`LONGEST_LINE`] bytes, and gives out the records that can't go on, with the number of their first line.
+    pub fn push(&mut self, bytes: &[u8]) -> Option<(Vec<u8>, u64)> {
+        let (going_on, more) = bytes.split_at(memchr::memchr(b'\n', bytes).unwrap_or(bytes.len()));
+        let room = LONGEST_LINE.saturating_sub(self.waiting.len() - self.whole);
+        self.waiting.extend_from_slice(&going_on[..going_on.len().min(room)]);
+        self.whole = self.waiting.len() + memchr::memrchr(b'\n', more)? + 1;
+        self.waiting.extend_from_slice(more);
+        let cut = last_record(&self.waiting[..self.whole], WAITING);
+        // The transport is learned from the first piece, which must tell as much as that of a file that has ended.
+        if cut == 0 || (!self.begun && cut < FIRST_SAMPLE) {
+            return None;
+        }
+        let rest = self.waiting.split_off(cut);
+        let (records, line) = (std::mem::replace(&mut self.waiting, rest), self.line);
+        self.line += memchr::memchr_iter(b'\n', &records).count() as u64;
+        (self.whole, self.begun) = (self.whole - cut, true);
+        Some((records, line))
+    }
+
+    /// What still waits, now that nothing more comes.
+    pub fn finish(self) -> Option<(Vec<u8>, u64)> {
+        (!self.waiting.is_empty()).then_some((self.waiting, self.line))
+    }
+}
+
+/// The first time stamp of raw lines in milliseconds, for ordering rotated files and telling logs from other files.
+pub fn first_time(bytes: &[u8]) -> Option<i64> {
+    let first = |text: &[u8]| text.split(|byte| *byte == b'\n').find_map(|line| parse_head(line)?.stamp);
+    // The server's lines carry their year.
+    let stamp = first(bytes).or_else(|| first(&unwrapped(bytes, 2000)))?;
+    Some(stamp.instant().and_utc().timestamp_millis())
+}
+
 /// The server's own lines of a short text.
 pub fn unwrapped(text: &[u8], year: i32) -> Vec<u8> {
     let mut unwrap = Unwrap::new(year);
@@ -148,7 +227,7 @@ pub fn unwrapped(text: &[u8], year: i32) -> Vec<u8> {
 }
 
 /// Where the last record of whole lines begins, if it is no longer than `most` bytes; else their end.
-pub fn last_record(text: &[u8], most: usize) -> usize {
+fn last_record(text: &[u8], most: usize) -> usize {
     let from = text.len().saturating_sub(most);
     let mut end = text.len();
     while let Some(newline) = text[from..end.saturating_sub(1)].iter().rposition(|byte| *byte == b'\n') {

@@ -9,12 +9,13 @@ use chrono::{Local, NaiveDateTime, TimeDelta};
 use super::inputs::{Followed, Word};
 use super::listener::Listener;
 use super::until::Until;
-use crate::document::Tool;
+use crate::document::Document;
+use crate::document::standing::{Grounds, Outcome};
 use crate::engine::follow::alerts::{Alerts, Moment, Patience};
 use crate::engine::follow::event::{Event, NodeChange, Notice, SCHEMA, Summary, time};
-use crate::engine::follow::judge::{Judged, judge};
 use crate::engine::follow::state::{NodeState, states};
-use crate::engine::scan::scanner::Scanner;
+use crate::engine::session::{Reading, Session};
+use crate::rules::schema::Severity;
 use crate::rules::table::Table;
 
 /// Time passes for open alerts even when no line comes.
@@ -30,14 +31,15 @@ const SHARE: u32 = 5;
 const SAVED: Duration = Duration::from_secs(1);
 
 /// All that is followed, and what is known of it.
-pub struct Session<'a> {
-    pub scanner: &'a Scanner,
-    pub logs: Vec<Followed<'a>>,
+pub struct Watch<'a> {
+    table: &'a Table,
+    session: Session<'a>,
+    pub logs: Vec<Followed>,
     pub alerts: Alerts,
     pub patience: Patience,
     pub until: Option<Until>,
     pub listener: Listener,
-    judged: Option<Judged>,
+    judged: Option<(Document, Reading)>,
     states: BTreeMap<String, NodeState>,
     clock: LogClock,
     /// Lines came since the last judgement.
@@ -69,16 +71,18 @@ impl LogClock {
     }
 }
 
-impl<'a> Session<'a> {
+impl<'a> Watch<'a> {
     pub fn new(
-        scanner: &'a Scanner,
-        logs: Vec<Followed<'a>>,
+        table: &'a Table,
+        session: Session<'a>,
+        logs: Vec<Followed>,
         alerts: Alerts,
         patience: Patience,
         listener: Listener,
     ) -> Self {
         Self {
-            scanner,
+            table,
+            session,
             logs,
             alerts,
             patience,
@@ -100,8 +104,10 @@ impl<'a> Session<'a> {
         let now = Instant::now();
         let mut words = Vec::new();
         for log in &mut self.logs {
-            self.stale |= log.read(self.scanner, now, &mut words);
-            self.stale |= log.intake.set_growing(log.written.is_some_and(|written| written.elapsed() < LAG));
+            self.stale |= log.read(&mut self.session, now, &mut words);
+            self.stale |= self
+                .session
+                .set_growing(&log.input, !log.ended && log.written.is_some_and(|written| written.elapsed() < LAG));
         }
         self.tell_words(words)?;
         if Instant::now() < self.next_look || (!self.stale && self.told.elapsed() < TICK) {
@@ -115,32 +121,31 @@ impl<'a> Session<'a> {
 
     fn judge(&mut self) {
         let began = Instant::now();
-        let tool = Tool::with_rules(self.scanner.table.rules.len());
         // What is no longer needed makes room.
         self.judged = None;
-        self.logs.iter_mut().for_each(|log| log.intake.prepare());
-        let judged = judge(self.scanner, self.logs.iter().map(|log| &log.intake), tool);
+        let reading = self.session.look();
         let written = self.logs.iter().filter_map(|log| log.written).max().unwrap_or(began);
-        if let Some(last) = judged.logs.iter().filter_map(crate::engine::cluster::log::Log::ends).max() {
+        if let Some(last) = reading.logs.iter().filter_map(crate::engine::cluster::log::Log::ends).max() {
             self.clock.saw(last, written);
         }
-        self.judged = Some(judged);
+        self.judged = Some((reading.judgement(self.table), reading));
         let saved = began.checked_sub(SAVED).unwrap_or(began);
         self.next_look = self.next_look.max(saved) + began.elapsed() * SHARE;
     }
 
     fn update(&mut self) -> Result<()> {
         self.told = Instant::now();
-        let Some(judged) = &self.judged else { return Ok(()) };
+        let Some((document, reading)) = &self.judged else { return Ok(()) };
         let now = self.clock.now();
-        let known = states(&judged.logs);
-        let table = &self.scanner.table;
+        let known = states(&reading.logs);
+        let table = self.table;
         let moment = Moment {
-            document: &judged.document,
-            logs: &judged.logs,
+            document,
+            logs: &reading.logs,
             states: &known,
             now,
             hold: &|rule| hold(table, rule),
+            is_last: self.has_ended(),
         };
         let mut events: Vec<Event> =
             changes(&self.states, &known).map(|change| Event::State(NodeChange { at: time(now), ..change })).collect();
@@ -199,16 +204,27 @@ impl<'a> Session<'a> {
         self.logs.iter().all(|log| log.ended)
     }
 
+    /// Whether something bad is still open. Only of streams that have ended can it be said that they were no logs.
+    pub fn outcome(&self) -> Outcome {
+        let ended = self.judged.as_ref().filter(|_| self.has_ended());
+        let grounds = ended.map_or(Grounds { readable: true, ..Grounds::default() }, |(document, _)| document.grounds);
+        grounds.outcome(self.alerts.open().iter().any(|alert| alert.severity >= Severity::Error))
+    }
+
     /// Judges what is left and tells where everything stands.
     pub fn finish(&mut self) -> Result<()> {
         let mut words = Vec::new();
         for log in &mut self.logs {
-            log.finish(self.scanner, &mut words);
-            log.intake.set_growing(false);
+            log.finish(&mut self.session, &mut words);
+            self.session.set_growing(&log.input, false);
         }
         self.tell_words(words)?;
         self.judge();
         self.update()?;
+        let problems = self.judged.iter().flat_map(|(_, reading)| &reading.problems);
+        for problem in problems.map(|problem| problem.text.clone()).collect::<Vec<_>>() {
+            self.note(problem)?;
+        }
         let summary = Summary {
             schema: SCHEMA,
             at: time(self.clock.now()),

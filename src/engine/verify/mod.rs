@@ -4,4 +4,3 @@
 
 pub mod judge;
 pub mod plan;
-pub mod program;

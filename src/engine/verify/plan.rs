@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::program;
+use crate::document::printable::printable;
 use crate::document::{Diagnosis, Document, Verify};
-use crate::rules::schema::{Place, Severity};
+use crate::rules::command::{Looking, looking};
+use crate::rules::schema::Place;
 
 /// Nodes by name: those that are this machine, and all others that the logs know.
 #[derive(Clone, Debug, Default)]
@@ -34,10 +35,10 @@ pub enum How {
     Not(String),
 }
 
-/// The checks of all diagnoses from this severity on.
-pub fn plan(document: &Document, nodes: &Nodes, least: Severity) -> Vec<Check> {
+/// The checks of all diagnoses that are shown.
+pub fn plan(document: &Document, nodes: &Nodes) -> Vec<Check> {
     let inputs: BTreeSet<&str> = document.inputs.iter().map(|input| input.name.as_str()).collect();
-    let judged = document.diagnoses.iter().enumerate().filter(|(_, one)| one.severity >= least);
+    let judged = document.diagnoses.iter().enumerate();
     judged
         .flat_map(|(index, diagnosis)| {
             let checks = diagnosis.verify.iter().enumerate();
@@ -58,7 +59,7 @@ fn how(diagnosis: &Diagnosis, verify: &Verify, nodes: &Nodes, inputs: &BTreeSet<
             How::Look { nodes: here, whole }
         };
     }
-    let stages = match program::stages(verify) {
+    let stages = match stages(verify) {
         Ok(stages) => stages,
         Err(why) => return How::Not(why),
     };
@@ -88,4 +89,56 @@ fn wanted(diagnosis: &Diagnosis, verify: &Verify, nodes: &Nodes) -> Vec<String> 
 fn elsewhere(verify: &Verify, wanted: &[String]) -> How {
     let place = if wanted.is_empty() { verify.on.clone() } else { wanted.join(", ") };
     How::Not(format!("this machine is not {place}: run it there, or say --on NAME if it is"))
+}
+
+/// The programs of a check with their arguments, or why they are not run. Log text stands in the command, so all that
+/// holds for the rule's own text is looked at again.
+fn stages(verify: &Verify) -> Result<Vec<Vec<String>>, String> {
+    if !verify.safe {
+        return Err("it changes something: run it by hand".to_owned());
+    }
+    if !verify.missing.is_empty() {
+        return Err(format!("the logs don't tell {}", verify.missing.join(", ")));
+    }
+    if printable(verify.run.as_bytes()) != verify.run {
+        return Err("it has signs that can't be shown".to_owned());
+    }
+    match looking(&verify.run) {
+        Ok(Looking { stages, by_hand: None }) => Ok(stages),
+        Ok(Looking { by_hand: Some(why), .. }) => Err(format!("this is for you to run: {why}")),
+        Err(why) => Err(format!("not a command that only looks: {why}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn stages_of(run: &str) -> Result<Vec<Vec<String>>, String> {
+        stages(&Verify { run: run.to_owned(), safe: true, ..Verify::default() })
+    }
+
+    #[test]
+    fn commands_become_words() {
+        let words = stages_of(r"ls -l '/srv/it'\''s here/key.pem' | wc -l").expect("it only looks");
+        assert_eq!(words, [vec!["ls", "-l", "/srv/it's here/key.pem"], vec!["wc", "-l"]]);
+    }
+
+    #[test]
+    fn what_does_more_is_not_run() {
+        for run in [
+            "ls $(reboot)",
+            "ls x; reboot",
+            "rm -rf x",
+            "galera_recovery",
+            "nc -vz 10.0.0.1 4568",
+            "openssl s_client -connect 10.0.0.1:4444",
+            "journalctl -f",
+            "mariadb -e 'DROP TABLE t'",
+            "ls -l /srv/GRA_*.log",
+            "ls '\u{202e}x'",
+        ] {
+            assert!(stages_of(run).is_err(), "{run}");
+        }
+    }
 }

@@ -1,0 +1,185 @@
+//! What all commands that read logs share: their options, and the way through the engine's session.
+
+use std::io::{self, IsTerminal};
+use std::path::PathBuf;
+use std::sync::OnceLock;
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, bail};
+use chrono::{Datelike, Local};
+use clap::Args;
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+
+use super::options::{self, Level, RulesFolders, named_file};
+use super::{moment, terminal};
+use crate::document::Document;
+use crate::engine::cluster::collect::Window;
+use crate::engine::cluster::track::{self, Room};
+use crate::engine::scan::scanner::Scanner;
+use crate::engine::session::{Reading, Session, Settings};
+use crate::input::{LogSource, STDIN};
+use crate::machine::host::Host;
+use crate::rules::load;
+
+/// More threads than this wait for the reader.
+const MOST_THREADS: usize = 4;
+
+/// A progress bar is shown only for work that takes longer.
+const PROGRESS_AFTER: Duration = Duration::from_secs(1);
+
+/// Which logs to read.
+#[derive(Clone, Debug, Args)]
+pub struct Logs {
+    /// Log files (plain, gzip, zstd or xz), folders with logs, or - for standard input.
+    #[arg(value_name = "FILE|DIR|-")]
+    pub inputs: Vec<PathBuf>,
+    /// Read FILE as the log of node NAME.
+    #[arg(long = "node", value_name = "NAME=FILE", value_parser = named_file)]
+    pub nodes: Vec<(String, PathBuf)>,
+    /// The year of time stamps that carry none, such as syslog's (default: this year).
+    #[arg(long, value_name = "YYYY", value_parser = clap::value_parser!(i32).range(1990..=2100))]
+    pub year: Option<i32>,
+    /// Scanning threads (default: one per processor, 4 at most).
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=64))]
+    pub threads: Option<u8>,
+}
+
+/// Which logs to judge, by which rules, and what of it to show.
+#[derive(Clone, Debug, Args)]
+pub struct Judging {
+    #[command(flatten)]
+    pub logs: Logs,
+    /// Only look at findings from this time on: 2026-11-24T07:48, 07:48, -3h, today or yesterday.
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
+    pub since: Option<String>,
+    /// Only look at findings up to this time.
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
+    pub until: Option<String>,
+    #[command(flatten)]
+    pub rules: RulesFolders,
+    /// Leave out diagnoses below this severity.
+    #[arg(long, value_enum, default_value_t = Level::Info)]
+    pub min_severity: Level,
+}
+
+/// There is no argument and no pipe; the help is the answer.
+#[derive(Debug, thiserror::Error)]
+#[error("nothing to read")]
+pub struct NothingGiven;
+
+/// What was read, and what it says.
+pub struct Analysis {
+    pub document: Document,
+    pub reading: Reading,
+}
+
+impl Logs {
+    pub fn is_empty(&self) -> bool {
+        self.inputs.is_empty() && self.nodes.is_empty()
+    }
+
+    /// Without any argument, standard input is meant where it is a pipe.
+    pub fn or_pipe(mut self) -> Result<Self> {
+        if self.is_empty() {
+            if io::stdin().is_terminal() {
+                bail!(NothingGiven);
+            }
+            self.inputs.push(STDIN.into());
+        }
+        Ok(self)
+    }
+
+    /// Takes all arguments out, each with the node that the user has named, for who sorts them.
+    pub fn take(&mut self) -> Vec<(Option<String>, PathBuf)> {
+        let named = self.nodes.drain(..).map(|(node, path)| (Some(node), path));
+        self.inputs.drain(..).map(|path| (None, path)).chain(named).collect()
+    }
+
+    pub fn add(&mut self, node: Option<&str>, path: PathBuf) {
+        match node {
+            Some(node) => self.nodes.push((node.to_owned(), path)),
+            None => self.inputs.push(path),
+        }
+    }
+
+    /// For who shows no diagnosis: all lines, by the usual rules.
+    pub fn whole(self) -> Judging {
+        Judging { logs: self, since: None, until: None, rules: RulesFolders::default(), min_severity: Level::Info }
+    }
+
+    fn read(&self, session: &mut Session<'_>) {
+        let available = || std::thread::available_parallelism().map_or(1, usize::from).min(MOST_THREADS);
+        let (started, is_seen) = (Instant::now(), io::stderr().is_terminal());
+        let bar = OnceLock::new();
+        session.read(&self.inputs, &self.nodes, self.threads.map_or_else(available, usize::from), &|read, sources| {
+            if is_seen && started.elapsed() > PROGRESS_AFTER {
+                bar.get_or_init(|| new_bar(sources)).set_position(read);
+            }
+        });
+        if let Some(bar) = bar.get() {
+            bar.finish_and_clear();
+        }
+    }
+}
+
+impl Judging {
+    /// Reads and judges the logs.
+    pub fn analysis(&self) -> Result<Analysis> {
+        self.analysis_with(track::FOR_DIAGNOSIS, |logs, _| logs.or_pipe())
+    }
+
+    /// The same for who reads more than logs: `sort` gives the session what is none, and returns the rest. Problems with
+    /// inputs are told on standard error.
+    pub fn analysis_with(
+        &self,
+        room: Room,
+        sort: impl FnOnce(Logs, &mut Session<'_>) -> Result<Logs>,
+    ) -> Result<Analysis> {
+        let year = self.logs.year.unwrap_or_else(|| Local::now().year());
+        let settings = Settings { year, window: self.window()?, room };
+        let scanner = Scanner::new(options::table(&self.rules)?)?;
+        let mut session = Session::with(&scanner, settings);
+        sort(self.logs.clone(), &mut session)?.read(&mut session);
+        let reading = session.end();
+        let mut table = scanner.into_table();
+        load::add_prose(&mut table, &reading.subjects())?;
+        let mut document = reading.document(&table, &Host);
+        if reading.misses_window && !document.grounds.readable {
+            terminal::complain("no line of these logs lies in the time asked for with --since and --until");
+        }
+        reading.problems.iter().for_each(|problem| terminal::complain(&problem.text));
+        document.hide_below(self.min_severity.into());
+        // The process ends soon; giving back thousands of small texts takes longer than a small log.
+        std::mem::forget(table);
+        Ok(Analysis { document, reading })
+    }
+
+    fn window(&self) -> Result<Window> {
+        let read = |text: &Option<String>| {
+            let time = text.as_deref().map(|text| moment::parse(text, Local::now().naive_local()));
+            time.transpose().map_err(anyhow::Error::msg)
+        };
+        match (read(&self.since)?, read(&self.until)?) {
+            (Some(since), Some(until)) if since > until => bail!("--since ({since}) is later than --until ({until})"),
+            (since, until) => Ok(Window { since, until }),
+        }
+    }
+}
+
+impl Analysis {
+    /// The exit status of a command that has its own meaning of `found`.
+    pub fn status(&self, found: bool) -> u8 {
+        terminal::status(self.document.grounds.outcome(found))
+    }
+}
+
+fn new_bar(sources: &[LogSource]) -> ProgressBar {
+    let files = sources.iter().flat_map(|source| &source.files);
+    let total: Option<u64> = files.map(|file| file.metadata().ok().map(|about| about.len())).sum();
+    let bar = ProgressBar::with_draw_target(total, ProgressDrawTarget::stderr());
+    let template = if total.is_some() { "reading {bar:30} {bytes}/{total_bytes}" } else { "reading {bytes}" };
+    if let Ok(style) = ProgressStyle::with_template(template) {
+        bar.set_style(style);
+    }
+    bar
+}

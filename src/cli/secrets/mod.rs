@@ -1,0 +1,205 @@
+//! What all commands that redact share: their options, learning from logs, and the key.
+//!
+//! Each log is read twice: what is learned at its end is also replaced at its beginning.
+
+mod twice;
+
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, Write};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail};
+use clap::{Args, ValueEnum};
+
+use super::logs::Analysis;
+use super::output::{Readers, write_whole};
+use crate::document::Document;
+use crate::document::printable::printable;
+use crate::input::{InputProblem, is_once_only, open};
+use crate::report::redact::{Place, Secrets};
+use twice::Known;
+
+/// How names, addresses and other secrets are treated.
+#[derive(Clone, Debug, Args)]
+pub struct Redaction {
+    /// Replace names, addresses, statements and other secrets by pseudonyms (default: on for reports, off elsewhere).
+    #[arg(long, value_enum, value_name = "on|off", num_args = 0..=1, require_equals = true, default_missing_value = "on")]
+    pub redact: Option<Switch>,
+    /// Write what each pseudonym stands for to FILE, readable only by you.
+    #[arg(long, value_name = "FILE")]
+    pub redact_map: Option<PathBuf>,
+    /// Replace UUIDs, too: they tell histories and server processes apart, but no person.
+    #[arg(long)]
+    pub redact_uuids: bool,
+}
+
+impl Redaction {
+    /// Whether to redact, where it is off unless asked for: whoever wants the key wants it, too.
+    pub fn is_asked_for(&self) -> bool {
+        let implied = || self.redact_map.is_some() || self.redact_uuids;
+        self.redact.map_or_else(implied, |switch| switch == Switch::On)
+    }
+
+    /// The last look at a redacted page before it is printed; then its key is written, where that is asked for.
+    pub fn release(&self, page: &[u8], secrets: &Secrets) -> Result<()> {
+        let leaks = secrets.leaks(&String::from_utf8_lossy(page));
+        if !leaks.is_empty() {
+            bail!("nothing is printed: it would still show what {} stands for; please report this", leaks.join(", "));
+        }
+        self.redact_map.as_ref().map_or(Ok(()), |path| write_map(path, Some(secrets)))
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Switch {
+    On,
+    Off,
+}
+
+/// A longer line is read in pieces, cut between words.
+const LONGEST_LINE: usize = 16 << 20;
+
+/// One log that was learned from: what is appended or changed meanwhile is not written.
+pub struct Log {
+    known: Known,
+    pub is_piped: bool,
+}
+
+impl Log {
+    pub fn path(&self) -> &Path {
+        &self.known.path
+    }
+}
+
+/// For a report, logs of so many bytes together are read once more for names.
+const SMALL: u64 = 32 << 20;
+
+/// All that is secret in what an analysis may show, and its key, where it is asked for.
+pub fn secrets_of(analysis: &Analysis, redaction: &Redaction) -> Secrets {
+    let mut secrets = Secrets::of_logs(&analysis.reading.logs, redaction.redact_uuids);
+    read_logs(&mut secrets, &analysis.document, false);
+    secrets
+}
+
+/// What the logs behind a document say beside the lines that an analysis keeps. Large ones are left unless they are to
+/// be shown whole: that takes longer than the analysis.
+pub fn read_logs(secrets: &mut Secrets, document: &Document, whole: bool) -> Vec<Log> {
+    let all: u64 = document.inputs.iter().map(|input| input.bytes).sum();
+    let files = document.inputs.iter().map(|input| PathBuf::from(&input.name));
+    let mut logs = Vec::new();
+    for path in files.filter(|path| (whole || all <= SMALL) && !is_once_only(path)) {
+        // A file that has gone was told of by the analysis, and nothing more of it is shown.
+        logs.extend(learn(&path, secrets, logs.len()).ok().map(|(log, _)| log));
+    }
+    logs
+}
+
+/// So many bytes of a log as they are, in a temporary file.
+pub fn copy(path: &Path, bytes: u64) -> Result<File> {
+    let mut out = tempfile::tempfile().context("cannot make a temporary file for a log")?;
+    io::copy(&mut open(path)?.reader.take(bytes), &mut out)?;
+    out.rewind()?;
+    Ok(out)
+}
+
+/// So many bytes of a log without the secrets that were learned from it and the others, in a temporary file.
+pub fn redacted_copy(log: Log, bytes: u64, secrets: &Secrets) -> Result<File> {
+    let mut out = tempfile::tempfile().context("cannot make a temporary file for a log")?;
+    let mut buffered = BufWriter::new(&mut out);
+    write(log, bytes, secrets, false, &mut buffered)?;
+    buffered.flush()?;
+    drop(buffered);
+    out.rewind()?;
+    Ok(out)
+}
+
+/// Reads a log to learn from it. A problem that comes after good lines is given beside them.
+pub fn learn(path: &Path, secrets: &mut Secrets, number: usize) -> Result<(Log, Option<InputProblem>)> {
+    secrets.add_path(&path.to_string_lossy());
+    let is_piped = is_once_only(path);
+    let mut problem = None;
+    let copy = if is_piped {
+        let mut copy = tempfile::tempfile().context("cannot make a temporary file for standard input")?;
+        let mut from = open(path)?.reader;
+        problem = io::copy(&mut from, &mut copy).err().map(|error| InputProblem::from_io(path, &error));
+        copy.rewind()?;
+        Some(copy)
+    } else {
+        None
+    };
+    // A copy has no name to be opened by once more.
+    let (mut known, first) = Known::open(path, copy, if is_piped { 0 } else { number })?;
+    let mut lines = Lines::new(first);
+    let mut line = Vec::new();
+    loop {
+        match lines.next(&mut line) {
+            Ok(false) => break,
+            Ok(true) => secrets.read_lines(without_end(&line)),
+            Err(error) => {
+                problem = Some(InputProblem::from_io(path, &error));
+                break;
+            }
+        }
+    }
+    secrets.end_log();
+    known.close(lines.reader.into_inner());
+    Ok((Log { known, is_piped }, problem))
+}
+
+/// Writes so many bytes of a log without its secrets; `shown` on a terminal.
+pub fn write(log: Log, bytes: u64, secrets: &Secrets, shown: bool, out: &mut impl Write) -> Result<()> {
+    let path = log.path().to_path_buf();
+    let mut lines = Lines::new(log.known.again()?.take(bytes));
+    let mut line = Vec::new();
+    let mut place = Place::default();
+    while lines.next(&mut line).with_context(|| format!("the rest of {} is not written", path.display()))? {
+        let text = without_end(&line);
+        let redacted = secrets.redact_line(text, &mut place);
+        if shown {
+            // What a log holds must not steer the terminal.
+            writeln!(out, "{}", printable(&redacted))?;
+        } else {
+            out.write_all(&redacted)?;
+            out.write_all(&line[text.len()..])?;
+        }
+    }
+    Ok(())
+}
+
+fn without_end(line: &[u8]) -> &[u8] {
+    let line = line.strip_suffix(b"\n").unwrap_or(line);
+    line.strip_suffix(b"\r").unwrap_or(line)
+}
+
+/// Lines with their ends, in bounded memory.
+struct Lines<R: Read> {
+    reader: BufReader<R>,
+    /// The rest of a line that was cut.
+    rest: Vec<u8>,
+}
+
+impl<R: Read> Lines<R> {
+    fn new(reader: R) -> Self {
+        Self { reader: BufReader::with_capacity(1 << 18, reader), rest: Vec::new() }
+    }
+
+    /// Puts the next line, or a piece of a very long one, into `line`; false at the end.
+    fn next(&mut self, line: &mut Vec<u8>) -> io::Result<bool> {
+        line.clear();
+        line.append(&mut self.rest);
+        let room = LONGEST_LINE.saturating_sub(line.len()) as u64;
+        (&mut self.reader).take(room).read_until(b'\n', line)?;
+        if line.len() >= LONGEST_LINE && !line.ends_with(b"\n") {
+            let cut = line.iter().rposition(|byte| byte.is_ascii_whitespace()).filter(|at| *at > LONGEST_LINE / 2);
+            self.rest = cut.map(|at| line.split_off(at)).unwrap_or_default();
+        }
+        Ok(!line.is_empty())
+    }
+}
+
+/// Writes what each pseudonym stands for.
+pub fn write_map(path: &Path, secrets: Option<&Secrets>) -> Result<()> {
+    let key = secrets.map(Secrets::key).unwrap_or_default();
+    let lines: Vec<String> = key.iter().map(|(pseudonym, secret)| format!("{pseudonym}\t{secret}\n")).collect();
+    write_whole(path, lines.concat().as_bytes(), Readers::Owner)
+}

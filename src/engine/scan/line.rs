@@ -1,0 +1,57 @@
+//! One line of a block: where it begins and ends, what expressions see of it, and its head.
+
+use std::ops::Range;
+
+use crate::log::parse::head::{Head, Level, parse_head};
+
+/// Expressions see at most this much of a line; a match further right is not found, which the input's notes say.
+pub const MATCHED_BYTES: usize = 64 << 10;
+
+/// A line, and its head once it was asked for.
+#[derive(Debug)]
+pub struct Line<'a> {
+    pub text: &'a [u8],
+    head: Option<Option<Head<'a>>>,
+}
+
+impl<'a> Line<'a> {
+    pub fn new(text: &'a [u8]) -> Self {
+        Self { text, head: None }
+    }
+
+    /// The part that expressions see.
+    pub fn matched(&self) -> &'a [u8] {
+        &self.text[..self.text.len().min(MATCHED_BYTES)]
+    }
+
+    /// The line's head, if it begins a record.
+    pub fn head(&mut self) -> Option<&Head<'a>> {
+        self.head.get_or_insert_with(|| parse_head(self.text)).as_ref()
+    }
+
+    /// The level of that head.
+    pub fn level(&mut self) -> Option<Level> {
+        self.head().and_then(|head| head.level)
+    }
+}
+
+/// Is the level one of these words? No words mean any level, and none.
+pub fn level_is(levels: &[String], level: Option<Level>) -> bool {
+    let is = |level: Level| levels.iter().any(|wanted| wanted.eq_ignore_ascii_case(level.name()));
+    levels.is_empty() || level.is_some_and(is)
+}
+
+/// The bounds of the line that has this byte, without its newline.
+pub fn line_around(text: &[u8], at: usize) -> Range<usize> {
+    line_start(text, at)..line_end(text, at)
+}
+
+#[inline]
+pub(super) fn line_start(text: &[u8], at: usize) -> usize {
+    memchr::memrchr(b'\n', &text[..at]).map_or(0, |newline| newline + 1)
+}
+
+#[inline]
+pub(super) fn line_end(text: &[u8], at: usize) -> usize {
+    memchr::memchr(b'\n', &text[at..]).map_or(text.len(), |newline| at + newline)
+}
