@@ -506,7 +506,19 @@ fn a_hundred_kinds_of_secrets_survive_in_no_transport() {
 fn a_hundred_kinds_of_secrets_survive_in_no_output() {
     let sandbox = Sandbox::new();
     let (log, _) = with_sentinels(&String::from_utf8_lossy(&sample("tls-untrusted-ca/node1.log")));
-    sandbox.write("error.log", log);
+    // Outputs show the lines around a proof, and errors that no rule knows.
+    let mut number = 1000;
+    let proof = "2026-11-24 19:32:00 0 [ERROR] WSREP: Will never receive state. Need to abort.\n";
+    let log = BLOCKS.iter().fold(log, |log, block| log + &sown(block, &mut number) + proof);
+    let mut left = Vec::new();
+    for kind in TRANSPORTS {
+        sandbox.write("error.log", transported(&log, kind));
+        left.extend(survivors_in_outputs(&sandbox).into_iter().map(|one| format!("{kind}: {one}")));
+    }
+    assert!(left.is_empty(), "{}", left.join("\n"));
+}
+
+fn survivors_in_outputs(sandbox: &Sandbox) -> Vec<String> {
     let mut left = Vec::new();
     for format in ["text", "json", "ndjson", "markdown"] {
         for command in [&["analyze"][..], &["runbook"]] {
@@ -518,9 +530,10 @@ fn a_hundred_kinds_of_secrets_survive_in_no_output() {
     for name in ["r.html", "r.md", "r.json", "r.txt"] {
         let ran = sandbox.run(&["report", "-o", name, "error.log"]);
         let page = std::fs::read(sandbox.path(name)).unwrap_or_else(|_| panic!("{name}: {}", ran.err));
+        std::fs::remove_file(sandbox.path(name)).expect("ours");
         left.extend(survivors(&page).into_iter().map(|one| format!("{name}: {one}")));
     }
-    assert!(left.is_empty(), "{}", left.join("\n"));
+    left
 }
 
 /// Whoever is given `--redact` obeys it, or says that it can't and prints nothing.
