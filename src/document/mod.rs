@@ -76,6 +76,8 @@ pub struct Grounds {
     pub in_part: bool,
     /// A log ends while its node starts or joins, or its lines stand in no order that can be judged.
     pub unsettled: bool,
+    /// The worst of what stands and is not shown.
+    pub hidden: Option<Severity>,
 }
 
 /// The whole in one word.

@@ -3,4 +3,5 @@
 
 pub mod parse;
 pub mod transport;
+pub mod unwrap;
 pub(crate) mod words;

@@ -94,6 +94,8 @@ pub struct Situation<'a> {
     pub now: NaiveDateTime,
     /// Seconds for which the absence that a rule asks for must have lasted before its diagnosis is believed.
     pub hold: &'a dyn Fn(&str) -> i64,
+    /// No line can come any more, so nothing is waited for.
+    pub is_last: bool,
 }
 
 impl Alerts {
@@ -130,8 +132,11 @@ impl Alerts {
                 self.over.insert(key, diagnosis.count);
                 return Some(transition(Change::Resolved, alert, why, diagnosis));
             }
-            let why = self.open[at].news(diagnosis)?;
-            return Some(self.revise(at, diagnosis, why));
+            let why = self.open[at].news(diagnosis);
+            if situation.is_last {
+                self.open[at] = Alert { number: self.open[at].number, ..Alert::of(diagnosis) };
+            }
+            return Some(self.revise(at, diagnosis, why?));
         }
         if self.over.get(&key) == Some(&diagnosis.count) {
             return None;
@@ -178,7 +183,8 @@ impl Alerts {
             return Some(format!("a consequence of '{}'", cause.title));
         }
         let since = *self.doubted.entry(alert.number).or_insert(situation.now);
-        (situation.now - since >= patience.settled).then(|| "the logs no longer support it".to_owned())
+        (situation.is_last || situation.now - since >= patience.settled)
+            .then(|| "the logs no longer support it".to_owned())
     }
 }
 
@@ -250,7 +256,7 @@ fn explains(diagnosis: &Diagnosis, alert: &Alert) -> bool {
 /// A rule that rests on something's absence is not believed before that could have come.
 fn is_too_early(diagnosis: &Diagnosis, situation: &Situation<'_>) -> bool {
     let Some(last) = diagnosis.last_seen.map(Moment::instant) else { return false };
-    situation.now - last < TimeDelta::seconds((situation.hold)(&diagnosis.rule))
+    !situation.is_last && situation.now - last < TimeDelta::seconds((situation.hold)(&diagnosis.rule))
 }
 
 /// How a diagnosis ended.

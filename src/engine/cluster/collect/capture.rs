@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::engine::cluster::log::Log;
-use crate::engine::scan::block::MATCHED_BYTES;
 use crate::engine::scan::expression::{Reader, read_at_once};
+use crate::engine::scan::line::MATCHED_BYTES;
 use crate::rules::table::{Matcher, Signal, Subject, Table};
 
 /// Reads the captures that wait in these logs, subject by subject.
