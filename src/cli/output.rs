@@ -147,7 +147,7 @@ fn failed(path: &Path, error: &anyhow::Error) -> anyhow::Error {
 }
 
 /// Where a file is to be, in a folder that is held open.
-struct Place {
+struct Destination {
     folder: OwnedFd,
     name: OsString,
     there: There,
@@ -162,7 +162,7 @@ enum There {
 }
 
 fn create(path: &Path, readers: Readers, flags: OFlags) -> Result<(File, Option<Draft>)> {
-    let Place { folder, name, there } = find(path, false)?;
+    let Destination { folder, name, there } = find(path, false)?;
     let into = OFlags::WRONLY | OFlags::APPEND | OFlags::NOCTTY | OFlags::CLOEXEC | flags;
     let mut mode = if readers == Readers::Owner { 0o600 } else { 0o666 };
     match there {
@@ -188,7 +188,7 @@ fn create(path: &Path, readers: Readers, flags: OFlags) -> Result<(File, Option<
 }
 
 /// Goes to the folder of a file, and looks what has its name.
-fn find(path: &Path, make_folders: bool) -> Result<Place> {
+fn find(path: &Path, make_folders: bool) -> Result<Destination> {
     let mut left = steps(path);
     let mut folder = open(".", STEP | OFlags::DIRECTORY, Mode::empty())?;
     let mut links = 0;
@@ -199,7 +199,7 @@ fn find(path: &Path, make_folders: bool) -> Result<Place> {
                 folder = next;
                 continue;
             }
-            Err(Errno::NOENT) if is_last => return Ok(Place { folder, name, there: There::Nothing }),
+            Err(Errno::NOENT) if is_last => return Ok(Destination { folder, name, there: There::Nothing }),
             Err(Errno::NOENT) if make_folders => {
                 mkdirat(&folder, &name, Mode::from_raw_mode(0o777))?;
                 left.push(name);
@@ -214,14 +214,14 @@ fn find(path: &Path, make_folders: bool) -> Result<Place> {
             refuse_foreign(&about, "a link", &name)?;
             // What such a link says is no path, unless it leads to a file.
             if is_last && fstatfs(&folder)?.f_type == PROC_SUPER_MAGIC {
-                return Ok(Place { folder, name, there: There::Descriptor });
+                return Ok(Destination { folder, name, there: There::Descriptor });
             }
             links += 1;
             ensure!(links <= MOST_LINKS, "too many links lead to one another");
             let target = readlinkat(&there, "", Vec::new())?;
             left.extend(steps(Path::new(&OsString::from_vec(target.into_bytes()))));
         } else if is_last {
-            return Ok(Place { folder, name, there: There::Something(about) });
+            return Ok(Destination { folder, name, there: There::Something(about) });
         } else {
             return Err(Errno::NOTDIR.into());
         }

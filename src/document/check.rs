@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::log::words::words;
 use crate::rules::claim::Claim;
-use crate::rules::schema::Place;
+use crate::rules::schema::RunOn;
 
 /// A read-only command that confirms or refutes the diagnosis.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
@@ -89,7 +89,7 @@ impl Says {
 /// Where to look, for what, and what confirms or refutes.
 #[derive(Clone, Debug, Default)]
 pub struct Expected {
-    pub place: Place,
+    pub place: RunOn,
     /// The nodes that the place stands for; none where the logs don't tell, or where it is every node.
     pub nodes: Vec<String>,
     pub claim: Option<FilledClaim>,

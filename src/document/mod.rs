@@ -17,7 +17,7 @@ use crate::document::moment::Moment;
 use crate::document::story::Story;
 use crate::log::parse::head::Level;
 use crate::log::parse::vocabulary::Ending;
-use crate::rules::schema::{Place, Risk, Role, Severity};
+use crate::rules::schema::{Risk, Role, RunOn, Severity};
 pub use check::{Answer, CommandKind, Says, Verify};
 
 /// The name of this contract, the first field of every document.
@@ -334,13 +334,13 @@ fn is_none(count: &usize) -> bool {
 }
 
 /// How a place reads in a report when no node name is known.
-pub fn place_name(place: Place) -> &'static str {
+pub fn place_name(place: RunOn) -> &'static str {
     match place {
-        Place::This => "this node",
-        Place::Peer => "peer",
-        Place::Donor => "donor",
-        Place::Joiner => "joiner",
-        Place::Every => "every node",
-        Place::Client => "any client",
+        RunOn::This => "this node",
+        RunOn::Peer => "peer",
+        RunOn::Donor => "donor",
+        RunOn::Joiner => "joiner",
+        RunOn::Every => "every node",
+        RunOn::Client => "any client",
     }
 }

@@ -306,7 +306,7 @@ pub struct Alternative {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check: Option<String>,
     #[serde(default)]
-    pub on: Place,
+    pub on: RunOn,
 }
 
 /// A read-only command, and what its answer says.
@@ -315,7 +315,7 @@ pub struct Alternative {
 pub struct Verify {
     pub run: String,
     #[serde(default)]
-    pub on: Place,
+    pub on: RunOn,
     #[serde(default)]
     pub class: CommandClass,
     pub confirms: String,
@@ -336,7 +336,7 @@ pub struct Verify {
 /// Where a command is to be run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum Place {
+pub enum RunOn {
     /// The node at fault.
     #[default]
     This,

@@ -11,7 +11,7 @@ use crate::document::{
 };
 use crate::engine::diagnose::assemble::reference;
 use crate::engine::diagnose::fill::{self, Lookup, Piece};
-use crate::rules::schema::{CaptureType, CommandClass, Place, Severity};
+use crate::rules::schema::{CaptureType, CommandClass, RunOn, Severity};
 
 /// Lines shown per finding.
 const MOST_EVIDENCE: usize = 16;
@@ -130,7 +130,7 @@ fn verify(one: &crate::rules::schema::Verify, finding: &Finding, lookup: &Lookup
     let run = fill::command(&one.run, lookup);
     Verify {
         run: run.text,
-        on: if one.on == Place::This { clean(&finding.node) } else { place_name(one.on).to_owned() },
+        on: if one.on == RunOn::This { clean(&finding.node) } else { place_name(one.on).to_owned() },
         kind: CommandKind::of(&one.run),
         safe: one.class == CommandClass::ReadOnly,
         confirms: clean(&fill::sentence(&one.confirms, lookup)),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::node::configuration::Setting;
-use crate::node::configuration::load::Place;
+use crate::node::configuration::load::FileLine;
 use crate::rules::schema::CaptureType;
 
 /// One violation of a practice. Its texts stand with the practice; `{name}` in them is filled from `values`.
@@ -54,7 +54,7 @@ impl Finding {
 
     /// With the line of an option file that proves it.
     #[must_use]
-    pub fn at(self, place: &Place) -> Self {
+    pub fn at(self, place: &FileLine) -> Self {
         self.proof(&place.file, place.line, &place.text)
     }
 

@@ -7,7 +7,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use super::configuration::{self, Wishes, needs};
 use super::status::names::{Known, name};
 use super::status::{self, Circumstances, Position, STATUS};
-use super::tls::{self, File, Files, Moment};
+use super::tls::{self, File, Files, Horizon};
 use super::{Finding, Node, add, cluster};
 use crate::document::printable::printable;
 use crate::document::{self, Document, Input, MissingEvidence};
@@ -100,7 +100,7 @@ impl Given {
         missing.extend(nodes.iter().flat_map(not_given));
         let files = self.tls_files(&nodes, around, missing);
         match now.or_else(|| Some(logs.iter().filter_map(Log::ends).max()?.and_utc())) {
-            Some(now) => findings.extend(tls::all::findings(&files, Moment { now, ahead })),
+            Some(now) => findings.extend(tls::all::findings(&files, Horizon { now, ahead })),
             None => missing.extend(files.first().map(|_| MissingEvidence {
                 what: "the date".to_owned(),
                 why: "no certificate was judged without it".to_owned(),

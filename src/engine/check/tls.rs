@@ -13,7 +13,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use super::finding::{Finding, Proof};
 use crate::node::certificate::{Certificate, read_certificates, sent};
-use crate::node::configuration::load::Place;
+use crate::node::configuration::load::FileLine;
 use crate::rules::schema::CaptureType;
 
 /// What a donor compares with the joiner's certificate before it sends anything.
@@ -51,7 +51,7 @@ pub struct File {
     /// The bytes, or why they could not be read.
     pub text: Result<Vec<u8>, String>,
     /// The setting that names it.
-    pub place: Option<Place>,
+    pub place: Option<FileLine>,
     /// Why the server's user may not read it, where that is known.
     pub denied: Option<String>,
     /// That everybody may read it, where that is known.
@@ -77,7 +77,7 @@ pub struct Files {
 
 /// The moment that counts, and how much time a certificate should have left then.
 #[derive(Clone, Copy, Debug)]
-pub struct Moment {
+pub struct Horizon {
     pub now: DateTime<Utc>,
     pub ahead: TimeDelta,
 }

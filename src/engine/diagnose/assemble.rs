@@ -7,6 +7,7 @@ use super::finding::Finding;
 use super::incident::{Occurrence, incidents};
 use super::last_state::{in_service_since, is_unfinished, rest_of};
 use super::missing::{missing, order, strangers};
+use super::story::clean;
 use super::values::Values;
 use super::{coverage, fill};
 use crate::document::moment::Moment;
@@ -93,11 +94,11 @@ struct Ranked {
     blamed: Option<usize>,
 }
 
-pub(super) struct Context<'a> {
-    pub(super) names: &'a NamesById<'a>,
-    pub(super) table: &'a Table,
-    pub(super) logs: &'a [Log],
-    pub(super) findings: &'a [Finding],
+struct Context<'a> {
+    names: &'a NamesById<'a>,
+    table: &'a Table,
+    logs: &'a [Log],
+    findings: &'a [Finding],
     /// For each finding those that it explains.
     folded: Vec<Vec<usize>>,
 }
@@ -108,7 +109,7 @@ impl Context<'_> {
         let group: Vec<&Finding> = members.iter().map(|&index| &self.findings[index]).collect();
         let best = *group.iter().max_by(|left, right| left.confidence.total_cmp(&right.confidence))?;
         let bursts: Vec<_> = group.iter().filter_map(|finding| finding.burst(self.logs)).collect();
-        let values = Values { context: self, compiled, finding: best, blamed };
+        let values = Values { names: self.names, logs: self.logs, compiled, finding: best, blamed };
         let texts = &compiled.rule.diagnosis;
         let mut observed_by: Vec<String> = group.iter().map(|finding| clean(self.logs[finding.log].name())).collect();
         observed_by.sort();
@@ -242,10 +243,6 @@ impl Context<'_> {
             })
             .collect()
     }
-}
-
-pub(super) fn clean(text: &str) -> String {
-    printable(text.as_bytes())
 }
 
 /// A source as the documents write it.

@@ -1,19 +1,21 @@
 //! What the placeholders of a rule's texts stand for in one diagnosis: captures, names, facts of the nodes.
 
-use super::assemble::{Context, clean};
 use super::blame::Blamed;
 use super::finding::Finding;
+use super::story::clean;
 use super::{expected, fill};
 use crate::document::{Alternative, CommandKind, Remedy, Verify, place_name};
 use crate::engine::cluster::facts;
 use crate::engine::cluster::identity::id::host_of;
-use crate::engine::cluster::whose::{host_of_node, sought_host};
-use crate::rules::schema::{Blame, CaptureType, CommandClass, Place};
+use crate::engine::cluster::log::Log;
+use crate::engine::cluster::whose::{NamesById, host_of_node, sought_host};
+use crate::rules::schema::{Blame, CaptureType, CommandClass, RunOn};
 use crate::rules::table::CompiledRule;
 
 /// The values for the placeholders of one diagnosis.
 pub(super) struct Values<'a> {
-    pub context: &'a Context<'a>,
+    pub names: &'a NamesById<'a>,
+    pub logs: &'a [Log],
     pub compiled: &'a CompiledRule,
     pub finding: &'a Finding,
     pub blamed: &'a Blamed,
@@ -21,7 +23,7 @@ pub(super) struct Values<'a> {
 
 impl Values<'_> {
     /// A capture, a name, or a fact of the node on which the text is about to be used.
-    pub fn get(&self, name: &str, place: Place) -> Option<(String, CaptureType)> {
+    pub fn get(&self, name: &str, place: RunOn) -> Option<(String, CaptureType)> {
         match name {
             "node" => Some((self.blamed.name.clone()?, CaptureType::Text)),
             "observer" => Some((self.observer().to_owned(), CaptureType::Node)),
@@ -34,10 +36,10 @@ impl Values<'_> {
     }
 
     /// The log of the node on which a command runs, where it was given.
-    fn log_file(&self, place: Place) -> Option<String> {
-        let logs = self.context.logs;
+    fn log_file(&self, place: RunOn) -> Option<String> {
+        let logs = self.logs;
         let own = || Some(logs[self.finding.log].files.get(self.finding.burst(logs)?.first.file)?.path.clone());
-        if place == Place::This {
+        if place == RunOn::This {
             return own();
         }
         let nodes = self.nodes(place);
@@ -45,24 +47,24 @@ impl Values<'_> {
         if node == self.observer() {
             return own();
         }
-        let log = self.context.names.first_log(node)?;
+        let log = self.names.first_log(node)?;
         Some(logs[log].files.last()?.path.clone())
     }
 
     fn observer(&self) -> &str {
-        self.context.logs[self.finding.log].name()
+        self.logs[self.finding.log].name()
     }
 
     /// A sentence of the rule. A node at fault that the logs don't name is a peer, if the sentence has no words for it.
     pub fn say(&self, text: &str) -> String {
         let text = text.replace("{node}", &format!("{{node|a peer of {}}}", self.observer()));
-        clean(&fill::sentence(&text, &|name| self.get(name, Place::This)))
+        clean(&fill::sentence(&text, &|name| self.get(name, RunOn::This)))
     }
 
     /// Where the other node is: the one that the line or the blame names, else the first one that this node looks for.
     /// A node that is nowhere told with an address has the name of its host, if nobody has set another one.
     fn peer_host(&self) -> Option<&str> {
-        let (names, logs, of) = (self.context.names, self.context.logs, self.finding.log);
+        let (names, logs, of) = (self.names, self.logs, self.finding.log);
         match (self.capture("peer"), self.blamed.name.as_deref()) {
             (Some(address), _) if address.contains("://") => Some(host_of(address)),
             (Some(id), _) => host_of_node(names, logs, of, id).or_else(|| names.of(&logs[of], id)),
@@ -74,7 +76,7 @@ impl Values<'_> {
     }
 
     fn capture(&self, name: &str) -> Option<&str> {
-        let burst = self.finding.burst(self.context.logs)?;
+        let burst = self.finding.burst(self.logs)?;
         let all = burst.hits().flat_map(|hit| &hit.captures);
         all.filter(|(capture, _)| capture == name).map(|(_, value)| value.as_str()).next()
     }
@@ -83,7 +85,7 @@ impl Values<'_> {
         let value = self.capture(name)?.to_owned();
         let kind = self.compiled.rule.captures.get(name).copied().unwrap_or_default();
         if name == "peer" || kind == CaptureType::Uuid {
-            let named = self.context.names.of(&self.context.logs[self.finding.log], &value).map(str::to_owned);
+            let named = self.names.of(&self.logs[self.finding.log], &value).map(str::to_owned);
             return Some(named.map_or((value, kind), |named| (named, CaptureType::Node)));
         }
         Some((value, kind))
@@ -94,36 +96,36 @@ impl Values<'_> {
         (name == "peer" && blames_peer).then(|| self.blamed.name.clone().map(|peer| (peer, CaptureType::Node)))?
     }
 
-    fn fact(&self, name: &str, place: Place) -> Option<(String, CaptureType)> {
+    fn fact(&self, name: &str, place: RunOn) -> Option<(String, CaptureType)> {
         let kind = facts::KNOWN.iter().find(|(known, _)| *known == name)?.1;
         let blames_peer = self.compiled.rule.blame == Blame::Peer;
         let log = match place {
-            Place::Peer if blames_peer => self.blamed.log?,
-            Place::Peer => return None,
+            RunOn::Peer if blames_peer => self.blamed.log?,
+            RunOn::Peer => return None,
             _ => self.finding.log,
         };
-        Some((self.context.logs[log].facts.get(name)?.to_owned(), kind))
+        Some((self.logs[log].facts.get(name)?.to_owned(), kind))
     }
 
-    fn place(&self, place: Place) -> String {
+    fn place(&self, place: RunOn) -> String {
         let blames_peer = self.compiled.rule.blame == Blame::Peer;
         match place {
-            Place::This => clean(self.context.logs[self.finding.log].name()),
-            Place::Peer if blames_peer => clean(self.blamed.name.as_deref().unwrap_or(place_name(place))),
+            RunOn::This => clean(self.logs[self.finding.log].name()),
+            RunOn::Peer if blames_peer => clean(self.blamed.name.as_deref().unwrap_or(place_name(place))),
             other => place_name(other).to_owned(),
         }
     }
 
     /// The nodes that a place stands for, where they are known.
-    fn nodes(&self, place: Place) -> Vec<String> {
-        let named = |name| self.get(name, Place::This).filter(|(_, kind)| *kind == CaptureType::Node);
+    fn nodes(&self, place: RunOn) -> Vec<String> {
+        let named = |name| self.get(name, RunOn::This).filter(|(_, kind)| *kind == CaptureType::Node);
         let names = match place {
-            Place::This => Some(self.context.logs[self.finding.log].name().to_owned()),
-            Place::Peer if self.compiled.rule.blame == Blame::Peer => self.blamed.name.clone(),
-            Place::Peer => named("peer").map(|(name, _)| name),
-            Place::Donor => named("donor").map(|(name, _)| name),
-            Place::Joiner => named("joiner").map(|(name, _)| name),
-            Place::Every | Place::Client => None,
+            RunOn::This => Some(self.logs[self.finding.log].name().to_owned()),
+            RunOn::Peer if self.compiled.rule.blame == Blame::Peer => self.blamed.name.clone(),
+            RunOn::Peer => named("peer").map(|(name, _)| name),
+            RunOn::Donor => named("donor").map(|(name, _)| name),
+            RunOn::Joiner => named("joiner").map(|(name, _)| name),
+            RunOn::Every | RunOn::Client => None,
         };
         names.iter().flat_map(|names| names.split(", ")).map(clean).collect()
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::document::printable::printable;
 use crate::document::{Diagnosis, Document, Verify};
 use crate::rules::command::{Looking, looking};
-use crate::rules::schema::Place;
+use crate::rules::schema::RunOn;
 
 /// Nodes by name: those that are this machine, and all others that the logs know.
 #[derive(Clone, Debug, Default)]
@@ -65,7 +65,7 @@ fn how(diagnosis: &Diagnosis, verify: &Verify, nodes: &Nodes, inputs: &BTreeSet<
     };
     // What only reads a log that was given can be done where the log is.
     let reads_input = stages[0].iter().any(|word| inputs.contains(word.as_str()));
-    let anywhere = reads_input || verify.expected.place == Place::Client;
+    let anywhere = reads_input || verify.expected.place == RunOn::Client;
     if here.is_empty() && !anywhere {
         elsewhere(verify, &wanted)
     } else {
@@ -79,9 +79,9 @@ fn wanted(diagnosis: &Diagnosis, verify: &Verify, nodes: &Nodes) -> Vec<String> 
     let all = || nodes.here.iter().chain(&nodes.elsewhere).cloned();
     match expected.place {
         _ if !expected.nodes.is_empty() => expected.nodes.clone(),
-        Place::Every => all().collect(),
+        RunOn::Every => all().collect(),
         // A peer that the logs don't name is one of the others.
-        Place::Peer => all().filter(|name| !diagnosis.observed_by.contains(name)).collect(),
+        RunOn::Peer => all().filter(|name| !diagnosis.observed_by.contains(name)).collect(),
         _ => Vec::new(),
     }
 }

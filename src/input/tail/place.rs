@@ -66,7 +66,7 @@ impl Checkpoint {
 
 /// Counts and remembers what was read of one file, while its lines are handed out.
 #[derive(Debug)]
-pub(super) struct Place {
+pub(super) struct Bookmark {
     pub(super) file: FileId,
     /// Bytes read.
     pub(super) offset: u64,
@@ -79,7 +79,7 @@ pub(super) struct Place {
     pub(super) lines: Lines,
 }
 
-impl Place {
+impl Bookmark {
     /// The start of a file.
     pub(super) fn start(file: FileId) -> Self {
         let lines = Lines::new(file, 0, 1);
@@ -154,7 +154,7 @@ mod tests {
 
     #[test]
     fn a_position_is_the_end_of_the_last_whole_line() {
-        let mut place = Place::start(FileId { device: 1, inode: 2 });
+        let mut place = Bookmark::start(FileId { device: 1, inode: 2 });
         place.take(b"one\ntwo", Instant::now(), &mut |_| ());
         let position = place.position();
         assert_eq!((position.offset, position.first_line, position.fingerprint), (4, 2, hash(b"one\n")));

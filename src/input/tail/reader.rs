@@ -9,7 +9,7 @@ use memchr::{memchr_iter, memrchr};
 
 use super::delivery::{FileId, Sink};
 use super::lines::BLOCK;
-use super::place::{HEAD, PRINT, Place, Position, hash, keep_last};
+use super::place::{Bookmark, HEAD, PRINT, Position, hash, keep_last};
 
 /// What came of reading on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,7 +24,7 @@ pub(super) enum Progress {
 #[derive(Debug)]
 pub(super) struct Reader {
     file: File,
-    pub(super) place: Place,
+    pub(super) place: Bookmark,
     /// The last read failed, which was told.
     pub(super) failed: bool,
 }
@@ -48,7 +48,7 @@ impl Reader {
     /// Opens a file to be read from its start.
     pub(super) fn open(path: &Path) -> io::Result<Self> {
         let (file, metadata) = open_regular(path)?;
-        Ok(Self { file, place: Place::start(FileId::of(&metadata)), failed: false })
+        Ok(Self { file, place: Bookmark::start(FileId::of(&metadata)), failed: false })
     }
 
     /// Bytes in the file now.
@@ -64,7 +64,7 @@ impl Reader {
             return Ok(false);
         }
         let head = self.head(position.offset)?;
-        self.place = Place::at(self.place.file, position.offset, position.first_line, print, head);
+        self.place = Bookmark::at(self.place.file, position.offset, position.first_line, print, head);
         Ok(true)
     }
 
@@ -92,7 +92,7 @@ impl Reader {
             offset += count as u64;
         }
         let head = self.head(line_end)?;
-        self.place = Place::at(self.place.file, line_end, newlines + 1, line_print, head);
+        self.place = Bookmark::at(self.place.file, line_end, newlines + 1, line_print, head);
         Ok(())
     }
 
@@ -125,7 +125,7 @@ impl Reader {
 
     /// Goes back to the start of the file.
     pub(super) fn restart(&mut self) {
-        self.place = Place::start(self.place.file);
+        self.place = Bookmark::start(self.place.file);
     }
 
     fn from(&self, offset: u64) -> io::Result<&File> {

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use super::delivery::{FileId, Sink};
 use super::lines::BLOCK;
-use super::place::{HEAD, PRINT, Place, Position, hash, keep_last};
+use super::place::{Bookmark, HEAD, PRINT, Position, hash, keep_last};
 use super::reader::{open_regular, read_full};
 use crate::input::content::Content;
 use crate::input::decoder;
@@ -214,7 +214,7 @@ pub(super) fn whereabouts(path: &Path, file: FileId) -> Option<PathBuf> {
 }
 
 /// Hands out what is left of a stream. The good part of a damaged one is handed out before the error.
-pub(super) fn feed(stream: &mut dyn Read, place: &mut Place, now: Instant, sink: &mut Sink) -> io::Result<()> {
+pub(super) fn feed(stream: &mut dyn Read, place: &mut Bookmark, now: Instant, sink: &mut Sink) -> io::Result<()> {
     let mut buffer = vec![0; BLOCK];
     loop {
         match stream.read(&mut buffer) {

@@ -79,12 +79,12 @@ pub struct OptionLine {
     pub name: String,
     /// `None` for a bare name.
     pub value: Option<String>,
-    pub place: Place,
+    pub place: FileLine,
 }
 
 /// A line of a file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct Place {
+pub struct FileLine {
     pub file: String,
     /// Counted from 1.
     pub line: u64,
@@ -95,7 +95,7 @@ pub struct Place {
 /// A line that the reader stumbles over.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fault {
-    pub place: Place,
+    pub place: FileLine,
     pub what: String,
     /// The server does not start with it.
     pub fatal: bool,
@@ -115,7 +115,7 @@ struct Loader<'a, F> {
 
 impl<F: Files> Loader<'_, F> {
     /// `from` is the line that includes the file.
-    fn file(&mut self, path: &Path, depth: usize, from: Option<&Place>) {
+    fn file(&mut self, path: &Path, depth: usize, from: Option<&FileLine>) {
         let text = match self.files.read(path) {
             Ok(text) => text,
             Err(absent) => return self.absent(absent, from, path, false),
@@ -125,7 +125,7 @@ impl<F: Files> Loader<'_, F> {
         self.found.files.push(ReadFile { path: name.clone(), bytes: text.len() as u64, lines: count as u64 });
         let mut group = String::new();
         for one in lines(&text) {
-            let mut place = Place { file: name.clone(), line: one.number, text: one.text };
+            let mut place = FileLine { file: name.clone(), line: one.number, text: one.text };
             match one.line {
                 Line::Group(name) => group = name,
                 Line::Setting { name, value } => {
@@ -155,7 +155,7 @@ impl<F: Files> Loader<'_, F> {
         }
     }
 
-    fn include(&mut self, paths: &[PathBuf], depth: usize, from: &Place) {
+    fn include(&mut self, paths: &[PathBuf], depth: usize, from: &FileLine) {
         for path in paths {
             if depth >= DEEPEST || self.found.files.len() >= MOST_FILES {
                 let what = "the files include each other without end; the server stops following them here";
@@ -166,7 +166,7 @@ impl<F: Files> Loader<'_, F> {
     }
 
     /// The server does not start without a folder that it is told to include; a file may be missing.
-    fn absent(&mut self, absent: Absent, from: Option<&Place>, path: &Path, is_folder: bool) {
+    fn absent(&mut self, absent: Absent, from: Option<&FileLine>, path: &Path, is_folder: bool) {
         let shown = path.display();
         match absent {
             Absent::Missing => self.fault(from, path, &format!("there is no {shown}"), is_folder),
@@ -175,9 +175,10 @@ impl<F: Files> Loader<'_, F> {
         }
     }
 
-    fn fault(&mut self, from: Option<&Place>, path: &Path, what: &str, fatal: bool) {
-        let place =
-            from.cloned().unwrap_or_else(|| Place { file: path.to_string_lossy().into_owned(), ..Place::default() });
+    fn fault(&mut self, from: Option<&FileLine>, path: &Path, what: &str, fatal: bool) {
+        let place = from
+            .cloned()
+            .unwrap_or_else(|| FileLine { file: path.to_string_lossy().into_owned(), ..FileLine::default() });
         if !self.found.faults.iter().any(|known| known.place == place && known.what == what) {
             self.found.faults.push(Fault { place, what: what.to_owned(), fatal });
         }

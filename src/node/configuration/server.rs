@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::load::{Configuration, OptionLine, Place};
+use super::load::{Configuration, FileLine, OptionLine};
 
 /// Groups that `mariadbd` reads, whatever its version (`mariadbd --help` lists them).
 const GROUPS: [&str; 6] = ["mysqld", "server", "mariadb", "mariadbd", "client-server", "galera"];
@@ -18,7 +18,7 @@ pub struct Setting {
     pub value: String,
     /// An unknown name is no error: it was written with `loose_`.
     pub loose: bool,
-    pub place: Place,
+    pub place: FileLine,
 }
 
 /// The settings of one server.
@@ -105,7 +105,7 @@ mod tests {
             group: (*group).to_owned(),
             name: (*name).to_owned(),
             value: value.map(str::to_owned),
-            place: Place::default(),
+            place: FileLine::default(),
         };
         Server::new(&Configuration { options: lines.iter().map(option).collect(), ..Configuration::default() }, None)
     }

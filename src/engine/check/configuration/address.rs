@@ -2,6 +2,7 @@
 
 use crate::engine::check::finding::Finding;
 use crate::engine::check::node::Node;
+use crate::log::parse::vocabulary::SstMethod;
 use crate::node::configuration::Setting;
 use crate::node::configuration::address::{Member, is_any};
 
@@ -127,7 +128,7 @@ fn listen_address(node: &Node) -> Option<Finding> {
 fn sql_address(node: &Node) -> Option<Finding> {
     let setting = node.server.get("bind_address")?;
     let local = Member::read(&setting.value).is_some_and(|member| member.is_loopback()) && !node.is_laboratory();
-    let by_mysqldump = node.server.value("wsrep_sst_method") == Some("mysqldump");
+    let by_mysqldump = node.server.value("wsrep_sst_method").map(SstMethod::from) == Some(SstMethod::Mysqldump);
     let practice = if by_mysqldump { "sst-mysqldump-needs-bind-address" } else { "bind-address-local" };
     local.then(|| Finding::new(practice, &node.name).of([setting]).text("value", &setting.value))
 }

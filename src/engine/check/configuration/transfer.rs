@@ -2,16 +2,7 @@
 
 use crate::engine::check::finding::Finding;
 use crate::engine::check::node::Node;
-
-/// Methods that MariaDB brings a script for, each with the programs that the script can't do without.
-const METHODS: [(&str, &[&str]); 6] = [
-    ("rsync", &["rsync"]),
-    ("rsync_wan", &["rsync"]),
-    ("mariabackup", &["mariadb-backup", "socat"]),
-    ("backup", &[]),
-    ("mysqldump", &["mariadb-dump"]),
-    ("skip", &[]),
-];
+use crate::log::parse::vocabulary::SstMethod;
 
 /// Words of `ssl-mode`.
 const MODES: [&str; 4] = ["DISABLED", "REQUIRED", "VERIFY_CA", "VERIFY_IDENTITY"];
@@ -26,25 +17,37 @@ pub fn findings(node: &Node) -> Vec<Finding> {
     found
 }
 
-fn name(node: &Node) -> &str {
-    node.server.value("wsrep_sst_method").filter(|name| !name.is_empty()).unwrap_or("rsync")
+fn chosen(node: &Node) -> SstMethod {
+    node.server.value("wsrep_sst_method").filter(|name| !name.is_empty()).map_or(SstMethod::Rsync, SstMethod::from)
 }
 
 fn method(node: &Node) -> Option<Finding> {
-    let name = name(node);
+    let method = chosen(node);
     let setting = node.server.get("wsrep_sst_method");
-    let finding =
-        |practice| Finding::new(practice, &node.name).of(setting.or(node.server.get("wsrep_on"))).text("method", name);
-    let Some((_, programs)) = METHODS.iter().find(|(known, _)| *known == name) else {
+    let finding = |practice| {
+        Finding::new(practice, &node.name).of(setting.or(node.server.get("wsrep_on"))).text("method", method.as_str())
+    };
+    let Some(programs) = needs(&method) else {
         return Some(finding("sst-method-unknown"));
     };
     let missing = programs.iter().find(|program| node.lacks.contains(**program))?;
     Some(finding("sst-program-missing").text("program", missing))
 }
 
+/// The programs that a script can't do without; nothing for a method that MariaDB brings no script for.
+fn needs(method: &SstMethod) -> Option<&'static [&'static str]> {
+    match method {
+        SstMethod::Rsync | SstMethod::RsyncWan => Some(&["rsync"]),
+        SstMethod::Mariabackup => Some(&["mariadb-backup", "socat"]),
+        SstMethod::Mysqldump => Some(&["mariadb-dump"]),
+        SstMethod::Backup | SstMethod::Skip => Some(&[]),
+        SstMethod::Other(_) => None,
+    }
+}
+
 /// Programs that the method of this node needs.
 pub fn programs(node: &Node) -> &'static [&'static str] {
-    METHODS.iter().find(|(known, _)| *known == name(node)).map_or(&[], |(_, programs)| programs)
+    needs(&chosen(node)).unwrap_or_default()
 }
 
 fn mode(node: &Node) -> Option<Finding> {
@@ -57,7 +60,8 @@ fn certificate(node: &Node) -> Option<Finding> {
     let encrypt = script_option(node, "encrypt").filter(|line| matches!(line.value, "3" | "4"))?;
     let has = |own, server| script_option(node, own).or_else(|| script_option(node, server)).is_some();
     let complete = has("tkey", "ssl_key") && has("tcert", "ssl_cert");
-    (!complete && name(node) == "mariabackup").then(|| Finding::new("sst-tls-incomplete", &node.name).at(encrypt.place))
+    (!complete && chosen(node) == SstMethod::Mariabackup)
+        .then(|| Finding::new("sst-tls-incomplete", &node.name).at(encrypt.place))
 }
 
 /// mysqldump logs in to the joiner's server.
@@ -65,7 +69,7 @@ fn credentials(node: &Node) -> Option<Finding> {
     let setting = node.server.get("wsrep_sst_auth");
     let is_set = setting.is_some_and(|setting| !setting.value.trim_matches(':').is_empty());
     // mariadb-backup without one logs in as the server's own user, through the socket.
-    let missing = name(node) == "mysqldump" && !is_set;
+    let missing = chosen(node) == SstMethod::Mysqldump && !is_set;
     missing.then(|| Finding::new("sst-user-missing", &node.name).of(setting.or(node.server.get("wsrep_sst_method"))))
 }
 
@@ -82,7 +86,7 @@ fn patience(node: &Node) -> Option<Finding> {
 #[derive(Clone, Copy, Debug)]
 pub struct ScriptOption<'a> {
     pub value: &'a str,
-    pub place: &'a crate::node::configuration::load::Place,
+    pub place: &'a crate::node::configuration::load::FileLine,
 }
 
 /// What the scripts find for a name: first in the groups of the server, then in `[sst]` and, for mariadb-backup, in its
@@ -114,13 +118,13 @@ impl Encryption {
             if own { ["tca", "tcapath", "tcert", "tkey"] } else { ["ssl_ca", "ssl_capath", "ssl_cert", "ssl_key"] };
         let [ca, folder, certificate, key] = files.map(has);
         let pair = certificate && key;
-        let is_rsync = name(node).starts_with("rsync");
-        let is_on = match (name(node), mode.as_deref()) {
+        let is_rsync = chosen(node).is_rsync();
+        let is_on = match (chosen(node), mode.as_deref()) {
             (_, Some("DISABLED")) if is_rsync => false,
-            ("rsync" | "rsync_wan", Some(_)) => true,
+            (SstMethod::Rsync | SstMethod::RsyncWan, Some(_)) => true,
             // Without a word on it this script encrypts as soon as it finds files for that.
-            ("rsync" | "rsync_wan", None) => ca || folder || pair,
-            ("mariabackup", mode) => {
+            (SstMethod::Rsync | SstMethod::RsyncWan, None) => ca || folder || pair,
+            (SstMethod::Mariabackup, mode) => {
                 let encrypt = script_option(node, "encrypt").is_some_and(|line| line.value != "0");
                 encrypt || (pair && mode.is_some_and(|mode| mode != "DISABLED"))
             }

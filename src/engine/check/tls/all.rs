@@ -1,13 +1,13 @@
 //! The TLS files of all nodes: which there are, which are missing, and what speaks against them.
 
 use super::settings::{Named, Wanted, hosts, wanted};
-use super::{File, Files, Moment, Purpose, Read, between, names, own};
+use super::{File, Files, Horizon, Purpose, Read, between, names, own};
 use crate::document::printable::printable;
 use crate::document::{Input, MissingEvidence};
 use crate::engine::check::{Finding, Node};
 
 /// All that speaks against the files of these nodes.
-pub fn findings(files: &[Files], moment: Moment) -> Vec<Finding> {
+pub fn findings(files: &[Files], moment: Horizon) -> Vec<Finding> {
     let (repeated, files): (Vec<&Files>, Vec<&Files>) = files.iter().partition(|one| one.repeats_any(files));
     let mut found: Vec<Finding> = files.iter().flat_map(|one| own::findings(one, moment)).collect();
     found.extend(repeated.iter().filter_map(|one| names::finding(&one.read(moment.now)?)));

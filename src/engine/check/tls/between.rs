@@ -1,13 +1,13 @@
 //! What nodes think of each other's certificates, and how far they are in the change to another authority.
 
 use super::own::practice;
-use super::{Moment, Read};
+use super::{Horizon, Read};
 use crate::engine::check::finding::Finding;
 use crate::node::certificate::{Certificate, Doubt, judge, path};
 use crate::rules::schema::CaptureType;
 
 /// Compares the nodes' files of one purpose.
-pub(super) fn findings(nodes: &[Read], moment: Moment) -> Vec<Finding> {
+pub(super) fn findings(nodes: &[Read], moment: Horizon) -> Vec<Finding> {
     let mut found: Vec<Finding> = nodes.iter().filter_map(|one| distrusted(one, nodes, moment)).collect();
     if found.is_empty() && nodes.len() > 1 && !nodes.iter().any(Read::trusts_many) {
         found.extend(rotation(nodes, moment));
@@ -16,7 +16,7 @@ pub(super) fn findings(nodes: &[Read], moment: Moment) -> Vec<Finding> {
 }
 
 /// The doubts about who issued the certificate; dates, usage and strength are the same everywhere.
-fn distrust(chain: &[Certificate], authorities: &[Certificate], moment: Moment) -> Option<Doubt> {
+fn distrust(chain: &[Certificate], authorities: &[Certificate], moment: Horizon) -> Option<Doubt> {
     let is_trust = |doubt: &Doubt| {
         let kinds = ["certificate-untrusted", "certificate-chain-incomplete", "certificate-signature-wrong"];
         practice(doubt).is_some_and(|practice| kinds.contains(&practice))
@@ -25,7 +25,7 @@ fn distrust(chain: &[Certificate], authorities: &[Certificate], moment: Moment) 
 }
 
 /// A certificate that its own node trusts, and others do not.
-fn distrusted(one: &Read, nodes: &[Read], moment: Moment) -> Option<Finding> {
+fn distrusted(one: &Read, nodes: &[Read], moment: Horizon) -> Option<Finding> {
     if distrust(&one.sent, &one.authorities, moment).is_some() {
         return None;
     }
@@ -51,7 +51,7 @@ fn distrusted(one: &Read, nodes: &[Read], moment: Moment) -> Option<Finding> {
 }
 
 /// All trust each other, and some have an authority that others have not, or that no certificate comes from.
-fn rotation(nodes: &[Read], moment: Moment) -> Option<Finding> {
+fn rotation(nodes: &[Read], moment: Horizon) -> Option<Finding> {
     let root =
         |one: &Read| path(&one.sent, &one.authorities, moment.now).certificates.last().map(|root| (*root).clone());
     let used: Vec<Certificate> = nodes.iter().filter_map(root).collect();

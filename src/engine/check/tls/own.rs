@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{File, Files, Moment, Read, names};
+use super::{File, Files, Horizon, Read, names};
 use crate::engine::check::finding::Finding;
 use crate::node::certificate::{
     Certificate, Doubt, Malformed, certificate_lines, judge, matches, path, read_certificates, read_key,
@@ -10,7 +10,7 @@ use crate::node::certificate::{
 use crate::rules::schema::CaptureType;
 
 /// Looks at one set of files.
-pub(super) fn findings(files: &Files, moment: Moment) -> Vec<Finding> {
+pub(super) fn findings(files: &Files, moment: Horizon) -> Vec<Finding> {
     let mut found: Vec<Finding> = [Some(&files.certificate), files.authorities.as_ref()]
         .into_iter()
         .flatten()
@@ -82,7 +82,7 @@ pub(super) fn practice(doubt: &Doubt) -> Option<&'static str> {
     })
 }
 
-fn doubts(read: &Read, moment: Moment) -> Vec<Finding> {
+fn doubts(read: &Read, moment: Horizon) -> Vec<Finding> {
     let mut by_practice: BTreeMap<&'static str, Vec<Doubt>> = BTreeMap::new();
     for doubt in judge(&read.sent, &read.authorities, moment.now) {
         if let Some(practice) = practice(&doubt) {
@@ -112,7 +112,7 @@ fn many(read: &Read) -> Option<Finding> {
     })
 }
 
-fn ends_soon(read: &Read, moment: Moment) -> Option<Finding> {
+fn ends_soon(read: &Read, moment: Horizon) -> Option<Finding> {
     let path = path(&read.sent, &read.authorities, moment.now);
     let lasts = |one: &&&Certificate| one.not_after >= moment.now;
     let first = path.certificates.iter().filter(lasts).min_by_key(|one| one.not_after)?;

@@ -5,13 +5,13 @@ use crate::engine::check::Node;
 use crate::engine::check::configuration::transfer::{Encryption, script_option};
 use crate::engine::cluster::identity::id::host_of;
 use crate::node::configuration::address::{is_any, is_loopback};
-use crate::node::configuration::load::Place;
+use crate::node::configuration::load::FileLine;
 
 /// A file that a setting names. It is not read yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Named {
     pub path: String,
-    pub place: Option<Place>,
+    pub place: Option<FileLine>,
 }
 
 /// The files for one purpose.

@@ -12,6 +12,7 @@ pub mod vote;
 use crate::document::story::Story;
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::whose::NamesById;
+pub(super) use telling::clean;
 pub use telling::{node_name, place};
 
 /// Tells the story of all logs.

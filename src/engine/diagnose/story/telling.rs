@@ -9,7 +9,8 @@ use crate::engine::cluster::track::Tracked;
 use crate::engine::cluster::whose::NamesById;
 use crate::log::parse::event::ViewMember;
 
-pub(super) fn clean(text: &str) -> String {
+/// A text of a log, fit to be shown.
+pub fn clean(text: &str) -> String {
     printable(text.as_bytes())
 }
 

@@ -6,7 +6,7 @@ use super::unseen::feed_rotated;
 use super::{Old, Start, Tail, gap, is_missing};
 use crate::input::content::Content;
 use crate::input::tail::delivery::{GapReason, Sink};
-use crate::input::tail::place::{Checkpoint, Place, Position};
+use crate::input::tail::place::{Bookmark, Checkpoint, Position};
 use crate::input::tail::reader::Reader;
 use crate::input::tail::rotated::Listing;
 
@@ -89,7 +89,7 @@ impl Tail {
         }
         let (index, mut rest) = listing.continuation(position, &[])?;
         let rotated = &listing.files[index];
-        let mut place = Place::at(rotated.file, position.offset, position.first_line, Vec::new(), Vec::new());
+        let mut place = Bookmark::at(rotated.file, position.offset, position.first_line, Vec::new(), Vec::new());
         feed_rotated(rotated, &mut *rest, &mut place, now, sink);
         place.cut(sink);
         Some(index)

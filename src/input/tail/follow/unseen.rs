@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use super::{Old, Tail, gap, is_missing};
 use crate::input::content::Content;
 use crate::input::tail::delivery::{Delivery, FileId, GapReason, Note, Sink};
-use crate::input::tail::place::{Place, Position};
+use crate::input::tail::place::{Bookmark, Position};
 use crate::input::tail::reader::Reader;
 use crate::input::tail::rotated::{Listing, Record, Rotated, feed, whereabouts};
 
@@ -138,7 +138,7 @@ impl Tail {
             return None;
         }
         if rotated.content != Content::Plain {
-            let mut place = Place::start(rotated.file);
+            let mut place = Bookmark::start(rotated.file);
             match self.wherever(rotated, |path| rotated.stream_at(path)) {
                 Ok(mut stream) => feed_rotated(rotated, &mut *stream, &mut place, now, sink),
                 Err(error) => tell_unreadable_rotated(rotated, error.to_string(), sink),
@@ -220,7 +220,7 @@ impl Tail {
 pub(super) fn feed_rotated(
     rotated: &Rotated,
     stream: &mut dyn io::Read,
-    place: &mut Place,
+    place: &mut Bookmark,
     now: Instant,
     sink: &mut Sink,
 ) {
