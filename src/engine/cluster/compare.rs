@@ -184,7 +184,8 @@ impl<'a> Losses<'a> {
 fn shared_addresses(collectors: &[Collector<'_>]) -> Vec<(usize, String, String, Quote)> {
     let since = |seen: &Quote| seen.spot.time.map(|time| time.instant());
     let logs = || collectors.iter().map(|collector| &collector.log).enumerate();
-    let mut owners: HashMap<(usize, &str), Vec<(Option<NaiveDateTime>, &str)>> = HashMap::new();
+    type Owner<'a> = (Option<NaiveDateTime>, &'a str);
+    let mut owners: HashMap<(usize, &str), Vec<Owner<'_>>> = HashMap::new();
     for (address, seen, log) in logs().flat_map(|(_, log)| log.advertised.iter().map(move |(to, seen)| (to, seen, log)))
     {
         owners.entry((log.cluster, address)).or_default().push((since(seen), log.name()));

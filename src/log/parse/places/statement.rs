@@ -22,7 +22,7 @@ static SHAPE: LazyLock<Regex> = LazyLock::new(|| {
         ),
         r"(?:create|alter|drop)\s+(?:or\s+replace\s+)?user\s+(?:if\s+(?:not\s+)?exists\s+)?['`]".to_owned(),
         format!(r"alter\s+table\s+{NAME}\s+(?:add|modify|change|rename|drop\s+(?:column|index|key))\b"),
-        format!(r"grant\s+[\w\s,()]{{1,200}}\son\s+[\w`.*]+\s+to\s"),
+        r"grant\s+[\w\s,()]{1,200}\son\s+[\w`.*]+\s+to\s".to_owned(),
         r"change\s+master\s+(?:'[^']*'\s+)?to\s+\w+\s*=".to_owned(),
         r"set\s+password\s*(?:=|for\b)".to_owned(),
         format!(r"call\s+{NAME}\s*\("),
