@@ -2,6 +2,7 @@
 //! decided here, whoever adds diagnoses, answers or inputs.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use super::{Diagnosis, Document, Grounds, Says, Verdict};
 use crate::log::parse::head::Level;
@@ -54,9 +55,7 @@ impl Document {
 
     /// Puts the diagnoses in order and says the whole in one word; to be called after each change of either.
     pub fn settle(&mut self) {
-        self.diagnoses.sort_by_cached_key(order);
-        let places: Vec<usize> = self.diagnoses.iter().map(|one| one.rank).collect();
-        self.renumber(&places);
+        self.renumber();
         self.verdict = self.judged();
     }
 
@@ -66,10 +65,7 @@ impl Document {
         let milder = self.diagnoses.extract_if(.., |one| one.severity < least).filter(|one| !one.is_refuted());
         self.grounds.hidden = milder.map(|one| one.severity).max().max(self.grounds.hidden);
         self.hidden += all - self.diagnoses.len();
-        let places: Vec<usize> = self.diagnoses.iter().map(|one| one.rank).collect();
-        self.incidents.retain(|one| places.contains(&one.root));
-        self.incidents.iter_mut().for_each(|one| one.diagnoses.retain(|rank| places.contains(rank)));
-        self.renumber(&places);
+        self.renumber();
     }
 
     /// What to tell a caller who asks for findings of this severity or worse, shown or not.
@@ -99,16 +95,12 @@ impl Document {
         }
     }
 
-    /// Ranks follow the order; `places` has the rank that each diagnosis had before.
-    fn renumber(&mut self, places: &[usize]) {
-        let now = |rank: &mut usize| {
-            *rank = places.iter().position(|before| before == rank).map_or(*rank, |index| index + 1);
-        };
-        for incident in &mut self.incidents {
-            now(&mut incident.root);
-            incident.diagnoses.iter_mut().for_each(now);
-        }
-        self.diagnoses.iter_mut().zip(1..).for_each(|(one, rank)| one.rank = rank);
+    /// Ranks follow the order, and incidents point only to what is there.
+    fn renumber(&mut self) {
+        let ranks = rank(&mut self.diagnoses, |one| one);
+        let moves = |rank: &mut usize| ranks.get(rank).map(|now| *rank = *now).is_some();
+        self.incidents.retain_mut(|incident| moves(&mut incident.root));
+        self.incidents.iter_mut().for_each(|incident| incident.diagnoses.retain_mut(moves));
     }
 }
 
@@ -123,9 +115,17 @@ impl Diagnosis {
     }
 }
 
+/// Puts things in the order of their diagnoses and numbers these. Gives the new rank for each old one.
+pub fn rank<T>(all: &mut Vec<T>, diagnosis: impl Fn(&mut T) -> &mut Diagnosis) -> BTreeMap<usize, usize> {
+    let mut ordered: Vec<_> = all.drain(..).map(|mut one| (order(diagnosis(&mut one)), one)).collect();
+    ordered.sort_by(|left, right| left.0.cmp(&right.0));
+    all.extend(ordered.into_iter().map(|(_, one)| one));
+    all.iter_mut().zip(1..).map(|(one, rank)| (std::mem::replace(&mut diagnosis(one).rank, rank), rank)).collect()
+}
+
 /// What holds before what is refuted, failures before warnings, causes before symptoms and both before what only may
 /// happen, what is confirmed and what goes on first; then the worse, the surer, the wider, the earlier.
-pub fn order(one: &Diagnosis) -> impl Ord + use<> {
+fn order(one: &Diagnosis) -> impl Ord + use<> {
     let failure = one.severity >= Severity::Error;
     let kind = match one.role {
         Some(Role::Cause) => 0,

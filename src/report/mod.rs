@@ -12,5 +12,6 @@ pub mod runbook;
 pub mod text;
 pub mod ticket;
 pub mod timeline;
+#[cfg(feature = "program")]
 pub mod verify;
 pub mod whois;

@@ -1,21 +1,14 @@
 //! Following logs: what is said while they grow is what a run over the same bytes says.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use crate::support::{root, sample};
 use chrono::{NaiveDateTime, TimeDelta};
-use galera_rca::document::{Document, Tool};
 use galera_rca::engine::Session;
-use galera_rca::engine::cluster::log::Log;
-use galera_rca::engine::cluster::whose::NamesById;
-use galera_rca::engine::diagnose::diagnose;
-use galera_rca::engine::diagnose::story::story;
 use galera_rca::engine::follow::alerts::{Alerts, Change, Patience, Situation, Transition};
 use galera_rca::engine::follow::state::{NodeState, states};
 use galera_rca::engine::scan::scanner::Scanner;
-use galera_rca::input::discover;
 use galera_rca::rules::load;
 use galera_rca::rules::schema::Severity;
 use galera_rca::rules::table::Table;

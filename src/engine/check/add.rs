@@ -6,15 +6,10 @@ use std::cmp::Ordering;
 use super::finding::{Finding, Proof};
 use super::practice::{Practice, practice};
 use crate::document::printable::printable;
-use crate::document::{
-    CommandKind, Diagnosis, Document, Evidence, EvidenceRole, Explained, Remedy, Verify, place_name,
-};
-use crate::engine::diagnose::assemble::reference;
+use crate::document::{Diagnosis, Document, Evidence, EvidenceRole, Explained, place_name};
+use crate::engine::diagnose::diagnosis::{MOST_EVIDENCE, Observed, Placeholders, Template, diagnosis};
 use crate::engine::diagnose::fill::{self, Lookup, Piece};
-use crate::rules::schema::{CaptureType, CommandClass, RunOn, Severity};
-
-/// Lines shown per finding.
-const MOST_EVIDENCE: usize = 16;
+use crate::rules::schema::{self, CaptureType, RunOn, Severity};
 
 /// Puts findings into a document: its diagnoses, their ranks and the verdict are right afterwards.
 ///
@@ -23,7 +18,7 @@ pub fn add(document: &mut Document, findings: &[Finding]) {
     let mut new: Vec<Diagnosis> = Vec::new();
     for finding in findings {
         let Some(practice) = practice(finding.practice) else { continue };
-        let one = diagnosis(practice, finding);
+        let one = told(practice, finding);
         if let Some(explained) =
             document.diagnoses.iter_mut().find(|log| is_explained(practice, log) && is_near(log, &one))
         {
@@ -76,42 +71,39 @@ fn join(explained: &mut Diagnosis, finding: Diagnosis) {
     explained.confidence = explained.confidence.max(finding.confidence);
 }
 
-fn diagnosis(practice: &Practice, finding: &Finding) -> Diagnosis {
-    let lookup: &Lookup<'_> = &|name| match name {
-        "node" => Some((finding.node.clone(), CaptureType::Node)),
-        _ => finding.values.get(name).cloned(),
-    };
-    let sentence = |text: &str| begun(clean(&fill::sentence(text, lookup)));
-    Diagnosis {
-        rank: 0,
-        rule: practice.id.clone(),
-        title: sentence(&practice.title),
-        category: practice.category.clone(),
-        severity: practice.severity,
+fn told(practice: &Practice, finding: &Finding) -> Diagnosis {
+    let Practice { id, title, category, cause, why, impact, verify, sources, .. } = practice;
+    let (severity, role, alternatives) = (practice.severity, None, &[]);
+    let remedy = &[schema::Remedy { step: practice.step.clone(), risk: practice.risk }];
+    let template =
+        Template { id, title, category, severity, role, cause, why, impact, alternatives, verify, remedy, sources };
+    let observed = Observed {
         confidence: practice.confidence,
-        node: clean(&finding.node),
-        node_known: true,
-        observed_by: finding.node.split(", ").map(clean).collect(),
-        first_seen: None,
-        last_seen: None,
+        node: Some(clean(&finding.node)),
+        by: finding.nodes(RunOn::This),
         count: 1,
-        cause: sentence(&practice.cause),
-        why: sentence(&practice.why),
-        impact: sentence(&practice.impact),
         evidence: finding.evidence.iter().take(MOST_EVIDENCE).map(|proof| evidence(finding, proof)).collect(),
-        explains: Vec::new(),
-        alternatives: Vec::new(),
-        verify: practice.verify.iter().map(|one| verify(one, finding, lookup)).collect(),
-        remedy: vec![Remedy {
-            step: sentence(&practice.step),
-            risk: practice.risk,
-            paste: pasted(practice, finding, lookup),
-        }],
-        references: practice.sources.iter().map(reference).collect(),
-        in_service_since: None,
-        verified: None,
-        role: None,
-        began: None,
+        paste: pasted(practice, finding, &|name| finding.get(name, RunOn::This)),
+        ..Observed::default()
+    };
+    diagnosis(&template, observed, finding)
+}
+
+impl Placeholders for Finding {
+    fn get(&self, name: &str, _: RunOn) -> Option<(String, CaptureType)> {
+        if name == "node" { Some((self.node.clone(), CaptureType::Node)) } else { self.values.get(name).cloned() }
+    }
+
+    fn say(&self, text: &str) -> String {
+        begun(clean(&fill::sentence(text, &|name| self.get(name, RunOn::This))))
+    }
+
+    fn place(&self, on: RunOn) -> String {
+        if on == RunOn::This { clean(&self.node) } else { place_name(on).to_owned() }
+    }
+
+    fn nodes(&self, on: RunOn) -> Vec<String> {
+        self.node.split(", ").filter(|_| on == RunOn::This).map(clean).collect()
     }
 }
 
@@ -123,21 +115,6 @@ fn evidence(finding: &Finding, proof: &Proof) -> Evidence {
         time: None,
         text: clean(&proof.text),
         role: EvidenceRole::Decisive,
-    }
-}
-
-fn verify(one: &crate::rules::schema::Verify, finding: &Finding, lookup: &Lookup<'_>) -> Verify {
-    let run = fill::command(&one.run, lookup);
-    Verify {
-        run: run.text,
-        on: if one.on == RunOn::This { clean(&finding.node) } else { place_name(one.on).to_owned() },
-        kind: CommandKind::of(&one.run),
-        safe: one.class == CommandClass::ReadOnly,
-        confirms: clean(&fill::sentence(&one.confirms, lookup)),
-        refutes: clean(&fill::sentence(&one.refutes, lookup)),
-        told_by: fill::told_by(&run.missing).to_owned(),
-        missing: run.missing,
-        ..Verify::default()
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::blame::{self, Blamed};
+use super::diagnosis::{MOST_EVIDENCE, Observed, Template, diagnosis};
 use super::finding::Finding;
 use super::incident::{Occurrence, incidents};
 use super::last_state::{in_service_since, is_unfinished, rest_of};
@@ -21,12 +22,11 @@ use crate::engine::cluster::log::Log;
 use crate::engine::cluster::whose::NamesById;
 use crate::log::parse::stamp::Stamp;
 use crate::log::parse::vocabulary::Ending;
-use crate::rules::schema::{Role, Source};
+use crate::rules::schema::{Role, Rule};
 use crate::rules::table::{Subject, Table};
 
-/// Evidence lines of one kind per node, and in all.
+/// Evidence lines of one kind per node.
 const LINES_PER_NODE: usize = 4;
-const MOST_EVIDENCE: usize = 16;
 
 /// UUIDs told per node.
 const MOST_UUIDS: usize = 5;
@@ -55,10 +55,9 @@ pub fn document(
     let context = Context { names, table, logs, findings, folded };
     let mut diagnoses: Vec<_> =
         groups.into_iter().filter_map(|((rule, blamed), members)| context.diagnosis(rule, &blamed, &members)).collect();
-    diagnoses.sort_by_cached_key(|ranked| standing::order(&ranked.diagnosis));
+    standing::rank(&mut diagnoses, |ranked| &mut ranked.diagnosis);
     let incidents = context.incidents(&diagnoses);
     let mut diagnoses: Vec<Diagnosis> = diagnoses.into_iter().map(|ranked| ranked.diagnosis).collect();
-    diagnoses.iter_mut().zip(1..).for_each(|(diagnosis, rank)| diagnosis.rank = rank);
     let mut missing_evidence = missing(logs, &diagnoses);
     if !missing_evidence.is_empty() {
         coverage::lower_confidence(table, &mut diagnoses);
@@ -110,40 +109,26 @@ impl Context<'_> {
         let best = *group.iter().max_by(|left, right| left.confidence.total_cmp(&right.confidence))?;
         let bursts: Vec<_> = group.iter().filter_map(|finding| finding.burst(self.logs)).collect();
         let values = Values { names: self.names, logs: self.logs, compiled, finding: best, blamed };
-        let texts = &compiled.rule.diagnosis;
         let mut observed_by: Vec<String> = group.iter().map(|finding| clean(self.logs[finding.log].name())).collect();
         observed_by.sort();
         observed_by.dedup();
         let hits = || bursts.iter().flat_map(|burst| [&burst.first, burst.last()]).filter(|hit| hit.time.is_some());
         let first = hits().min_by_key(|hit| hit.instant());
         let last = hits().max_by_key(|hit| hit.instant());
-        let diagnosis = Diagnosis {
-            rank: 0,
-            rule: compiled.rule.id.clone(),
-            title: values.say(&compiled.rule.title),
-            category: compiled.rule.area.clone(),
-            severity: compiled.rule.severity,
-            confidence: (best.confidence * 100.0).round() / 100.0,
-            node: blamed.name.as_deref().map_or_else(|| observed_by.join(", "), clean),
-            node_known: blamed.name.is_some(),
-            observed_by,
+        let observed = Observed {
+            confidence: best.confidence,
+            node: blamed.name.as_deref().map(clean),
+            by: observed_by,
             first_seen: first.and_then(|hit| hit.time).map(Moment::from),
             last_seen: last.and_then(|hit| hit.time).map(Moment::from),
+            began: first.and_then(|hit| hit.instant()),
+            in_service_since: self.in_service_since(members, blamed).map(Moment::from),
             count: bursts.iter().map(|burst| burst.count).sum::<u64>() + self.forgotten(rule, &group),
-            cause: values.say(&texts.cause),
-            why: values.say(&texts.why),
-            impact: values.say(&texts.impact),
             evidence: self.evidence(&group),
             explains: self.explained(members),
-            alternatives: values.alternatives(),
-            verify: values.verify(),
-            remedy: values.remedy(),
-            references: compiled.rule.sources.iter().map(reference).collect(),
-            in_service_since: self.in_service_since(members, blamed).map(Moment::from),
-            verified: None,
-            role: Some(compiled.rule.role),
-            began: first.and_then(|hit| hit.instant()),
+            paste: String::new(),
         };
+        let diagnosis = diagnosis(&template(&compiled.rule), observed, &values);
         Some(Ranked { role: compiled.rule.role, diagnosis, members: members.to_vec(), blamed: blamed.log })
     }
 
@@ -245,16 +230,11 @@ impl Context<'_> {
     }
 }
 
-/// A source as the documents write it.
-pub fn reference(source: &Source) -> String {
-    let place = [source.repo.as_deref(), source.path.as_deref()].into_iter().flatten().collect::<Vec<_>>().join(" ");
-    let words = source.text.as_deref().map(|text| format!("\"{text}\""));
-    [Some(place), words, source.page.clone()]
-        .into_iter()
-        .flatten()
-        .filter(|part| !part.is_empty())
-        .collect::<Vec<_>>()
-        .join(": ")
+fn template(rule: &Rule) -> Template<'_> {
+    let Rule { id, title, area: category, alternatives, verify, remedy, sources, diagnosis: texts, .. } = rule;
+    let (severity, role, cause, why, impact) =
+        (rule.severity, Some(rule.role), &texts.cause, &texts.why, &texts.impact);
+    Template { id, title, category, severity, role, cause, why, impact, alternatives, verify, remedy, sources }
 }
 
 /// Is there a line that tells of a database server?

@@ -6,7 +6,7 @@
 pub mod assemble;
 pub mod blame;
 pub mod coverage;
-pub mod expected;
+pub mod diagnosis;
 pub mod fill;
 pub mod finding;
 pub mod folding;

@@ -1,15 +1,16 @@
 //! What the placeholders of a rule's texts stand for in one diagnosis: captures, names, facts of the nodes.
 
 use super::blame::Blamed;
+use super::diagnosis::Placeholders;
+use super::fill;
 use super::finding::Finding;
 use super::story::clean;
-use super::{expected, fill};
-use crate::document::{Alternative, CommandKind, Remedy, Verify, place_name};
+use crate::document::place_name;
 use crate::engine::cluster::facts;
 use crate::engine::cluster::identity::id::host_of;
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::whose::{NamesById, host_of_node, sought_host};
-use crate::rules::schema::{Blame, CaptureType, CommandClass, RunOn};
+use crate::rules::schema::{Blame, CaptureType, RunOn};
 use crate::rules::table::CompiledRule;
 
 /// The values for the placeholders of one diagnosis.
@@ -21,9 +22,8 @@ pub(super) struct Values<'a> {
     pub blamed: &'a Blamed,
 }
 
-impl Values<'_> {
-    /// A capture, a name, or a fact of the node on which the text is about to be used.
-    pub fn get(&self, name: &str, place: RunOn) -> Option<(String, CaptureType)> {
+impl Placeholders for Values<'_> {
+    fn get(&self, name: &str, place: RunOn) -> Option<(String, CaptureType)> {
         match name {
             "node" => Some((self.blamed.name.clone()?, CaptureType::Text)),
             "observer" => Some((self.observer().to_owned(), CaptureType::Node)),
@@ -35,6 +35,36 @@ impl Values<'_> {
         }
     }
 
+    /// A sentence of the rule. A node at fault that the logs don't name is a peer, if the sentence has no words for it.
+    fn say(&self, text: &str) -> String {
+        let text = text.replace("{node}", &format!("{{node|a peer of {}}}", self.observer()));
+        clean(&fill::sentence(&text, &|name| self.get(name, RunOn::This)))
+    }
+
+    fn place(&self, place: RunOn) -> String {
+        let blames_peer = self.compiled.rule.blame == Blame::Peer;
+        match place {
+            RunOn::This => clean(self.logs[self.finding.log].name()),
+            RunOn::Peer if blames_peer => clean(self.blamed.name.as_deref().unwrap_or(place_name(place))),
+            other => place_name(other).to_owned(),
+        }
+    }
+
+    fn nodes(&self, place: RunOn) -> Vec<String> {
+        let named = |name| self.get(name, RunOn::This).filter(|(_, kind)| *kind == CaptureType::Node);
+        let names = match place {
+            RunOn::This => Some(self.logs[self.finding.log].name().to_owned()),
+            RunOn::Peer if self.compiled.rule.blame == Blame::Peer => self.blamed.name.clone(),
+            RunOn::Peer => named("peer").map(|(name, _)| name),
+            RunOn::Donor => named("donor").map(|(name, _)| name),
+            RunOn::Joiner => named("joiner").map(|(name, _)| name),
+            RunOn::Every | RunOn::Client => None,
+        };
+        names.iter().flat_map(|names| names.split(", ")).map(clean).collect()
+    }
+}
+
+impl Values<'_> {
     /// The log of the node on which a command runs, where it was given.
     fn log_file(&self, place: RunOn) -> Option<String> {
         let logs = self.logs;
@@ -53,12 +83,6 @@ impl Values<'_> {
 
     fn observer(&self) -> &str {
         self.logs[self.finding.log].name()
-    }
-
-    /// A sentence of the rule. A node at fault that the logs don't name is a peer, if the sentence has no words for it.
-    pub fn say(&self, text: &str) -> String {
-        let text = text.replace("{node}", &format!("{{node|a peer of {}}}", self.observer()));
-        clean(&fill::sentence(&text, &|name| self.get(name, RunOn::This)))
     }
 
     /// Where the other node is: the one that the line or the blame names, else the first one that this node looks for.
@@ -105,69 +129,6 @@ impl Values<'_> {
             _ => self.finding.log,
         };
         Some((self.logs[log].facts.get(name)?.to_owned(), kind))
-    }
-
-    fn place(&self, place: RunOn) -> String {
-        let blames_peer = self.compiled.rule.blame == Blame::Peer;
-        match place {
-            RunOn::This => clean(self.logs[self.finding.log].name()),
-            RunOn::Peer if blames_peer => clean(self.blamed.name.as_deref().unwrap_or(place_name(place))),
-            other => place_name(other).to_owned(),
-        }
-    }
-
-    /// The nodes that a place stands for, where they are known.
-    fn nodes(&self, place: RunOn) -> Vec<String> {
-        let named = |name| self.get(name, RunOn::This).filter(|(_, kind)| *kind == CaptureType::Node);
-        let names = match place {
-            RunOn::This => Some(self.logs[self.finding.log].name().to_owned()),
-            RunOn::Peer if self.compiled.rule.blame == Blame::Peer => self.blamed.name.clone(),
-            RunOn::Peer => named("peer").map(|(name, _)| name),
-            RunOn::Donor => named("donor").map(|(name, _)| name),
-            RunOn::Joiner => named("joiner").map(|(name, _)| name),
-            RunOn::Every | RunOn::Client => None,
-        };
-        names.iter().flat_map(|names| names.split(", ")).map(clean).collect()
-    }
-
-    pub fn alternatives(&self) -> Vec<Alternative> {
-        let one = |alternative: &crate::rules::schema::Alternative| Alternative {
-            cause: self.say(&alternative.cause),
-            check: alternative
-                .check
-                .as_deref()
-                .map_or_else(String::new, |check| fill::command(check, &|name| self.get(name, alternative.on)).text),
-            on: self.place(alternative.on),
-        };
-        self.compiled.rule.alternatives.iter().map(one).collect()
-    }
-
-    pub fn verify(&self) -> Vec<Verify> {
-        let one = |verify: &crate::rules::schema::Verify| {
-            let run = fill::command(&verify.run, &|name| self.get(name, verify.on));
-            Verify {
-                kind: CommandKind::of(&verify.run),
-                run: run.text,
-                on: self.place(verify.on),
-                safe: verify.class == CommandClass::ReadOnly,
-                confirms: self.say(&verify.confirms),
-                refutes: self.say(&verify.refutes),
-                told_by: fill::told_by(&run.missing).to_owned(),
-                missing: run.missing,
-                answer: None,
-                expected: expected::expected(verify, self.nodes(verify.on), &|name| self.get(name, verify.on)),
-            }
-        };
-        self.compiled.rule.verify.iter().map(one).collect()
-    }
-
-    pub fn remedy(&self) -> Vec<Remedy> {
-        let one = |remedy: &crate::rules::schema::Remedy| Remedy {
-            step: self.say(&remedy.step),
-            risk: remedy.risk,
-            paste: String::new(),
-        };
-        self.compiled.rule.remedy.iter().map(one).collect()
     }
 }
 
