@@ -95,7 +95,12 @@ impl Placeholders for Finding {
     }
 
     fn say(&self, text: &str) -> String {
-        begun(clean(&fill::sentence(text, &|name| self.get(name, RunOn::This))))
+        let sentence = clean(&fill::sentence(text, &|name| self.get(name, RunOn::This)));
+        // A node without a name is "this node", which may begin a sentence.
+        match sentence.strip_prefix("this ").filter(|_| text.starts_with('{')) {
+            Some(rest) => format!("This {rest}"),
+            None => sentence,
+        }
     }
 
     fn place(&self, on: RunOn) -> String {
@@ -126,14 +131,6 @@ fn pasted(practice: &Practice, finding: &Finding, lookup: &Lookup<'_>) -> String
     let own = || practice.fix.lines().map(|line| filled(line, lookup)).collect();
     let lines: Vec<String> = if finding.fix.is_empty() { own() } else { finding.fix.clone() };
     lines.iter().map(|line| clean(line)).collect::<Vec<_>>().join("\n")
-}
-
-/// A node without a name is "this node", which may begin a sentence.
-fn begun(sentence: String) -> String {
-    match sentence.strip_prefix("this ") {
-        Some(rest) => format!("This {rest}"),
-        None => sentence,
-    }
 }
 
 /// Fills a line for an option file: values stand there as they are, and whole.
