@@ -2,6 +2,8 @@
 //!
 //! A rule that can't be read, or whose regex has no required literal, fails the build with file, line and caret.
 
+#![allow(clippy::disallowed_methods, reason = "the build reads files so that the library needs none")]
+
 use std::io::Write;
 use std::path::Path;
 use std::{env, fs};

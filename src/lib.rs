@@ -1,7 +1,7 @@
 //! Reads MariaDB Galera error logs and names the root cause.
 //!
-//! Nine rooms, from the ground up; each uses only those before it. `ARCHITECTURE.md` says what happens in which, and
-//! which invariant which test holds.
+//! Nine rooms, from the ground up; each uses only those before it. `ARCHITECTURE.md` says what happens in which.
+//! [`engine::Session`] is the front door.
 //!
 //! Without the feature `program` only what judges is left: no file, thread, clock or C library.
 
