@@ -10,12 +10,18 @@ use std::{env, fs};
 mod rules {
     #[path = "../src/rules/duration.rs"]
     pub mod duration;
+    #[path = "../src/rules/error.rs"]
+    pub mod error;
+    #[path = "../src/rules/folder.rs"]
+    pub mod folder;
     #[path = "../src/rules/frequency.rs"]
     pub mod frequency;
     #[path = "../src/rules/literal.rs"]
     pub mod literal;
     #[path = "../src/rules/nearest.rs"]
     pub mod nearest;
+    #[path = "../src/rules/pattern.rs"]
+    pub mod pattern;
     #[path = "../src/rules/read.rs"]
     pub mod read;
     #[path = "../src/rules/schema.rs"]
@@ -30,7 +36,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed=rules");
     println!("cargo::rerun-if-changed=samples/healthy");
     println!("cargo::rerun-if-changed=build.rs");
-    let shared = rules::read::shared_in(Path::new("rules"))?;
+    let shared = rules::folder::shared_in(Path::new("rules"))?;
     let pieces = rules::shared::Pieces::new(&shared)?;
     let mut healthy = Vec::new();
     add_logs(Path::new("samples/healthy"), &mut healthy)?;
@@ -41,8 +47,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     }
     let mut packed = Vec::new();
     let mut wrong = 0;
-    for path in rules::read::rule_files(Path::new("rules"))? {
-        match rules::read::read(&path, &known, &pieces) {
+    for path in rules::folder::rule_files(Path::new("rules"))? {
+        match rules::folder::read(&path, &known, &pieces) {
             Ok(rule) => packed.push(rule),
             Err(error) => {
                 wrong += 1;
@@ -81,8 +87,8 @@ fn add_harmless(folder: &Path, pieces: &rules::shared::Pieces<'_>, texts: &mut V
     const TIMES: usize = 40;
     let known = rules::frequency::Frequencies::default();
     // What can't be read is reported when it is read for good.
-    let files = rules::read::rule_files(folder).into_iter().flatten();
-    let readable = files.filter_map(|path| rules::read::read(&path, &known, pieces).ok());
+    let files = rules::folder::rule_files(folder).into_iter().flatten();
+    let readable = files.filter_map(|path| rules::folder::read(&path, &known, pieces).ok());
     for one in readable.filter(|one| one.rule.role == rules::schema::Role::Benign) {
         texts.extend(one.rule.examples.iter().map(|example| format!("{}\n", example.log).repeat(TIMES).into_bytes()));
     }

@@ -10,8 +10,8 @@ use super::{EXIT_QUIET, EXIT_TROUBLE, analyze, redact, terminal};
 use crate::engine::cluster::track;
 use crate::report::json;
 use crate::report::runbook::print as page;
-use crate::report::runbook::procedure::{Procedure, procedures};
 use crate::report::runbook::runbooks;
+use crate::rules::tables::{Procedure, procedures};
 
 /// Runs the command and gives the exit status.
 pub fn run(options: &Runbook) -> Result<u8> {

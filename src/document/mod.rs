@@ -4,7 +4,6 @@ pub mod expected;
 pub mod incident;
 pub mod printable;
 pub mod standing;
-pub mod step;
 pub mod story;
 
 use std::borrow::Cow;

@@ -1,6 +1,7 @@
 //! All judging: from lines and facts to a document.
 
 pub mod bootstrap;
+pub mod catalogue;
 pub mod check;
 pub mod cluster;
 pub mod diagnose;
@@ -9,3 +10,5 @@ pub mod follow;
 pub mod pipeline;
 pub mod scan;
 pub mod session;
+#[cfg(feature = "program")]
+pub mod trial;

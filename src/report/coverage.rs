@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use comfy_table::{CellAlignment, Table, presets};
 
 use crate::document::printable::printable;
-use crate::rules::catalogue::{Count, Coverage, Judged};
+use crate::engine::catalogue::{Count, Coverage, Judged};
 
 /// Writes the table and the unknown messages, or all of them where `all` asks for it.
 ///

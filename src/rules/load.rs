@@ -1,18 +1,19 @@
 //! Where rules come from: the embedded table, a user's folders, and a user's overrides of built-in rules.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
+use std::collections::BTreeSet;
 use std::io::Read as _;
 use std::ops::Range;
-use std::path::{Path, PathBuf};
+#[cfg(feature = "program")]
+use std::path::PathBuf;
 
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use super::frequency::Frequencies;
-use super::read::{Examples, LoadedRule, RuleError, excerpt, put_examples, put_prose, read, rule_files, shared_in};
-use super::schema::{Rule, Severity};
-use super::shared::{Pieces, SharedFile};
+use super::error::RuleError;
+#[cfg(feature = "program")]
+use super::folder::extend;
+use super::read::{Examples, LoadedRule, put_examples, put_prose};
+use super::schema::Rule;
+use super::shared::SharedFile;
 use super::table::{Subject, Table};
 
 /// The rule files of `rules/`, checked and packed by `build.rs`, without their prose and examples.
@@ -44,28 +45,14 @@ pub fn shared_files() -> Vec<SharedFile> {
     SHARED.iter().map(|(path, text)| SharedFile { path: path.into(), text: (*text).into() }).collect()
 }
 
-/// A user's changes of built-in rules: the file `overrides.toml` in a rules folder.
-#[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Overrides {
-    #[serde(default)]
-    rule: BTreeMap<String, Override>,
-}
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Override {
-    enabled: Option<bool>,
-    severity: Option<Severity>,
-}
-
 /// The embedded rules, then the user's folders in order: a rule with a known id replaces it,
 /// `overrides.toml` disables rules or changes their severity.
 ///
 /// # Errors
 /// A folder or file that can't be read, a rule file that is wrong, or two files of one folder with the same id.
+#[cfg(feature = "program")]
 pub fn load(folders: &[PathBuf]) -> Result<Vec<LoadedRule>, RuleError> {
-    extend(embedded()?, folders)
+    extend(embedded()?, shared_files(), folders)
 }
 
 /// The table of these rules without examples, and without the prose of the embedded ones: what a search needs.
@@ -73,11 +60,12 @@ pub fn load(folders: &[PathBuf]) -> Result<Vec<LoadedRule>, RuleError> {
 ///
 /// # Errors
 /// As [`load`].
+#[cfg(feature = "program")]
 pub fn table_for_search(folders: &[PathBuf]) -> Result<Table, RuleError> {
     if folders.is_empty() {
-        return postcard::from_bytes(TABLE).map_err(|error| RuleError::Embedded(error.to_string()));
+        return compiled();
     }
-    Table::new(extend(unpack(&unzipped(EMBEDDED)?)?, folders)?)
+    Table::new(extend(unpack(&unzipped(EMBEDDED)?)?, shared_files(), folders)?)
 }
 
 /// The built-in rules with all their prose, for who judges again and again.
@@ -85,7 +73,7 @@ pub fn table_for_search(folders: &[PathBuf]) -> Result<Table, RuleError> {
 /// # Errors
 /// The build was damaged.
 pub fn whole_table() -> Result<Table, RuleError> {
-    let mut table = table_for_search(&[])?;
+    let mut table = compiled()?;
     let all = (0..table.rules.len()).collect();
     add_prose(&mut table, &all)?;
     Ok(table)
@@ -103,35 +91,6 @@ pub fn add_prose(table: &mut Table, subjects: &BTreeSet<Subject>) -> Result<(), 
     Ok(())
 }
 
-/// The embedded rules come in order of their ids.
-fn extend(embedded: Vec<LoadedRule>, folders: &[PathBuf]) -> Result<Vec<LoadedRule>, RuleError> {
-    let mut rules: BTreeMap<String, LoadedRule> =
-        embedded.into_iter().map(|rule| (rule.rule.id.clone(), rule)).collect();
-    let mut shared = shared_files();
-    for folder in folders {
-        shared.extend(shared_in(folder)?);
-        let pieces = Pieces::new(&shared)?;
-        let mut overrides = Vec::new();
-        let mut own: BTreeMap<String, PathBuf> = BTreeMap::new();
-        for path in rule_files(folder)? {
-            if path.file_name().is_some_and(|name| name == "overrides.toml") {
-                overrides.push(path);
-            } else {
-                let rule = read(&path, &Frequencies::default(), &pieces)?;
-                if let Some(other) = own.insert(rule.rule.id.clone(), path.clone()) {
-                    let problem = format!("the id '{}' is that of {}, too", rule.rule.id, other.display());
-                    return Err(RuleError::Wrong { path, problem });
-                }
-                rules.insert(rule.rule.id.clone(), rule);
-            }
-        }
-        for path in overrides {
-            apply_overrides(&mut rules, &path)?;
-        }
-    }
-    Ok(rules.into_values().collect())
-}
-
 /// The rules that are built in.
 ///
 /// # Errors
@@ -144,6 +103,10 @@ pub fn embedded() -> Result<Vec<LoadedRule>, RuleError> {
         put_examples(&mut rule.rule, examples);
     }
     Ok(rules)
+}
+
+fn compiled() -> Result<Table, RuleError> {
+    postcard::from_bytes(TABLE).map_err(|error| RuleError::Embedded(error.to_string()))
 }
 
 fn read_prose(rule: &mut Rule, place: Option<Range<usize>>) -> Result<(), RuleError> {
@@ -161,24 +124,6 @@ fn unzipped(packed: &[u8]) -> Result<Vec<u8>, RuleError> {
 
 fn unpack<T: DeserializeOwned>(packed: &[u8]) -> Result<T, RuleError> {
     serde_json::from_slice(packed).map_err(|error| RuleError::Embedded(error.to_string()))
-}
-
-fn apply_overrides(rules: &mut BTreeMap<String, LoadedRule>, path: &Path) -> Result<(), RuleError> {
-    let text = fs::read_to_string(path).map_err(|source| RuleError::Unreadable { path: path.to_path_buf(), source })?;
-    let wrong = |problem| RuleError::Wrong { path: path.to_path_buf(), problem };
-    let overrides: Overrides = toml::from_str(&text).map_err(|error| wrong(error.to_string()))?;
-    for (id, change) in overrides.rule {
-        let Some(found) = rules.get_mut(&id) else {
-            return Err(wrong(format!("there is no rule '{id}'{}", excerpt(&text, &id))));
-        };
-        if let Some(severity) = change.severity {
-            found.rule.severity = severity;
-        }
-        if change.enabled == Some(false) {
-            rules.remove(&id);
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]

@@ -1,19 +1,23 @@
 //! Rules as data: their shape, where they come from, the checks on them, and the table the scanner works with.
 //!
-//! Knows nothing of logs, except for [`lint`], which tries rules on them; with `source` it is the only part that opens
-//! files.
+//! Rules are read and checked here, and tried on logs in `engine::trial`.
 
-pub mod catalogue;
 pub mod claim;
 pub mod command;
 pub mod duration;
+pub mod error;
+#[cfg(feature = "program")]
+pub mod folder;
 pub mod frequency;
 #[cfg(feature = "program")]
 pub mod lint;
 pub mod literal;
 pub mod load;
 pub mod nearest;
+pub mod pattern;
+pub mod placeholder;
 pub mod read;
 pub mod schema;
 pub mod shared;
 pub mod table;
+pub mod tables;

@@ -2,17 +2,17 @@
 //!
 //! Shared with `build.rs`, so it knows nothing of the embedded rules.
 
-use std::fs;
 use std::ops::Range;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use toml::de::DeTable;
 
+use super::error::{RuleError, excerpt, excerpt_at};
 use super::frequency::Frequencies;
 use super::literal::{self, Sought};
 use super::schema::{Alternative, Applies, CounterExample, Example, Match, Remedy, Rule, Source, Texts, Verify};
-use super::shared::{self, Pieces, SharedFile};
+use super::shared::Pieces;
 
 /// A rule with what the loader found out about it.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -70,72 +70,10 @@ pub fn put_examples(rule: &mut Rule, examples: Examples) {
     (rule.examples, rule.counter_examples, rule.unlike) = examples;
 }
 
-/// What is wrong with a rule file; the text names file, line and column where it can.
-#[derive(Debug, thiserror::Error)]
-pub enum RuleError {
-    #[error("cannot read {path}: {source}\n  give a folder with rule files (*.toml) that this user may read", path = .path.display())]
-    Unreadable { path: PathBuf, source: std::io::Error },
-    #[error("{file}: {problem}", file = .path.display())]
-    Wrong { path: PathBuf, problem: String },
-    #[error("the embedded rules can't be read: {0}; build the tool again")]
-    Embedded(String),
-}
-
-/// The rule files below a folder, in order of their paths; files of shared pieces are none.
+/// Reads the text of one rule file.
 ///
 /// # Errors
-/// The folder can't be read.
-pub fn rule_files(folder: &Path) -> Result<Vec<PathBuf>, RuleError> {
-    let unreadable = |source| RuleError::Unreadable { path: folder.to_path_buf(), source };
-    let mut found = Vec::new();
-    for entry in fs::read_dir(folder).map_err(unreadable)? {
-        let path = entry.map_err(unreadable)?.path();
-        if path.is_dir() {
-            found.extend(rule_files(&path)?);
-        } else if path.extension().is_some_and(|extension| extension == "toml") && !shared::is_shared(&path) {
-            found.push(path);
-        }
-    }
-    found.sort();
-    Ok(found)
-}
-
-/// The files of pieces in a folder of rules; none where it has no folder for them.
-///
-/// # Errors
-/// The folder or a file can't be read.
-pub fn shared_in(rules: &Path) -> Result<Vec<SharedFile>, RuleError> {
-    let folder = rules.join(shared::FOLDER);
-    if !folder.is_dir() {
-        return Ok(Vec::new());
-    }
-    let unreadable = |path: &Path, source| RuleError::Unreadable { path: path.to_path_buf(), source };
-    let entries = fs::read_dir(&folder).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    let mut paths: Vec<PathBuf> =
-        entries.map_err(|error| unreadable(&folder, error))?.iter().map(fs::DirEntry::path).collect();
-    paths.retain(|path| shared::is_shared(path) && path.extension().is_some_and(|extension| extension == "toml"));
-    paths.sort();
-    let read = |path: PathBuf| match fs::read_to_string(&path) {
-        Ok(text) => Ok(SharedFile { path, text: text.into() }),
-        Err(error) => Err(unreadable(&path, error)),
-    };
-    paths.into_iter().map(read).collect()
-}
-
-/// Reads one rule file.
-///
-/// # Errors
-/// The file can't be read, is no TOML, has an unknown or missing key, names a piece that does not exist, or its regex has
-/// no required literal.
-pub fn read(path: &Path, known: &Frequencies, pieces: &Pieces<'_>) -> Result<LoadedRule, RuleError> {
-    let text = fs::read_to_string(path).map_err(|source| RuleError::Unreadable { path: path.to_path_buf(), source })?;
-    from_text(&text, path, known, pieces)
-}
-
-/// As [`read`], from the file's text.
-///
-/// # Errors
-/// As [`read`].
+/// It is no TOML, has an unknown or missing key, names a piece that does not exist, or its regex has no required literal.
 pub fn from_text(text: &str, path: &Path, known: &Frequencies, pieces: &Pieces<'_>) -> Result<LoadedRule, RuleError> {
     let wrong = |problem| RuleError::Wrong { path: path.to_path_buf(), problem };
     let rule = in_full(text, path, pieces).map_err(wrong)?;
@@ -146,6 +84,11 @@ pub fn from_text(text: &str, path: &Path, known: &Frequencies, pieces: &Pieces<'
             wrong(format!("match {}: {problem}{}", index + 1, excerpt(text, needle)))
         })?;
         sought.push(found);
+    }
+    let conditions = rule.require.iter().chain(&rule.evidence).map(|one| &one.fields);
+    let wanted = rule.matches.iter().map(|one| &one.fields).chain(conditions).flat_map(|fields| fields.values());
+    for regex in wanted.filter_map(|wanted| wanted.strip_prefix('~')) {
+        literal::parse(regex).map_err(|problem| wrong(format!("where: {problem}{}", excerpt(text, regex))))?;
     }
     Ok(LoadedRule { rule, file: path.display().to_string(), sought, prose_left: None })
 }
@@ -183,18 +126,4 @@ fn match_literals(one: &Match, known: &Frequencies) -> Result<Sought, String> {
         (true, None, Some(_)) => Ok(Sought::default()),
         _ => Err("exactly one of text, texts, regex and event is needed".to_owned()),
     }
-}
-
-/// The line of a file that has `needle`, with line number, column and a caret; empty when it isn't there.
-pub fn excerpt(text: &str, needle: &str) -> String {
-    text.find(needle).map_or_else(String::new, |at| excerpt_at(text, at))
-}
-
-/// As [`excerpt`], for the byte at `at`.
-pub fn excerpt_at(text: &str, at: usize) -> String {
-    let line_start = text[..at].rfind('\n').map_or(0, |newline| newline + 1);
-    let number = text[..at].matches('\n').count() + 1;
-    let column = text[line_start..at].chars().count() + 1;
-    let line = text[line_start..].lines().next().unwrap_or_default();
-    format!("\n  line {number}, column {column}\n  {line}\n  {caret:>column$}", caret = "^")
 }

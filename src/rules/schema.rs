@@ -167,7 +167,8 @@ pub struct Match {
     /// The kind of a typed event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub event: Option<String>,
-    /// Conditions on the event's fields: `value`, `a|b`, `!value`, `*` (present), `>=5`, `<5`.
+    /// Conditions on the event's fields: `value`, `a|b`, `!value`, `*` (present), `>=5`, `<5`, `~regex`. Named groups of
+    /// such expressions are the captures; without any, the fields are.
     #[serde(default, rename = "where", skip_serializing_if = "BTreeMap::is_empty")]
     pub fields: BTreeMap<String, String>,
     /// Levels that the line may have; empty: any.

@@ -12,8 +12,8 @@ use std::path::{Path, PathBuf};
 use toml::Spanned;
 use toml::de::{DeArray, DeTable, DeValue};
 
+use super::error::RuleError;
 use super::nearest::hint;
-use super::read::{RuleError, excerpt_at};
 
 /// The folder of shared pieces in a folder of rules.
 pub const FOLDER: &str = "shared";
@@ -179,13 +179,6 @@ impl<'t> Pieces<'t> {
             let hint = hint(text_of(name), known.into_iter().flat_map(BTreeMap::keys).map(String::as_str));
             problem(name, format!("{FOLDER}/{kind}.toml has no '{}'{hint}", text_of(name)))
         })
-    }
-}
-
-impl SharedFile {
-    /// The line of a piece, with a caret.
-    pub fn excerpt(&self, piece: &Piece<'_>) -> String {
-        excerpt_at(&self.text, piece.span.start)
     }
 }
 

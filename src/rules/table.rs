@@ -5,14 +5,14 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ops::Range;
-use std::sync::OnceLock;
 
-use regex::bytes::{Regex, RegexBuilder};
 use serde::{Deserialize, Serialize};
 
 use super::duration;
+use super::error::RuleError;
 use super::literal::Sought;
-use super::read::{LoadedRule, RuleError};
+use super::pattern::{LazyRegex, Wanted};
+use super::read::LoadedRule;
 use super::schema::{Condition, Explains, Match, Relation, Role, Rule, Threshold, When};
 
 /// Index of a subject: rules first (same index as in [`Table::rules`]), then hidden event conditions.
@@ -104,39 +104,12 @@ pub enum Matcher {
     Regex(LazyRegex),
 }
 
-/// A regex compiled at its first candidate: a log touches few rules.
-#[derive(Debug, Deserialize, Serialize)]
-pub struct LazyRegex {
-    pub source: String,
-    #[serde(skip)]
-    compiled: OnceLock<Option<Regex>>,
-}
-
-impl LazyRegex {
-    pub fn new(source: &str) -> Self {
-        Self { source: source.to_owned(), compiled: OnceLock::new() }
-    }
-
-    /// The compiled expression; `None` when it is over the size limit, which `rules lint` reports.
-    pub fn get(&self) -> Option<&Regex> {
-        self.compiled.get_or_init(|| compile(&self.source).ok()).as_ref()
-    }
-}
-
-/// Compiles a rule's regex: bytes, no Unicode tables, limited size.
-///
-/// # Errors
-/// The expression is wrong or too big.
-pub fn compile(source: &str) -> Result<Regex, regex::Error> {
-    RegexBuilder::new(source).unicode(false).size_limit(1 << 20).build()
-}
-
 /// An event condition: kind and field values.
 #[derive(Debug, Deserialize, Serialize)]
 pub struct EventSignal {
     pub subject: Subject,
     pub kind: String,
-    pub fields: BTreeMap<String, String>,
+    pub fields: Vec<(String, Wanted)>,
     pub levels: Vec<String>,
 }
 
@@ -147,7 +120,7 @@ impl Table {
     /// A duration that can't be read.
     pub fn new(loaded: Vec<LoadedRule>) -> Result<Self, RuleError> {
         let (names, groups) = Names::new(&loaded);
-        let mut hidden = Hidden { next: loaded.len(), events: Vec::new(), groups };
+        let mut hidden = Hidden { next: loaded.len(), known: HashMap::new(), events: Vec::new(), groups };
         let mut rules = Vec::with_capacity(loaded.len());
         let mut sought = Vec::with_capacity(loaded.len());
         for one in loaded {
@@ -191,7 +164,7 @@ impl Table {
             let matcher = match (regex, event) {
                 (Some(regex), _) => Matcher::Regex(LazyRegex::new(&regex)),
                 (None, Some(kind)) => {
-                    self.events.push(EventSignal { subject, kind, fields, levels });
+                    self.events.push(EventSignal { subject, kind, fields: wanted(&fields), levels });
                     continue;
                 }
                 (None, None) => {
@@ -274,6 +247,8 @@ impl Names {
 /// Event conditions that are no rule's match.
 struct Hidden {
     next: Subject,
+    /// By kind and `where`.
+    known: HashMap<(String, BTreeMap<String, String>), Subject>,
     events: Vec<EventSignal>,
     groups: Vec<Vec<Subject>>,
 }
@@ -286,14 +261,18 @@ impl Hidden {
     }
 
     fn subject(&mut self, kind: &str, fields: &BTreeMap<String, String>) -> Subject {
-        if let Some(same) = self.events.iter().find(|event| event.kind == kind && &event.fields == fields) {
-            return same.subject;
+        let subject = *self.known.entry((kind.to_owned(), fields.clone())).or_insert(self.next);
+        if subject != self.next {
+            return subject;
         }
-        let subject = self.next;
         self.next += 1;
-        self.events.push(EventSignal { subject, kind: kind.to_owned(), fields: fields.clone(), levels: Vec::new() });
+        self.events.push(EventSignal { subject, kind: kind.to_owned(), fields: wanted(fields), levels: Vec::new() });
         subject
     }
+}
+
+fn wanted(fields: &BTreeMap<String, String>) -> Vec<(String, Wanted)> {
+    fields.iter().map(|(name, text)| (name.clone(), Wanted::new(text))).collect()
 }
 
 fn compile_rule(rule: Rule, file: String, names: &Names, hidden: &mut Hidden) -> Result<CompiledRule, RuleError> {

@@ -7,18 +7,11 @@ use std::path::{Path, PathBuf};
 /// The rooms, from the ground up.
 const ORDER: [&str; 9] = ["log", "node", "input", "rules", "document", "engine", "machine", "report", "cli"];
 
-/// Uses against the order: path of the file (or the folder), room used, and why that is right.
-const UPWARD: [(&str, &str, &str); 3] = [
-    ("rules/lint", "document", "checks of rules run the real engine on the rules' examples"),
-    ("rules/lint", "engine", "the same"),
-    ("rules/catalogue", "engine", "tries the real scanner on messages of a catalogue"),
-];
-
 /// What is pure: text in, data out.
 const PURE: [&str; 12] = [
     "log",
     "node",
-    "rules/catalogue",
+    "engine/catalogue",
     "document",
     "engine/scan",
     "engine/cluster",
@@ -45,7 +38,7 @@ const OUTSIDE: [&str; 10] = [
 ];
 
 /// Who opens files: logs, rules, and what a diagnosis is held against.
-const OPENS_FILES: [&str; 6] = ["input", "rules/read.rs", "rules/load.rs", "rules/lint", "machine/probe", "cli"];
+const OPENS_FILES: [&str; 4] = ["input", "rules/folder.rs", "machine/probe", "cli"];
 
 /// Who reads the environment, the arguments and the clock.
 const KNOWS_THE_WORLD: [&str; 2] = ["cli", "machine/probe"];
@@ -130,7 +123,6 @@ fn uses(code: &str) -> Vec<&str> {
 fn each_room_uses_only_those_below_it() {
     let place = |name: &str| ORDER.iter().position(|part| *part == name);
     let mut wrong = Vec::new();
-    let mut needed = [false; UPWARD.len()];
     for source in sources() {
         let Some(own) = place(part(&source.path)) else { continue };
         for used in uses(&source.code) {
@@ -138,19 +130,12 @@ fn each_room_uses_only_those_below_it() {
                 wrong.push(format!("{}: crate::{used} is no room that is known here", source.path));
                 continue;
             };
-            if other <= own {
-                continue;
-            }
-            match UPWARD.iter().position(|(file, part, _)| is_below(&source.path, file) && *part == used) {
-                Some(exception) => needed[exception] = true,
-                None => wrong.push(format!("{}: {} must not use {used}", source.path, ORDER[own])),
+            if other > own {
+                wrong.push(format!("{}: {} must not use {used}", source.path, ORDER[own]));
             }
         }
     }
     assert_eq!(wrong, Vec::<String>::new());
-    for ((file, used, _), needed) in UPWARD.iter().zip(needed) {
-        assert!(needed, "{file} does not use {used} any more: take the exception away");
-    }
 }
 
 #[test]

@@ -411,7 +411,7 @@ proptest! {
         let wishes = Wishes { downtime: Some(3600.0), write_rate: Some(1e5) };
         let nodes = [Node::new(Some("a"), found.clone(), None), Node::new(Some("b"), found, Some("10.11"))];
         for finding in nodes.iter().flat_map(|node| findings(node, wishes)) {
-            let known = galera_rca::engine::check::practice::practice(finding.practice);
+            let known = galera_rca::rules::tables::practice(finding.practice);
             prop_assert!(known.is_some(), "{} is a practice", finding.practice);
         }
         galera_rca::engine::check::cluster::findings(&nodes);

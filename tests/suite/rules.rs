@@ -1,14 +1,16 @@
 //! The rule table and the checks on it: the built-in rules are clean, and each kind of mistake is found where it is.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use assert_cmd::Command;
+use galera_rca::engine::trial;
+use galera_rca::rules::folder::read;
 use galera_rca::rules::frequency::Frequencies;
 use galera_rca::rules::lint::{self, Remark};
 use galera_rca::rules::load;
-use galera_rca::rules::read::{LoadedRule, read};
+use galera_rca::rules::read::LoadedRule;
 use galera_rca::rules::schema::{Rule, Severity};
 use galera_rca::rules::shared::Pieces;
 use tempfile::TempDir;
@@ -138,7 +140,7 @@ impl Folder {
     }
 
     fn remarks(&self) -> Vec<Remark> {
-        lint::lint(self.own_rules(), None).expect("a lint")
+        trial::lint(self.own_rules(), None).expect("a lint")
     }
 }
 
@@ -152,13 +154,19 @@ fn embedded() -> Vec<LoadedRule> {
 
 #[test]
 fn the_built_in_rules_have_no_remarks() {
-    let remarks = lint::lint(embedded(), None).expect("a lint");
+    let remarks = trial::lint(embedded(), None).expect("a lint");
+    assert!(remarks.is_empty(), "{}", shown(&remarks));
+}
+
+#[test]
+fn the_tables_have_no_remarks() {
+    let remarks = lint::of_tables(&embedded());
     assert!(remarks.is_empty(), "{}", shown(&remarks));
 }
 
 #[test]
 fn healthy_samples_are_quiet() {
-    let remarks = lint::lint(embedded(), Some(Path::new("samples/healthy"))).expect("a lint");
+    let remarks = trial::lint(embedded(), Some(Path::new("samples/healthy"))).expect("a lint");
     assert!(remarks.is_empty(), "{}", shown(&remarks));
 }
 
@@ -167,7 +175,7 @@ fn each_example_counts_once() {
     let rules = embedded();
     let count: usize =
         rules.iter().map(|one| one.rule.examples.len() + one.rule.counter_examples.len() + one.rule.unlike.len()).sum();
-    let tested = lint::examples(rules, &[]).expect("a test");
+    let tested = trial::examples(rules, &[]).expect("a test");
     assert_eq!(tested.passed, count, "{}", shown(&tested.failed));
 }
 
@@ -235,6 +243,9 @@ const MISTAKES: &[Mistake] = &[
     ("event  = \"shift\"", "event = \"shft\"", "no event 'shft'; the nearest is 'shift'", "\"shft\""),
     ("{ to = \"SYNCED\" }", "{ too = \"SYNCED\" }", "has no field 'too'; the nearest is 'to'", "\"SYNCED\""),
     ("{ to = \"SYNCED\" }", "{ seqno = \">=many\" }", "no number", "\">=many\""),
+    ("\"SYNCED\"", "'(?:SYNCED)'", "a regex begins with ~", "'(?:SYNCED)'"),
+    ("\"SYNCED\"", "'~(?<state>S)'", "only a [[match]] captures", "(?<state>"),
+    ("\"SYNCED\"", "'~\\w{9999}{9999}'", "can't be compiled", "'~"),
     // references
     (
         "rule   = \"own-symptom\"",
@@ -334,6 +345,7 @@ const REFUSED: &[(&str, &str, &str)] = &[
         "no literal that is in every line",
     ),
     ("'''frobnicator (?<path>", "'''frobnicator ((?<path>", "the regex is wrong"),
+    ("\"SYNCED\"", "'~(SYNCED'", "where: the regex is wrong"),
     ("[captures]", "text = 'frobnicator'\n[captures]", "exactly one of text, texts, regex and event"),
 ];
 
@@ -382,6 +394,52 @@ fn an_event_alone_needs_a_condition_or_an_example() {
 }
 
 #[test]
+fn where_matches_and_captures_inside_a_field_however_the_line_was_pasted() {
+    let vote = "Member 2(db3) initiates vote on ab4561a0-e7d9-11f1-b1f2-4f1a549f113b:21,d4a8:  No frob 'x', Error_co";
+    let remarks = |line: &str, cause: &str| {
+        let text = SYMPTOM
+            .replace("text = 'nothing frobnicates any more'", "use = 'vote'\nwhere.error = \"~^No frob '(?<frob>.)'\"")
+            .replace("Nothing frobnicates on {node}", cause)
+            .replace("all frobnicates", &vote.replace("No frob", "Said: No frob"))
+            .replace(
+                "2026-11-24  8:15:52 0 [Warning] WSREP: nothing frobnicates any more",
+                &format!("{line}'''\ncaptures = {{ member = 'db3', seqno = '21', frob = 'x' }}\nfrom = '''made"),
+            );
+        shown(&Folder::new(&[("own/own-symptom.toml", &text)]).remarks())
+    };
+    for head in ["2026-11-24  8:15:52 0 [Note] WSREP: ", "52 0 [Note] WSREP: ", ""] {
+        assert_eq!(remarks(&format!("{head}{vote}"), "{member} lacks {frob}"), "");
+    }
+    assert_eq!(remarks(&vote.replace("e7d9-11f1-b1f2-4f1a549f113b", "xxx"), "{frob}"), "");
+    assert!(remarks(vote, "{hash}").contains("neither a capture nor a fact"));
+    assert!(remarks(&vote.replace("'x'", "'y'"), "{frob}").contains("other captures: frob = \"y\""));
+}
+
+/// Of all text in rules and shared pieces, what is in lines over 20 characters that stand in another file, too; each
+/// copy counts, and so do lines that name a piece. Before there were pieces it was 24.6 %.
+#[test]
+fn rules_grow_by_data_not_by_copies() {
+    let rules = embedded().into_iter().map(|one| fs::read_to_string(one.file).expect("a rule"));
+    let texts: Vec<String> = rules.chain(load::shared_files().into_iter().map(|file| file.text.into())).collect();
+    let mut files: BTreeMap<&str, usize> = BTreeMap::new();
+    for line in texts.iter().flat_map(|text| text.lines().map(str::trim).collect::<BTreeSet<_>>()) {
+        *files.entry(line).or_default() += 1;
+    }
+    let lines = || texts.iter().flat_map(|text| text.lines().map(str::trim));
+    let all: usize = lines().map(|line| line.len() + 1).sum();
+    let copied: usize = lines().filter(|line| line.len() > 20 && files[line] > 1).map(str::len).sum();
+    assert!(copied * 100 <= all * 8, "{copied} of {all} bytes are copies: give them a name in rules/shared");
+}
+
+#[test]
+fn id_and_area_stand_in_the_path_only() {
+    for one in embedded() {
+        let file: toml::Table = fs::read_to_string(&one.file).expect("a rule").parse().expect("TOML");
+        assert!(!file.contains_key("id") && !file.contains_key("area"), "{}", one.file);
+    }
+}
+
+#[test]
 fn a_rule_that_fires_on_healthy_logs_is_told() {
     let text = SYMPTOM
         .replace("own-symptom", "own-cause")
@@ -389,7 +447,7 @@ fn a_rule_that_fires_on_healthy_logs_is_told() {
         .replace("\"warning\"", "\"error\"")
         .replace("nothing frobnicates any more", "Synchronized with group, ready for connections");
     let folder = Folder::new(&[("own/own-cause.toml", &text)]);
-    let remarks = lint::lint(folder.own_rules(), Some(Path::new("samples/healthy"))).expect("a lint");
+    let remarks = trial::lint(folder.own_rules(), Some(Path::new("samples/healthy"))).expect("a lint");
     assert!(shown(&remarks).contains("fires on the healthy logs"), "{}", shown(&remarks));
 }
 
@@ -437,13 +495,13 @@ fn one_folder_has_each_id_once() {
 #[test]
 fn every_rule_file_is_built_in() {
     let mut files = BTreeSet::new();
-    // Pieces of text that rules share are built in with them.
+    // Pieces of text that rules share, and the tables, are built in with them.
     let shared = Path::new("rules/shared");
     let mut folders = vec![PathBuf::from("rules")];
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(folder).expect("a folder") {
             let path = entry.expect("an entry").path();
-            if path == shared {
+            if path == shared || path == Path::new("rules/tables") {
                 continue;
             } else if path.is_dir() {
                 folders.push(path);

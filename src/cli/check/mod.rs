@@ -15,12 +15,12 @@ use super::{EXIT_QUIET, redact};
 use crate::document::printable::printable;
 use crate::document::{Document, Input, MissingEvidence, Tool};
 use crate::engine::check::configuration::Wishes;
-use crate::engine::check::practice::practices;
 use crate::engine::check::status::Circumstances;
 use crate::engine::check::{self, Finding, Node};
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::track;
 use crate::machine::probe::program;
+use crate::rules::tables::practices;
 use inputs::{Given, Inputs};
 
 /// Runs the checks and gives the exit status.

@@ -7,9 +7,9 @@ use anyhow::{Context, Result, bail};
 
 use super::super::arguments::{RulesCoverage, TextOrJson};
 use super::super::{EXIT_QUIET, EXIT_TROUBLE, terminal};
+use crate::engine::catalogue::{self, Catalogue, Message};
 use crate::engine::scan::scanner::Scanner;
 use crate::report;
-use crate::rules::catalogue::{self, Catalogue, Message};
 
 /// Reads the catalogue, judges it and prints; lines that can't be read cost the exit status, not the result.
 pub fn run(out: &mut impl Write, options: &RulesCoverage) -> Result<u8> {

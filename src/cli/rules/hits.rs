@@ -14,7 +14,7 @@ use crate::engine::cluster::track;
 use crate::engine::pipeline::{self, Settings};
 use crate::engine::scan::scanner::Scanner;
 use crate::input::{InputProblem, discover};
-use crate::rules::lint;
+use crate::rules::folder;
 use crate::rules::schema::Rule;
 use crate::rules::table::{Subject, Table};
 
@@ -24,7 +24,7 @@ pub fn run(out: &mut impl Write, options: &RulesHits) -> Result<u8> {
     let mut hit = BTreeSet::new();
     let mut all_read = true;
     for input in &options.inputs {
-        let cases = if input.is_dir() { lint::cases(input)? } else { vec![input.clone()] };
+        let cases = if input.is_dir() { folder::cases(input)? } else { vec![input.clone()] };
         for case in cases {
             all_read &= collect(&scanner, case, &mut hit);
         }

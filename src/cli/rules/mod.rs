@@ -13,8 +13,8 @@ use super::arguments::{Rules, RulesCommand, RulesFolders, SchemaOf};
 use super::{EXIT_FOUND, EXIT_QUIET};
 use crate::document::Document;
 use crate::document::printable::printable;
-use crate::engine::check::practice::practice;
 use crate::engine::follow;
+use crate::engine::trial;
 use crate::log::parse::event::Event;
 use crate::rules::lint;
 use crate::rules::load;
@@ -22,6 +22,7 @@ use crate::rules::nearest::nearest_few;
 use crate::rules::read::LoadedRule;
 use crate::rules::schema::{Role, of_files};
 use crate::rules::table::{Matcher, Signal, Table};
+use crate::rules::tables::practice;
 
 /// The compiled rules: built in, the user's own from the configuration folder, those of `--rules`.
 pub fn table(folders: &RulesFolders) -> Result<Table> {
@@ -63,7 +64,10 @@ pub fn run(options: &Rules) -> Result<u8> {
     let status = match &options.command {
         RulesCommand::List { rules, area } => list(&mut out, &loaded(rules)?, area.as_deref())?,
         RulesCommand::Show { id, rules } => show(&mut out, &loaded(rules)?, id)?,
-        RulesCommand::Lint { rules, healthy } => remarks(&mut out, &lint::lint(loaded(rules)?, healthy.as_deref())?)?,
+        RulesCommand::Lint { rules, healthy } => {
+            let of_rules = trial::lint(loaded(rules)?, healthy.as_deref())?;
+            remarks(&mut out, &[of_rules, lint::of_tables(&load::embedded()?)].concat())?
+        }
         RulesCommand::Test { ids, rules } => test(&mut out, loaded(rules)?, ids)?,
         RulesCommand::Export { rules, without_benign } => export(&mut out, &table(rules)?, *without_benign)?,
         RulesCommand::Coverage(options) => coverage::run(&mut out, options)?,
@@ -121,7 +125,7 @@ fn test(out: &mut impl Write, rules: Vec<LoadedRule>, ids: &[String]) -> Result<
         }
     }
     let count = if ids.is_empty() { rules.len() } else { ids.iter().collect::<BTreeSet<_>>().len() };
-    let lint::Tested { passed, failed } = lint::examples(rules, ids)?;
+    let trial::Tested { passed, failed } = trial::examples(rules, ids)?;
     for remark in &failed {
         writeln!(out, "{}", printable_lines(&format!("{}: {}", remark.file, remark.text)))?;
     }

@@ -7,7 +7,7 @@ use super::sides::Side;
 use super::steps::{comparison, recovery, way};
 use super::{Evidence, NO_HISTORY, Node, Position};
 use crate::document::short_time;
-use crate::document::step::Step;
+use crate::rules::tables::Step;
 
 /// The name of this contract.
 pub const SCHEMA: &str = "galera-rca/bootstrap/1";

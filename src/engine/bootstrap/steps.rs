@@ -4,9 +4,9 @@
 use super::sides::Side;
 use super::{Evidence, Node};
 use crate::document::printable::printable;
-use crate::document::step::{Stage, Step};
 use crate::engine::diagnose::quote::{quoted, shell_word};
 use crate::rules::schema::{CaptureType, Risk};
+use crate::rules::tables::{Stage, Step};
 
 /// Prints the data directory of a node whose log does not name it.
 const ASKED: &str = "mariadbd --help --verbose 2>/dev/null | awk '$1 == \"datadir\" {print $2}'";

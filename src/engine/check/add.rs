@@ -4,12 +4,13 @@
 use std::cmp::Ordering;
 
 use super::finding::{Finding, Proof};
-use super::practice::{Practice, practice};
 use crate::document::printable::printable;
 use crate::document::{Diagnosis, Document, Evidence, EvidenceRole, Explained, Remedy, Verify, place_name};
 use crate::engine::diagnose::assemble::reference;
-use crate::engine::diagnose::fill::{self, Lookup, Piece};
+use crate::engine::diagnose::fill::{self, Lookup};
+use crate::rules::placeholder::{Piece, pieces};
 use crate::rules::schema::{CaptureType, CommandClass, Place, Severity};
+use crate::rules::tables::{Practice, practice};
 
 /// Lines shown per finding.
 const MOST_EVIDENCE: usize = 16;
@@ -159,7 +160,7 @@ fn begun(sentence: String) -> String {
 
 /// Fills a line for an option file: values stand there as they are, and whole.
 fn filled(template: &str, lookup: &Lookup<'_>) -> String {
-    let filled = fill::pieces(template).into_iter().map(|piece| match piece {
+    let filled = pieces(template).into_iter().map(|piece| match piece {
         Piece::Text(text) => text.to_owned(),
         Piece::Hole { name, otherwise, .. } => match lookup(name) {
             Some((value, _)) => value,

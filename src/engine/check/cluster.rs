@@ -6,9 +6,9 @@ use super::configuration::transfer::Encryption;
 use super::finding::Finding;
 use super::node::Node;
 use crate::node::configuration::Setting;
-use crate::node::configuration::options::{Same, known};
 use crate::node::configuration::server::switch;
 use crate::node::configuration::value::{self, size};
+use crate::rules::tables::{Same, known_options};
 
 /// Variables of the server, with their defaults, that a full copy or replication takes to be the same everywhere.
 const SAME: [(&str, &str); 5] = [
@@ -87,7 +87,7 @@ fn copies(nodes: &[&Node]) -> Option<Finding> {
 }
 
 fn provider_options(nodes: &[&Node]) -> Vec<Finding> {
-    let compared = known().iter().filter_map(|(key, known)| Some((key, known, known.same?)));
+    let compared = known_options().iter().filter_map(|(key, known)| Some((key, known, known.same?)));
     let found = compared.filter_map(|(key, known, same)| {
         let practice = if same == Same::Must { "provider-option-must-be-same" } else { "provider-option-differs" };
         let default = known.default.as_deref().unwrap_or("its default");

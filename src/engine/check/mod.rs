@@ -9,7 +9,6 @@ pub mod configuration;
 pub mod finding;
 pub mod kind;
 pub mod node;
-pub mod practice;
 pub mod status;
 pub mod tls;
 

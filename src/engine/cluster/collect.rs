@@ -1,6 +1,5 @@
 //! Takes in the hit lines of one log, in order, and keeps what the diagnosis needs of them.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -453,7 +452,9 @@ impl<'a> Collector<'a> {
         let Some(indexes) = table.events_by_kind.get(event.kind()) else { return };
         for signal in indexes.iter().map(|&index| &table.events[index]) {
             if event_matches(signal, event, line.level) {
-                self.add(signal.subject, file, line.number, time, text, || Captures::Ready(fields(event)));
+                self.add(signal.subject, file, line.number, time, text, || {
+                    Captures::Ready(event_captures(signal, event))
+                });
             }
         }
     }
@@ -555,32 +556,21 @@ fn captures(regex: Option<&regex::bytes::Regex>, text: &[u8]) -> Vec<(String, St
     read_at_once(regex, &text[..text.len().min(MATCHED_BYTES)])
 }
 
-/// The fields that the event has, with their values.
-pub fn fields(event: &Event) -> Vec<(String, String)> {
+/// What the signal reads out of an event: the named groups of its `where`, else all fields that the event has.
+pub fn event_captures(signal: &EventSignal, event: &Event) -> Vec<(String, String)> {
+    let mut groups =
+        signal.fields.iter().filter_map(|(name, wanted)| Some((wanted.capturing()?, event.field(name)?))).peekable();
+    if groups.peek().is_some() {
+        return groups.flat_map(|(regex, value)| captures(Some(regex), value.as_bytes())).collect();
+    }
     let value = |name: &&str| Some(((*name).to_owned(), event.field(name)?.into_owned()));
     event.field_names().iter().filter_map(value).collect()
 }
 
 /// Does the event fulfil the signal's conditions?
 pub fn event_matches(signal: &EventSignal, event: &Event, level: Option<Level>) -> bool {
-    level_is(&signal.levels, level) && signal.fields.iter().all(|(name, wanted)| value_fits(wanted, event.field(name)))
-}
-
-/// `value`, `a|b`, `!value`, `*` (present), `>=5`, `<5`.
-fn value_fits(wanted: &str, value: Option<Cow<'_, str>>) -> bool {
-    let Some(value) = value else { return false };
-    let number = |limit: &str| Some((value.parse::<f64>().ok()?, limit.trim().parse::<f64>().ok()?));
-    if wanted == "*" {
-        true
-    } else if let Some(limit) = wanted.strip_prefix(">=") {
-        number(limit).is_some_and(|(value, limit)| value >= limit)
-    } else if let Some(limit) = wanted.strip_prefix('<') {
-        number(limit).is_some_and(|(value, limit)| value < limit)
-    } else if let Some(other) = wanted.strip_prefix('!') {
-        value != other
-    } else {
-        wanted.split('|').any(|one| value.eq_ignore_ascii_case(one))
-    }
+    level_is(&signal.levels, level)
+        && signal.fields.iter().all(|(name, wanted)| event.field(name).is_some_and(|value| wanted.fits(&value)))
 }
 
 /// The first code of `There is no such grant defined for user 'app' on host 'db1', Error_code: 1141; …` that is an error.

@@ -4,7 +4,6 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::log::parse::event::{Event, OptionList};
-use crate::rules::schema::CaptureType;
 
 /// Facts that come from one event field each: event kind, field, fact.
 const FROM_FIELDS: &[(&str, &str, &str)] = &[
@@ -33,34 +32,6 @@ const FROM_OPTIONS: &[(&str, &str)] = &[
     ("base_dir", "datadir"),
     ("base_host", "node_address"),
     ("ist.recv_addr", "ist_address"),
-];
-
-/// All facts that texts may name, with their types; lint checks placeholders against this.
-pub const KNOWN: &[(&str, CaptureType)] = &[
-    ("node", CaptureType::Node),
-    ("observer", CaptureType::Node),
-    ("peer", CaptureType::Node),
-    ("peer_address", CaptureType::Address),
-    ("log", CaptureType::Path),
-    ("datadir", CaptureType::Path),
-    ("cluster_name", CaptureType::Word),
-    ("cluster_address", CaptureType::Text),
-    ("listen_address", CaptureType::Address),
-    ("node_address", CaptureType::Host),
-    ("ist_address", CaptureType::Address),
-    ("ssl_cert", CaptureType::Path),
-    ("ssl_key", CaptureType::Path),
-    ("ssl_ca", CaptureType::Path),
-    ("ssl_cipher", CaptureType::Text),
-    ("config_file", CaptureType::Path),
-    ("provider", CaptureType::Path),
-    ("server_version", CaptureType::Word),
-    ("provider_version", CaptureType::Word),
-    ("node_uuid", CaptureType::Uuid),
-    ("state_uuid", CaptureType::Uuid),
-    ("seqno", CaptureType::Seqno),
-    ("joiner", CaptureType::Node),
-    ("donor", CaptureType::Node),
 ];
 
 /// The latest value of each fact.

@@ -1,8 +1,9 @@
 //! What the answer of a check must be, filled in for one diagnosis: for `galera-rca verify`, never written.
 
-use super::fill::{Lookup, Piece, pieces, value};
+use super::fill::{Lookup, value};
 use crate::document::expected::{Argument, Expected, FilledClaim};
 use crate::rules::claim::{self, Claim};
+use crate::rules::placeholder::{Piece, pieces};
 use crate::rules::schema::Verify;
 
 /// Fills in what a rule expects.

@@ -2,6 +2,7 @@
 
 use super::quote::{quoted, shell_word};
 use crate::engine::cluster::identity::id::host_of;
+use crate::rules::placeholder::{Piece, open_quote, pieces};
 use crate::rules::schema::CaptureType;
 
 /// Values in sentences are cut here.
@@ -12,50 +13,6 @@ const LONGEST_VALUE: usize = 200;
 pub struct Filled {
     pub text: String,
     pub missing: Vec<String>,
-}
-
-/// One piece of a template.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Piece<'a> {
-    Text(&'a str),
-    Hole { name: &'a str, part: Option<&'a str>, otherwise: Option<&'a str> },
-}
-
-/// Splits a template into text and holes; braces that hold no plain name are text.
-pub fn pieces(template: &str) -> Vec<Piece<'_>> {
-    let mut out = Vec::new();
-    let mut rest = template;
-    while let Some(open) = rest.find('{') {
-        let (before, after) = rest.split_at(open);
-        match after[1..].split_once('}').and_then(|(inside, tail)| Some((hole(inside)?, tail))) {
-            Some((hole, tail)) => {
-                out.push(Piece::Text(before));
-                out.push(hole);
-                rest = tail;
-            }
-            None => {
-                out.push(Piece::Text(&rest[..=open]));
-                rest = &after[1..];
-            }
-        }
-    }
-    out.push(Piece::Text(rest));
-    out.retain(|piece| *piece != Piece::Text(""));
-    out
-}
-
-fn hole(inside: &str) -> Option<Piece<'_>> {
-    let (name, otherwise) = match inside.split_once('|') {
-        Some((name, words)) => (name, Some(words)),
-        None => (inside, None),
-    };
-    let (name, part) = match name.split_once('.') {
-        Some((name, part)) if part == "host" || part == "port" => (name, Some(part)),
-        Some(_) => return None,
-        None => (name, None),
-    };
-    let is_name = !name.is_empty() && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_');
-    is_name.then_some(Piece::Hole { name, part, otherwise })
 }
 
 /// Arguments that logs seldom tell, for the server cuts its list of options, and the command that prints them from the
@@ -161,19 +118,6 @@ pub(super) fn value(name: &str, part: Option<&str>, lookup: &Lookup<'_>) -> Opti
     .filter(|(value, _)| !value.trim().is_empty())
 }
 
-/// Does this beginning of a command end inside quotes?
-pub fn open_quote(text: &str) -> bool {
-    let mut open = None;
-    for c in text.chars() {
-        match (c, open) {
-            ('\'' | '"', None) => open = Some(c),
-            (c, Some(quote)) if c == quote => open = None,
-            _ => {}
-        }
-    }
-    open.is_some()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -219,6 +163,15 @@ mod tests {
         let filled = command("mariadb -e 'CHECK TABLE {evil}'", &lookup);
         assert_eq!(filled.text, "mariadb -e 'CHECK TABLE <evil>'");
         assert_eq!(filled.missing, ["evil"]);
+    }
+
+    #[test]
+    fn a_quote_in_one_value_does_not_let_the_next_one_out() {
+        let filled = command("grep {evil} {odd} -e 'x {evil}'", &|name| match name {
+            "odd" => Some(("it's".to_owned(), CaptureType::Text)),
+            _ => lookup(name),
+        });
+        assert_eq!(shlex::split(&filled.text).expect("words"), ["grep", "x'; reboot; '", "it's", "-e", "x <evil>"]);
     }
 
     #[test]

@@ -27,6 +27,8 @@ pub fn shell_word(value: &str, kind: CaptureType) -> Option<String> {
 }
 
 /// The value in single quotes; a quote inside becomes `'\''`.
+///
+/// Not by `shlex`, which doubles backslashes and parts a word at each `^`: people have to recognise what the log says.
 pub fn quoted(value: &str) -> String {
     format!("'{}'", value.replace('\'', r"'\''"))
 }

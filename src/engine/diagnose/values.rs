@@ -6,9 +6,9 @@ use super::expected;
 use super::fill;
 use super::finding::Finding;
 use crate::document::{Alternative, Remedy, Verify, place_name};
-use crate::engine::cluster::facts;
 use crate::engine::cluster::identity::id::host_of;
 use crate::engine::cluster::whose::{host_of_node, sought_host};
+use crate::rules::placeholder::FACTS;
 use crate::rules::schema::{Blame, CaptureType, CommandClass, Place};
 use crate::rules::table::CompiledRule;
 
@@ -96,7 +96,7 @@ impl Values<'_> {
     }
 
     fn fact(&self, name: &str, place: Place) -> Option<(String, CaptureType)> {
-        let kind = facts::KNOWN.iter().find(|(known, _)| *known == name)?.1;
+        let kind = FACTS.iter().find(|(known, _)| *known == name)?.1;
         let blames_peer = self.compiled.rule.blame == Blame::Peer;
         let log = match place {
             Place::Peer if blames_peer => self.blamed.log?,

@@ -20,7 +20,7 @@ use regex_automata::{Input, MatchKind};
 use regex_syntax::hir::{Hir, HirKind, Literal};
 
 use crate::rules::literal;
-use crate::rules::table::compile;
+use crate::rules::pattern::compile;
 
 /// Text that is looked at before an automaton is worth its memory: some sixty lines.
 const FIRST_BYTES: usize = 10 << 10;
@@ -300,7 +300,7 @@ mod tests {
         let regexes =
             [r"error \d+: disk$", r"^error", r"(?<what>error|warning) \d*", r"\berror\b", r"a{0}", r"error.{0,90}full"];
         for regex in regexes {
-            let whole = crate::rules::table::compile(regex).expect("the expressions are right");
+            let whole = crate::rules::pattern::compile(regex).expect("the expressions are right");
             let (expression, room) = (Expression::default(), SharedRoom::default());
             for line in lines.iter().cycle().take(lines.len() * FIRST_BYTES / 40) {
                 assert_eq!(

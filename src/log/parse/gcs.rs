@@ -6,12 +6,12 @@
 use compact_str::CompactString;
 use nom::Parser;
 use nom::branch::alt;
-use nom::bytes::complete::{is_not, tag};
+use nom::bytes::complete::{is_not, tag, take_until};
 use nom::character::complete::{char, hex_digit1, i32 as signed, u32 as number32};
 use nom::combinator::{eof, map, opt, value};
 use nom::sequence::{delimited, preceded, separated_pair, terminated};
 
-use super::event::Event;
+use super::event::{Event, Gtid};
 use super::fields::{
     Failed, Parsed, after, arrow, gtid, line_text, member, member_index, name, name_before, number, quoted, read, row,
     seqno, split_first, split_last, text, uuid, yes_or_no,
@@ -179,11 +179,18 @@ fn transfer_failed(input: &[u8]) -> Parsed<'_, (MemberName, Option<CompactString
 pub fn vote(message: &[u8]) -> Option<Event> {
     let initiates = vote_with("initiates", ") initiates vote on ");
     let responds = vote_with("responds", ") responds to vote on ");
-    read(alt((initiates, responds)), message)
+    // Rules know a vote by this event alone, so it is read behind whatever a paste has left of its head.
+    let line = message.split(|byte| *byte == b'\n').next()?;
+    read(preceded(take_until("Member "), alt((initiates, responds))), line)
 }
 
 fn vote_with<'a>(step: &'static str, mark: &'static str) -> impl Parser<&'a [u8], Output = Event, Error = Failed<'a>> {
     let voter = (delimited(tag("Member "), member_index, (opt(char(' ')), char('('))), name_before(mark));
+    // People shorten or mask the UUID.
+    let gtid = map(separated_pair(is_not(": "), char(':'), seqno), |(uuid, seqno)| Gtid {
+        uuid: text(uuid).as_str().into(),
+        seqno,
+    });
     let vote = (terminated(gtid, char(',')), map(hex_digit1, text), opt(preceded(char(':'), line_text)));
     map((voter, vote), move |((index, name), (gtid, hash, error))| {
         let error = error.filter(|error| !matches!(error.as_str(), "" | "Success" | "(null)"));

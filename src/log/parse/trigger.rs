@@ -118,8 +118,8 @@ pub const TRIGGERS: &[Trigger] = &[
     head(") resyncs itself to group", gcs::member_state),
     head(") requested state transfer from '", gcs::transfer_request),
     head("): State transfer ", gcs::transfer_result),
-    head("initiates vote on ", gcs::vote),
-    head("responds to vote on ", gcs::vote),
+    any_line("initiates vote on ", gcs::vote),
+    any_line("responds to vote on ", gcs::vote),
     head("Votes over ", gcs::vote_result),
     for_rules("Flow-control interval: [", gcs::flow_interval, "flow-interval"),
     // The frame of a view opens with 48 equals signs; its first word, `View:`, is too short to search for.

@@ -1,5 +1,6 @@
 //! Removes terminal colour codes: the real escape sequences and the form in which terminals paste them.
 
+use anstream::adapter::StripBytes;
 use memchr::{memchr, memmem};
 use std::borrow::Cow;
 
@@ -25,7 +26,7 @@ pub(super) fn stripped(text: &[u8]) -> Cow<'_, [u8]> {
     while let Some((&first, after)) = rest.split_first() {
         if first == ESCAPE {
             rest = after_escape(after);
-        } else if let Some(after) = rest.strip_prefix(ARROW).and_then(after_control) {
+        } else if let Some(after) = rest.strip_prefix(ARROW).and_then(|code| after_code(b'[', code)) {
             rest = after;
         } else {
             kept.push(first);
@@ -38,29 +39,35 @@ pub(super) fn stripped(text: &[u8]) -> Cow<'_, [u8]> {
 /// Skips what belongs to an escape character. A lone one is dropped by itself, never the text behind it.
 fn after_escape(text: &[u8]) -> &[u8] {
     match text {
-        [b'[', rest @ ..] => after_control(rest).unwrap_or(text),
-        [b']', rest @ ..] => after_title(rest).unwrap_or(text),
-        // `ESC(B` resets the character set; `tput sgr0` writes it with each reset.
-        [b'(' | b')', _, rest @ ..] => rest,
+        // Colours, window titles, and `ESC(B`, which `tput sgr0` writes with each reset.
+        [kind @ (b'[' | b']' | b'(' | b')'), rest @ ..] => after_code(*kind, rest).unwrap_or(text),
         _ => text,
     }
 }
 
-/// Parameters `0` to `?`, intermediates blank to `/`, and one final byte `@` to `~` (ECMA-48, 5.4).
-fn after_control(text: &[u8]) -> Option<&[u8]> {
-    let end = text.iter().position(|byte| !matches!(byte, 0x20..=0x3f))?;
-    let (last, rest) = text.get(end..)?.split_first()?;
-    matches!(last, 0x40..=0x7e).then_some(rest)
-}
-
-/// Window titles end with a bell.
-fn after_title(text: &[u8]) -> Option<&[u8]> {
-    text.get(memchr(0x07, text)? + 1..)
+/// What follows the code that begins with an escape character and `kind`; `None` where it has no end.
+///
+/// `anstream` sees the codes only: of a whole line it would drop control bytes, broken UTF-8 and the text behind a cut
+/// code, too.
+fn after_code(kind: u8, text: &[u8]) -> Option<&[u8]> {
+    let mut terminal = StripBytes::new();
+    let mut ends_with = |bytes: &[u8]| {
+        terminal.strip_next(bytes).for_each(drop);
+        terminal == StripBytes::new()
+    };
+    ends_with(&[ESCAPE, kind]);
+    let belongs = |byte: &&u8| if kind == b']' { **byte != ESCAPE } else { matches!(byte, b' '..=b'~') };
+    text.get(text.iter().take_while(belongs).position(|byte| ends_with(&[*byte]))? + 1..)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn bytes_that_are_no_text_stay() {
+        assert_eq!(*stripped(b"\x1b[1m\xff\0a\xc3\x1b[0m\x07\x1b[1\0b\x1b]cut"), *b"\xff\0a\xc3\x07[1\0b]cut");
+    }
 
     #[test]
     fn codes_go_and_text_stays() {

@@ -6,8 +6,8 @@ use std::time::Duration;
 use super::Found;
 use super::program::{self, Launch};
 use super::site::{Settings, Site};
-use crate::node::configuration::options::known;
 use crate::node::configuration::provider::ProviderOption;
+use crate::rules::tables::known_options;
 
 /// Is the option still set, and to this value where one is given?
 pub fn set(site: &Site, name: &str, value: Option<&str>) -> Found {
@@ -29,7 +29,7 @@ pub fn bad(site: &Site, name: Option<&str>, value: Option<&str>) -> Found {
     with(site, |settings| {
         let is_refused = |one: &&ProviderOption| {
             let logged = name.is_none_or(|name| name == one.key) && value == Some(&one.value);
-            logged || known().get(&one.key).is_some_and(|known| !known.allows(&one.value))
+            logged || known_options().get(&one.key).is_some_and(|known| !known.allows(&one.value))
         };
         match settings.provider().iter().find(is_refused) {
             Some(one) => Found::yes(format!("{} has {} = '{}'", settings.file.display(), one.key, one.value)),
@@ -42,7 +42,8 @@ pub fn bad(site: &Site, name: Option<&str>, value: Option<&str>) -> Found {
 pub fn unknown(site: &Site, name: Option<&str>) -> Found {
     with(site, |settings| {
         let is_unknown = |one: &&ProviderOption| {
-            Some(one.key.as_str()) == name || known().get(&one.key).is_none_or(|known| !known.is_of_this_provider())
+            Some(one.key.as_str()) == name
+                || known_options().get(&one.key).is_none_or(|known| !known.is_of_this_provider())
         };
         match settings.provider().iter().find(is_unknown) {
             Some(one) => Found::yes(format!("{} still has {}", settings.file.display(), one.key)),

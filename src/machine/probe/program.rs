@@ -61,9 +61,9 @@ fn typed(word: &str) -> String {
     match word.split_once('=') {
         _ if is_plain(word) && !word.is_empty() => word.to_owned(),
         Some((name, value)) if is_plain(name) && name.starts_with("--") => format!("{name}={}", quoted(value)),
-        // Statements are full of single quotes.
-        _ if word.contains('\'') && !word.contains(['"', '$', '`', '\\', '!']) => format!("\"{word}\""),
-        _ => quoted(word),
+        _ if word.contains(['"', '$', '`', '\\', '!', '^']) => quoted(word),
+        // Statements are full of single quotes, and get double ones.
+        _ => shlex::try_quote(word).map_or_else(|_| quoted(word), String::from),
     }
 }
 

@@ -6,7 +6,6 @@
 pub mod address;
 pub mod load;
 pub mod option_file;
-pub mod options;
 pub mod provider;
 pub mod server;
 pub mod value;

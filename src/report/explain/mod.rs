@@ -2,7 +2,6 @@
 //!
 //! Pure: the table and a text in, an answer out.
 
-mod events;
 mod nearest;
 pub mod print;
 mod printer;
@@ -10,10 +9,10 @@ mod rule;
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use crate::document::printable::printable;
-use crate::engine::cluster::collect::{captures_of, event_matches, fields};
+use crate::engine::cluster::collect::{captures_of, event_captures, event_matches};
 use crate::engine::scan::block::Scanned;
 use crate::engine::scan::scanner::Scanner;
 use crate::engine::scan::unwrap::unwrapped;
@@ -22,6 +21,8 @@ use crate::log::parse::head::{Head, parse_head};
 use crate::log::parse::record::records;
 use crate::rules::schema::{Risk, Severity};
 use crate::rules::table::{Subject, Table};
+pub use crate::rules::tables::Normal;
+use crate::rules::tables::event_text;
 pub use nearest::Near;
 
 /// The name of this contract.
@@ -57,16 +58,6 @@ pub struct Message {
     pub used_by: Vec<String>,
     /// Known messages that an unknown one is like.
     pub nearest: Vec<Near>,
-}
-
-/// Is a message a sign of trouble?
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Normal {
-    No,
-    Depends,
-    Yes,
-    Unknown,
 }
 
 /// What one rule or event says.
@@ -183,7 +174,7 @@ fn explained(scanner: &Scanner, pasted: &Pasted) -> Message {
     for event in &scanned.events {
         for signal in table.events.iter().filter(|one| one.kind == event.kind() && event_matches(one, event, level)) {
             subjects.insert(signal.subject);
-            found.push((signal.subject, fields(event)));
+            found.push((signal.subject, event_captures(signal, event)));
         }
     }
     let mut meanings: Vec<Meaning> = Vec::new();
@@ -227,7 +218,7 @@ fn matched(table: &Table, scanned: &Scanned) -> Vec<(Subject, Vec<(String, Strin
 }
 
 fn of_event(kind: &str) -> Option<Meaning> {
-    let text = events::text(kind)?;
+    let text = event_text(kind)?;
     let told = |text: &str| (!text.is_empty()).then(|| Neighbour { rule: String::new(), title: text.to_owned() });
     Some(Meaning {
         rule: None,

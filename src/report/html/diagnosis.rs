@@ -6,13 +6,13 @@ use maud::{Markup, html};
 use super::anchors::Anchors;
 use super::first::{answers, command};
 use super::words::{counted, cut, node, risk, role, severity, span, stage};
-use crate::document::step::Step;
 use crate::document::{Alternative, Diagnosis, Evidence, EvidenceRole, Explained, Remedy, Verify};
 use crate::report::runbook::Runbook;
 use crate::report::runbook::print::place;
 use crate::report::ticket::Ticket;
 use crate::report::ticket::excerpt::{Excerpt, ExcerptLine};
 use crate::rules::schema::Risk;
+use crate::rules::tables::Step;
 
 /// Characters of a line of evidence that is only cited.
 const CITED: usize = 400;

@@ -1,9 +1,9 @@
 //! How things read on the page.
 
 use crate::document::standing::Nothing;
-use crate::document::step::Stage;
 use crate::document::{Diagnosis, Document, EvidenceRole, Verdict, short_time};
 use crate::rules::schema::{Risk, Severity};
+use crate::rules::tables::Stage;
 
 pub fn verdict(verdict: Verdict) -> &'static str {
     match verdict {

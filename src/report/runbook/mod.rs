@@ -4,17 +4,14 @@
 //! Pure. What is special to a diagnosis comes from its rule (checks, remedy); what all failures of one area have in
 //! common stands in `rules/tables/paths.toml`.
 
-mod path;
 pub mod print;
-pub mod procedure;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::document::step::{Stage, Step};
 use crate::document::{Diagnosis, Document, Verify};
 use crate::rules::schema::{Risk, Severity};
-use path::{Path, path_of};
+use crate::rules::tables::{CommonStep, Path, Procedure, Stage, Step, path_of, procedures};
 
 /// The steps for one diagnosis.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -35,15 +32,28 @@ pub fn runbooks(document: &Document) -> Vec<Runbook> {
 /// The runbook of one diagnosis in a cluster of so many known nodes.
 pub fn runbook(diagnosis: &Diagnosis, size: usize) -> Runbook {
     let path = path_of(&diagnosis.category);
-    let mut steps: Vec<Step> = path.isolate.iter().map(|step| step.of(Stage::Isolate, diagnosis, size)).collect();
+    let mut steps: Vec<Step> = path.isolate.iter().map(|step| common(step, Stage::Isolate, diagnosis, size)).collect();
     steps.extend(diagnosis.verify.iter().map(confirm));
     steps.extend(fixes(diagnosis));
-    steps.extend(procedure::procedures().iter().filter(|one| one.rules.contains(&diagnosis.rule)).map(planned));
+    steps.extend(procedures().iter().filter(|one| one.rules.contains(&diagnosis.rule)).map(planned));
     if needs_to_rejoin(diagnosis, &path) {
-        steps.extend(path.rejoin.iter().map(|step| step.of(Stage::Rejoin, diagnosis, size)));
+        steps.extend(path.rejoin.iter().map(|step| common(step, Stage::Rejoin, diagnosis, size)));
     }
-    steps.extend(path.verify.iter().map(|step| step.of(Stage::Verify, diagnosis, size)));
+    steps.extend(path.verify.iter().map(|step| common(step, Stage::Verify, diagnosis, size)));
     Runbook { diagnosis: diagnosis.rank, title: diagnosis.title.clone(), steps }
+}
+
+fn common(step: &CommonStep, stage: Stage, diagnosis: &Diagnosis, size: usize) -> Step {
+    let size = if size > 1 { size.to_string() } else { "the number of your nodes".to_owned() };
+    let fill = |text: &String| text.replace("{node}", &diagnosis.node).replace("{size}", &size);
+    Step {
+        stage,
+        text: fill(&step.text),
+        on: if step.on.is_empty() { diagnosis.node.clone() } else { step.on.clone() },
+        run: step.run.clone(),
+        check: fill(&step.check),
+        risk: step.risk,
+    }
 }
 
 fn confirm(verify: &Verify) -> Step {
@@ -79,7 +89,7 @@ fn fixes(diagnosis: &Diagnosis) -> Vec<Step> {
 }
 
 /// The planned way to do the same, where there is one.
-fn planned(procedure: &procedure::Procedure) -> Step {
+fn planned(procedure: &Procedure) -> Step {
     Step {
         stage: Stage::Fix,
         text: format!("The whole way, step by step: {}.", procedure.title),

@@ -5,9 +5,9 @@ use std::io::{self, Write};
 use anstyle::AnsiColor;
 
 use crate::document::printable::printable;
-use crate::document::step::Step;
-use crate::report::runbook::procedure::Procedure;
 use crate::report::text::{Options, Page, risk_mark};
+use crate::rules::tables::Procedure;
+use crate::rules::tables::Step;
 
 /// Writes a headline, when to use it, and the steps.
 ///

@@ -6,13 +6,13 @@
 use std::io::{self, Write};
 
 use crate::document::Diagnosis;
-use crate::document::step::Stage;
 use crate::report::markdown::{
     escaped, fenced, nothing_found, risk, severity, verdict, write_diagnosis, write_incidents, write_missing,
     write_story, write_unexplained,
 };
 use crate::report::runbook::Runbook;
 use crate::report::ticket::Ticket;
+use crate::rules::tables::Stage;
 
 /// Bytes that every tracker takes.
 const LONGEST: usize = 60_000;

@@ -11,51 +11,40 @@ pub struct Pipeline {
 /// # Errors
 /// There is something in it that only a shell understands, or a quote is not closed.
 pub fn pipeline(command: &str) -> Result<Pipeline, String> {
-    let mut stages = vec![Vec::new()];
-    // An empty word in quotes is a word, too.
-    let mut word: Option<String> = None;
-    let mut quote = None;
-    let mut expands = false;
-    let mut chars = command.chars().peekable();
-    while let Some(c) = chars.next() {
-        let next = chars.peek().copied().unwrap_or(' ');
+    if command.contains(char::is_control) {
+        return Err("a control character".to_owned());
+    }
+    // `shlex` makes the words, but takes pipes and all that is refused here for letters.
+    let words = |stage: &str| shlex::split(stage).ok_or("a quote is not closed");
+    let (mut stages, mut start) = (Vec::new(), 0);
+    let (mut quote, mut begins_word, mut expands) = (None, true, false);
+    let mut chars = command.char_indices().peekable();
+    while let Some((at, c)) = chars.next() {
+        let next = chars.peek().map_or(' ', |(_, next)| *next);
         match (c, quote) {
-            (c, _) if c.is_control() => return Err("a control character".to_owned()),
             (c, Some(open)) if c == open => quote = None,
-            (c, Some('\'')) => word.get_or_insert_default().push(c),
+            (_, Some('\'')) => {}
             ('`', _) => return Err("'`' makes the shell run what is inside".to_owned()),
             ('$', _) if next == '(' => return Err("'$(' makes the shell run what is inside".to_owned()),
             ('$', quote) if is_expanded(next, quote.is_some()) => {
                 return Err(format!("'${next}' makes the shell put in something else"));
             }
-            ('\\', Some(_)) if !['$', '`', '"', '\\'].contains(&next) => word.get_or_insert_default().push(c),
-            ('\\', _) => match chars.next() {
-                Some(next) if !next.is_control() => word.get_or_insert_default().push(next),
-                _ => return Err("'\\' before nothing".to_owned()),
-            },
-            (c, Some(_)) => word.get_or_insert_default().push(c),
-            ('\'' | '"', None) => {
-                quote = Some(c);
-                word.get_or_insert_default();
+            ('\\', _) => {
+                chars.next().ok_or("'\\' before nothing")?;
             }
+            (_, Some(_)) => {}
+            ('\'' | '"', None) => quote = Some(c),
             (';' | '&' | '>' | '<' | '(' | ')', None) => return Err(format!("'{c}' outside quotes")),
-            ('#', None) if word.is_none() => return Err("'#' begins a comment".to_owned()),
-            (' ' | '|', None) => {
-                stages.last_mut().into_iter().for_each(|words| words.extend(word.take()));
-                if c == '|' {
-                    stages.push(Vec::new());
-                }
+            ('#', None) if begins_word => return Err("'#' begins a comment".to_owned()),
+            ('|', None) => {
+                stages.push(words(&command[start..at])?);
+                start = at + 1;
             }
-            (c, None) => {
-                expands |= ['*', '?', '[', '{'].contains(&c) || c == '~' && word.is_none();
-                word.get_or_insert_default().push(c);
-            }
+            (c, None) => expands |= ['*', '?', '[', '{'].contains(&c) || c == '~' && begins_word,
         }
+        begins_word = matches!(c, ' ' | '|');
     }
-    if quote.is_some() {
-        return Err("a quote is not closed".to_owned());
-    }
-    stages.last_mut().into_iter().for_each(|words| words.extend(word.take()));
+    stages.push(words(&command[start..])?);
     Ok(Pipeline { stages, expands })
 }
 

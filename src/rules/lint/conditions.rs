@@ -1,8 +1,9 @@
 //! The numbers and durations of a rule, and conditions that could never hold.
 
-use super::Checked;
 use super::form::event;
+use super::page::Checked;
 use crate::rules::duration;
+use crate::rules::pattern::Wanted;
 use crate::rules::read::LoadedRule;
 use crate::rules::schema::{Condition, Explains, Relation, Rule};
 
@@ -45,6 +46,9 @@ fn condition(checked: &mut Checked<'_>, place: &str, one: &Condition) {
         (Some(_), None) if one.fields.is_empty() => {}
         (Some(_), None) => checked.say(&format!("{place}.where"), "", "only an event has fields to ask for"),
         _ => checked.say(place, "", "a condition needs exactly one of rule and event"),
+    }
+    for (field, _) in one.fields.iter().filter(|(_, wanted)| Wanted::new(wanted).capturing().is_some()) {
+        checked.say(&format!("{place}.where.{field}"), "(?", "only a [[match]] captures; write (?:…) in a condition");
     }
     if one.count == 0 || one.nodes == 0 {
         checked.say(place, "", "a count of 0 always holds; say absent = true for what must not be there");

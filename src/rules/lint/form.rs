@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use super::Checked;
+use super::page::Checked;
 use crate::log::parse::event::Event;
 use crate::log::parse::head::Level;
 use crate::rules::nearest::hint;
+use crate::rules::pattern::{Wanted, compile};
 use crate::rules::schema::{Match, Rule};
-use crate::rules::table::compile;
 
 /// Levels that a match may ask for.
 const LEVELS: [Level; 5] = [Level::Error, Level::Warning, Level::Note, Level::System, Level::Debug];
@@ -27,7 +27,7 @@ pub fn check(checked: &mut Checked<'_>) {
 
 fn identity(checked: &mut Checked<'_>) {
     let rule = checked.rule;
-    let file = checked.page.path().to_owned();
+    let file = checked.notes.page.path().to_owned();
     let name = |part: Option<&std::ffi::OsStr>| part.and_then(|part| part.to_str()).unwrap_or_default().to_owned();
     let stem = name(Path::new(&file).file_stem());
     let folder = name(Path::new(&file).parent().and_then(Path::file_name));
@@ -92,9 +92,17 @@ pub fn event<'a>(
             let hint = hint(field, known.iter().copied());
             checked.say(&at, "", &format!("the event '{kind}' has no field '{field}'{hint}"));
         }
-        let limit = wanted.strip_prefix(">=").or_else(|| wanted.strip_prefix('<'));
-        if limit.is_some_and(|limit| limit.trim().parse::<f64>().is_err()) {
-            checked.say(&at, "", &format!("'{wanted}' compares with something that is no number"));
+        match Wanted::new(wanted) {
+            Wanted::AtLeast(None) | Wanted::Below(None) => {
+                checked.say(&at, "", &format!("'{wanted}' compares with something that is no number"));
+            }
+            Wanted::Found { regex, .. } => {
+                if let Err(error) = compile(&regex.source) {
+                    checked.say(&at, "", &format!("the regex can't be compiled: {error}"));
+                }
+            }
+            _ if wanted.contains("(?") => checked.say(&at, "", "this is compared as it stands; a regex begins with ~"),
+            _ => {}
         }
     }
 }
@@ -118,12 +126,18 @@ fn captures(checked: &mut Checked<'_>) {
     }
 }
 
-/// The names that a rule's matches capture: named groups, and the fields of its events.
+/// The names that a rule's matches capture: named groups, else the fields of the event.
 pub fn captured(rule: &Rule) -> Vec<String> {
     let mut names = Vec::new();
     for one in &rule.matches {
-        let regex = one.regex.as_deref().and_then(|regex| compile(regex).ok());
-        names.extend(regex.iter().flat_map(|regex| regex.capture_names().flatten()).map(str::to_owned));
+        let in_fields = one.fields.values().filter_map(|wanted| wanted.strip_prefix('~'));
+        let before = names.len();
+        for regex in in_fields.chain(one.regex.as_deref()).filter_map(|regex| compile(regex).ok()) {
+            names.extend(regex.capture_names().flatten().map(str::to_owned));
+        }
+        if names.len() > before {
+            continue;
+        }
         let fields = Event::KINDS.iter().find(|(kind, _)| Some(*kind) == one.event.as_deref());
         names.extend(fields.iter().flat_map(|(_, fields)| fields.iter()).map(|field| (*field).to_owned()));
     }

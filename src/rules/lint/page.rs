@@ -1,12 +1,22 @@
 //! The text of a rule's file, to point at the place of a remark.
 
 use std::cell::OnceCell;
-use std::fs;
 
 use toml::de::{DeTable, DeValue};
 
-use super::Remark;
-use crate::rules::read::excerpt_at;
+use crate::rules::error::excerpt_at;
+use crate::rules::folder::text_of;
+use crate::rules::read::LoadedRule;
+use crate::rules::schema::Rule;
+
+/// One thing that is wrong with a rule.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Remark {
+    /// The rule's file, or the folder of a healthy case.
+    pub file: String,
+    /// What is wrong and what to do; where the text is in the file, its line, column and a caret.
+    pub text: String,
+}
 
 /// A rule's file; its text is read when there is something to say.
 ///
@@ -21,6 +31,11 @@ impl Page {
         Self { file: file.to_owned(), text: OnceCell::new() }
     }
 
+    /// A file whose text is at hand.
+    pub fn with_text(file: &str, text: &str) -> Self {
+        Self { file: file.to_owned(), text: text.to_owned().into() }
+    }
+
     /// The path as messages name it.
     pub fn path(&self) -> &str {
         &self.file
@@ -28,7 +43,7 @@ impl Page {
 
     /// The file's text; empty where it can't be read.
     pub fn text(&self) -> &str {
-        self.text.get_or_init(|| fs::read_to_string(&self.file).unwrap_or_default())
+        self.text.get_or_init(|| text_of(self.file.as_ref()).unwrap_or_default())
     }
 
     /// A remark with the line, column and caret of `needle` in the value at `place`, or of that value.
@@ -38,11 +53,49 @@ impl Page {
     }
 }
 
+/// The remarks on one file so far.
+pub struct Notes {
+    pub page: Page,
+    pub remarks: Vec<Remark>,
+}
+
+impl Notes {
+    pub fn on(page: Page) -> Self {
+        Self { page, remarks: Vec::new() }
+    }
+
+    /// Notes what is wrong with the value at `place`, such as `verify.2.run`; the caret stands at `needle` in it.
+    pub fn say(&mut self, place: &str, needle: &str, problem: &str) {
+        self.remarks.push(self.page.remark(place, needle, problem));
+    }
+}
+
+/// A rule under check.
+pub struct Checked<'a> {
+    pub rule: &'a Rule,
+    pub notes: Notes,
+}
+
+impl<'a> Checked<'a> {
+    pub fn new(one: &'a LoadedRule) -> Self {
+        Self { rule: &one.rule, notes: Notes::on(Page::new(&one.file)) }
+    }
+
+    /// As [`Notes::say`].
+    pub fn say(&mut self, place: &str, needle: &str, problem: &str) {
+        self.notes.say(place, needle, problem);
+    }
+}
+
 /// Where the value at a place such as `verify.2.run` stands in the file (indexes from 0), and in it the needle.
 ///
 /// A value that comes from a shared piece stands where the piece is named, one that comes from the path at the title.
 fn position(text: &str, place: &str, needle: &str) -> Option<usize> {
     let document = DeTable::parse(text).ok()?;
+    // Options of the provider have dots in their names.
+    if let Some(value) = document.get_ref().get(place).filter(|_| place.contains('.')) {
+        return Some(value.span().start);
+    }
     let mut steps = place.split('.');
     let first = steps.next()?;
     let Some(mut value) = document.get_ref().get(first) else {

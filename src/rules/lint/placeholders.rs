@@ -1,10 +1,9 @@
 //! Placeholders: each is filled by a capture or a fact, and stands where its value can.
 
-use super::Checked;
 use super::form::captured;
-use crate::engine::cluster::facts;
-use crate::engine::diagnose::fill::{Piece, open_quote, pieces};
+use super::page::Checked;
 use crate::rules::nearest::hint;
+use crate::rules::placeholder::{FACTS, Piece, open_quote, pieces};
 use crate::rules::schema::{CaptureType, Rule};
 
 pub fn check(checked: &mut Checked<'_>) {
@@ -42,7 +41,7 @@ impl Known {
         let kind = |name: &String| rule.captures.get(name).copied().unwrap_or_default();
         let mut names: Vec<(String, CaptureType)> =
             captured(rule).into_iter().map(|name| (name.clone(), kind(&name))).collect();
-        names.extend(facts::KNOWN.iter().map(|(name, kind)| ((*name).to_owned(), *kind)));
+        names.extend(FACTS.iter().map(|(name, kind)| ((*name).to_owned(), *kind)));
         Self { names }
     }
 

@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use super::Remark;
-use super::page::Page;
+use super::page::{Page, Remark};
 use crate::rules::nearest::hint;
 use crate::rules::read::LoadedRule;
 use crate::rules::schema::{Explains, Rule};

@@ -1,7 +1,7 @@
 //! What a rule of each role must have, so that a person can act on it and a test can hold it.
 
-use super::Checked;
-use crate::rules::schema::{Remedy, Risk, Role, Source};
+use super::page::Checked;
+use crate::rules::schema::{Match, Remedy, Risk, Role, Source};
 
 pub fn check(checked: &mut Checked<'_>) {
     let rule = checked.rule;
@@ -57,7 +57,8 @@ fn counted(checked: &mut Checked<'_>) {
 /// The events of a rule are held by the parser's own tests, its texts and expressions only by its examples.
 fn tested(checked: &mut Checked<'_>) {
     let rule = checked.rule;
-    if !rule.matches.is_empty() && rule.matches.iter().all(|one| one.event.is_some()) {
+    let is_plain_event = |one: &Match| one.event.is_some() && !one.fields.values().any(|text| text.starts_with('~'));
+    if !rule.matches.is_empty() && rule.matches.iter().all(is_plain_event) {
         let bare = rule.matches.iter().position(|one| one.fields.is_empty());
         if let Some(index) = bare.filter(|_| rule.examples.is_empty()) {
             checked.say(&format!("match.{index}"), "", "an event without 'where' needs an [[example]]");
@@ -89,7 +90,8 @@ fn remedy(checked: &mut Checked<'_>, steps: &[Remedy]) {
     }
 }
 
-fn names_a_place(source: &Source) -> bool {
+/// Can a reader find it?
+pub fn names_a_place(source: &Source) -> bool {
     let given = |text: &Option<String>| text.as_ref().is_some_and(|text| !text.trim().is_empty());
     given(&source.page) || given(&source.repo) && given(&source.path)
 }

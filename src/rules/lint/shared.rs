@@ -2,7 +2,7 @@
 
 use toml::de::{DeTable, DeValue};
 
-use super::Checked;
+use super::page::Checked;
 use crate::rules::shared::{FOLDER, KINDS, Pieces};
 
 /// Shorter texts may be written out: a name tells no more than they do.
@@ -11,7 +11,7 @@ const WORTH_A_NAME: usize = 20;
 pub fn check(checked: &mut Checked<'_>, pieces: &Pieces<'_>) {
     let mut found = Vec::new();
     {
-        let Ok(document) = DeTable::parse(checked.page.text()) else { return };
+        let Ok(document) = DeTable::parse(checked.notes.page.text()) else { return };
         for (key, kind) in KINDS {
             let Some(tables) = document.get_ref().get(*key) else { continue };
             let tables = match tables.get_ref() {

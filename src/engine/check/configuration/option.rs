@@ -2,9 +2,9 @@
 
 use crate::engine::check::finding::Finding;
 use crate::engine::check::node::Node;
-use crate::node::configuration::options::{Known, State, known};
 use crate::node::configuration::provider::ProviderOption;
 use crate::rules::nearest::nearest_few;
+use crate::rules::tables::{KnownOption, State, known_options};
 
 /// A key is shorter than this; comparing longer ones with all known keys takes time for nothing.
 const LONGEST_KEY: usize = 100;
@@ -21,7 +21,7 @@ pub fn findings(node: &Node) -> Vec<Finding> {
         if node.provider.get(&option.key) != Some(&option.value) {
             continue;
         }
-        let one = match known().get(&option.key).filter(|known| known.is_of_this_provider()) {
+        let one = match known_options().get(&option.key).filter(|known| known.is_of_this_provider()) {
             None => Some(unknown(node, option)),
             Some(known) => wrong_value(node, option, known).or_else(|| not_to_be_set(node, option, known)),
         };
@@ -52,19 +52,21 @@ fn lost_line(node: &Node) -> Option<Finding> {
 }
 
 fn unknown(node: &Node, option: &ProviderOption) -> Finding {
-    let of_others = match known().get(&option.key).and_then(|known| known.state) {
+    let of_others = match known_options().get(&option.key).and_then(|known| known.state) {
         Some(State::Percona) => Some("Only Percona XtraDB Cluster has it."),
         Some(State::DebugBuild) => Some("Only debug builds have it."),
         _ => None,
     };
-    let keys = known().iter().filter(|(_, known)| known.is_of_this_provider()).map(|(key, _)| key.as_str());
+    let keys = known_options().iter().filter(|(_, known)| known.is_of_this_provider()).map(|(key, _)| key.as_str());
     let short: String = option.key.chars().take(LONGEST_KEY).collect();
     let nearest = nearest_few(&short, keys, 1).first().copied().filter(|near| is_like(near, &short));
     let hint = of_others.map(str::to_owned).or_else(|| nearest.map(|key| format!("The nearest key is {key}.")));
     let finding = of_option(node, "provider-option-unknown", option).text("hint", hint.unwrap_or_default());
     let finding = finding.change(&option.key, None);
     match nearest.filter(|key| of_others.is_none() && node.provider.get(key).is_none()) {
-        Some(key) if known()[key].allows(&option.value) && known()[key].kind.read(&option.value).is_ok() => {
+        Some(key)
+            if known_options()[key].allows(&option.value) && known_options()[key].kind.read(&option.value).is_ok() =>
+        {
             finding.change(key, Some(&option.value))
         }
         _ => finding,
@@ -77,7 +79,7 @@ fn is_like(one: &str, other: &str) -> bool {
     common * 4 >= one.len() * 3 && one.len().abs_diff(other.len()) <= 4
 }
 
-fn wrong_value(node: &Node, option: &ProviderOption, known: &Known) -> Option<Finding> {
+fn wrong_value(node: &Node, option: &ProviderOption, known: &KnownOption) -> Option<Finding> {
     let finding = |practice, expected: &str| {
         let one = of_option(node, practice, option).text("expected", expected);
         Some(one.change(&option.key, known.default.as_deref()))
@@ -88,7 +90,7 @@ fn wrong_value(node: &Node, option: &ProviderOption, known: &Known) -> Option<Fi
     if known.allows(&option.value) { None } else { finding("provider-option-out-of-range", &known.range()) }
 }
 
-fn not_to_be_set(node: &Node, option: &ProviderOption, known: &Known) -> Option<Finding> {
+fn not_to_be_set(node: &Node, option: &ProviderOption, known: &KnownOption) -> Option<Finding> {
     let practice = match known.state? {
         State::Deprecated if option.key == "socket.ssl_compression" => "tls-compression-deprecated",
         State::Deprecated => "provider-option-deprecated",

@@ -5,9 +5,7 @@ use crate::engine::check::node::Node;
 use crate::node::configuration::Setting;
 use crate::node::configuration::server::switch;
 use crate::rules::nearest::nearest_few;
-
-/// Variables of MariaDB 10.3 to 11.x that begin with `wsrep_`; Galera's own server adds none.
-const WSREP: &str = include_str!("../../../rules/tables/wsrep_variables.txt");
+use crate::rules::tables::wsrep_variables;
 
 /// Looks at each.
 pub fn findings(node: &Node) -> Vec<Finding> {
@@ -26,7 +24,7 @@ pub fn findings(node: &Node) -> Vec<Finding> {
 }
 
 fn unknown(node: &Node, setting: &Setting) -> Option<Finding> {
-    let known = || WSREP.lines().filter(|line| !line.is_empty());
+    let known = wsrep_variables;
     let is_typo = setting.name.starts_with("wsrep") && !setting.loose && !known().any(|name| name == setting.name);
     // The server takes the unambiguous beginning of a name for the name.
     if !is_typo || known().filter(|name| name.starts_with(&setting.name)).count() == 1 {

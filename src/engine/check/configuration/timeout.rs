@@ -2,8 +2,8 @@
 
 use crate::engine::check::finding::Finding;
 use crate::engine::check::node::Node;
-use crate::node::configuration::options::known;
 use crate::node::configuration::value::{seconds, switch};
+use crate::rules::tables::known_options;
 
 /// A peer that is silent for less than this, in seconds, may only be busy.
 const HASTY: f64 = 2.0;
@@ -19,7 +19,7 @@ pub fn findings(node: &Node) -> Vec<Finding> {
 
 /// The duration that holds, in seconds, and as it is written. A text that is none is another finding.
 fn duration(node: &Node, key: &str) -> Option<(f64, String)> {
-    let default = || known().get(key).and_then(|known| known.default.as_deref());
+    let default = || known_options().get(key).and_then(|known| known.default.as_deref());
     if key == INSTALL && node.provider.get(key).is_none() {
         // By itself the provider takes half of the other one.
         let half = duration(node, "evs.inactive_timeout")?.0 / 2.0;

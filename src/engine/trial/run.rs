@@ -2,14 +2,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::engine::cluster::collect::{Collector, Window};
+use crate::engine::cluster::collect::{Collector, Window, event_captures, event_matches};
 use crate::engine::cluster::compare::compare;
 use crate::engine::cluster::log::{File, Log};
+use crate::engine::scan::literals::LiteralError;
 use crate::engine::scan::scanner::Scanner;
+use crate::rules::error::RuleError;
 use crate::rules::read::LoadedRule;
 use crate::rules::table::{Matcher, Subject, Table};
 
-use super::LintError;
+/// Why the checks could not be made.
+#[derive(Debug, thiserror::Error)]
+pub enum LintError {
+    #[error(transparent)]
+    Rule(#[from] RuleError),
+    #[error("the rules can't be made into one search: {0}")]
+    Search(#[from] LiteralError),
+}
 
 /// The rules under check, ready to be tried on texts.
 pub struct Trial {
@@ -52,7 +61,7 @@ impl Trial {
         hits.into_iter().any(|hit| given(&hit.captures)) || self.lines(rule, text).iter().any(|got| given(got))
     }
 
-    /// The captures of each line of a text that one of the rule's expressions matches.
+    /// The captures of each line of a text that one of the rule's expressions or events matches.
     ///
     /// The collector keeps only some hits of a burst, and none of rules that are only counted.
     pub fn lines(&self, rule: Subject, text: &str) -> Vec<Vec<(String, String)>> {
@@ -68,6 +77,10 @@ impl Trial {
                 let names = regex.capture_names().flatten();
                 all.push(names.filter_map(|name| Some((name.to_owned(), value(name)?))).collect());
             }
+        }
+        for event in self.scanner.scan_text(text.as_bytes().to_vec()).events {
+            let signals = self.table().events.iter().filter(|one| one.subject == rule && one.kind == event.kind());
+            all.extend(signals.filter(|one| event_matches(one, &event, None)).map(|one| event_captures(one, &event)));
         }
         all
     }

@@ -1,16 +1,13 @@
 //! What is known of each key of `wsrep_provider_options`, read from `rules/tables/provider_options.toml`.
 
-use std::collections::BTreeMap;
-use std::sync::OnceLock;
-
 use serde::Deserialize;
 
-use super::value::Kind;
+use crate::node::configuration::value::Kind;
 
 /// One key.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Known {
+pub struct KnownOption {
     #[serde(rename = "type")]
     pub kind: Kind,
     /// As the provider has it; absent where it depends on other settings or is empty.
@@ -57,7 +54,7 @@ pub enum Same {
     Should,
 }
 
-impl Known {
+impl KnownOption {
     /// Is the value one that the provider takes?
     pub fn allows(&self, text: &str) -> bool {
         let measure = |text: &Option<String>| text.as_deref().and_then(|text| self.kind.read(text).ok().flatten());
@@ -82,40 +79,5 @@ impl Known {
     /// This provider knows the key.
     pub fn is_of_this_provider(&self) -> bool {
         !matches!(self.state, Some(State::DebugBuild | State::Percona))
-    }
-}
-
-/// All keys.
-pub fn known() -> &'static BTreeMap<String, Known> {
-    static ALL: OnceLock<BTreeMap<String, Known>> = OnceLock::new();
-    // The file is part of the program, and a test reads it.
-    ALL.get_or_init(|| toml::from_str(include_str!("../../rules/tables/provider_options.toml")).unwrap_or_default())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_table_is_right() {
-        let all: BTreeMap<String, Known> =
-            toml::from_str(include_str!("../../rules/tables/provider_options.toml")).expect("it can be read");
-        assert!(all.len() > 90);
-        for (key, one) in &all {
-            let values = [&one.default, &one.min, &one.max, &one.below];
-            for value in values.into_iter().flatten() {
-                assert!(one.kind.read(value).is_ok(), "{key}: {value} is {}", one.kind.words());
-            }
-            assert!(one.default.as_ref().is_none_or(|value| one.allows(value)), "{key}: its default is allowed");
-        }
-    }
-
-    #[test]
-    fn ranges() {
-        let weight = &known()["pc.weight"];
-        assert!(weight.allows("254") && !weight.allows("255") && !weight.allows("-1"));
-        assert_eq!(weight.range(), "at least 0 and below 255");
-        assert!(!known()["evs.suspect_timeout"].allows("PT0.05S"));
-        assert!(!known()["repl.key_format"].allows("FLAT9"));
     }
 }

@@ -1,12 +1,9 @@
 //! Logs in which nothing is wrong: no rule may call them broken.
 
 use std::collections::BTreeSet;
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use super::page::Page;
-use super::trial::Trial;
-use super::{LintError, Remark};
+use super::run::{LintError, Trial};
 use crate::document::Tool;
 use crate::engine::cluster::collect::Window;
 use crate::engine::cluster::log::Log;
@@ -16,7 +13,8 @@ use crate::engine::diagnose::finding::{Finding, Nodes, findings};
 use crate::engine::pipeline::{Settings, run};
 use crate::input::discover;
 use crate::log::parse::head::parse_head;
-use crate::rules::read::RuleError;
+use crate::rules::folder::cases;
+use crate::rules::lint::{Page, Remark};
 use crate::rules::schema::{Maturity, Role, Severity};
 
 /// A leap year, so that a stamp of 29 February without a year can be read.
@@ -29,26 +27,6 @@ pub fn check(trial: &Trial, folder: &Path) -> Result<Vec<Remark>, LintError> {
         remarks.extend(check_case(trial, &case));
     }
     Ok(remarks)
-}
-
-/// The folders below a folder, each the logs of one cluster; the folder itself where it has none.
-///
-/// # Errors
-/// The folder can't be read.
-pub fn cases(folder: &Path) -> Result<Vec<PathBuf>, RuleError> {
-    let unreadable = |source| RuleError::Unreadable { path: folder.to_path_buf(), source };
-    let mut cases = Vec::new();
-    for entry in fs::read_dir(folder).map_err(unreadable)? {
-        let path = entry.map_err(unreadable)?.path();
-        if path.is_dir() {
-            cases.push(path);
-        }
-    }
-    if cases.is_empty() {
-        cases.push(folder.to_path_buf());
-    }
-    cases.sort();
-    Ok(cases)
 }
 
 fn check_case(trial: &Trial, case: &Path) -> Vec<Remark> {

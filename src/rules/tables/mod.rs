@@ -1,0 +1,12 @@
+//! What is known besides the rules, from `rules/tables`: practices, procedures, common steps of runbooks, the meanings
+//! of events, the options of the provider and the variables of the server.
+
+mod meaning;
+mod option;
+pub(super) mod read;
+mod step;
+
+pub use meaning::{EventText, Normal, Practice};
+pub use option::{KnownOption, Same, State};
+pub use read::{event_text, known_options, path_of, practice, practices, procedures, wsrep_variables};
+pub use step::{CommonStep, Path, Procedure, Stage, Step};

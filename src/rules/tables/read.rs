@@ -1,0 +1,145 @@
+//! The one reader of tables. Each is read when it is first asked for: most runs need none.
+
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+
+use super::meaning::{EventText, Practice};
+use super::option::KnownOption;
+use super::step::{Path, Procedure};
+
+/// A file that holds a `T`.
+pub struct TableFile<T> {
+    /// In the source tree.
+    pub path: &'static str,
+    pub text: &'static str,
+    read: OnceLock<Result<T, toml::de::Error>>,
+}
+
+impl<T: DeserializeOwned> TableFile<T> {
+    pub const fn new(path: &'static str, text: &'static str) -> Self {
+        Self { path, text, read: OnceLock::new() }
+    }
+
+    /// What it holds, or what is wrong with it, with line and column.
+    pub fn read(&self) -> Result<&T, &toml::de::Error> {
+        self.read.get_or_init(|| toml::from_str(self.text)).as_ref()
+    }
+
+    /// The file is part of the program, not an input, and lint has read it. To go on with an empty table would call a
+    /// broken node healthy.
+    fn built_in(&self) -> &T {
+        self.read().unwrap_or_else(|error| panic!("built with a wrong {}: {error}", self.path))
+    }
+}
+
+macro_rules! table {
+    ($name:literal) => {
+        TableFile::new(concat!("rules/tables/", $name), include_str!(concat!("../../../rules/tables/", $name)))
+    };
+}
+
+/// One file per topic.
+pub static PRACTICES: [TableFile<Practices>; 8] = [
+    table!("practices/server.toml"),
+    table!("practices/address.toml"),
+    table!("practices/provider.toml"),
+    table!("practices/tls.toml"),
+    table!("practices/transfer.toml"),
+    table!("practices/cluster.toml"),
+    table!("practices/status.toml"),
+    table!("practices/certificates.toml"),
+];
+pub static PROCEDURES: TableFile<Procedures> = table!("procedures.toml");
+pub static PATHS: TableFile<Paths> = table!("paths.toml");
+pub static EVENTS: TableFile<BTreeMap<String, EventText>> = table!("events.toml");
+pub static PROVIDER_OPTIONS: TableFile<BTreeMap<String, KnownOption>> = table!("provider_options.toml");
+pub static VARIABLES: TableFile<Variables> = table!("variables.toml");
+
+/// A file of practices.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Practices {
+    pub practice: Vec<Practice>,
+}
+
+/// A file of procedures.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Procedures {
+    pub procedure: Vec<Procedure>,
+}
+
+/// A file of paths.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Paths {
+    pub path: Vec<Path>,
+}
+
+/// A file of variables.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Variables {
+    pub wsrep: Vec<String>,
+}
+
+/// All practices.
+pub fn practices() -> Vec<&'static Practice> {
+    PRACTICES.iter().flat_map(|file| &file.built_in().practice).collect()
+}
+
+/// The practice with this id.
+pub fn practice(id: &str) -> Option<&'static Practice> {
+    PRACTICES.iter().flat_map(|file| &file.built_in().practice).find(|practice| practice.id == id)
+}
+
+/// All planned work.
+pub fn procedures() -> &'static [Procedure] {
+    &PROCEDURES.built_in().procedure
+}
+
+/// The common steps of an area.
+pub fn path_of(area: &str) -> Path {
+    let paths = &PATHS.built_in().path;
+    let own = paths.iter().find(|path| path.areas.iter().any(|one| one == area));
+    own.or_else(|| paths.iter().find(|path| path.areas.is_empty())).cloned().unwrap_or_default()
+}
+
+/// What the events of a kind mean.
+pub fn event_text(kind: &str) -> Option<&'static EventText> {
+    EVENTS.built_in().get(kind)
+}
+
+/// All keys of `wsrep_provider_options`.
+pub fn known_options() -> &'static BTreeMap<String, KnownOption> {
+    PROVIDER_OPTIONS.built_in()
+}
+
+/// The variables of the server that begin with `wsrep_`.
+pub fn wsrep_variables() -> impl Iterator<Item = &'static str> {
+    VARIABLES.built_in().wsrep.iter().map(String::as_str)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_file_is_built_in() {
+        let count = |folder| std::fs::read_dir(folder).expect("a folder").count();
+        assert_eq!(count("rules/tables/practices"), PRACTICES.len());
+        assert!(known_options().len() > 90);
+    }
+
+    #[test]
+    fn ranges() {
+        let weight = &known_options()["pc.weight"];
+        assert!(weight.allows("254") && !weight.allows("255") && !weight.allows("-1"));
+        assert_eq!(weight.range(), "at least 0 and below 255");
+        assert!(!known_options()["evs.suspect_timeout"].allows("PT0.05S"));
+        assert!(!known_options()["repl.key_format"].allows("FLAT9"));
+    }
+}
