@@ -136,6 +136,7 @@ fn programs(command: &str) -> Vec<String> {
     let is_note = |file: &str| file.strip_suffix(".txt").is_some_and(|stem| stem.chars().all(char::is_alphanumeric));
     let command = command.rsplit_once(" > ").filter(|(_, file)| is_note(file)).map_or(command, |(before, _)| before);
     let command = command.replace("<node>", "node").replace(" </dev/null", "").replace(" 2>/dev/null", "");
+    let command = command.replace("| openssl x509", "| openssl x509 -in piped");
     match looking(&command) {
         Ok(_) => vec![command],
         Err(_) => command.split(" | ").map(str::to_owned).collect(),
