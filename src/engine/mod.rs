@@ -6,9 +6,10 @@ pub mod check;
 pub mod cluster;
 pub mod diagnose;
 pub mod follow;
-#[cfg(feature = "program")]
-pub mod pipeline;
 pub mod scan;
 pub mod session;
 #[cfg(feature = "program")]
 pub mod trial;
+pub mod verify;
+
+pub use session::Session;

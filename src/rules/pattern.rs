@@ -2,6 +2,7 @@
 
 use std::sync::OnceLock;
 
+use memchr::memmem::Finder;
 use regex::bytes::{Regex, RegexBuilder};
 use serde::{Deserialize, Serialize};
 
@@ -53,6 +54,8 @@ pub enum Wanted {
         regex: LazyRegex,
         /// One of these, if there are any, is in each value that fits: so most expressions are never compiled.
         literals: Vec<String>,
+        #[serde(skip)]
+        finders: OnceLock<Vec<Finder<'static>>>,
     },
 }
 
@@ -63,7 +66,7 @@ impl Wanted {
             Self::Present
         } else if let Some(regex) = text.strip_prefix('~') {
             let literals = literal::required(regex, &Frequencies::default()).unwrap_or_default().literals;
-            Self::Found { regex: LazyRegex::new(regex), literals }
+            Self::Found { regex: LazyRegex::new(regex), literals, finders: OnceLock::new() }
         } else if let Some(limit) = text.strip_prefix(">=") {
             Self::AtLeast(limit.trim().parse().ok())
         } else if let Some(limit) = text.strip_prefix('<') {
@@ -84,8 +87,10 @@ impl Wanted {
             Self::Not(other) => value != other,
             Self::AtLeast(limit) => number().zip(*limit).is_some_and(|(value, limit)| value >= limit),
             Self::Below(limit) => number().zip(*limit).is_some_and(|(value, limit)| value < limit),
-            Self::Found { regex, literals } => {
-                (literals.is_empty() || literals.iter().any(|literal| value.contains(literal)))
+            Self::Found { regex, literals, finders } => {
+                let finders =
+                    finders.get_or_init(|| literals.iter().map(|one| Finder::new(one).into_owned()).collect());
+                (finders.is_empty() || finders.iter().any(|finder| finder.find(value.as_bytes()).is_some()))
                     && regex.get().is_some_and(|regex| regex.is_match(value.as_bytes()))
             }
         }

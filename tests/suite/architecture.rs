@@ -19,7 +19,7 @@ const PURE: [&str; 12] = [
     "engine/check",
     "engine/bootstrap",
     "engine/follow",
-    "machine/verify",
+    "engine/verify",
     "report",
 ];
 

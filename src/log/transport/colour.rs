@@ -1,7 +1,7 @@
 //! Removes terminal colour codes: the real escape sequences and the form in which terminals paste them.
 
 use anstream::adapter::StripBytes;
-use memchr::{memchr, memmem};
+use memchr::{memchr, memchr2, memmem};
 use std::borrow::Cow;
 
 pub(super) const ESCAPE: u8 = 0x1b;
@@ -23,7 +23,10 @@ pub(super) fn stripped(text: &[u8]) -> Cow<'_, [u8]> {
     }
     let mut kept = Vec::with_capacity(text.len());
     let mut rest = text;
-    while let Some((&first, after)) = rest.split_first() {
+    while let Some(at) = memchr2(ESCAPE, ARROW[0], rest) {
+        kept.extend_from_slice(&rest[..at]);
+        rest = &rest[at..];
+        let (first, after) = (rest[0], &rest[1..]);
         if first == ESCAPE {
             rest = after_escape(after);
         } else if let Some(after) = rest.strip_prefix(ARROW).and_then(|code| after_code(b'[', code)) {
@@ -33,6 +36,7 @@ pub(super) fn stripped(text: &[u8]) -> Cow<'_, [u8]> {
             rest = after;
         }
     }
+    kept.extend_from_slice(rest);
     Cow::Owned(kept)
 }
 
