@@ -10,8 +10,7 @@ use super::options::RowsFormat;
 use super::terminal::{self, Terminal};
 use crate::engine::cluster::track;
 use crate::report::json;
-use crate::report::timeline::print as timeline;
-use crate::report::timeline::{KINDS, timeline as build};
+use crate::report::timeline::{RowKind, print as timeline, timeline as build};
 
 /// The options of `timeline`.
 #[derive(Debug, Args)]
@@ -36,16 +35,16 @@ pub struct Timeline {
 
 /// Runs the command and gives the exit status: 2 when an input could not be read, else 0.
 pub fn run(options: &Timeline) -> Result<u8> {
-    if let Some(unknown) = options.kind.iter().find(|kind| !KINDS.contains(&kind.as_str())) {
-        bail!("there are no rows of kind '{unknown}'; the kinds are {}", KINDS.join(", "));
+    if let Some(unknown) = options.kind.iter().find(|kind| RowKind::named(kind).is_none()) {
+        bail!("there are no rows of kind '{unknown}'; the kinds are {}", RowKind::WORDS.join(", "));
     }
     let analysis = options.judging.analysis_with(track::FOR_TIMELINE, |logs, _| logs.or_pipe())?;
     let mut story = build(&analysis.reading.logs, &analysis.document, &options.only);
-    story.keep(|row| options.kind.is_empty() || options.kind.iter().any(|kind| kind == row.kind));
+    story.keep(|row| options.kind.is_empty() || options.kind.iter().any(|kind| kind == row.kind.as_str()));
     let mut links = 0;
     if options.format == RowsFormat::Text && options.kind.is_empty() && !options.all {
         let all = story.rows.len();
-        story.keep(|row| row.kind != "link");
+        story.keep(|row| row.kind != RowKind::Link);
         links = all - story.rows.len();
     }
     let mut out = BufWriter::new(io::stdout().lock());

@@ -1,7 +1,7 @@
 //! The diagnosis as data: the JSON contract `galera-rca/diagnosis/1`. Fields are only ever added.
 
-pub mod expected;
-pub mod incident;
+pub mod check;
+pub mod moment;
 pub mod printable;
 pub mod standing;
 pub mod story;
@@ -12,14 +12,12 @@ use chrono::NaiveDateTime;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::document::expected::Expected;
-use crate::document::incident::Incident;
+use crate::document::moment::Moment;
 use crate::document::story::Story;
-use crate::rules::schema::{Place, Risk, Role, Severity};
-use standing::Grounds;
-
-/// One of a few words, named where it stands. A document that is read back brings its own.
-pub type Word = Cow<'static, str>;
+use crate::log::parse::head::Level;
+use crate::log::parse::vocabulary::Ending;
+use crate::rules::schema::{Risk, Role, RunOn, Severity};
+pub use check::{Answer, CommandKind, Says, Verify};
 
 /// The name of this contract, the first field of every document.
 pub const SCHEMA: &str = "galera-rca/diagnosis/1";
@@ -27,7 +25,7 @@ pub const SCHEMA: &str = "galera-rca/diagnosis/1";
 /// What one run of the tool says.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Document {
-    pub schema: Word,
+    pub schema: String,
     pub tool: Tool,
     pub inputs: Vec<Input>,
     pub cluster: Cluster,
@@ -55,8 +53,8 @@ pub struct Document {
 /// The tool that made the document.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Tool {
-    pub name: Word,
-    pub version: Word,
+    pub name: Cow<'static, str>,
+    pub version: Cow<'static, str>,
     /// Number of rules in force.
     pub rules: usize,
 }
@@ -66,6 +64,19 @@ impl Tool {
     pub fn with_rules(rules: usize) -> Self {
         Self { name: env!("CARGO_PKG_NAME").into(), version: env!("CARGO_PKG_VERSION").into(), rules }
     }
+}
+
+/// What was read, as far as the verdict depends on it.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Grounds {
+    /// Something that tells of a database server was read.
+    pub readable: bool,
+    /// Something that was given could not be read, or only in part.
+    pub in_part: bool,
+    /// A log ends while its node starts or joins, or its lines stand in no order that can be judged.
+    pub unsettled: bool,
+    /// The worst of what stands and is not shown.
+    pub hidden: Option<Severity>,
 }
 
 /// The whole in one word.
@@ -91,8 +102,8 @@ pub struct Input {
     pub lines: u64,
     /// Uncompressed bytes.
     pub bytes: u64,
-    pub first_time: Option<String>,
-    pub last_time: Option<String>,
+    pub first_time: Option<Moment>,
+    pub last_time: Option<Moment>,
     pub problems: Vec<String>,
 }
 
@@ -113,7 +124,7 @@ pub struct Node {
     /// Server processes seen in the log.
     pub starts: usize,
     /// How the last process ended: `running`, `shutdown`, `abort`, `crash`, `killed`, `silent` (the log ends while peers go on), `recovery` or `unknown`.
-    pub last_ending: String,
+    pub last_ending: Ending,
     pub host: Option<String>,
     /// The latest UUIDs that the node had in the group, oldest first: each start brings a new one.
     #[serde(default)]
@@ -136,8 +147,8 @@ pub struct Diagnosis {
     /// False where `node` is only the node that noticed the fault of a peer the logs don't name.
     pub node_known: bool,
     pub observed_by: Vec<String>,
-    pub first_seen: Option<String>,
-    pub last_seen: Option<String>,
+    pub first_seen: Option<Moment>,
+    pub last_seen: Option<Moment>,
     pub count: u64,
     pub cause: String,
     pub why: String,
@@ -150,7 +161,7 @@ pub struct Diagnosis {
     pub references: Vec<String>,
     /// Since when the node is synced again, where that was after the last line of the fault and of what it explains.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub in_service_since: Option<String>,
+    pub in_service_since: Option<Moment>,
     /// What the checks say as a whole, after `galera-rca verify`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verified: Option<Answer>,
@@ -165,9 +176,28 @@ pub struct Diagnosis {
 impl Diagnosis {
     /// Says that the node is in service again.
     pub fn recovery(&self) -> Option<String> {
-        let since = short_time(self.in_service_since.as_deref()?);
+        let since = self.in_service_since?.short();
         Some(format!("{} has been synced again since {since}, so this may be over.", self.node))
     }
+}
+
+/// One incident: a root cause and what came with it.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Incident {
+    /// 1 is the first one in time.
+    pub number: usize,
+    /// In the time of the cluster; missing where the lines carry no time.
+    pub from: Option<Moment>,
+    pub to: Option<Moment>,
+    /// Rank of the diagnosis that is its root.
+    pub root: usize,
+    pub title: String,
+    /// Ranks of all diagnoses in it, the root first.
+    pub diagnoses: Vec<usize>,
+    /// Nodes that printed any of it.
+    pub nodes: Vec<String>,
+    /// Symptoms that are folded under its causes.
+    pub symptoms: u64,
 }
 
 /// One line that proves, supports or contradicts a diagnosis.
@@ -176,7 +206,7 @@ pub struct Evidence {
     pub input: String,
     pub line: u64,
     pub node: String,
-    pub time: Option<String>,
+    pub time: Option<Moment>,
     /// Control characters are written as escapes.
     pub text: String,
     pub role: EvidenceRole,
@@ -209,56 +239,6 @@ pub struct Alternative {
     pub on: String,
 }
 
-/// A read-only command that confirms or refutes the diagnosis.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
-pub struct Verify {
-    pub run: String,
-    /// Node name, or `peer`, `donor`, `joiner`, `every`, `client`.
-    pub on: String,
-    /// `shell` or `sql`.
-    pub kind: Word,
-    /// It only reads.
-    pub safe: bool,
-    pub confirms: String,
-    pub refutes: String,
-    /// Arguments that the logs could not fill; they stand in `run` as `'<name>'`.
-    pub missing: Vec<String>,
-    /// The command that prints missing arguments from the option files, where they stand there.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub told_by: String,
-    /// What came out, after `galera-rca verify`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub answer: Option<Answer>,
-    /// Only known where the document is made.
-    #[serde(skip)]
-    pub expected: Expected,
-}
-
-/// What a check of the present state says to a diagnosis.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Answer {
-    pub says: Says,
-    /// One sentence: what was found, or why nothing was.
-    pub why: String,
-    /// The first lines that the command printed.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub output: Vec<String>,
-}
-
-/// A judgement in one word.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Says {
-    /// The diagnosis holds now.
-    Confirmed,
-    /// It does not hold now: it never did, or the fault was mended.
-    Refuted,
-    /// It was looked at, and a person has to judge.
-    Unclear,
-    /// It was not looked at.
-    NotRun,
-}
-
 /// One step of the way out.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Remedy {
@@ -272,14 +252,14 @@ pub struct Remedy {
 /// A kind of message that nothing explains.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Unexplained {
-    pub level: Word,
+    pub level: Level,
     pub template: String,
     pub count: u64,
     pub node: String,
     pub input: String,
     /// Of the first one.
     pub line: u64,
-    pub time: Option<String>,
+    pub time: Option<Moment>,
     pub text: String,
 }
 
@@ -296,18 +276,6 @@ pub struct BenignCount {
     pub rule: String,
     pub title: String,
     pub count: u64,
-}
-
-impl Says {
-    /// For people.
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Confirmed => "confirmed",
-            Self::Refuted => "refuted",
-            Self::Unclear => "unclear",
-            Self::NotRun => "not looked at",
-        }
-    }
 }
 
 impl Document {
@@ -332,8 +300,8 @@ impl Document {
 
     /// What to say beside times of the cluster: they are in UTC where the logs tell their zone.
     pub fn clock(&self) -> &'static str {
-        let is_elsewhere = |time: &String| time.get(19..).is_some_and(|end| end.contains(['+', '-']));
-        let elsewhere = self.inputs.iter().any(|input| input.first_time.as_ref().is_some_and(is_elsewhere));
+        let is_elsewhere = |time: Moment| time.offset().is_some_and(|east| east != 0);
+        let elsewhere = self.inputs.iter().any(|input| input.first_time.is_some_and(is_elsewhere));
         if elsewhere { " (in UTC)" } else { "" }
     }
 
@@ -360,29 +328,18 @@ impl Document {
     }
 }
 
-/// The moment that a time of the documents tells: in UTC where the zone is known, else as printed.
-pub fn moment_of(text: &str) -> Option<NaiveDateTime> {
-    let zoned = chrono::DateTime::parse_from_rfc3339(text).map(|time| time.naive_utc());
-    zoned.or_else(|_| text.parse()).ok()
-}
-
 fn is_none(count: &usize) -> bool {
     *count == 0
 }
 
-/// A time of the documents as people read it, to the second: `2026-11-24 07:43:17`.
-pub fn short_time(time: &str) -> String {
-    time.get(..19).unwrap_or(time).replace('T', " ")
-}
-
 /// How a place reads in a report when no node name is known.
-pub fn place_name(place: Place) -> &'static str {
+pub fn place_name(place: RunOn) -> &'static str {
     match place {
-        Place::This => "this node",
-        Place::Peer => "peer",
-        Place::Donor => "donor",
-        Place::Joiner => "joiner",
-        Place::Every => "every node",
-        Place::Client => "any client",
+        RunOn::This => "this node",
+        RunOn::Peer => "peer",
+        RunOn::Donor => "donor",
+        RunOn::Joiner => "joiner",
+        RunOn::Every => "every node",
+        RunOn::Client => "any client",
     }
 }

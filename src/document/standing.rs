@@ -3,21 +3,9 @@
 
 use std::cmp::Reverse;
 
-use super::{Diagnosis, Document, Says, Verdict};
+use super::{Diagnosis, Document, Grounds, Says, Verdict};
+use crate::log::parse::head::Level;
 use crate::rules::schema::{Role, Severity};
-
-/// What was read, as far as the verdict depends on it.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Grounds {
-    /// Something that tells of a database server was read.
-    pub readable: bool,
-    /// Something that was given could not be read, or only in part.
-    pub in_part: bool,
-    /// A log ends while its node starts or joins, or its lines stand in no order that can be judged.
-    pub unsettled: bool,
-    /// The worst of what stands and is not shown.
-    pub hidden: Option<Severity>,
-}
 
 impl Grounds {
     /// What to tell a caller, where what was looked for was `found` or not.
@@ -96,7 +84,7 @@ impl Document {
 
     /// Errors were read that no rule knows.
     pub fn has_unknown_errors(&self) -> bool {
-        self.unexplained.iter().any(|one| one.level == "ERROR")
+        self.unexplained.iter().any(|one| one.level == Level::Error)
     }
 
     fn judged(&self) -> Verdict {

@@ -4,3 +4,4 @@
 pub mod parse;
 pub mod transport;
 pub mod unwrap;
+pub(crate) mod words;

@@ -12,7 +12,7 @@ use galera_rca::engine::cluster::log::Log;
 use galera_rca::engine::cluster::whose::NamesById;
 use galera_rca::engine::diagnose::diagnose;
 use galera_rca::engine::diagnose::story::story;
-use galera_rca::engine::follow::alerts::{Alerts, Change, Moment, Patience, Transition};
+use galera_rca::engine::follow::alerts::{Alerts, Change, Patience, Situation, Transition};
 use galera_rca::engine::follow::state::{NodeState, states};
 use galera_rca::engine::scan::scanner::Scanner;
 use galera_rca::input::discover;
@@ -125,7 +125,7 @@ fn look(alerts: &mut Alerts, session: &mut Session<'_>, now: NaiveDateTime) -> V
     let judged = session.look();
     let states: BTreeMap<String, NodeState> = states(&judged.logs);
     let (document, logs) = (&judged.judgement(&scanner().table), &judged.logs);
-    alerts.update(&Moment { document, logs, states: &states, now, hold: &|_| 0, is_last: false }, PATIENCE)
+    alerts.update(&Situation { document, logs, states: &states, now, hold: &|_| 0, is_last: false }, PATIENCE)
 }
 
 fn shown(told: &[Transition]) -> Vec<String> {
@@ -155,7 +155,7 @@ fn a_quiet_node_is_gone_only_when_its_peers_lose_it() {
         session.feed("node3", &until("node3", "2026-11-24  8:03:56"));
         let judged = session.look();
         let rules: Vec<String> = session.document().diagnoses.into_iter().map(|one| one.rule).collect();
-        (states(&judged.logs)["node3"].state.clone(), rules.contains(&"node-died-silently".to_owned()))
+        (states(&judged.logs)["node3"].state.to_string(), rules.contains(&"node-died-silently".to_owned()))
     };
     assert_eq!(states("2026-11-24  8:03:51"), ("SYNCED".to_owned(), false));
     assert_eq!(states("2026-11-24  8:03:57"), ("gone".to_owned(), true));

@@ -27,21 +27,6 @@ use galera_rca::rules::table::Table;
 use proptest::prelude::*;
 use tempfile::TempDir;
 
-const TRANSPORTS: [Transport; 12] = [
-    Transport::Plain,
-    Transport::Syslog,
-    Transport::JournaldShort,
-    Transport::JournaldIso,
-    Transport::JournaldJson,
-    Transport::JournaldExport,
-    Transport::DockerJson,
-    Transport::Cri,
-    Transport::ContainerPrefix,
-    Transport::OperatorJson,
-    Transport::FluentBit,
-    Transport::Prefixed,
-];
-
 /// The built-in rules, ready to scan with: making them takes longer than a case.
 fn scanner() -> &'static Scanner {
     static SCANNER: OnceLock<Scanner> = OnceLock::new();
@@ -274,7 +259,7 @@ proptest! {
     #[test]
     fn transports_lose_no_byte(log in any_log(), cuts in prop::collection::vec(any::<prop::sample::Index>(), 0..4)) {
         let _ = detect(&log);
-        for transport in TRANSPORTS {
+        for transport in Transport::ALL {
             let whole = decoded(&log, transport, &[]);
             let mut at = 0;
             for line in &whole.lines {

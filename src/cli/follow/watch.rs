@@ -9,9 +9,10 @@ use chrono::{Local, NaiveDateTime, TimeDelta};
 use super::inputs::{Followed, Word};
 use super::listener::Listener;
 use super::until::Until;
-use crate::document::Document;
-use crate::document::standing::{Grounds, Outcome};
-use crate::engine::follow::alerts::{Alerts, Moment, Patience};
+use crate::document::moment::Moment;
+use crate::document::standing::Outcome;
+use crate::document::{Document, Grounds};
+use crate::engine::follow::alerts::{Alerts, Patience, Situation};
 use crate::engine::follow::event::{Event, NodeChange, Notice, SCHEMA, Summary, time};
 use crate::engine::follow::state::{NodeState, states};
 use crate::engine::session::{Reading, Session};
@@ -139,7 +140,7 @@ impl<'a> Watch<'a> {
         let now = self.clock.now();
         let known = states(&reading.logs);
         let table = self.table;
-        let moment = Moment {
+        let situation = Situation {
             document,
             logs: &reading.logs,
             states: &known,
@@ -147,9 +148,8 @@ impl<'a> Watch<'a> {
             hold: &|rule| hold(table, rule),
             is_last: self.has_ended(),
         };
-        let mut events: Vec<Event> =
-            changes(&self.states, &known).map(|change| Event::State(NodeChange { at: time(now), ..change })).collect();
-        events.extend(self.alerts.update(&moment, self.patience).iter().map(|one| Event::of(one, now)));
+        let mut events: Vec<Event> = changes(&self.states, &known, time(now)).map(Event::State).collect();
+        events.extend(self.alerts.update(&situation, self.patience).iter().map(|one| Event::of(one, now)));
         self.states = known;
         for event in &events {
             self.met |= self.until.as_ref().is_some_and(|until| until.is_met_by(event));
@@ -249,14 +249,15 @@ fn hold(table: &Table, rule: &str) -> i64 {
 fn changes<'a>(
     before: &'a BTreeMap<String, NodeState>,
     now: &'a BTreeMap<String, NodeState>,
+    at: Moment,
 ) -> impl Iterator<Item = NodeChange> + 'a {
-    now.iter().filter_map(|(name, state)| {
-        let from = before.get(name).map_or("?", |known| known.state.as_str());
+    now.iter().filter_map(move |(name, state)| {
+        let from = before.get(name).map(|known| known.state.clone()).unwrap_or_default();
         (from != state.state).then(|| NodeChange {
             schema: SCHEMA,
-            at: String::new(),
+            at,
             node: name.clone(),
-            from: from.to_owned(),
+            from,
             to: state.state.clone(),
             seqno: state.seqno,
             members: state.members,

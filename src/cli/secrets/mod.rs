@@ -16,7 +16,7 @@ use super::output::{Readers, write_whole};
 use crate::document::Document;
 use crate::document::printable::printable;
 use crate::input::{InputProblem, is_once_only, open};
-use crate::report::redact::{Place, Secrets};
+use crate::report::redact::{OpenStatement, Secrets};
 use twice::Known;
 
 /// How names, addresses and other secrets are treated.
@@ -151,7 +151,7 @@ pub fn write(log: Log, bytes: u64, secrets: &Secrets, shown: bool, out: &mut imp
     let path = log.path().to_path_buf();
     let mut lines = Lines::new(log.known.again()?.take(bytes));
     let mut line = Vec::new();
-    let mut place = Place::default();
+    let mut place = OpenStatement::default();
     while lines.next(&mut line).with_context(|| format!("the rest of {} is not written", path.display()))? {
         let text = without_end(&line);
         let redacted = secrets.redact_line(text, &mut place);

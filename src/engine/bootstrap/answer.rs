@@ -5,8 +5,8 @@ use serde::Serialize;
 
 use super::steps::{comparison, recovery, way};
 use super::{Evidence, Node, Position, Refusal, Side};
+use crate::document::moment::Moment;
 use crate::document::printable::printable;
-use crate::document::short_time;
 use crate::node::state_file::NO_HISTORY;
 use crate::rules::tables::Step;
 
@@ -85,8 +85,7 @@ fn holding(side: &Side) -> String {
         (None, Some(until)) => format!("seqno up to {until}"),
         _ => "an unknown part".to_owned(),
     };
-    let time = |time: &Option<String>| time.as_deref().map(short_time);
-    let when = match (time(&side.from), time(&side.to)) {
+    let when = match (side.from.map(Moment::short), side.to.map(Moment::short)) {
         (Some(from), Some(to)) => format!(", {from} to {to}"),
         (None, Some(to)) => format!(", until {to}"),
         _ => String::new(),

@@ -15,6 +15,7 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use crate::document::moment::Moment;
 use crate::log::parse::event::Gtid;
 use crate::node::state_file::{NO_HISTORY, SavedState};
 
@@ -112,8 +113,8 @@ pub struct Side {
     /// The last one that this side has.
     pub until: Option<i64>,
     /// When it went on alone, in the time of the cluster.
-    pub from: Option<String>,
-    pub to: Option<String>,
+    pub from: Option<Moment>,
+    pub to: Option<Moment>,
 }
 
 /// One doubt.

@@ -5,11 +5,13 @@ use std::cmp::Ordering;
 
 use super::finding::{Finding, Proof};
 use crate::document::printable::printable;
-use crate::document::{Diagnosis, Document, Evidence, EvidenceRole, Explained, Remedy, Verify, place_name};
+use crate::document::{
+    CommandKind, Diagnosis, Document, Evidence, EvidenceRole, Explained, Remedy, Verify, place_name,
+};
 use crate::engine::diagnose::assemble::reference;
 use crate::engine::diagnose::fill::{self, Lookup};
 use crate::rules::placeholder::{Piece, pieces};
-use crate::rules::schema::{CaptureType, CommandClass, Place, Severity};
+use crate::rules::schema::{CaptureType, CommandClass, RunOn, Severity};
 use crate::rules::tables::{Practice, practice};
 
 /// Lines shown per finding.
@@ -129,8 +131,8 @@ fn verify(one: &crate::rules::schema::Verify, finding: &Finding, lookup: &Lookup
     let run = fill::command(&one.run, lookup);
     Verify {
         run: run.text,
-        on: if one.on == Place::This { clean(&finding.node) } else { place_name(one.on).to_owned() },
-        kind: if one.run.starts_with("mariadb ") { "sql".into() } else { "shell".into() },
+        on: if one.on == RunOn::This { clean(&finding.node) } else { place_name(one.on).to_owned() },
+        kind: CommandKind::of(&one.run),
         safe: one.class == CommandClass::ReadOnly,
         confirms: clean(&fill::sentence(&one.confirms, lookup)),
         refutes: clean(&fill::sentence(&one.refutes, lookup)),

@@ -3,26 +3,24 @@
 use std::collections::BTreeMap;
 
 use super::blame::{self, Blamed};
-use super::coverage;
-use super::fill;
 use super::finding::Finding;
 use super::incident::{Occurrence, incidents};
+use super::last_state::{in_service_since, is_unfinished, rest_of};
 use super::missing::{missing, order, strangers};
-use super::recovery;
-use super::unfinished::{is_unfinished, rest_of};
+use super::story::clean;
 use super::values::Values;
-use crate::document::incident::Incident;
+use super::{coverage, fill};
+use crate::document::moment::Moment;
 use crate::document::printable::printable;
-use crate::document::standing::{self, Grounds};
 use crate::document::{
-    BenignCount, Cluster, Diagnosis, Document, Evidence, EvidenceRole, Explained, Input, Node, Tool, Unexplained,
-    Verdict,
+    BenignCount, Cluster, Diagnosis, Document, Evidence, EvidenceRole, Explained, Grounds, Incident, Input, Node, Tool,
+    Unexplained, Verdict, standing,
 };
 use crate::engine::cluster::burst::Hit;
 use crate::engine::cluster::log::Log;
-use crate::engine::cluster::process::Ending;
 use crate::engine::cluster::whose::NamesById;
 use crate::log::parse::stamp::Stamp;
+use crate::log::parse::vocabulary::Ending;
 use crate::rules::schema::{Role, Source};
 use crate::rules::table::{Subject, Table};
 
@@ -96,11 +94,11 @@ struct Ranked {
     blamed: Option<usize>,
 }
 
-pub(super) struct Context<'a> {
-    pub(super) names: &'a NamesById<'a>,
-    pub(super) table: &'a Table,
-    pub(super) logs: &'a [Log],
-    pub(super) findings: &'a [Finding],
+struct Context<'a> {
+    names: &'a NamesById<'a>,
+    table: &'a Table,
+    logs: &'a [Log],
+    findings: &'a [Finding],
     /// For each finding those that it explains.
     folded: Vec<Vec<usize>>,
 }
@@ -111,7 +109,7 @@ impl Context<'_> {
         let group: Vec<&Finding> = members.iter().map(|&index| &self.findings[index]).collect();
         let best = *group.iter().max_by(|left, right| left.confidence.total_cmp(&right.confidence))?;
         let bursts: Vec<_> = group.iter().filter_map(|finding| finding.burst(self.logs)).collect();
-        let values = Values { context: self, compiled, finding: best, blamed };
+        let values = Values { names: self.names, logs: self.logs, compiled, finding: best, blamed };
         let texts = &compiled.rule.diagnosis;
         let mut observed_by: Vec<String> = group.iter().map(|finding| clean(self.logs[finding.log].name())).collect();
         observed_by.sort();
@@ -129,8 +127,8 @@ impl Context<'_> {
             node: blamed.name.as_deref().map_or_else(|| observed_by.join(", "), clean),
             node_known: blamed.name.is_some(),
             observed_by,
-            first_seen: first.and_then(|hit| hit.time).map(time_text),
-            last_seen: last.and_then(|hit| hit.time).map(time_text),
+            first_seen: first.and_then(|hit| hit.time).map(Moment::from),
+            last_seen: last.and_then(|hit| hit.time).map(Moment::from),
             count: bursts.iter().map(|burst| burst.count).sum::<u64>() + self.forgotten(rule, &group),
             cause: values.say(&texts.cause),
             why: values.say(&texts.why),
@@ -141,7 +139,7 @@ impl Context<'_> {
             verify: values.verify(),
             remedy: values.remedy(),
             references: compiled.rule.sources.iter().map(reference).collect(),
-            in_service_since: self.in_service_since(members, blamed).map(time_text),
+            in_service_since: self.in_service_since(members, blamed).map(Moment::from),
             verified: None,
             role: Some(compiled.rule.role),
             began: first.and_then(|hit| hit.instant()),
@@ -155,7 +153,7 @@ impl Context<'_> {
         let end = findings.filter_map(|&one| self.findings[one].burst(self.logs)?.last().instant()).max()?;
         let own =
             blamed.log.map_or_else(|| members.iter().map(|&index| self.findings[index].log).collect(), |log| vec![log]);
-        let since: Option<Vec<_>> = own.iter().map(|&log| recovery::in_service_since(&self.logs[log], end)).collect();
+        let since: Option<Vec<_>> = own.iter().map(|&log| in_service_since(&self.logs[log], end)).collect();
         since?.into_iter().max_by_key(|one| one.at)?.time
     }
 
@@ -222,7 +220,7 @@ impl Context<'_> {
                 input,
                 line: hit.line,
                 node: node.clone(),
-                time: hit.time.map(time_text),
+                time: hit.time.map(Moment::from),
                 text: printable(&hit.text),
                 role,
             });
@@ -244,23 +242,6 @@ impl Context<'_> {
                 Some(Explained { rule: rule.id.clone(), title, node: clean(node), count })
             })
             .collect()
-    }
-}
-
-pub(super) fn clean(text: &str) -> String {
-    printable(text.as_bytes())
-}
-
-/// A time as the documents write it: ISO 8601, with the zone where it is known.
-pub fn time_text(stamp: Stamp) -> String {
-    let local = stamp.time.format("%Y-%m-%dT%H:%M:%S%.f");
-    match stamp.offset {
-        None => local.to_string(),
-        Some(0) => format!("{local}Z"),
-        Some(seconds) => {
-            let sign = if seconds < 0 { '-' } else { '+' };
-            format!("{local}{sign}{:02}:{:02}", seconds.abs() / 3600, seconds.abs() / 60 % 60)
-        }
     }
 }
 
@@ -291,8 +272,8 @@ fn inputs(logs: &[Log]) -> Vec<Input> {
                 format: file.format.to_owned(),
                 lines: file.lines,
                 bytes: file.bytes,
-                first_time: file.first_time.map(time_text),
-                last_time: file.last_time.map(time_text),
+                first_time: file.first_time.map(Moment::from),
+                last_time: file.last_time.map(Moment::from),
                 problems: file.problems.iter().map(|problem| clean(problem)).collect(),
             })
         })
@@ -318,7 +299,7 @@ fn node(log: &Log) -> Node {
         provider_version: fact("provider_version"),
         address: fact("listen_address"),
         starts: log.earlier_starts + log.processes.iter().filter(|process| process.start_seen).count(),
-        last_ending: log.processes.last().map_or(Ending::Running, |process| process.ending).name().to_owned(),
+        last_ending: log.processes.last().map_or(Ending::Running, |process| process.ending),
         host: log.files.iter().find_map(|file| file.host.as_deref().map(clean)),
         uuids: uuids(log),
     }
@@ -334,13 +315,13 @@ fn unexplained(logs: &[Log]) -> Vec<Unexplained> {
         .iter()
         .flat_map(|log| {
             log.unexplained.iter().map(|(template, one)| Unexplained {
-                level: one.level.into(),
+                level: one.level,
                 template: clean(template),
                 count: one.count,
                 node: clean(log.name()),
                 input: log.files.get(one.file).map_or_else(String::new, |file| clean(&file.path)),
                 line: one.line,
-                time: one.time.map(time_text),
+                time: one.time.map(Moment::from),
                 text: printable(&one.text),
             })
         })

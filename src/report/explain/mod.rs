@@ -4,7 +4,6 @@
 
 mod nearest;
 pub mod print;
-mod printer;
 mod rule;
 
 use std::collections::BTreeSet;
@@ -16,14 +15,14 @@ use crate::engine::cluster::collect::{captures_of, event_captures, event_matches
 use crate::engine::scan::block::Scanned;
 use crate::engine::scan::scanner::Scanner;
 use crate::log::parse::event::Event;
-use crate::log::parse::head::{Head, parse_head};
+use crate::log::parse::head::{Head, Level, Producer, parse_head};
 use crate::log::parse::record::records;
 use crate::log::unwrap::unwrapped;
-use crate::rules::schema::{Risk, Severity};
 use crate::rules::table::{Subject, Table};
 pub use crate::rules::tables::Normal;
 use crate::rules::tables::event_text;
 pub use nearest::Near;
+pub use rule::{Command, Meaning, Neighbour, Step};
 
 /// The name of this contract.
 pub const SCHEMA: &str = "galera-rca/explain/1";
@@ -50,7 +49,7 @@ pub struct Message {
     /// Its first line; empty for a rule or an event that was asked for by name.
     pub text: String,
     pub printed_by: String,
-    pub level: Option<&'static str>,
+    pub level: Option<Level>,
     pub normal: Normal,
     /// What the rules and events that know it say, the gravest first.
     pub meanings: Vec<Meaning>,
@@ -58,56 +57,6 @@ pub struct Message {
     pub used_by: Vec<String>,
     /// Known messages that an unknown one is like.
     pub nearest: Vec<Near>,
-}
-
-/// What one rule or event says.
-#[derive(Clone, Debug, Serialize)]
-pub struct Meaning {
-    pub rule: Option<String>,
-    pub event: Option<String>,
-    pub title: String,
-    pub severity: Option<Severity>,
-    pub normal: Normal,
-    /// Only together with other lines, which the rule asks for.
-    pub needs_more: bool,
-    /// Source files.
-    pub printed_by: Vec<String>,
-    pub says: String,
-    pub why: String,
-    pub impact: String,
-    /// What to look for above the line, in any of the logs.
-    pub before: Vec<Neighbour>,
-    pub more_before: usize,
-    /// What to look for below it.
-    pub after: Vec<Neighbour>,
-    pub more_after: usize,
-    pub alternatives: Vec<Command>,
-    pub verify: Vec<Command>,
-    pub remedy: Vec<Step>,
-}
-
-/// Another message in the chain of cause and effect.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Neighbour {
-    /// Empty where it is told in words only.
-    pub rule: String,
-    pub title: String,
-}
-
-/// Something to check.
-#[derive(Clone, Debug, Serialize)]
-pub struct Command {
-    /// What it confirms.
-    pub text: String,
-    pub run: String,
-    pub on: &'static str,
-}
-
-/// A step of the way out.
-#[derive(Clone, Debug, Serialize)]
-pub struct Step {
-    pub step: String,
-    pub risk: Risk,
 }
 
 /// Explains the messages of a text, as it was pasted: wrapped by a transport or not, with or without heads.
@@ -191,8 +140,8 @@ fn explained(scanner: &Scanner, pasted: &Pasted) -> Message {
     let printed = parse_head(&pasted.record).filter(|_| !pasted.bare);
     Message {
         text: printable(&cut(if pasted.bare { pasted.message.as_bytes() } else { first_line(&pasted.record) })),
-        printed_by: printed.as_ref().map_or_else(|| by_source(&meanings), printer::name),
-        level: printed.and_then(|head| head.level).map(|level| level.name()),
+        printed_by: printed.as_ref().map_or_else(|| by_source(&meanings), printer),
+        level: printed.and_then(|head| head.level),
         normal: normal(&meanings),
         used_by: users(table, &subjects, &meanings),
         nearest: if meanings.is_empty() { nearest::nearest(table, &pasted.message) } else { Vec::new() },
@@ -262,4 +211,36 @@ fn first_line(record: &[u8]) -> &[u8] {
 
 fn cut(text: &[u8]) -> Vec<u8> {
     text[..text.len().min(SHOWN)].to_vec()
+}
+
+/// Who printed a line: the program, and the part of it where the head tells.
+fn printer(head: &Head<'_>) -> String {
+    let program = match head.producer {
+        Producer::Server => return part_of_server(head),
+        Producer::Garbd => "garbd, the arbitrator",
+        Producer::Safe => "mysqld_safe, the start script",
+        Producer::SstScript => "the script of the state transfer",
+        Producer::Crash => "the server's crash handler",
+        Producer::Innodb => "InnoDB, by itself",
+        Producer::Socat => "socat, the pipe of a state transfer",
+        Producer::Backup => "mariadb-backup or xtrabackup",
+        Producer::Stunnel => "stunnel, the TLS wrapper of a state transfer",
+        Producer::Rsync => "rsync, of a state transfer",
+        Producer::Entrypoint => "the start script of the container image",
+        Producer::Host => "another program of the machine",
+    };
+    program.to_owned()
+}
+
+fn part_of_server(head: &Head<'_>) -> String {
+    if let Some(origin) = head.origin {
+        return format!("the Galera provider, {}:{}", printable(origin.file), origin.line);
+    }
+    match head.subsystem {
+        Some(b"WSREP") => "the server's replication part (wsrep) or the Galera provider".to_owned(),
+        Some(b"Galera") => "the Galera provider".to_owned(),
+        Some(b"InnoDB") => "InnoDB".to_owned(),
+        Some(other) => format!("the server, subsystem {}", printable(other)),
+        None => "the server".to_owned(),
+    }
 }

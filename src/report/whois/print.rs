@@ -4,9 +4,8 @@ use std::io::{self, Write};
 
 use anstyle::Style;
 
-use crate::document::short_time;
 use crate::report::text::Options;
-use crate::report::whois::{Answer, Card, Row};
+use crate::report::whois::{Card, Cards, FactRow};
 
 /// Width of the column that says what a fact is.
 const WHAT: usize = 9;
@@ -15,7 +14,7 @@ const WHAT: usize = 9;
 ///
 /// # Errors
 /// Writing fails.
-pub fn write_text(out: &mut impl Write, answer: &Answer, options: Options) -> io::Result<()> {
+pub fn write_text(out: &mut impl Write, answer: &Cards, options: Options) -> io::Result<()> {
     for (index, card) in answer.nodes.iter().enumerate() {
         if index > 0 {
             writeln!(out)?;
@@ -35,16 +34,16 @@ fn write_card(out: &mut impl Write, card: &Card, options: Options) -> io::Result
     if let Some(host) = &card.host {
         field(out, "host", host, options)?;
     }
-    let mut before = "";
+    let mut before = None;
     for row in &card.facts {
-        let what = if row.what == before { "" } else { row.what };
-        before = row.what;
+        let what = if before == Some(row.what) { "" } else { row.what.as_str() };
+        before = Some(row.what);
         write_row(out, what, row, options)?;
     }
     Ok(())
 }
 
-fn write_row(out: &mut impl Write, what: &str, row: &Row, options: Options) -> io::Result<()> {
+fn write_row(out: &mut impl Write, what: &str, row: &FactRow, options: Options) -> io::Result<()> {
     field(out, what, &row.value, options)?;
     let place = format!("{}{}:{}", span(row), row.input, row.line);
     // The line number stands at its end, so it is never cut.
@@ -77,16 +76,8 @@ fn faint(out: &mut impl Write, text: &str, options: Options) -> io::Result<()> {
     writeln!(out, "{:width$}{line}", "", width = WHAT + 2)
 }
 
-fn span(row: &Row) -> String {
-    match (&row.from, &row.to) {
-        (Some(from), Some(to)) if from.get(..19) != to.get(..19) => {
-            let to =
-                if from.get(..10) == to.get(..10) { to.get(11..19).unwrap_or(to).to_owned() } else { short_time(to) };
-            format!("{} to {to}, ", short_time(from))
-        }
-        (Some(from), _) => format!("{}, ", short_time(from)),
-        _ => String::new(),
-    }
+fn span(row: &FactRow) -> String {
+    row.from.map_or_else(String::new, |from| format!("{}, ", from.span_to(row.to)))
 }
 
 fn paint(style: Style, text: &str) -> String {
