@@ -10,8 +10,8 @@ use super::options::TextOrJson;
 use super::secrets::{Redaction, secrets_of};
 use super::terminal::{self, EXIT_QUIET, Terminal};
 use crate::report::json;
-use crate::report::runbook::procedure::procedures;
 use crate::report::runbook::{print, runbooks};
+use crate::rules::tables::procedures;
 
 /// The options of `runbook`.
 #[derive(Debug, Args)]

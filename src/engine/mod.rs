@@ -1,12 +1,15 @@
 //! All judging: from lines and facts to a document.
 
 pub mod bootstrap;
+pub mod catalogue;
 pub mod check;
 pub mod cluster;
 pub mod diagnose;
 pub mod follow;
 pub mod scan;
 pub mod session;
+#[cfg(feature = "program")]
+pub mod trial;
 pub mod verify;
 
 pub use session::Session;

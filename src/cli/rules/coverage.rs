@@ -9,9 +9,9 @@ use clap::Args;
 
 use crate::cli::options::{RulesFolders, TextOrJson, table};
 use crate::cli::terminal::{self, EXIT_QUIET, EXIT_TROUBLE};
+use crate::engine::catalogue::{self, Catalogue, Message};
 use crate::engine::scan::scanner::Scanner;
 use crate::report;
-use crate::rules::catalogue::{self, Catalogue, Message};
 
 /// The options of `rules coverage`.
 #[derive(Debug, Args)]

@@ -7,8 +7,8 @@ use super::steps::{comparison, recovery, way};
 use super::{Evidence, Node, Position, Refusal, Side};
 use crate::document::moment::Moment;
 use crate::document::printable::printable;
-use crate::document::step::Step;
 use crate::node::state_file::NO_HISTORY;
+use crate::rules::tables::Step;
 
 /// The name of this contract.
 pub const SCHEMA: &str = "galera-rca/bootstrap/1";

@@ -4,12 +4,13 @@
 use std::cmp::Ordering;
 
 use super::finding::{Finding, Proof};
-use super::practice::{Practice, practice};
 use crate::document::printable::printable;
 use crate::document::{Diagnosis, Document, Evidence, EvidenceRole, Explained, place_name};
 use crate::engine::diagnose::diagnosis::{MOST_EVIDENCE, Observed, Placeholders, Template, diagnosis};
-use crate::engine::diagnose::fill::{self, Lookup, Piece};
+use crate::engine::diagnose::fill::{self, Lookup};
+use crate::rules::placeholder::{Piece, pieces};
 use crate::rules::schema::{self, CaptureType, RunOn, Severity};
+use crate::rules::tables::{Practice, practice};
 
 /// Puts findings into a document: its diagnoses, their ranks and the verdict are right afterwards.
 ///
@@ -135,7 +136,7 @@ fn pasted(practice: &Practice, finding: &Finding, lookup: &Lookup<'_>) -> String
 
 /// Fills a line for an option file: values stand there as they are, and whole.
 fn filled(template: &str, lookup: &Lookup<'_>) -> String {
-    let filled = fill::pieces(template).into_iter().map(|piece| match piece {
+    let filled = pieces(template).into_iter().map(|piece| match piece {
         Piece::Text(text) => text.to_owned(),
         Piece::Hole { name, otherwise, .. } => match lookup(name) {
             Some((value, _)) => value,

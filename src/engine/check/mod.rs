@@ -9,7 +9,6 @@ pub mod configuration;
 pub mod finding;
 pub mod given;
 pub mod node;
-pub mod practice;
 pub mod status;
 pub mod tls;
 

@@ -2,11 +2,12 @@
 
 use chrono::NaiveDateTime;
 
-use super::fill::{self, Lookup, Piece, pieces, value};
+use super::fill::{self, Lookup, value};
 use crate::document::check::{Argument, Expected, FilledClaim};
 use crate::document::moment::Moment;
 use crate::document::{Alternative, CommandKind, Diagnosis, Evidence, Explained, Remedy, Verify};
 use crate::rules::claim::{self, Claim};
+use crate::rules::placeholder::{Piece, pieces};
 use crate::rules::schema::{self, CaptureType, CommandClass, Role, RunOn, Severity, Source};
 
 /// Lines of evidence in one diagnosis.

@@ -6,10 +6,10 @@ use super::fill;
 use super::finding::Finding;
 use super::story::clean;
 use crate::document::place_name;
-use crate::engine::cluster::facts;
 use crate::engine::cluster::identity::id::host_of;
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::whose::{NamesById, host_of_node, sought_host};
+use crate::rules::placeholder::FACTS;
 use crate::rules::schema::{Blame, CaptureType, RunOn};
 use crate::rules::table::CompiledRule;
 
@@ -121,7 +121,7 @@ impl Values<'_> {
     }
 
     fn fact(&self, name: &str, place: RunOn) -> Option<(String, CaptureType)> {
-        let kind = facts::KNOWN.iter().find(|(known, _)| *known == name)?.1;
+        let kind = FACTS.iter().find(|(known, _)| *known == name)?.1;
         let blames_peer = self.compiled.rule.blame == Blame::Peer;
         let log = match place {
             RunOn::Peer if blames_peer => self.blamed.log?,

@@ -11,7 +11,7 @@ use crate::engine::diagnose::fill;
 use crate::rules::schema::{Blame, CaptureType, Risk, Role, Rule, Severity, When};
 use crate::rules::table::{CompiledCondition, CompiledRule, Subject, Table};
 
-use super::Normal;
+use crate::rules::tables::Normal;
 
 /// What one rule or event says.
 #[derive(Clone, Debug, Serialize)]

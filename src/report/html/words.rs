@@ -2,9 +2,9 @@
 
 use crate::document::moment::Moment;
 use crate::document::standing::Nothing;
-use crate::document::step::Stage;
 use crate::document::{Diagnosis, Document, EvidenceRole, Verdict};
 use crate::rules::schema::{Risk, Severity};
+use crate::rules::tables::Stage;
 
 pub fn verdict(verdict: Verdict) -> &'static str {
     match verdict {
