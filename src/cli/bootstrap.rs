@@ -10,11 +10,12 @@ use clap::Args;
 use super::logs::Logs;
 use super::options::TextOrJson;
 use super::terminal::{self, Terminal};
-use crate::engine::bootstrap::evidence::FileId;
+use crate::engine::bootstrap::evidence::{FileId, Saved};
 use crate::engine::cluster::track;
 use crate::engine::session::{Problem, Session};
 use crate::machine::probe::file;
 use crate::node::kind::{Kind, kind};
+use crate::node::state_file::{self, StateFile};
 use crate::report::{bootstrap, json};
 
 /// The name of the file with the saved state in a data directory.
@@ -70,11 +71,13 @@ fn feed_state_files(given: Logs, session: &mut Session<'_>) -> Result<Logs> {
         let path = if path.join(SAVED).is_file() { path.join(SAVED) } else { path };
         let (source, head) = (path.display().to_string(), file::head(&path));
         if kind(&head) == Kind::SavedState {
-            if fed.insert(path) {
+            if fed.insert(path.clone()) {
                 node.iter().for_each(|node| session.name_node(&source, node));
                 session.feed(&source, &head);
-            } else {
-                session.note(Problem::unread(&source, "is given twice, and one file is no proof of two nodes"));
+            } else if let Some(StateFile::Saved(state)) = state_file::read(&String::from_utf8_lossy(&head)) {
+                // One file for two nodes: the answer tells that doubt. Fed again, it would be more of the same file.
+                let name = node.unwrap_or_else(|| state_file::name_of(&path));
+                session.given.saved.push(Saved { name, path: source, state });
             }
         } else if path.ends_with(SAVED) {
             session.note(Problem::unread(&source, "is damaged or can't be read; copy it again from the node"));

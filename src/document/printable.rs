@@ -10,6 +10,12 @@ use std::fmt::Write as _;
 /// assert_eq!(printable(b"a\x1b[2Jb\tc\xff"), r"a\x1b[2Jb c\xff");
 /// ```
 pub fn printable(bytes: &[u8]) -> String {
+    // Nearly all text is plain; without an early end the look at it takes many bytes at a time.
+    if bytes.iter().fold(true, |plain, byte| plain & (b' '..=b'~').contains(byte))
+        && let Ok(text) = str::from_utf8(bytes)
+    {
+        return text.to_owned();
+    }
     let mut out = String::with_capacity(bytes.len());
     for chunk in bytes.utf8_chunks() {
         for c in chunk.valid().chars() {

@@ -3,7 +3,7 @@
 //! Pure, and fed by pieces, so that a file that grows is read as one that is complete.
 
 use crate::log::parse::head::parse_head;
-use crate::log::transport::{Decoded, Decoder, InnerLine, Transport, detect, needs_decoding};
+use crate::log::transport::{Decoded, Decoder, Folded, InnerLine, Transport, detect, needs_decoding};
 
 /// Decoded text of one input, in whole lines.
 #[derive(Debug, Default)]
@@ -27,7 +27,7 @@ pub struct Server {
 }
 
 /// Bytes looked at to tell the transport of a file's first block, and whether a later one changes it.
-const FIRST_SAMPLE: usize = 8 << 10;
+const FIRST_SAMPLE: usize = Folded::SAMPLE;
 const SAMPLE: usize = 2 << 10;
 
 /// Of a longer line only the head is kept.

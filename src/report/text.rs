@@ -1,5 +1,6 @@
 //! The document for a terminal: what happened, where, the proof and the next command on the first screen.
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use anstyle::{AnsiColor, Style};
@@ -167,7 +168,7 @@ impl<W: Write> Page<'_, W> {
     }
 
     fn proof(&mut self, diagnosis: &Diagnosis, most: usize) -> io::Result<()> {
-        for (index, line) in different_lines(diagnosis).into_iter().take(most).enumerate() {
+        for (index, line) in different_lines(diagnosis).take(most).enumerate() {
             let place = format!("{}:{}", line.input, line.line);
             self.labelled(if index == 0 { "PROOF" } else { "" }, &self.dim(&place))?;
             let room = self.options.width.saturating_sub(LABEL + 2).max(20) * 2;
@@ -412,16 +413,11 @@ fn says(diagnosis: &Diagnosis) -> Option<Says> {
 }
 
 /// The decisive lines, then the supporting ones; of lines that only differ in numbers the first of each node.
-fn different_lines(diagnosis: &Diagnosis) -> Vec<&Evidence> {
+fn different_lines(diagnosis: &Diagnosis) -> impl Iterator<Item = &Evidence> {
     let of_role = |role| diagnosis.evidence.iter().filter(move |line| line.role == role);
-    let mut lines: Vec<&Evidence> = Vec::new();
-    for line in of_role(EvidenceRole::Decisive).chain(of_role(EvidenceRole::Supports)) {
-        let shape = template(line.text.as_bytes());
-        if !lines.iter().any(|known| known.node == line.node && template(known.text.as_bytes()) == shape) {
-            lines.push(line);
-        }
-    }
-    lines
+    let mut shapes = BTreeSet::new();
+    let lines = of_role(EvidenceRole::Decisive).chain(of_role(EvidenceRole::Supports));
+    lines.filter(move |line| shapes.insert((&line.node, template(line.text.as_bytes()))))
 }
 
 /// Lines of a text, with nothing hidden in them wherever the text comes from.

@@ -1,12 +1,14 @@
 //! Files of a report: second looks at the logs, and the forms in which it is written.
 
+use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
 
 use crate::document::Document;
 use crate::document::printable::printable;
-use crate::input::{checksum, lines_of};
+use crate::input::{checksum, lines_of, open};
+use crate::log::transport::Folded;
 use crate::report::ticket::excerpt::{Excerpt, excerpts, wanted};
 use crate::report::ticket::{StoredFile, Ticket, print as markdown};
 use crate::report::{html, json, text};
@@ -80,4 +82,11 @@ impl Form {
         }
         Ok(page)
     }
+}
+
+/// Were the lines of this file broken at the width of a terminal?
+pub fn is_folded(input: &str) -> bool {
+    let mut first = Vec::new();
+    let read = open(Path::new(input)).map(|opened| opened.reader.take(Folded::SAMPLE as u64).read_to_end(&mut first));
+    read.is_ok() && Folded::of(&first).is_some()
 }

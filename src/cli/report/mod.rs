@@ -114,6 +114,8 @@ fn make(
     }
     let mut secrets = Secrets::of_logs(&reading.logs, redaction.redact_uuids);
     let learned = secrets::read_logs(&mut secrets, &ticket.document, whole_logs);
+    // Half a name is not recognised. The evidence itself is whole.
+    ticket.excerpts.retain(|excerpt| !files::is_folded(&excerpt.input));
     for line in ticket.excerpts.iter().flat_map(|excerpt| &excerpt.lines) {
         secrets.read(&line.text);
     }

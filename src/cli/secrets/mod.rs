@@ -2,10 +2,11 @@
 //!
 //! Each log is read twice: what is learned at its end is also replaced at its beginning.
 
+mod lines;
 mod twice;
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, Write};
+use std::io::{self, BufWriter, Read, Seek, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
@@ -17,6 +18,7 @@ use crate::document::Document;
 use crate::document::printable::printable;
 use crate::input::{InputProblem, is_once_only, open};
 use crate::report::redact::{OpenStatement, Secrets};
+use lines::{Lines, without_end};
 use twice::Known;
 
 /// How names, addresses and other secrets are treated.
@@ -55,9 +57,6 @@ pub enum Switch {
     On,
     Off,
 }
-
-/// A longer line is read in pieces, cut between words.
-const LONGEST_LINE: usize = 16 << 20;
 
 /// One log that was learned from: what is appended or changed meanwhile is not written.
 pub struct Log {
@@ -164,37 +163,6 @@ pub fn write(log: Log, bytes: u64, secrets: &Secrets, shown: bool, out: &mut imp
         }
     }
     Ok(())
-}
-
-fn without_end(line: &[u8]) -> &[u8] {
-    let line = line.strip_suffix(b"\n").unwrap_or(line);
-    line.strip_suffix(b"\r").unwrap_or(line)
-}
-
-/// Lines with their ends, in bounded memory.
-struct Lines<R: Read> {
-    reader: BufReader<R>,
-    /// The rest of a line that was cut.
-    rest: Vec<u8>,
-}
-
-impl<R: Read> Lines<R> {
-    fn new(reader: R) -> Self {
-        Self { reader: BufReader::with_capacity(1 << 18, reader), rest: Vec::new() }
-    }
-
-    /// Puts the next line, or a piece of a very long one, into `line`; false at the end.
-    fn next(&mut self, line: &mut Vec<u8>) -> io::Result<bool> {
-        line.clear();
-        line.append(&mut self.rest);
-        let room = LONGEST_LINE.saturating_sub(line.len()) as u64;
-        (&mut self.reader).take(room).read_until(b'\n', line)?;
-        if line.len() >= LONGEST_LINE && !line.ends_with(b"\n") {
-            let cut = line.iter().rposition(|byte| byte.is_ascii_whitespace()).filter(|at| *at > LONGEST_LINE / 2);
-            self.rest = cut.map(|at| line.split_off(at)).unwrap_or_default();
-        }
-        Ok(!line.is_empty())
-    }
 }
 
 /// Writes what each pseudonym stands for.

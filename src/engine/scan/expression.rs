@@ -9,7 +9,6 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
-use memchr::memmem::Finder;
 use regex::bytes::Regex;
 use regex_automata::hybrid::dfa::{Cache, DFA};
 use regex_automata::nfa::thompson::backtrack::{self, BoundedBacktracker};
@@ -17,13 +16,17 @@ use regex_automata::nfa::thompson::{self, WhichCaptures};
 use regex_automata::util::prefilter::Prefilter;
 use regex_automata::util::primitives::PatternID;
 use regex_automata::{Input, MatchKind};
-use regex_syntax::hir::{Hir, HirKind, Literal};
+use regex_syntax::hir::Hir;
 
+use super::shortcuts::{Lead, Needs, trimmed};
 use crate::rules::literal;
 use crate::rules::pattern::compile;
 
 /// Text that is looked at before an automaton is worth its memory: some sixty lines.
 const FIRST_BYTES: usize = 10 << 10;
+
+/// What is stepped through of a long line that matches.
+const MATCH_BYTES: usize = 200;
 
 /// Expressions that get an automaton: the first to see that many lines. Others are seldom asked.
 const MOST_AUTOMATA: usize = 32;
@@ -90,6 +93,7 @@ impl Expression {
 #[derive(Debug)]
 struct Compiled {
     stepwise: BoundedBacktracker,
+    lead: Lead,
     /// Bytes of the lines that were stepped through.
     stepped: AtomicUsize,
     busy: OnceLock<Busy>,
@@ -97,17 +101,20 @@ struct Compiled {
 
 impl Compiled {
     fn new(source: &str) -> Option<Self> {
-        let stepwise = BoundedBacktracker::builder().build_from_nfa(nfa(source, WhichCaptures::None)?).ok()?;
-        Some(Self { stepwise, stepped: AtomicUsize::new(0), busy: OnceLock::new() })
+        let hir = trimmed(literal::parse(source).ok()?);
+        let stepwise = BoundedBacktracker::builder().build_from_nfa(nfa(&hir, WhichCaptures::None)?).ok()?;
+        Some(Self { stepwise, lead: Lead::new(&hir), stepped: AtomicUsize::new(0), busy: OnceLock::new() })
     }
 
     fn matches(&self, source: &str, line: &[u8], room: &SharedRoom) -> bool {
         let is_new = self.stepped.load(Ordering::Relaxed) < FIRST_BYTES;
-        if is_new && let Some(found) = room.step_through(&self.stepwise, Input::new(line)) {
-            self.stepped.fetch_add(line.len(), Ordering::Relaxed);
+        if is_new
+            && let Some(found) = room.step_through(&self.stepwise, Input::new(line).range(self.lead.start(line)..))
+        {
+            self.stepped.fetch_add(if found { line.len().min(MATCH_BYTES) } else { line.len() }, Ordering::Relaxed);
             return found;
         }
-        self.busy.get_or_init(|| Busy::new(source, self.stepwise.get_nfa(), room)).matches(line, room)
+        self.busy.get_or_init(|| Busy::new(source, self.stepwise.get_nfa(), room)).matches(line, &self.lead, room)
     }
 }
 
@@ -123,7 +130,7 @@ struct Busy {
 
 impl Busy {
     fn new(source: &str, nfa: &thompson::NFA, room: &SharedRoom) -> Self {
-        let hir = literal::parse(source).ok();
+        let hir = literal::parse(source).ok().map(trimmed);
         let begin = hir.and_then(|hir| Prefilter::from_hir_prefix(MatchKind::LeftmostFirst, &hir));
         let begin = begin.filter(Prefilter::is_fast);
         let config = BoundedBacktracker::config().prefilter(begin.clone()).visited_capacity(STEPS_BYTES);
@@ -138,13 +145,16 @@ impl Busy {
         }
     }
 
-    fn matches(&self, line: &[u8], room: &SharedRoom) -> bool {
+    fn matches(&self, line: &[u8], lead: &Lead, room: &SharedRoom) -> bool {
         if let Some(found) = self.automaton.as_ref().and_then(|automaton| automaton.matches(line)) {
             return found;
         }
         let Some(stepwise) = &self.stepwise else { return false };
         let whole = Input::new(line);
-        let begin = self.begin.as_ref().map_or(Some(0), |begin| Some(begin.find(line, whole.get_span())?.start));
+        let begin = self
+            .begin
+            .as_ref()
+            .map_or_else(|| Some(lead.start(line)), |begin| Some(begin.find(line, whole.get_span())?.start));
         let Some(begin) = begin else { return false };
         room.step_through(stepwise, whole.range(begin..)).unwrap_or_else(|| {
             // Too long for steps.
@@ -161,20 +171,26 @@ impl Busy {
 pub struct Reader {
     stepwise: BoundedBacktracker,
     cache: backtrack::Cache,
+    lead: Lead,
     source: String,
 }
 
 impl Reader {
     /// `None` for an expression that can't be compiled.
     pub fn new(source: &str) -> Option<Self> {
-        let stepwise = BoundedBacktracker::builder().build_from_nfa(nfa(source, WhichCaptures::All)?).ok()?;
-        Some(Self { cache: stepwise.create_cache(), stepwise, source: source.to_owned() })
+        let hir = literal::parse(source).ok()?;
+        let stepwise = BoundedBacktracker::builder().build_from_nfa(nfa(&hir, WhichCaptures::All)?).ok()?;
+        Some(Self { cache: stepwise.create_cache(), stepwise, lead: Lead::new(&hir), source: source.to_owned() })
     }
 
     /// Names and texts of the groups that took part in the match.
     pub fn read(&mut self, text: &[u8]) -> Vec<(String, String)> {
         let mut found = self.stepwise.create_captures();
-        if self.stepwise.try_captures(&mut self.cache, text, &mut found).is_err() {
+        if self
+            .stepwise
+            .try_captures(&mut self.cache, Input::new(text).range(self.lead.start(text)..), &mut found)
+            .is_err()
+        {
             // Too long to be stepped through.
             return read_at_once(compile(&self.source).ok().as_ref(), text);
         }
@@ -194,10 +210,9 @@ pub fn read_at_once(regex: Option<&Regex>, text: &[u8]) -> Vec<(String, String)>
         .collect()
 }
 
-fn nfa(source: &str, captures: WhichCaptures) -> Option<thompson::NFA> {
-    let hir = literal::parse(source).ok()?;
+fn nfa(hir: &Hir, captures: WhichCaptures) -> Option<thompson::NFA> {
     let config = thompson::Config::new().utf8(false).which_captures(captures).nfa_size_limit(Some(NFA_BYTES));
-    thompson::Compiler::new().configure(config).build_from_hir(&hir).ok()
+    thompson::Compiler::new().configure(config).build_from_hir(hir).ok()
 }
 
 #[derive(Debug)]
@@ -232,67 +247,9 @@ impl Automaton {
     }
 }
 
-/// Shorter texts stand in too many lines.
-const SHORTEST: usize = 4;
-
-/// Most texts of which one is needed.
-const MOST_TEXTS: usize = 64;
-
-/// Most needs that are checked, the longest texts first.
-const MOST_NEEDS: usize = 3;
-
-/// Plain texts that a line must have: of each group one.
-///
-/// The scanner looks for one required literal. Before an expression is compiled and run, its other required literals
-/// are looked for, too: this spares most candidates the expression, and most expressions their compilation.
-#[derive(Debug)]
-struct Needs(Vec<Vec<Finder<'static>>>);
-
-impl Needs {
-    /// The needs of an expression; none for one that can't be read, which matches nothing anyway.
-    fn new(regex: &str, found: &[String]) -> Self {
-        let mut groups = literal::parse(regex).map(|hir| groups(&hir)).unwrap_or_default();
-        let has = |literal: &String, text: &Vec<u8>| memchr::memmem::find(literal.as_bytes(), text).is_some();
-        let is_met = |group: &[Vec<u8>]| found.iter().all(|literal| group.iter().any(|text| has(literal, text)));
-        groups.retain(|group| found.is_empty() || !is_met(group));
-        groups.sort_by_key(|group| std::cmp::Reverse(shortest(group)));
-        groups.truncate(MOST_NEEDS);
-        Self(groups.iter().map(|group| group.iter().map(|text| Finder::new(text).into_owned()).collect()).collect())
-    }
-
-    /// Could the expression match this line?
-    fn are_met(&self, line: &[u8]) -> bool {
-        self.0.iter().all(|group| group.iter().any(|text| text.find(line).is_some()))
-    }
-}
-
-/// Groups of texts of which one each stands in every text that the expression matches.
-fn groups(hir: &Hir) -> Vec<Vec<Vec<u8>>> {
-    match hir.kind() {
-        HirKind::Literal(Literal(bytes)) if bytes.len() >= SHORTEST => vec![vec![bytes.to_vec()]],
-        HirKind::Capture(capture) => groups(&capture.sub),
-        HirKind::Repetition(repetition) if repetition.min > 0 => groups(&repetition.sub),
-        HirKind::Concat(parts) => parts.iter().flat_map(groups).collect(),
-        HirKind::Alternation(branches) => {
-            let each = branches.iter().map(|branch| groups(branch).into_iter().max_by_key(|group| shortest(group)));
-            let joined: Option<Vec<_>> = each.collect();
-            joined.map(|groups| groups.concat()).filter(|texts| texts.len() <= MOST_TEXTS).into_iter().collect()
-        }
-        _ => Vec::new(),
-    }
-}
-
-fn shortest(group: &[Vec<u8>]) -> usize {
-    group.iter().map(Vec::len).min().unwrap_or(0)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn met(regex: &str, line: &str) -> bool {
-        Needs::new(regex, &[]).are_met(line.as_bytes())
-    }
 
     #[test]
     fn both_ways_agree_with_the_general_engine() {
@@ -325,6 +282,21 @@ mod tests {
         }
     }
 
+    proptest::proptest! {
+        #[test]
+        fn no_shortcut_changes_an_answer(
+            regex in r"(\^|\\b)?((a|bb|c |\.|\(\?:ab\|c\+\))(\+|\*|\?|\{2,3\})?){0,3}\(\?<x>(ab|\[bc\]\+|a\*b\|c)\)(\?|c\*|\$|\|bb)?",
+            lines in proptest::collection::vec("[abc ]{0,12}", 20),
+        ) {
+            let (expression, room) = (Expression::default(), SharedRoom::default());
+            let (mut reader, whole) = (Reader::new(&regex).expect("right"), compile(&regex).expect("right"));
+            for line in lines.iter().map(String::as_bytes) {
+                assert_eq!(expression.matches(&regex, &[], line, &room), whole.is_match(line));
+                assert_eq!(reader.read(line), read_at_once(Some(&whole), line));
+            }
+        }
+    }
+
     #[test]
     fn a_cache_that_overflows_changes_nothing() {
         let (expression, room) = (Expression::default(), SharedRoom::default());
@@ -335,37 +307,5 @@ mod tests {
             assert!(matches(line(";")));
             assert!(!matches(line(",")));
         }
-    }
-
-    #[test]
-    fn all_parts_of_a_concatenation_are_needed() {
-        let regex = r"(?:innobackupex|xtrabackup).{0,9}Access denied for '(?<user>\w+)' at (?<time>midday|midnight)";
-        assert!(met(regex, "xtrabackup: Access denied for 'sst' at midnight"));
-        assert!(!met(regex, "mysqld: Access denied for 'sst' at midnight"));
-        assert!(!met(regex, "xtrabackup: Access denied for 'sst' at dawn"));
-    }
-
-    #[test]
-    fn optional_and_short_parts_are_not_needed() {
-        assert!(met(r"(?:optional )?(?:a|bc) \d+", "nothing of it"));
-        assert!(met(r"(?:long enough|\d+) x", "5 x"));
-        assert!(!met(r"(?:must be){2}", "must"));
-    }
-
-    #[test]
-    fn what_the_scanner_found_is_not_looked_for_again() {
-        let needs = |found: &[&str]| {
-            let found: Vec<String> = found.iter().map(|&literal| literal.to_owned()).collect();
-            Needs::new(r"(?:Created|Deleted) page \S+ of size", &found).0.len()
-        };
-        assert_eq!(needs(&[]), 3);
-        assert_eq!(needs(&[" of size"]), 2);
-        assert_eq!(needs(&["Created page ", "Deleted page "]), 1);
-        assert_eq!(needs(&["Created page ", "page "]), 3);
-    }
-
-    #[test]
-    fn expressions_that_cannot_be_read_need_nothing() {
-        assert!(met("(", "any"));
     }
 }

@@ -10,3 +10,4 @@ pub mod line;
 pub mod literals;
 pub mod naive;
 pub mod scanner;
+mod shortcuts;

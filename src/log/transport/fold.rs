@@ -24,6 +24,24 @@ pub(super) fn width(text: &[u8]) -> Option<usize> {
     (broken >= PROOF && broken > 4 * whole).then_some(longest)
 }
 
+/// The width at which the lines of a log were broken, for who needs them whole and raw: a name may lie across the break.
+#[derive(Clone, Copy, Debug)]
+pub struct Folded(usize);
+
+impl Folded {
+    /// Bytes from the beginning of a log that tell it.
+    pub const SAMPLE: usize = 8 << 10;
+
+    pub fn of(first: &[u8]) -> Option<Self> {
+        width(&first[..first.len().min(Self::SAMPLE)]).map(Self)
+    }
+
+    /// Is the next row the rest of this one? Both are without their line ends.
+    pub fn joins(self, row: &[u8], next: &[u8]) -> bool {
+        columns(row) == self.0 && goes_on(next)
+    }
+}
+
 /// Whether the line can be the rest of a broken one. The server indents what belongs to a record.
 pub(super) fn goes_on(line: &[u8]) -> bool {
     let indented = [&b"\t"[..], b"  "].iter().any(|blanks| line.starts_with(blanks));

@@ -39,6 +39,7 @@ mod tests;
 
 pub use decoder::{Decoder, needs_decoding};
 pub use detect::detect;
+pub use fold::Folded;
 pub use ledger::{Decoded, InnerLine};
 pub use prefix::inner_head;
 pub use servers::{SenderName, Senders};

@@ -46,19 +46,19 @@ pub struct Finder {
 
 impl Finder {
     pub fn new(book: &Book) -> Self {
-        let mut stems: Vec<String> = Vec::new();
+        let mut stems: Vec<&str> = Vec::new();
         let mut needles = Vec::new();
-        let mut sorted = BTreeMap::new();
-        for (value, subject) in book.values() {
-            sorted.insert(value.to_owned(), subject);
-            stems.push(value.to_owned());
+        let sorted: BTreeMap<String, usize> =
+            book.values().map(|(value, subject)| (value.to_owned(), subject)).collect();
+        for (value, &subject) in &sorted {
+            stems.push(value);
             needles.push(Needle::Name { subject, labels: book.kind(subject).labels(), ordinary: is_ordinary(value) });
         }
         let texts: BTreeMap<String, Whole> =
             book.texts().map(|(text, whole)| (text.to_ascii_lowercase(), whole)).collect();
         let beginnings: BTreeSet<&str> = texts.keys().map(|text| &text[..text.floor_char_boundary(STEM)]).collect();
         for beginning in beginnings {
-            stems.push(beginning.to_owned());
+            stems.push(beginning);
             needles.push(Needle::Text);
         }
         let search = AhoCorasick::builder().ascii_case_insensitive(true).build(&stems);

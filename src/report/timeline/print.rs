@@ -169,5 +169,7 @@ fn paint(row: &Row, text: &str) -> String {
         RowKind::Vote => AnsiColor::Yellow.on_default(),
         _ => Style::new(),
     };
-    format!("{style}{text}{style:#}")
+    // Blanks at the end of a line are cut, which a code behind them would prevent.
+    let (words, blanks) = text.split_at(text.trim_end().len());
+    format!("{style}{words}{style:#}{blanks}")
 }
