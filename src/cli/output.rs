@@ -7,7 +7,7 @@
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
 use std::hash::{BuildHasher, RandomState};
-use std::io::{self, Write};
+use std::io::{self, Read, Write};
 use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStringExt;
 use std::path::{Path, PathBuf};
@@ -93,6 +93,22 @@ impl Drop for Output {
         if let Some(draft) = &self.draft {
             let _ = unlinkat(&draft.folder, &draft.name, AtFlags::empty());
         }
+    }
+}
+
+/// Reads the name of a file to write. Who forgets it, as in `--bundle *.log`, has named the first log.
+pub fn no_log(name: &str) -> Result<PathBuf, String> {
+    /// Enough for the first entry of any transport.
+    const FIRST: u64 = 4 << 10;
+    let (path, mut first) = (PathBuf::from(name), Vec::new());
+    if path.is_file()
+        && let Ok(opened) = crate::input::open(&path)
+    {
+        let _ = opened.reader.take(FIRST).read_to_end(&mut first);
+    }
+    match crate::log::unwrap::first_time(&first) {
+        Some(_) => Err("this is a log, and was left as it is; give the name of a file to write".to_owned()),
+        None => Ok(path),
     }
 }
 

@@ -22,7 +22,7 @@ pub struct Redact {
     #[arg(long, value_name = "DIR")]
     pub into: Option<PathBuf>,
     /// Write what each pseudonym stands for to FILE, readable only by you.
-    #[arg(long = "map", value_name = "FILE")]
+    #[arg(long = "map", value_name = "FILE", value_parser = super::output::no_log)]
     pub map: Option<PathBuf>,
     /// Replace UUIDs, too.
     #[arg(long)]

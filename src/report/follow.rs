@@ -78,7 +78,8 @@ impl<W: Write> Page<'_, W> {
 
     fn details(&mut self, told: &Told) -> io::Result<()> {
         self.field("CAUSE", &told.cause)?;
-        self.field("NODE", &format!("{}, confidence {:.0} %", told.node, told.confidence * 100.0))?;
+        let node = if told.node_known { told.node.clone() } else { super::text::unnamed_peer(&told.node) };
+        self.field("NODE", &format!("{node}, confidence {:.0} %", told.confidence * 100.0))?;
         if let Some(line) = told.evidence.first() {
             self.field("PROOF", &format!("{}:{}", line.input, line.line))?;
             self.field("", &format!("  {}", line.text))?;

@@ -448,10 +448,15 @@ fn facts_line(diagnosis: &Diagnosis) -> String {
     format!("{word}, confidence {:.0} %{time}{times}", diagnosis.confidence * 100.0)
 }
 
+/// The node at fault, where only those that saw it are known.
+pub(super) fn unnamed_peer(seen_by: &str) -> String {
+    format!("a peer of {seen_by} that these logs do not name")
+}
+
 fn node_line(diagnosis: &Diagnosis) -> String {
     let seen = diagnosis.observed_by.join(", ");
     if !diagnosis.node_known {
-        format!("a peer of {seen} that these logs do not name")
+        unnamed_peer(&seen)
     } else if seen == diagnosis.node {
         diagnosis.node.clone()
     } else {

@@ -69,9 +69,9 @@ fn question(verify: &Verify) -> String {
     // What is configured now may be another one than the log names.
     let word = |one: &Argument| match (one.name.as_str(), &one.value) {
         ("datadir", _) => "its data directory".to_owned(),
-        (name, None) => format!("its {}", name.replace('_', " ")),
+        (name, None) => format!("its {name}"),
         (_, Some(value)) => value.clone(),
     };
-    let arguments: String = claim.arguments.iter().map(|one| format!(" {}", word(one))).collect();
+    let arguments: String = claim.arguments.iter().map(|one| format!(" {}", word(one))).collect::<Vec<_>>().join(",");
     printable(format!("{}?{arguments} (on {})", claim.claim.question, verify.on).as_bytes())
 }

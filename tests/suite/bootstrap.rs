@@ -143,10 +143,65 @@ fn a_cluster_that_has_split_is_told_apart_side_by_side_or_one_after_the_other() 
         assert!(document["refusals"][0]["ask"].to_string().contains("--without db3"), "{}", ran.text());
         assert!(document["compare"].to_string().contains("mariadb-dump"), "{}", ran.text());
 
+        for missing in [&["db3.log"][..], &["db1.log", "db2.log"]] {
+            let fewer: Vec<String> = arguments.iter().filter(|one| !missing.contains(&one.as_str())).cloned().collect();
+            let ran = run(&sandbox, &fewer);
+            assert!(ran.code == 1 && ran.text().contains("may have split"), "without {missing:?}: {}", ran.text());
+        }
+
         // The decision was made: the other side's nodes are left out.
         let decided = [&arguments[..], &["--without".to_owned(), "db3".to_owned()]].concat();
         let ran = run(&sandbox, &decided);
         assert!(ran.code == 0 && ran.json()["bootstrap"] != "db3", "{}", ran.text());
+    }
+}
+
+#[test]
+fn a_state_file_of_zeros_proves_no_lack_of_data() {
+    const ZEROS: &str = "00000000-0000-0000-0000-000000000000";
+    let mut world = World::new(2);
+    world.start_all(false);
+    for happening in [Happening::Stop(1), Happening::Write(0, 40), Happening::Stop(0)] {
+        world.pass(15);
+        world.take(happening);
+    }
+    let sandbox = Sandbox::new();
+    sandbox.write("db1.dat", state(-1, 0).replace(HISTORY, ZEROS));
+    let all = [written(&sandbox, &mut world), vec!["db1.dat".to_owned()]].concat();
+    assert_eq!(run(&sandbox, &all).json()["bootstrap"], "db1", "a recovery tells what it has");
+    let unrecovered = run(&sandbox, &[&all[..1], &all[3..]].concat());
+    assert!(unrecovered.text().contains("the position of db1 is not known"), "{}", unrecovered.text());
+    let position = format!("{HISTORY}:{}", world.servers[0].data.len());
+    sandbox.write("db1-recovered", world.recovery(0).replace(&position, &format!("{ZEROS}:-1")));
+    assert!(run(&sandbox, &all).text().contains("db1 has no position any more"));
+}
+
+#[test]
+fn recoveries_of_an_idle_cluster_are_no_copies() {
+    let mut world = World::new(3);
+    world.start_all(false);
+    let sandbox = Sandbox::new();
+    let all = written(&sandbox, &mut world);
+    let recoveries: Vec<&str> = all.iter().map(String::as_str).filter(|one| !one.ends_with(".log")).collect();
+    assert_eq!(asked(&sandbox, &recoveries).json()["bootstrap"], "db1");
+}
+
+#[test]
+fn who_was_outvoted_by_an_error_has_a_write_of_its_own() {
+    let sandbox = files([(20, 0), (22, 1), (18, 0)]);
+    let log = |winner: &str| {
+        let at = "2026-11-24  8:00:00 0";
+        format!(
+            "{at} [Note] WSREP: Votes over {HISTORY}:18:\n   {winner}:   2/3\nWinner: {winner}\n\
+             {at} [ERROR] WSREP: Inconsistency detected: Inconsistent by consensus on {HISTORY}:18\n"
+        )
+    };
+    for (winner, is_told) in [("f9eaa09e9a5301c2", true), ("0000000000000000", false)] {
+        sandbox.write("node3.log", log(winner));
+        assert_eq!(
+            asked(&sandbox, &[&ALL[..], &["node3.log"]].concat()).text().contains("outvoted at seqno 18"),
+            is_told
+        );
     }
 }
 

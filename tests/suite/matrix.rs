@@ -392,3 +392,27 @@ fn what_is_left_out_changes_no_verdict_and_leaves_no_rank_behind() {
     let unknown = sandbox.run_with_input(&["--format=markdown"], b"2026-11-24  7:48:40 0 [ERROR] Nobody knows this\n");
     assert!(!unknown.text().contains("min-severity"), "{}", unknown.text());
 }
+
+#[test]
+fn no_output_takes_the_place_of_a_log_or_of_another_output() {
+    let sandbox = Sandbox::new();
+    let log = sample("tls-untrusted-ca/node1.log");
+    LOGS.split(' ').for_each(|name| drop(sandbox.write(name, &log)));
+    let forgotten = ["redact --map", "--redact-map", "report --bundle", "report -o", "follow --timeout 0 --metrics"];
+    for line in
+        forgotten.into_iter().chain(["follow --timeout 0 --state", "report -o out/a.md --redact-map ./out/a.md"])
+    {
+        let cell = answer(&sandbox, &format!("{line} {LOGS}"));
+        assert!(cell.code == 2 && cell.files.is_empty(), "{line}: {}", cell.err);
+        assert!(fs::read(sandbox.path("node1.log")).is_ok_and(|now| now == log), "{line}");
+    }
+}
+
+#[test]
+fn no_command_blames_the_node_that_only_saw_it() {
+    let log = sample("tls-untrusted-ca/node1.log");
+    for command in ["analyze", "follow"] {
+        let text = Sandbox::new().run_with_input(&[command, "-"], &log).text();
+        assert!(text.contains("NODE    a peer of node1 that these logs do not name"), "{text}");
+    }
+}

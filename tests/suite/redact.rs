@@ -352,6 +352,12 @@ const PLACES: &[&str] = &[
     "[Note] WSREP: Running: 'wsrep_sst_mariabackup --role 'donor' --address '§:4444/x' --auth '§:§' --socket '/x'",
     "[Note] backup to mysql://§:§@§:3306/§",
     "[Note] token=§ secret: §",
+    "[Note] Evaluating mbstream -c x | openssl enc -aes-256-cbc -pbkdf2 -k '§ §' | socat -u stdio TCP:§:4444",
+    "[Note] Evaluating openssl enc -pass pass:§ | socat -u stdio openssl-connect:§:4444,commonname='§'",
+    "[Note] WSREP: Prepared SST request: mariabackup|§:§@§:4444/xtrabackup_sst//1",
+    "[Note] mariadb-admin -u§ -h § -p'§ §' ping; sshpass -p § true; WSREP_SST_OPT_PSWD=§",
+    "[Note] curl -u §:§ -H 'Authorization: Bearer §'; dsn §:§@tcp(§:3306)/§",
+    "[Note] file_key_management_filekey=§ wsrep_cluster_name = '§ §'",
     // Statements
     "[Warning] Unsafe statement written to the binary log using statement format since BINLOG_FORMAT = STATEMENT. Statement: UPDATE § SET §='§' LIMIT 1",
     "[ERROR] Slave SQL: Error 'Table '§.§' doesn't exist' on query. Default database: '§'. Query: 'insert into § values ('§')', Error_code: 1146",
@@ -362,7 +368,11 @@ const PLACES: &[&str] = &[
     "[ERROR] Slave SQL: Could not execute Write_rows_v1 event on table §.§; Duplicate entry '§-§' for key '§', Error_code: 1062; handler error HA_ERR_FOUND_DUPP_KEY; the event's master log FIRST, end_log_pos 306, Internal MariaDB error code: 1062",
     "[ERROR] InnoDB: Cannot open datafile for read-only: './§/§.ibd' OS error: 71",
     "[Warning] InnoDB: Table `§`.`§` has a foreign key constraint `§`",
+    "[ERROR] InnoDB: Record was not found on update: TUPLE (info_bits=0, 2 fields): {[5]§(0x00),[4]    (0x80000001)}",
+    "[Warning] Checking table:   './§/§'",
+    "[Note] [Entrypoint]: Giving user § access to schema §",
     // Certificates
+    "[ERROR] subject=CN=§,O=§\\, §,C=US",
     "[ERROR] WSREP: certificate /C=DE/ST=§/L=§/O=§/OU=§/CN=§ is not trusted",
     "[ERROR] WSREP: subject=C = DE, O = \"§, §\", CN = §",
     "[Note] certificate of CN=§+UID=§,OU=§,DC=§ with DNS:§, DNS:§",
@@ -442,6 +452,7 @@ fn transported(log: &str, kind: &str) -> String {
         "cri" => each(&|line| format!("2026-11-24T19:31:58.1Z stderr F {line}")),
         "compose" => each(&|line| format!("{HOST}-1  | {line}")),
         "kubectl" => each(&|line| format!("[pod/{HOST}-0/pxc] {line}")),
+        "pdsh" => each(&|line| format!("{HOST}: {line}")),
         "stern" => each(&|line| format!("{HOST}-0 mariadb {line}")),
         "elastic" => each(&|line| {
             format!(
@@ -469,6 +480,7 @@ const TRANSPORTS: &[&str] = &[
     "cri",
     "compose",
     "kubectl",
+    "pdsh",
     "stern",
     "elastic",
     "azure",

@@ -61,7 +61,7 @@ pub struct Follow {
     #[arg(long, value_name = "PROGRAM")]
     pub on_diagnosis: Option<PathBuf>,
     /// Write metrics in Prometheus' text format to this file, for node_exporter.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_parser = super::output::no_log)]
     pub metrics: Option<PathBuf>,
     /// Serve the same metrics at this address of the machine itself, such as 127.0.0.1:9105.
     #[arg(long, value_name = "ADDRESS:PORT")]

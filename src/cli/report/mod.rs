@@ -33,7 +33,7 @@ pub struct Report {
     #[arg(short, long, value_name = "FILE", required_unless_present = "bundle")]
     pub output: Option<PathBuf>,
     /// Write a bundle (.tar.zst) with the report in all forms, the lines around the evidence and checksums.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_parser = super::output::no_log)]
     pub bundle: Option<PathBuf>,
     /// Put the whole logs into the bundle, too.
     #[arg(long, requires = "bundle")]
@@ -43,6 +43,13 @@ pub struct Report {
 /// Runs the command and gives the exit status of the analysis.
 pub fn run(options: &Report) -> Result<u8> {
     let form = options.output.as_deref().map(Form::of).transpose()?;
+    let mut named: Vec<&PathBuf> = options.judging.logs.inputs.iter().collect();
+    for file in [&options.output, &options.bundle, &options.redaction.redact_map].into_iter().flatten() {
+        if named.iter().any(|other| std::path::absolute(other).ok() == std::path::absolute(file).ok()) {
+            bail!("{} is named twice: logs, report, bundle and key each need a file of their own", file.display());
+        }
+        named.push(file);
+    }
     let analysis = options.judging.analysis()?;
     let status = options.failing.status(&analysis.document);
     let logs = options.logs_to_pack(&analysis);

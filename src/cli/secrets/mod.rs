@@ -28,7 +28,7 @@ pub struct Redaction {
     #[arg(long, value_enum, value_name = "on|off", num_args = 0..=1, require_equals = true, default_missing_value = "on")]
     pub redact: Option<Switch>,
     /// Write what each pseudonym stands for to FILE, readable only by you.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_parser = super::output::no_log)]
     pub redact_map: Option<PathBuf>,
     /// Replace UUIDs, too: they tell histories and server processes apart, but no person.
     #[arg(long)]

@@ -43,9 +43,11 @@ impl Answer {
 /// Names the node that may be bootstrapped, or every reason why none can be named.
 pub fn answer(evidence: Evidence) -> Answer {
     let mut refusals: Vec<Refusal> = split(&evidence).into_iter().collect();
+    refusals.extend(evidence.doubts.iter().cloned());
     refusals.extend(missing_nodes(&evidence));
     let best = furthest(&evidence, &mut refusals);
     refusals.extend(evidence.nodes.iter().filter(|node| !is_behind(node, best)).flat_map(doubts));
+    refusals.extend(evidence.nodes.iter().filter_map(|node| emptied(node, best?)));
     if let Some(copy) =
         evidence.copies.iter().find(|copy| refusals.is_empty() && best.is_some_and(|best| best.name == copy.of))
     {
@@ -156,6 +158,22 @@ fn doubts(node: &Node) -> Vec<Refusal> {
         ));
     }
     found
+}
+
+/// A node without data that once had more than the best one has now.
+fn emptied(node: &Node, best: &Node) -> Option<Refusal> {
+    let (name, reached, best_has) = (&node.name, node.at_least?, best.position.as_ref()?.seqno);
+    (node.position.as_ref()?.uuid == NO_HISTORY && reached > best_has).then(|| {
+        Refusal::new(
+            format!(
+                "{name} has no position any more, but had reached seqno {reached}; {} has only {best_has}",
+                best.name
+            ),
+            format!(
+                "the data directory of {name}, or a backup of it; if those writes are gone for good: --without {name}"
+            ),
+        )
+    })
 }
 
 /// Has the node no more than the best one, whatever else is unknown of it?

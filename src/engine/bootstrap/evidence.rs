@@ -6,14 +6,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::{NaiveDateTime, TimeDelta};
 
 use super::life::{Life, is_arbitrator, is_recovery, life};
-use super::sides::{Descent, sides};
+use super::sides::{Descent, outvoted, sides, strays};
 use super::sighting::{Sighting, sightings};
 use super::{Copy, Evidence, Node, Refusal};
 use crate::document::moment::Moment;
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::whose::NamesById;
 use crate::engine::diagnose::story::node_name;
-use crate::node::state_file::SavedState;
+use crate::node::state_file::{NO_HISTORY, SavedState};
 
 /// The name that an arbitrator has unless it is given another one.
 const ARBITRATOR: &str = "garb";
@@ -51,6 +51,10 @@ struct Proof {
     path: String,
     /// When a recovery was made; a state file has no time of its own.
     at: Option<NaiveDateTime>,
+    /// The process that made it.
+    process: Option<u64>,
+    /// A state file without a history: the data may be gone, or all there.
+    is_zeroed: bool,
 }
 
 /// All that is known.
@@ -88,11 +92,15 @@ pub fn evidence(given: &Given<'_>) -> Evidence {
         node: Node::saved(&saved.state, saved.name.clone(), &saved.path),
         path: saved.path.clone(),
         at: None,
+        process: None,
+        is_zeroed: saved.state.uuid == NO_HISTORY,
     });
     let recovered = recoveries.into_iter().map(|log| Proof {
         node: Node { has_log: false, ..life(&[log]).node },
         path: log.files.first().map_or_else(String::new, |file| file.path.clone()),
         at: log.last_time.map(|time| time.instant()),
+        process: log.processes.last().and_then(|process| process.pid),
+        is_zeroed: false,
     });
     let mut proofs: Vec<Proof> = files.chain(recovered).collect();
     proofs
@@ -108,6 +116,8 @@ pub fn evidence(given: &Given<'_>) -> Evidence {
     let descents: Vec<Descent<'_>> =
         nodes.iter().map(|node| Descent { node, logs: by_name.get(&node.name).unwrap_or(&no_logs) }).collect();
     let sides = sides(&descents, &names, given.without);
+    let mut doubts = if sides.is_empty() { strays(&descents, &names, &seen) } else { Vec::new() };
+    doubts.extend(descents.iter().filter_map(outvoted));
     let spared = arbitrators.iter().chain(given.without).filter(|name| !nodes.iter().any(|node| node.name == **name));
     Evidence {
         spared: spared.cloned().collect(),
@@ -116,6 +126,7 @@ pub fn evidence(given: &Given<'_>) -> Evidence {
         arbitrators,
         copies,
         sides,
+        doubts,
         nodes,
     }
 }
@@ -171,6 +182,7 @@ fn drop_equal(proofs: &mut Vec<Proof>, lives: &BTreeMap<String, Life>, given: &G
         let is_copy = |other: &&Proof| {
             let one_file = id(other).is_some() && id(other) == id(&proof);
             let alike = says(other) == says(&proof) && other.node.marked_safe == proof.node.marked_safe;
+            let alike = alike && (other.at, other.process) == (proof.at, proof.process);
             // Two marks are a contradiction, which is told as such.
             let alike = alike && proof.node.marked_safe != Some(true);
             let has_seqno = proof.node.position.as_ref().is_some_and(|one| one.seqno >= 0);
@@ -216,11 +228,12 @@ fn outdate(life: &mut Life, sighting: &Sighting) {
 
 /// Takes in a proof, if it is of a later time than all that is known of the node.
 fn join(life: &mut Life, proof: Proof) {
-    let Proof { node: proof, path, at } = proof;
+    let Proof { node: proof, path, at, is_zeroed, .. } = proof;
     let node = &mut life.node;
     node.name = proof.name;
     node.datadir = node.datadir.take().or(proof.datadir);
     let Some(position) = proof.position else {
+        node.position.take_if(|_| is_zeroed);
         node.marked_safe = proof.marked_safe.or(node.marked_safe);
         // The file has no seqno, although the server stopped in order: it may have been started again.
         if life.in_order {
@@ -238,7 +251,7 @@ fn join(life: &mut Life, proof: Proof) {
         _ => reached.map_or(!life.runs, |reached| position.seqno > reached),
     };
     if !is_later {
-        let known = match (reached, life.runs) {
+        let known = match (reached.filter(|reached| *reached != position.seqno), life.runs) {
             (Some(reached), _) => format!("it had reached {reached}"),
             (None, true) => "its log says that the server runs".to_owned(),
             (None, false) => "its log goes on after that".to_owned(),

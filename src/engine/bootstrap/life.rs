@@ -70,11 +70,13 @@ fn take(node: &mut Node, log: &Log, tracked: &Tracked) {
         // A start with -1 says nothing: a crash before it, or a position that the server was given.
         Event::SavedState { uuid, seqno, safe } => {
             node.marked_safe = safe.map(|safe| safe == 1);
-            if *seqno >= 0 || uuid == NO_HISTORY {
+            if uuid == NO_HISTORY {
+                node.position = None;
+            } else if *seqno >= 0 {
                 node.position = Some(Position { uuid: uuid.to_string(), seqno: *seqno, clean: true, proof: proof() });
             }
         }
-        Event::RecoveredPosition { uuid, seqno } if *seqno >= 0 => {
+        Event::RecoveredPosition { uuid, seqno } if *seqno >= 0 || uuid == NO_HISTORY => {
             let gtid = Gtid { uuid: *uuid, seqno: *seqno };
             node.position = Some(Position::recovered(&gtid, proof()));
         }

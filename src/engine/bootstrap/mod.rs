@@ -17,7 +17,7 @@ use serde::Serialize;
 
 use crate::document::moment::Moment;
 use crate::log::parse::event::Gtid;
-use crate::node::state_file::{NO_HISTORY, SavedState};
+use crate::node::state_file::SavedState;
 
 /// What is known of all nodes.
 #[derive(Clone, Debug, Default)]
@@ -35,6 +35,8 @@ pub struct Evidence {
     pub copies: Vec<Copy>,
     /// The histories of a cluster that has split; none where there is one history.
     pub sides: Vec<Side>,
+    /// Signs of a split that the logs at hand can neither prove nor rule out.
+    pub doubts: Vec<Refusal>,
 }
 
 /// An input that says the same as that of another node.
@@ -90,11 +92,11 @@ impl Position {
 
 impl Node {
     /// What a `grastate.dat` proves of its node. A seqno is written when the server stops in order, and taken out when it
-    /// starts, so only a file with one proves that the server had stopped.
+    /// starts, so only a file with one proves that the server had stopped. Zeros prove no lack of data: the provider writes
+    /// them during each schema change, and when it finds no file.
     pub fn saved(state: &SavedState, name: String, path: &str) -> Node {
         let stopped = (state.seqno >= 0).then(|| format!("{path} has a seqno, which is written at a clean stop"));
-        let empty = state.uuid == NO_HISTORY;
-        let position = (state.seqno >= 0 || empty).then(|| Position {
+        let position = (state.seqno >= 0).then(|| Position {
             uuid: state.uuid.clone(),
             seqno: state.seqno,
             clean: true,

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
 
-use super::{Node, Side};
+use super::sighting::Sighting;
+use super::{Node, Refusal, Side};
 use crate::document::moment::Moment;
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::split::{Lineage, Span, apart};
@@ -67,6 +68,60 @@ pub fn sides(all: &[Descent<'_>], names: &NamesById<'_>, without: &[String]) -> 
         }
     }
     grouped(&parts)
+}
+
+/// Nodes with seqnos that the others gave out after they had last seen them, and with no log that tells from where. This is
+/// what a split looks like when the log of one side is missing or rotated.
+pub fn strays(all: &[Descent<'_>], names: &NamesById<'_>, seen: &BTreeMap<String, Sighting>) -> Vec<Refusal> {
+    let logs: Vec<(&Log, Lineage<'_>)> =
+        all.iter().flat_map(|one| one.logs).map(|log| (*log, Lineage::of(log))).collect();
+    let stray = |one: &Descent<'_>| {
+        let (name, position, own) = (&one.node.name, one.node.position.as_ref()?, lineages(one));
+        let last_seen = seen.get(name).and_then(|sighting| sighting.at);
+        let without = logs.iter().filter(|(log, _)| log.name() != name).flat_map(|(log, lineage)| {
+            let lacks = |span: &&Span<'_>| span.members.iter().all(|member| names.of(log, &member.uuid) != Some(name));
+            let later = lineage.spans.iter().rev().take_while(lacks).filter(|span| Some(span.from) >= last_seen);
+            let ours = later.filter(|span| span.history.is_some_and(|history| history == *position.uuid));
+            ours.filter_map(|span| Some((span.written()?.0, log.name())))
+        });
+        let (after, peer) = without.min().filter(|(after, _)| position.seqno > *after)?;
+        let tells = |own: &Lineage<'_>| {
+            own.copied.is_some() || own.spans.iter().filter_map(|span| span.first).any(|first| first <= after)
+        };
+        (!own.iter().any(tells)).then(|| {
+            Refusal::new(
+                format!(
+                    "{name} is at seqno {}, but {peer} went on without it from {after}: the cluster may have split",
+                    position.seqno
+                ),
+                format!("the log of {name} since then, with its rotated files; if its data may go: --without {name}"),
+            )
+        })
+    };
+    all.iter().filter_map(stray).collect()
+}
+
+/// A node that had to leave because the majority failed at a write-set has a write that no other one has.
+pub fn outvoted(one: &Descent<'_>) -> Option<Refusal> {
+    let (mut failed, mut lost) = (None, None);
+    for tracked in one.logs.iter().flat_map(|log| &log.track.events) {
+        match &tracked.event {
+            Event::VoteResult { gtid, winner } => failed = winner.contains(|digit| digit != '0').then_some(gtid.seqno),
+            Event::Inconsistent { .. } => lost = failed.or(lost),
+            Event::SstReceived { .. } => (failed, lost) = (None, None),
+            _ => {}
+        }
+    }
+    let name = &one.node.name;
+    Some(Refusal::new(
+        format!(
+            "{name} was outvoted at seqno {}, which the others could not apply: its data differ, and may be the right ones",
+            lost?
+        ),
+        format!(
+            "a decision after a look at that table on both sides (galera-rca analyze names it); if its data may go: --without {name}"
+        ),
+    ))
 }
 
 /// Two nodes were in components that knew nothing of each other.

@@ -42,13 +42,13 @@ pub struct Span<'a> {
     pub to: NaiveDateTime,
     /// The view's representative and number.
     view: (Option<&'a str>, Option<u64>),
-    members: &'a [ViewMember],
+    pub members: &'a [ViewMember],
     process: usize,
     /// It lasts as long as the log is read.
     open: bool,
     /// The node was in the component before this one until this one began.
     follows: bool,
-    history: Option<Id>,
+    pub history: Option<Id>,
     /// The seqno at which the component began.
     pub first: Option<i64>,
     /// The last one that the node is known to have.
@@ -231,7 +231,7 @@ impl Span<'_> {
     }
 
     /// The same without the change of the members with which it began.
-    fn written(&self) -> Option<(i64, i64)> {
+    pub fn written(&self) -> Option<(i64, i64)> {
         let (first, last) = self.all()?;
         Some((first.saturating_add(i64::from(self.view_counts)), last))
     }

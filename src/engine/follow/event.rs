@@ -48,6 +48,8 @@ pub struct Told {
     pub number: u64,
     pub rule: String,
     pub node: String,
+    /// False where `node` only noticed the fault of a peer that the logs don't name.
+    pub node_known: bool,
     pub title: String,
     pub category: String,
     pub severity: Severity,
@@ -114,6 +116,7 @@ impl Event {
             number: alert.number,
             rule: alert.rule.clone(),
             node: alert.node.clone(),
+            node_known: diagnosis.is_none_or(|one| one.node_known),
             title: alert.title.clone(),
             category: alert.category.clone(),
             severity: alert.severity,

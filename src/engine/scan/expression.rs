@@ -31,6 +31,9 @@ const MATCH_BYTES: usize = 200;
 /// Expressions that get an automaton: the first to see that many lines. Others are seldom asked.
 const MOST_AUTOMATA: usize = 32;
 
+/// Steps through longer lines, which no server prints often, cost so much that more automata are worth their memory.
+const LONG_LINE: usize = 2 << 10;
+
 /// Memory for the built part of an automaton; it starts anew when that is full.
 const CACHE_BYTES: usize = 48 << 10;
 
@@ -62,8 +65,9 @@ pub struct SharedRoom {
 
 impl SharedRoom {
     /// Is there room for one more automaton?
-    fn admits(&self) -> bool {
-        let more = |count| (count < MOST_AUTOMATA).then_some(count + 1);
+    fn admits(&self, line: &[u8]) -> bool {
+        let most = if line.len() > LONG_LINE { 4 * MOST_AUTOMATA } else { MOST_AUTOMATA };
+        let more = |count| (count < most).then_some(count + 1);
         self.automata.fetch_update(Ordering::Relaxed, Ordering::Relaxed, more).is_ok()
     }
 
@@ -114,7 +118,9 @@ impl Compiled {
             self.stepped.fetch_add(if found { line.len().min(MATCH_BYTES) } else { line.len() }, Ordering::Relaxed);
             return found;
         }
-        self.busy.get_or_init(|| Busy::new(source, self.stepwise.get_nfa(), room)).matches(line, &self.lead, room)
+        self.busy
+            .get_or_init(|| Busy::new(source, self.stepwise.get_nfa(), room.admits(line)))
+            .matches(line, &self.lead, room)
     }
 }
 
@@ -129,17 +135,13 @@ struct Busy {
 }
 
 impl Busy {
-    fn new(source: &str, nfa: &thompson::NFA, room: &SharedRoom) -> Self {
+    fn new(source: &str, nfa: &thompson::NFA, is_admitted: bool) -> Self {
         let hir = literal::parse(source).ok().map(trimmed);
         let begin = hir.and_then(|hir| Prefilter::from_hir_prefix(MatchKind::LeftmostFirst, &hir));
         let begin = begin.filter(Prefilter::is_fast);
         let config = BoundedBacktracker::config().prefilter(begin.clone()).visited_capacity(STEPS_BYTES);
         Self {
-            automaton: if room.admits() {
-                Automaton::new(begin.clone(), nfa.clone(), Some(MOST_RESTARTS))
-            } else {
-                None
-            },
+            automaton: if is_admitted { Automaton::new(begin.clone(), nfa.clone(), Some(MOST_RESTARTS)) } else { None },
             stepwise: BoundedBacktracker::builder().configure(config).build_from_nfa(nfa.clone()).ok(),
             begin,
         }

@@ -106,7 +106,18 @@ fn leading(hir: &Hir) -> Option<(Vec<Vec<u8>>, usize)> {
 
 /// An expression that matches the same lines, without what its two ends could leave out: `\S+ failed: .*` is `\S failed: `.
 pub fn trimmed(hir: Hir) -> Hir {
-    trim(trim(hir, End::Front), End::Back)
+    lazy(&trim(trim(hir, End::Front), End::Back))
+}
+
+/// A gap that takes as little as it can does not run to the end of the line and back.
+fn lazy(hir: &Hir) -> Hir {
+    match hir.kind() {
+        HirKind::Capture(capture) => lazy(&capture.sub),
+        HirKind::Repetition(one) => Hir::repetition(Repetition { greedy: false, ..one.with(lazy(&one.sub)) }),
+        HirKind::Alternation(branches) => Hir::alternation(branches.iter().map(lazy).collect()),
+        HirKind::Concat(parts) => Hir::concat(parts.iter().map(lazy).collect()),
+        _ => hir.clone(),
+    }
 }
 
 #[derive(Clone, Copy, PartialEq)]

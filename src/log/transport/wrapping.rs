@@ -60,7 +60,11 @@ fn unknown(line: &[u8]) -> Option<Wrapping> {
         let text = &prefix[word.clone()];
         let is_date = clock.is_some_and(|clock| word.start < clock)
             && text.iter().all(|byte| !matches!(byte, b'0'..=b'9' | b'-'));
-        let is_program = matches!(prefix.get(word.end..), Some([b'[', b'0'..=b'9', ..] | [b':', b' ', ..]));
+        // What stands alone before a colon is a host, as pdsh and clush print it.
+        let is_program = match prefix.get(word.end..) {
+            Some([b':', b' ', ..]) => word.start > 0,
+            rest => matches!(rest, Some([b'[', b'0'..=b'9', ..])),
+        };
         text.iter().any(u8::is_ascii_alphabetic) && !is_date && !is_program && stamp::iso(text).is_err()
     };
     let names = words(prefix).filter(is_name).map(|range| Name { range, is_certain: false }).collect();

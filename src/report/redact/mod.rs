@@ -24,6 +24,7 @@ use crate::engine::cluster::identity::id;
 use crate::log::parse::places::common::is_kept;
 use crate::log::parse::places::statement::Statement;
 use crate::log::parse::places::{self, Found, Part, looks};
+use crate::log::parse::stamp;
 use crate::log::transport::strings::{Quoted, rewrite, strings};
 use crate::log::transport::wrapping::{Wrapping, wrapping};
 use crate::report::ticket::Replaced;
@@ -183,6 +184,10 @@ impl Secrets {
             if is_name(string) {
                 let whole = Found { start: 0, end: string.text.len(), part: Part::Named(Kind::Host) };
                 return self.replaced_in(&string.text, &[whole], Origin::Log).into_owned();
+            }
+            // The time of a transport is no part of a statement that goes on in the next line.
+            if stamp::iso(&string.text).is_ok_and(|(rest, _)| rest.is_empty()) {
+                return string.text.clone();
             }
             let lines = string.text.split(|byte| *byte == b'\n').map(|line| self.redact_raw(line, place, depth - 1));
             lines.collect::<Vec<_>>().join(&b'\n')

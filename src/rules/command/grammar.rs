@@ -49,6 +49,7 @@ pub fn check(words: &[String]) -> Result<Option<String>, String> {
         match given(way, rest) {
             Ok(given) => {
                 connection(way, &given)?;
+                values(name, &given)?;
                 let by_hand = (!way.by_hand.is_empty()).then(|| way.by_hand.to_owned());
                 return if name == "mariadb" { statements(&given) } else { Ok(by_hand) };
             }
@@ -176,6 +177,24 @@ fn connection(way: &Program, given: &Given<'_>) -> Result<(), String> {
         }
         None => Ok(()),
     }
+}
+
+/// Values that a program reads as more than a value.
+fn values(program: &str, given: &Given<'_>) -> Result<(), String> {
+    let operand = |is_more: fn(&str) -> bool| given.operands.iter().copied().find(|word| is_more(word));
+    let outside = |option: &str, range: std::ops::RangeInclusive<f64>| {
+        let mut values = given.options.iter().filter(|(name, _)| *name == option).filter_map(|(_, value)| *value);
+        values.find(|value| !value.parse().is_ok_and(|number| range.contains(&number)))
+    };
+    let more = match program {
+        // The old way to write its options.
+        "tail" => operand(|word| word.starts_with('+')),
+        // A macro.
+        "rpm" => operand(|word| word.contains('%')),
+        "ping" => outside("-c", 1.0..=100.0).or_else(|| outside("-i", 0.2..=10.0)),
+        _ => None,
+    };
+    more.map_or(Ok(()), |word| Err(format!("'{program}' with '{word}' is not known to only look")))
 }
 
 fn statements(given: &Given<'_>) -> Result<Option<String>, String> {

@@ -41,14 +41,18 @@ fn shows_configuration(words: &[String]) -> bool {
         "my_print_defaults" => true,
         "docker" | "podman" => second == "inspect",
         "kubectl" => second == "describe" && words.get(2).is_some_and(|kind| kind.starts_with("pod")),
-        "cat" | "head" | "tail" | "grep" | "zgrep" => words[1..].iter().any(|word| has_secrets(word)),
+        "cat" | "head" | "sort" | "tail" | "grep" | "zgrep" => words[1..].iter().any(|word| has_secrets(word)),
         _ => false,
     }
 }
 
 fn has_secrets(file: &str) -> bool {
-    let below_etc = file.starts_with("/etc/") && !HARMLESS.iter().any(|harmless| file.starts_with(harmless));
-    below_etc || file.starts_with('/') && (file.ends_with(".cnf") || file.ends_with("/environ"))
+    let path = std::path::Path::new(file);
+    let below_etc = path.starts_with("/etc") && !HARMLESS.iter().any(|harmless| path.starts_with(harmless));
+    below_etc
+        || file == "/"
+        || file.contains("/../")
+        || file.starts_with('/') && (file.ends_with(".cnf") || file.ends_with("/environ"))
 }
 
 /// What a program prints of a line.

@@ -68,14 +68,17 @@ fn one(tokens: &[String]) -> Result<Option<String>, String> {
     if let Some(token) = tokens.iter().find(|token| !is_show && CHANGING.contains(&token.as_str())) {
         return Err(format!("a SELECT with {token}"));
     }
-    let called =
-        tokens.windows(2).find(|pair| pair[1] == "(" && is_name(&pair[0]) && !BEFORE_BRACKETS.contains(&&*pair[0]));
+    let called = tokens.windows(2).find(|pair| {
+        pair[1] == "(" && (is_name(&pair[0]) || pair[0] == "'…'") && !BEFORE_BRACKETS.contains(&&*pair[0])
+    });
     if let Some([function, _]) = called {
         return Err(format!("the function {function}"));
     }
     let has = |secret: &str| match secret.split_once(' ') {
         Some((first, second)) => tokens.windows(2).any(|pair| pair[0] == first && pair[1] == second),
-        None => tokens.iter().any(|token| token == secret),
+        None => {
+            tokens.iter().any(|token| token == secret || token.trim_matches('`').rsplit('.').next() == Some(secret))
+        }
     };
     let whole_accounts = has("MYSQL.USER") && has("*");
     if let Some(secret) = SECRETS.iter().find(|secret| has(secret)).or(whole_accounts.then_some(&"* FROM mysql.user")) {
@@ -94,11 +97,13 @@ fn reads_only_system_tables(tokens: &[String]) -> bool {
             in_tables = true;
             tokens.get(at + 1).is_some_and(is_system)
         }
+        "FOR" => false,
         "GROUP" | "LIMIT" | "ORDER" | "SELECT" | "WHERE" => {
             in_tables = false;
             true
         }
-        "," => !in_tables,
+        // What stands in brackets would hide where the list of tables goes on.
+        "," | "(" => !in_tables,
         _ => true,
     })
 }
@@ -122,10 +127,25 @@ fn tokens(text: &str) -> Result<Vec<String>, String> {
             c => c.len_utf8(),
         };
         let (token, after) = rest.split_at(length);
-        tokens.push(if c == '\'' || c == '"' { "'…'".to_owned() } else { token.replace('`', "").to_uppercase() });
+        tokens.push(if c == '\'' || c == '"' { "'…'".to_owned() } else { word(token)? });
         rest = after.trim_start();
     }
     Ok(tokens)
+}
+
+/// A word that the server can't take for two, nor for anything else than we do.
+fn word(token: &str) -> Result<String, String> {
+    let is_number = token.chars().all(|c| c.is_ascii_digit() || c == '.');
+    let is_plain = |part: &str| {
+        let name = part.strip_prefix('`').and_then(|name| name.strip_suffix('`'));
+        name.map_or(!part.is_empty() && !part.contains(['`', '@']), |name| !name.contains('`'))
+    };
+    let is_name = !token.starts_with(char::is_numeric) && token.trim_start_matches('@').split('.').all(is_plain);
+    if token == "." || !(is_number || is_name || token == "@") {
+        return Err(format!("'{token}' is neither a plain number nor a plain name"));
+    }
+    // In quotes no word is a keyword.
+    Ok(if token.contains('.') { token.replace('`', "") } else { token.to_owned() }.to_uppercase())
 }
 
 fn is_part(c: char) -> bool {

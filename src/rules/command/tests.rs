@@ -90,6 +90,7 @@ which -a mariadb
 
 /// Only looks, but a person has to run it.
 const BY_HAND: &str = r#"
+mariadb -e 'SELECT 1 FROM mysql.db `where`, shop.stock'
 docker inspect x | grep -viE 'auth|pass'
 docker logs --tail 50 x
 docker ps -a
@@ -116,6 +117,17 @@ zgrep -n x y
 
 /// May do more than look, or shows a password.
 const REFUSED: &str = r#"
+mariadb -e 'SELECT 1.0AS one'
+mariadb -e 'SELECT `a`AS one'
+mariadb -e 'SELECT u.password FROM mysql.user u'
+cat //etc/mysql/my.cnf
+cat /etc/hosts/../mysql/x
+grep -r password /etc
+sort /etc/mysql/debian.cnf
+tail +1f /etc/hostname
+rpm -q '%name'
+ping -c 9999 db1
+ping -c 3 -i 0 db1
 rm -rf x
 ls x; true
 ls x && true

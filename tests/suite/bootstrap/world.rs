@@ -316,7 +316,7 @@ impl World {
         let name = Self::short(&identity);
         self.components.push(Component { members: vec![index], data, primary: false, view: 1, name: name.clone() });
         self.servers[index].runs = Some(self.components.len() - 1);
-        self.say(index, &gcomm_view("NON_PRIM", &name, 1, &[name.clone()], &[]));
+        self.say(index, &gcomm_view("NON_PRIM", &name, 1, std::slice::from_ref(&name), &[]));
         self.say(index, "WSREP: New COMPONENT: primary = no, bootstrap = no, my_idx = 0, memb_num = 1");
         let seqno = self.servers[index].data.len();
         self.say(index, &format!("WSREP: Shifting SYNCED -> OPEN (TO: {seqno})"));

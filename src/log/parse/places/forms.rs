@@ -37,7 +37,22 @@ const FORMS: &[(&str, &str)] = &[
         "identified ",
         r#"(?i)identified\s+(?:by|with\s+\S+\s+(?:by|as|using))\s+(?:password\s+)?['"](?<password>[^'"]+)['"]"#,
     ),
-    ("-p", r"(?:mysql|mariadb|mysqldump|mariabackup|xtrabackup|mariadb-dump)\b[^\n]* -p(?<password>[^\s'-][^\s']*)"),
+    (
+        "-p",
+        r#"(?:mysql|mariadb|mysqldump|mysqladmin|mariabackup|xtrabackup)\b[^\n]* -p(?:'(?<password>[^']+)|"(?<password2>[^"]+)|(?<password3>[^\s'-][^\s']*))"#,
+    ),
+    (" -u", r#"(?:^|[\s/'])(?:mysql|mariadb)(?:-?admin|-?dump)?(?: [^|\n]*)? -u ?['"]?(?<user>[^\s'"]+)"#),
+    (" -h", r#"(?:^|[\s/'])(?:mysql|mariadb)(?:-?admin|-?dump)?(?: [^|\n]*)? -h ?['"]?(?<host>[^\s'"]+)"#),
+    // The key of an encrypted transfer, as wsrep_sst_mariabackup gives it to openssl.
+    (
+        "openssl|sshpass",
+        r#"(?:openssl'? enc[^|\n]* -[kK] |-pass(?:in|out)? '?pass:|sshpass -p ?)(?:'(?<password>[^']+)|"(?<password2>[^"]+)|(?<password3>[^\s']+))"#,
+    ),
+    ("curl", r#"curl\b[^|\n]* (?:-u|--user) ?['"]?(?<user>[^\s:'"]+):(?<password>[^\s'"]+)"#),
+    ("bearer |basic ", r#"(?i)(?:authorization['"]?: *['"]?basic|\bbearer) (?<password>[^\s'"]+)"#),
+    // The address of a joiner, with the name in its certificate and the secret by which it knows its donor.
+    ("@", r"(?:[|'>](?<host>[^\s|'>:@/]+) ?)?:(?<password>[^\s:@'/]+)@(?:\[[^\]]+\]|(?<host2>[^\s:/']+)):[0-9]+/"),
+    ("@tcp(", r#"(?<user>[^\s:'"=]+):(?<password>\S+)@tcp\((?<host>[^:)]+)[^)]*\)(?:/(?<schema>[^\s?'"]+))?"#),
     ("password is generated", r"password is generated for (?<user>[^\s@]+)@(?<host>[^\s:]+): (?<password>\S+)"),
     (
         "://",
@@ -62,6 +77,14 @@ const FORMS: &[(&str, &str)] = &[
     ("node_name|node-name", r#"(?i)wsrep[-_]node[-_]name['"]?\s*[= ]\s*['"]?(?<node>[^\s'";]+)"#),
     ("cluster_name|cluster-name", r#"(?i)wsrep[-_]cluster[-_]name['"]?\s*[= ]\s*['"]?(?<cluster>[^\s'";]+)"#),
     ("sst_donor|sst-donor", r#"(?i)wsrep[-_]sst[-_]donor['"]?\s*[= ]\s*['"]?(?<hosts>[^\s'";]+)"#),
+    ("node_name|node-name", r#"(?i)wsrep[-_]node[-_]name\s*=\s*['"](?<node>[^'"]+)['"]"#),
+    ("cluster_name|cluster-name", r#"(?i)wsrep[-_]cluster[-_]name\s*=\s*['"](?<cluster>[^'"]+)['"]"#),
+    ("tcp:|tcp4:|tcp6:|-connect:", r"(?i)\b(?:tcp[46]?|openssl-connect):(?<host>[^\s:/,'\[]+):[0-9]"),
+    ("commonname=", r"commonname='?(?<host>[^\s,']+)"),
+    (
+        "[entrypoint]",
+        r"(?:Creating|Giving) (?:database (?<schema>\S+)\s*$|user (?<user>\S+)(?: access to schema (?<schema2>\S+))?)",
+    ),
     // Nodes and clusters
     (" (", r"\b[0-9]+\.[0-9]+ \((?<node>[^()]+)\)"),
     ("member ", r"Member -?[0-9]+(?:\.[0-9]+)? ?\((?<node>[^()]+)\)"),
@@ -93,7 +116,11 @@ const FORMS: &[(&str, &str)] = &[
     (".err", r"/(?<host>[^/\s']+)\.err\b"),
     (".pid", r"/(?<host>[^/\s']+)\.pid\b"),
     ("-bin.", r"(?<host>[^/\s'`]+?)(?:-relay)?-bin\.[0-9i]"),
+    ("crash using ", r"crash using (?:\S*/)?(?<host>[^/\s]+)-bin\b"),
+    (" from ", r"(?:connect|access on module \S+|rsync to \S+) from (?<host>[^\s(]+) \("),
     // Rows, tables, statements
+    (" fields): {", r" fields\): \{(?<value>.*)"),
+    (" entry '", r"' entry '(?<schema>[^'@ ]+) [^'@ ]*@"),
     (
         "duplicate entry '",
         r"(?i)duplicate entry '(?<value>.*?)' for key '?(?:(?<table>[^'.\s;,]+)\.)?(?<name>[^'\s;,]+)",
@@ -106,9 +133,9 @@ const FORMS: &[(&str, &str)] = &[
     ("key '", r"(?i)(?:key|index|constraint|field) '(?<name>[^']+)'"),
     ("on table ", r"on table (?<schema>[^\s.;,'`]+)\.(?<table>[^\s;,'`]+?)(?:[.;,]?\s|[.;,]?$)"),
     ("table ", r"(?i)table:? (?<schema>[A-Za-z0-9_$@-]+)/(?<table>[A-Za-z0-9_$@#-]+)"),
-    ("table", r"(?i)table(?:space)?:? '(?:\./)?(?:(?<schema>[^'./]+)[./])?(?<table>[^'/]+?)(?:\.[a-zA-Z]{3})?'"),
+    ("table", r"(?i)table(?:space)?:? +'(?:\./)?(?:(?<schema>[^'./]+)[./])?(?<table>[^'/]+?)(?:\.[a-zA-Z]{3})?'"),
     ("database", r"(?i)database:? '(?:\./)?(?<schema>[^'/]+)/?'"),
-    ("schema: ", r"schema: (?<schema>[^\s,()]+)"),
+    ("schema: ", r"schema: +(?<schema>[^\s,()]+)"),
     ("`.`", r"`(?<schema>[^`]+)`\.`(?<table>[^`]+)`(?:\.`(?<name>[^`]+)`)?"),
     ("`.", r"`(?<schema>[^`']+)`\.(?<table>[^`'\s]+)"),
     ("references `", r"(?i)references `(?<table>[^`]+)`"),
@@ -140,7 +167,7 @@ const FORMS: &[(&str, &str)] = &[
     // Certificates: `/C=DE/O=Firm`, `C = DE, O = "Firm, Inc."`, `CN=db1+UID=7`, and fields without a short name
     (
         "=",
-        r#"\b(?:CN|C|OU|O|L|ST|DC|SN|GN|UID|title|street|surname|givenName|serialNumber|postalCode|emailAddress|[a-z]+(?:Name|Address)|(?:OID\.)?[0-2](?:\.[0-9]+){2,})\s?=\s?(?:"(?<subject>[^"]+)"|(?<subject2>[^\s,/'"+()=;][^,/'"+()=;]*?)\s*(?:[,/'"+();]|\s(?:is|was|has|does|error|failed|not)\b|$))"#,
+        r#"\b(?:CN|C|OU|O|L|ST|DC|SN|GN|UID|title|street|surname|givenName|serialNumber|postalCode|emailAddress|[a-z]+(?:Name|Address)|(?:OID\.)?[0-2](?:\.[0-9]+){2,})\s?=\s?(?:"(?<subject>[^"]+)"|(?<subject2>[^\s,/'"+()=;](?:\\.|[^,/'"+()=;\\])*?)\s*(?:[,/'"+();]|\\['"]|\\$|\s(?:is|was|has|does|error|failed|not)\b|$))"#,
     ),
 ];
 

@@ -14,6 +14,9 @@ use super::part::{Found, Kind, Part};
 const KEYS: &[&str] = &[
     "passw",
     "passphrase",
+    "pswd",
+    "filekey",
+    "ekey",
     "mysql_pwd",
     "secret",
     "token",
