@@ -94,7 +94,7 @@ impl Secrets {
         for string in &strings {
             if is_name(string) {
                 self.add(Kind::Host, &string.text);
-            } else {
+            } else if !is_time(string) {
                 string.text.split(|byte| *byte == b'\n').for_each(|line| self.read_line(line, depth - 1));
             }
         }
@@ -185,8 +185,7 @@ impl Secrets {
                 let whole = Found { start: 0, end: string.text.len(), part: Part::Named(Kind::Host) };
                 return self.replaced_in(&string.text, &[whole], Origin::Log).into_owned();
             }
-            // The time of a transport is no part of a statement that goes on in the next line.
-            if stamp::iso(&string.text).is_ok_and(|(rest, _)| rest.is_empty()) {
+            if is_time(string) {
                 return string.text.clone();
             }
             let lines = string.text.split(|byte| *byte == b'\n').map(|line| self.redact_raw(line, place, depth - 1));
@@ -316,6 +315,11 @@ fn outside<'a>(line: &'a [u8], strings: &[Quoted]) -> &'a [u8] {
 /// A path or a sentence is no name, wherever it stands.
 fn is_name(string: &Quoted) -> bool {
     string.is_name && !string.text.iter().any(|byte| matches!(byte, b'/' | b' ' | b'\n'))
+}
+
+/// The time of a transport is no part of a statement that goes on in the next line.
+fn is_time(string: &Quoted) -> bool {
+    stamp::iso(&string.text).is_ok_and(|(rest, _)| rest.is_empty())
 }
 
 #[cfg(test)]
