@@ -4,6 +4,10 @@ use std::sync::OnceLock;
 
 use memchr::memmem::Finder;
 use regex::bytes::{Regex, RegexBuilder};
+use regex_automata::nfa::thompson::backtrack::BoundedBacktracker;
+use regex_automata::nfa::thompson::{self, WhichCaptures};
+use regex_automata::{Input, MatchError};
+use regex_syntax::hir::Hir;
 use serde::{Deserialize, Serialize};
 
 use super::frequency::Frequencies;
@@ -33,7 +37,49 @@ impl LazyRegex {
 /// # Errors
 /// The expression is wrong or too big.
 pub fn compile(source: &str) -> Result<Regex, regex::Error> {
-    RegexBuilder::new(source).unicode(false).size_limit(1 << 20).build()
+    RegexBuilder::new(source).unicode(false).size_limit(NFA_BYTES).build()
+}
+
+/// The most that a compiled expression may take.
+const NFA_BYTES: usize = 1 << 20;
+
+/// The automaton by which an expression is run step by step.
+pub fn nfa(hir: &Hir, captures: WhichCaptures) -> Option<thompson::NFA> {
+    let config = thompson::Config::new().utf8(false).which_captures(captures).nfa_size_limit(Some(NFA_BYTES));
+    thompson::Compiler::new().configure(config).build_from_hir(hir).ok()
+}
+
+/// Names and texts of the groups that took part in the match, by the general engine: for a text of any length.
+pub fn read_at_once(regex: Option<&Regex>, text: &[u8]) -> Vec<(String, String)> {
+    let Some((regex, found)) = regex.and_then(|regex| Some((regex, regex.captures(text)?))) else { return Vec::new() };
+    let named = regex.capture_names().flatten();
+    named
+        .filter_map(|name| Some((name.to_owned(), String::from_utf8_lossy(found.name(name)?.as_bytes()).into_owned())))
+        .collect()
+}
+
+/// An expression for few and short texts. The general engine prepares for thousands, in ten times the memory.
+#[derive(Debug)]
+pub struct Stepwise(BoundedBacktracker);
+
+impl Stepwise {
+    /// `None` for an expression that is too big.
+    pub fn new(hir: &Hir) -> Option<Self> {
+        BoundedBacktracker::builder().build_from_nfa(nfa(hir, WhichCaptures::All)?).ok().map(Self)
+    }
+
+    /// Names and texts of the groups of the first match from this byte on, if there is one.
+    ///
+    /// # Errors
+    /// The text is too long for steps.
+    pub fn read(&self, text: &[u8], from: usize) -> Result<Option<Vec<(String, String)>>, MatchError> {
+        let mut found = self.0.create_captures();
+        self.0.try_captures(&mut self.0.create_cache(), Input::new(text).range(from..), &mut found)?;
+        let named = self.0.get_nfa().group_info().all_names().filter_map(|(_, _, name)| name);
+        let value =
+            |name| Some(String::from_utf8_lossy(text.get(found.get_group_by_name(name)?.range())?).into_owned());
+        Ok(found.is_match().then(|| named.filter_map(|name| Some((name.to_owned(), value(name)?))).collect()))
+    }
 }
 
 /// What `where` wants of one field. A field that the event lacks fits nothing.
@@ -56,6 +102,8 @@ pub enum Wanted {
         literals: Vec<String>,
         #[serde(skip)]
         finders: OnceLock<Vec<Finder<'static>>>,
+        #[serde(skip)]
+        stepwise: OnceLock<Option<Box<Stepwise>>>,
     },
 }
 
@@ -66,7 +114,7 @@ impl Wanted {
             Self::Present
         } else if let Some(regex) = text.strip_prefix('~') {
             let literals = literal::required(regex, &Frequencies::default()).unwrap_or_default().literals;
-            Self::Found { regex: LazyRegex::new(regex), literals, finders: OnceLock::new() }
+            Self::Found { regex: LazyRegex::new(regex), literals, finders: OnceLock::new(), stepwise: OnceLock::new() }
         } else if let Some(limit) = text.strip_prefix(">=") {
             Self::AtLeast(limit.trim().parse().ok())
         } else if let Some(limit) = text.strip_prefix('<') {
@@ -87,19 +135,29 @@ impl Wanted {
             Self::Not(other) => value != other,
             Self::AtLeast(limit) => number().zip(*limit).is_some_and(|(value, limit)| value >= limit),
             Self::Below(limit) => number().zip(*limit).is_some_and(|(value, limit)| value < limit),
-            Self::Found { regex, literals, finders } => {
+            Self::Found { literals, finders, .. } => {
                 let finders =
                     finders.get_or_init(|| literals.iter().map(|one| Finder::new(one).into_owned()).collect());
                 (finders.is_empty() || finders.iter().any(|finder| finder.find(value.as_bytes()).is_some()))
-                    && regex.get().is_some_and(|regex| regex.is_match(value.as_bytes()))
+                    && self.read(value).is_some()
             }
         }
     }
 
-    /// Its expression, if that has named groups.
-    pub fn capturing(&self) -> Option<&Regex> {
-        let Self::Found { regex, .. } = self else { return None };
-        regex.get().filter(|regex| regex.capture_names().flatten().next().is_some())
+    /// Has it an expression with named groups?
+    pub fn captures(&self) -> bool {
+        matches!(self, Self::Found { regex, .. } if regex.source.contains("(?<") || regex.source.contains("(?P<"))
+    }
+
+    /// What these groups read out of a value, if its expression matches.
+    pub fn read(&self, value: &str) -> Option<Vec<(String, String)>> {
+        let Self::Found { regex, stepwise, .. } = self else { return None };
+        let stepwise = stepwise.get_or_init(|| Stepwise::new(&literal::parse(&regex.source).ok()?).map(Box::new));
+        let value = value.as_bytes();
+        stepwise
+            .as_ref()?
+            .read(value, 0)
+            .unwrap_or_else(|_| regex.get()?.is_match(value).then(|| read_at_once(regex.get(), value)))
     }
 }
 

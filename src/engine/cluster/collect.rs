@@ -333,10 +333,9 @@ pub fn take_captures(collectors: &mut [Collector<'_>]) {
 
 /// What the signal reads out of an event: the named groups of its `where`, else all fields that the event has.
 pub fn event_captures(signal: &EventSignal, event: &Event) -> Vec<(String, String)> {
-    let mut groups =
-        signal.fields.iter().filter_map(|(name, wanted)| Some((wanted.capturing()?, event.field(name)?))).peekable();
+    let mut groups = signal.fields.iter().filter(|(_, wanted)| wanted.captures()).peekable();
     if groups.peek().is_some() {
-        return groups.flat_map(|(regex, value)| captures(Some(regex), value.as_bytes())).collect();
+        return groups.filter_map(|(name, wanted)| wanted.read(&event.field(name)?)).flatten().collect();
     }
     let value = |name: &&str| Some(((*name).to_owned(), event.field(name)?.into_owned()));
     event.field_names().iter().filter_map(value).collect()

@@ -9,18 +9,15 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
-use regex::bytes::Regex;
 use regex_automata::hybrid::dfa::{Cache, DFA};
 use regex_automata::nfa::thompson::backtrack::{self, BoundedBacktracker};
 use regex_automata::nfa::thompson::{self, WhichCaptures};
 use regex_automata::util::prefilter::Prefilter;
-use regex_automata::util::primitives::PatternID;
 use regex_automata::{Input, MatchKind};
-use regex_syntax::hir::Hir;
 
 use super::shortcuts::{Lead, Needs, trimmed};
 use crate::rules::literal;
-use crate::rules::pattern::compile;
+use crate::rules::pattern::{Stepwise, compile, nfa, read_at_once};
 
 /// Text that is looked at before an automaton is worth its memory: some sixty lines.
 const FIRST_BYTES: usize = 10 << 10;
@@ -44,9 +41,6 @@ const BYTES_PER_STATE: usize = 10;
 
 /// Memory for steps through a long line.
 const STEPS_BYTES: usize = 1 << 20;
-
-/// The same limit as for the expression that takes captures.
-const NFA_BYTES: usize = 1 << 20;
 
 /// An expression, compiled when the first line comes that may match it.
 #[derive(Debug, Default)]
@@ -167,12 +161,9 @@ impl Busy {
 }
 
 /// What an expression reads out of the few lines that are kept of a log.
-///
-/// The general engine prepares for thousands of lines, which costs more than to read these few step by step.
 #[derive(Debug)]
 pub struct Reader {
-    stepwise: BoundedBacktracker,
-    cache: backtrack::Cache,
+    stepwise: Stepwise,
     lead: Lead,
     source: String,
 }
@@ -181,40 +172,16 @@ impl Reader {
     /// `None` for an expression that can't be compiled.
     pub fn new(source: &str) -> Option<Self> {
         let hir = literal::parse(source).ok()?;
-        let stepwise = BoundedBacktracker::builder().build_from_nfa(nfa(&hir, WhichCaptures::All)?).ok()?;
-        Some(Self { cache: stepwise.create_cache(), stepwise, lead: Lead::new(&hir), source: source.to_owned() })
+        Some(Self { stepwise: Stepwise::new(&hir)?, lead: Lead::new(&hir), source: source.to_owned() })
     }
 
     /// Names and texts of the groups that took part in the match.
-    pub fn read(&mut self, text: &[u8]) -> Vec<(String, String)> {
-        let mut found = self.stepwise.create_captures();
-        if self
-            .stepwise
-            .try_captures(&mut self.cache, Input::new(text).range(self.lead.start(text)..), &mut found)
-            .is_err()
-        {
-            // Too long to be stepped through.
-            return read_at_once(compile(&self.source).ok().as_ref(), text);
+    pub fn read(&self, text: &[u8]) -> Vec<(String, String)> {
+        match self.stepwise.read(text, self.lead.start(text)) {
+            Ok(found) => found.unwrap_or_default(),
+            Err(_) => read_at_once(compile(&self.source).ok().as_ref(), text),
         }
-        let nfa = self.stepwise.get_nfa();
-        let named = nfa.group_info().pattern_names(PatternID::ZERO).flatten();
-        let value = |name| found.get_group_by_name(name).and_then(|span| text.get(span.range()));
-        named.filter_map(|name| Some((name.to_owned(), String::from_utf8_lossy(value(name)?).into_owned()))).collect()
     }
-}
-
-/// The same with the general engine, for a line that can be of any length.
-pub fn read_at_once(regex: Option<&Regex>, text: &[u8]) -> Vec<(String, String)> {
-    let Some((regex, found)) = regex.and_then(|regex| Some((regex, regex.captures(text)?))) else { return Vec::new() };
-    let named = regex.capture_names().flatten();
-    named
-        .filter_map(|name| Some((name.to_owned(), String::from_utf8_lossy(found.name(name)?.as_bytes()).into_owned())))
-        .collect()
-}
-
-fn nfa(hir: &Hir, captures: WhichCaptures) -> Option<thompson::NFA> {
-    let config = thompson::Config::new().utf8(false).which_captures(captures).nfa_size_limit(Some(NFA_BYTES));
-    thompson::Compiler::new().configure(config).build_from_hir(hir).ok()
 }
 
 #[derive(Debug)]
@@ -277,7 +244,7 @@ mod tests {
             [r"(?<what>error|warning) (?<number>\d+)?", r"(?<first>a|ab)(?<second>c|bcd)?", r"no (?<name>x*)"];
         let lines = ["an error 12 and error 13", "warning ", "abcd", "ac", "no", "no \u{e9}", &"error 1".repeat(9_000)];
         for regex in regexes {
-            let (mut reader, whole) = (Reader::new(regex).expect("right"), compile(regex).expect("right"));
+            let (reader, whole) = (Reader::new(regex).expect("right"), compile(regex).expect("right"));
             for line in lines {
                 assert_eq!(reader.read(line.as_bytes()), read_at_once(Some(&whole), line.as_bytes()), "{regex}");
             }
@@ -291,7 +258,7 @@ mod tests {
             lines in proptest::collection::vec("[abc ]{0,12}", 20),
         ) {
             let (expression, room) = (Expression::default(), SharedRoom::default());
-            let (mut reader, whole) = (Reader::new(&regex).expect("right"), compile(&regex).expect("right"));
+            let (reader, whole) = (Reader::new(&regex).expect("right"), compile(&regex).expect("right"));
             for line in lines.iter().map(String::as_bytes) {
                 assert_eq!(expression.matches(&regex, &[], line, &room), whole.is_match(line));
                 assert_eq!(reader.read(line), read_at_once(Some(&whole), line));

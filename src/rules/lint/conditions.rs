@@ -47,7 +47,7 @@ fn condition(checked: &mut Checked<'_>, place: &str, one: &Condition) {
         (Some(_), None) => checked.say(&format!("{place}.where"), "", "only an event has fields to ask for"),
         _ => checked.say(place, "", "a condition needs exactly one of rule and event"),
     }
-    for (field, _) in one.fields.iter().filter(|(_, wanted)| Wanted::new(wanted).capturing().is_some()) {
+    for (field, _) in one.fields.iter().filter(|(_, wanted)| Wanted::new(wanted).captures()) {
         checked.say(&format!("{place}.where.{field}"), "(?", "only a [[match]] captures; write (?:…) in a condition");
     }
     if one.count == 0 || one.nodes == 0 {

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::engine::cluster::log::Log;
-use crate::engine::scan::expression::{Reader, read_at_once};
+use crate::engine::scan::expression::Reader;
 use crate::engine::scan::line::MATCHED_BYTES;
+use crate::rules::pattern::read_at_once;
 use crate::rules::table::{Matcher, Signal, Subject, Table};
 
 /// Reads the captures that wait in these logs, subject by subject.
@@ -27,7 +28,7 @@ pub fn finish(table: &Table, mut all: Vec<&mut Log>) {
                         Matcher::Regex(regex) => Reader::new(&regex.source),
                         Matcher::Text => None,
                     });
-                reader.as_mut().map(|reader| reader.read(text)).unwrap_or_default()
+                reader.as_ref().map(|reader| reader.read(text)).unwrap_or_default()
             });
         }
     }

@@ -7,7 +7,7 @@ use crate::engine::cluster::log::Log;
 use crate::engine::cluster::process::{Quote, Spot};
 use crate::engine::cluster::track::Tracked;
 use crate::engine::cluster::whose::NamesById;
-use crate::log::parse::event::ViewMember;
+use crate::log::parse::event::{Event, ViewMember};
 
 /// A text of a log, fit to be shown.
 pub fn clean(text: &str) -> String {
@@ -50,6 +50,9 @@ pub(super) fn names(known: &NamesById<'_>, log: &Log, members: &[ViewMember]) ->
 pub(super) fn in_order(logs: &[Log]) -> Vec<(usize, &Tracked)> {
     let mut all: Vec<(usize, &Tracked)> =
         logs.iter().enumerate().flat_map(|(log, entry)| entry.track.events.iter().map(move |one| (log, one))).collect();
-    all.sort_by_key(|(log, one)| (one.at, logs[*log].name(), one.file, one.line));
+    // Each member prints this of each other one, and no part of the story asks for it.
+    all.retain(|(_, one)| !matches!(one.event, Event::MemberSynced { .. }));
+    let names: Vec<&str> = logs.iter().map(Log::name).collect();
+    all.sort_by_key(|(log, one)| (one.at, names[*log], one.file, one.line));
     all
 }
