@@ -65,6 +65,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     }
     packed.sort_by(|one, other| one.rule.id.cmp(&other.rule.id));
     let out = env::var("OUT_DIR")?;
+    fs::write(Path::new(&out).join("releases.rs"), releases()?)?;
     fs::write(Path::new(&out).join("grams.bin"), rules::frequency::slot_counts(&healthy))?;
     let examples: Vec<_> = packed.iter_mut().map(rules::read::take_examples).collect();
     let mut prose = Vec::new();
@@ -107,4 +108,12 @@ fn add_logs(folder: &Path, texts: &mut Vec<Vec<u8>>) -> std::io::Result<()> {
         }
     }
     Ok(())
+}
+
+/// The files of `rules/releases`, as a list for `rules::tables`.
+fn releases() -> Result<String, Box<dyn std::error::Error>> {
+    let file = |path: &std::path::PathBuf| Ok(format!("TableFile::new({path:?}, {:?})", fs::read_to_string(path)?));
+    let paths = rules::folder::rule_files(Path::new("rules/releases"))?;
+    let files = paths.iter().map(file).collect::<std::io::Result<Vec<_>>>()?;
+    Ok(format!("pub static RELEASES: [TableFile<Release>; {}] = [{}];", files.len(), files.join(", ")))
 }

@@ -21,6 +21,7 @@ use crate::machine::probe::file::{self, Copies, Disk};
 use crate::node::certificate::read_certificates;
 use crate::node::configuration::load::{Files as _, OPTION_FILES, load};
 use crate::node::kind::{HEAD, Kind, kind};
+use crate::rules::tables::Release;
 
 /// Where these begin in a folder that was copied. All that are there are read.
 const ROOTS: [&str; 5] = ["my.cnf", "etc/my.cnf", "etc/mysql/my.cnf", "mysql/my.cnf", "mariadb.cnf"];
@@ -43,6 +44,9 @@ pub struct Check {
     /// The configuration is that of this machine, wherever its files are: look at its programs and keys, too.
     #[arg(long)]
     pub here: bool,
+    /// Tell what will stop, change or diverge in a rolling upgrade to this series of MariaDB, such as 11.8.
+    #[arg(long, value_name = "SERIES", value_parser = crate::engine::check::upgrade::target)]
+    pub upgrade_to: Option<&'static Release>,
     /// How long a node may be away and still catch up without a full copy: 30m, 4h, 2d.
     #[arg(long, value_name = "DURATION", value_parser = crate::rules::duration::seconds)]
     pub downtime: Option<i64>,
@@ -95,6 +99,7 @@ fn sort(options: &Check, mut logs: Logs, session: &mut Session<'_>) -> Result<Lo
     session.given.expected = Expectations {
         now: Some(Utc::now()),
         ahead: TimeDelta::days(tls.days.into()),
+        upgrade_to: options.upgrade_to,
         hosts: tls.hosts.clone(),
         downtime: options.downtime.map(|seconds| seconds as f64),
         interval: options.interval.map(|seconds| seconds as f64),

@@ -35,7 +35,8 @@ pub fn rule_files(folder: &Path) -> Result<Vec<PathBuf>, RuleError> {
 
 /// A user may well have rules about tables, so the name alone does not tell.
 fn is_of_tables(folder: &Path) -> bool {
-    folder.ends_with("tables") && folder.join("practices").is_dir()
+    (folder.ends_with("tables") || folder.ends_with("releases"))
+        && folder.with_file_name("tables").join("practices").is_dir()
 }
 
 /// The files of pieces in a folder of rules; none where it has no folder for them.

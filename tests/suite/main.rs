@@ -29,4 +29,5 @@ mod story;
 mod tail;
 mod timeline;
 mod transports;
+mod upgrade;
 mod verify;

@@ -147,6 +147,7 @@ const CELLS: &[(&str, &str, &str, Effect)] = &[
     ("verify", "--dry-run --on node1 {}", "--on node3", Removes("this machine is not node3")),
     ("verify", "--yes --on node3 {}", "--config node3=my.cnf", Brings("server-cert.pem")),
     ("verify", "", "--limit 1", Same),
+    ("check", "my.cnf", "--upgrade-to 11.8", Brings("MariaDB 11.8")),
     ("check", "my.cnf", "--here", Removes("the TLS files of")),
     ("check", "my.cnf", "--downtime 4h", Brings("gcache")),
     ("check", "my.cnf", "--interval 10s", Same),

@@ -8,7 +8,7 @@ use super::configuration::{self, Wishes, needs};
 use super::status::names::{Known, name};
 use super::status::{self, Circumstances, Position, STATUS};
 use super::tls::{self, File, Files, Horizon};
-use super::{Finding, Node, add, cluster};
+use super::{Finding, Node, add, cluster, upgrade};
 use crate::document::printable::printable;
 use crate::document::{self, Document, Input, MissingEvidence};
 use crate::engine::bootstrap::evidence::Saved;
@@ -18,6 +18,7 @@ use crate::engine::cluster::log::Log;
 use crate::node::configuration::Configuration;
 use crate::node::state_file::NO_HISTORY;
 use crate::node::status::{Snapshot, snapshots};
+use crate::rules::tables::Release;
 
 /// Answers what a configuration leads to. It returns bytes and facts, and judges nothing.
 pub trait Surroundings {
@@ -48,6 +49,8 @@ pub struct Expectations {
     pub downtime: Option<f64>,
     /// Seconds between two status snapshots of one node, where they don't tell themselves.
     pub interval: Option<f64>,
+    /// The series to which the nodes are about to go.
+    pub upgrade_to: Option<&'static Release>,
 }
 
 /// Option files of one server.
@@ -85,7 +88,11 @@ pub struct Given {
 impl Given {
     /// Adds what all of it says to the document of the logs.
     pub fn judge(&self, document: &mut Document, logs: &[Log], around: &dyn Surroundings) {
-        if self.configurations.is_empty() && self.statuses.is_empty() && self.tls.is_empty() {
+        if self.configurations.is_empty()
+            && self.statuses.is_empty()
+            && self.tls.is_empty()
+            && self.expected.upgrade_to.is_none()
+        {
             return;
         }
         let Expectations { now, ahead, downtime, interval, .. } = self.expected;
@@ -98,6 +105,11 @@ impl Given {
 
         let missing = &mut document.missing_evidence;
         missing.extend(nodes.iter().flat_map(not_given));
+        if let Some(to) = self.expected.upgrade_to {
+            let (obstacles, doubts) = upgrade::findings(to, &nodes, logs, &snapshots);
+            findings.extend(obstacles);
+            missing.extend(doubts);
+        }
         let files = self.tls_files(&nodes, around, missing);
         match now.or_else(|| Some(logs.iter().filter_map(Log::ends).max()?.and_utc())) {
             Some(now) => findings.extend(tls::all::findings(&files, Horizon { now, ahead })),

@@ -11,6 +11,7 @@ pub mod given;
 pub mod node;
 pub mod status;
 pub mod tls;
+pub mod upgrade;
 
 pub use add::add;
 pub use finding::Finding;

@@ -12,8 +12,10 @@ use crate::rules::command::looking;
 use crate::rules::nearest::hint;
 use crate::rules::read::LoadedRule;
 use crate::rules::schema::Risk;
-use crate::rules::tables::read::{EVENTS, PATHS, PRACTICES, PROCEDURES, PROVIDER_OPTIONS, TableFile, VARIABLES};
-use crate::rules::tables::{EventText, KnownOption, Path, Practice, Procedure, Stage};
+use crate::rules::tables::read::{
+    EVENTS, PATHS, PRACTICES, PROCEDURES, PROVIDER_OPTIONS, RELEASES, TableFile, VARIABLES,
+};
+use crate::rules::tables::{EventText, KnownOption, Path, Practice, Procedure, Release, Stage};
 
 /// What tables may name.
 #[derive(Default)]
@@ -32,6 +34,7 @@ pub fn of_tables(rules: &[LoadedRule]) -> Vec<Remark> {
         remarks.extend(check(file, |notes, all| practices(notes, &all.practice, &mut names)));
     }
     remarks.extend(check(&PROCEDURES, |notes, all| procedures(notes, &all.procedure, &names)));
+    remarks.extend(RELEASES.iter().flat_map(|file| check(file, |notes, one| release(notes, one, &names))));
     remarks.extend(check(&PATHS, |notes, all| paths(notes, &all.path, &names)));
     remarks.extend(check(&EVENTS, events));
     remarks.extend(check(&PROVIDER_OPTIONS, options));
@@ -93,6 +96,18 @@ fn procedures(notes: &mut Notes, all: &[Procedure], names: &Names<'_>) {
             let looks = matches!(one.stage, Stage::Confirm | Stage::Verify) && one.risk == Risk::None;
             step(notes, &at(&format!("step.{index}")), &one.check, if looks { &one.run } else { &[] });
         }
+    }
+}
+
+fn release(notes: &mut Notes, release: &Release, names: &Names<'_>) {
+    if release.tried_from.iter().any(|from| *from >= release.series) {
+        notes.say("tried_from", "", "an upgrade comes from an older series");
+    }
+    for (index, one) in release.changes.iter().enumerate() {
+        exists(notes, &format!("change.{index}.practice"), "practice", &one.practice, &names.practices);
+    }
+    for (index, one) in release.steps.iter().enumerate() {
+        step(notes, &format!("step.{index}"), &one.check, if one.risk == Risk::None { &one.run } else { &[] });
     }
 }
 

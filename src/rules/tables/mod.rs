@@ -4,9 +4,11 @@
 mod meaning;
 mod option;
 pub(super) mod read;
+mod release;
 mod step;
 
 pub use meaning::{EventText, Normal, Practice};
 pub use option::{KnownOption, Same, State};
-pub use read::{event_text, known_options, path_of, practice, practices, procedures, wsrep_variables};
+pub use read::{event_text, known_options, path_of, practice, practices, procedures, releases, wsrep_variables};
+pub use release::{Obstacle, Release, Series};
 pub use step::{CommonStep, Path, Procedure, Stage, Step};

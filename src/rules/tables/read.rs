@@ -8,6 +8,7 @@ use serde::de::DeserializeOwned;
 
 use super::meaning::{EventText, Practice};
 use super::option::KnownOption;
+use super::release::Release;
 use super::step::{Path, Procedure};
 
 /// A file that holds a `T`.
@@ -42,7 +43,7 @@ macro_rules! table {
 }
 
 /// One file per topic.
-pub static PRACTICES: [TableFile<Practices>; 8] = [
+pub static PRACTICES: [TableFile<Practices>; 9] = [
     table!("practices/server.toml"),
     table!("practices/address.toml"),
     table!("practices/provider.toml"),
@@ -51,12 +52,16 @@ pub static PRACTICES: [TableFile<Practices>; 8] = [
     table!("practices/cluster.toml"),
     table!("practices/status.toml"),
     table!("practices/certificates.toml"),
+    table!("practices/upgrade.toml"),
 ];
 pub static PROCEDURES: TableFile<Procedures> = table!("procedures.toml");
 pub static PATHS: TableFile<Paths> = table!("paths.toml");
 pub static EVENTS: TableFile<BTreeMap<String, EventText>> = table!("events.toml");
 pub static PROVIDER_OPTIONS: TableFile<BTreeMap<String, KnownOption>> = table!("provider_options.toml");
 pub static VARIABLES: TableFile<Variables> = table!("variables.toml");
+
+// `RELEASES`: the build lists the folder, so that a new release is one new file.
+include!(concat!(env!("OUT_DIR"), "/releases.rs"));
 
 /// A file of practices.
 #[derive(Deserialize)]
@@ -98,7 +103,22 @@ pub fn practice(id: &str) -> Option<&'static Practice> {
 
 /// All planned work.
 pub fn procedures() -> &'static [Procedure] {
-    &PROCEDURES.built_in().procedure
+    static ALL: OnceLock<Vec<Procedure>> = OnceLock::new();
+    ALL.get_or_init(|| {
+        let mut all = PROCEDURES.built_in().procedure.clone();
+        for upgrade in all.iter_mut().filter(|one| one.id == "rolling-upgrade") {
+            upgrade.steps.extend(releases().iter().flat_map(|release| release.steps.clone()));
+            upgrade.steps.sort_by_key(|step| step.stage);
+        }
+        all
+    })
+}
+
+/// All series of which changes are known, the oldest first.
+pub fn releases() -> Vec<&'static Release> {
+    let mut all: Vec<_> = RELEASES.iter().map(TableFile::built_in).collect();
+    all.sort_by_key(|release| release.series);
+    all
 }
 
 /// The common steps of an area.

@@ -31,6 +31,7 @@ pub fn findings(node: &Node, wishes: Wishes) -> Vec<Finding> {
     if node.provider_line().is_some() {
         found.extend(option::findings(node));
     }
+    found.extend(option::of_variables(node));
     write_provider_lines(node, &mut found);
     found
 }

@@ -30,6 +30,24 @@ pub fn findings(node: &Node) -> Vec<Finding> {
     found
 }
 
+/// The key behind a variable of the provider's plugin: `gcs.fc_limit` for `wsrep_provider_gcs_fc_limit`.
+pub fn key_of(variable: &str) -> Option<(&'static String, &'static KnownOption)> {
+    let name = variable.strip_prefix("wsrep_provider_")?;
+    known_options().iter().find(|(key, known)| known.is_of_this_provider() && key.replace('.', "_") == name)
+}
+
+/// Such variables are judged like their keys, and belong there: see `findings/` for what the server does with them.
+pub fn of_variables(node: &Node) -> impl Iterator<Item = Finding> {
+    node.server.all().filter_map(|setting| {
+        let (key, known) = key_of(&setting.name)?;
+        let option = ProviderOption { key: key.clone(), value: setting.value.clone() };
+        let moved = || of_option(node, "provider-variable-not-applied", &option).change(key, Some(&option.value));
+        let finding =
+            wrong_value(node, &option, known).or_else(|| not_to_be_set(node, &option, known)).unwrap_or_else(moved);
+        Some(Finding { evidence: Vec::new(), ..finding }.of([setting]).text("variable", &setting.name))
+    })
+}
+
 fn finding(node: &Node, practice: &'static str) -> Finding {
     Finding::new(practice, &node.name).of(node.provider_line())
 }

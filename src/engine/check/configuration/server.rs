@@ -6,7 +6,7 @@ use crate::node::configuration::Setting;
 use crate::node::configuration::server::switch;
 use crate::rules::nearest::nearest_few;
 use crate::rules::schema::CaptureType;
-use crate::rules::tables::wsrep_variables;
+use crate::rules::tables::{known_options, wsrep_variables};
 
 /// Looks at each.
 pub fn findings(node: &Node) -> Vec<Finding> {
@@ -28,10 +28,19 @@ fn unknown(node: &Node, setting: &Setting) -> Option<Finding> {
     let known = wsrep_variables;
     let is_typo = setting.name.starts_with("wsrep") && !setting.loose && !known().any(|name| name == setting.name);
     // The server takes the unambiguous beginning of a name for the name.
-    if !is_typo || known().filter(|name| name.starts_with(&setting.name)).count() == 1 {
+    if !is_typo
+        || super::option::key_of(&setting.name).is_some()
+        || known().filter(|name| name.starts_with(&setting.name)).count() == 1
+    {
         return None;
     }
-    let nearest = nearest_few(&setting.name, known(), 1).first().copied().unwrap_or_default();
+    let of_keys: Vec<String> =
+        known_options().keys().map(|key| format!("wsrep_provider_{}", key.replace('.', "_"))).collect();
+    let all: Vec<&str> = known().collect();
+    let nearest = nearest_few(&setting.name, all.into_iter().chain(of_keys.iter().map(String::as_str)), 1)
+        .first()
+        .copied()
+        .unwrap_or_default();
     let finding = Finding::new("server-variable-unknown", &node.name).of([setting]);
     Some(finding.text("variable", &setting.name).text("nearest", nearest).fix(format!("{nearest} = {}", setting.value)))
 }
