@@ -112,9 +112,7 @@ impl Compiled {
             self.stepped.fetch_add(if found { line.len().min(MATCH_BYTES) } else { line.len() }, Ordering::Relaxed);
             return found;
         }
-        self.busy
-            .get_or_init(|| Busy::new(source, self.stepwise.get_nfa(), room.admits(line)))
-            .matches(line, &self.lead, room)
+        self.busy.get_or_init(|| Busy::new(source, self.stepwise.get_nfa(), line, room)).matches(line, &self.lead, room)
     }
 }
 
@@ -129,13 +127,18 @@ struct Busy {
 }
 
 impl Busy {
-    fn new(source: &str, nfa: &thompson::NFA, is_admitted: bool) -> Self {
-        let hir = literal::parse(source).ok().map(trimmed);
+    fn new(source: &str, nfa: &thompson::NFA, line: &[u8], room: &SharedRoom) -> Self {
+        // In a short line the lead alone does nearly as well, in no memory.
+        let hir = (line.len() > LONG_LINE).then(|| literal::parse(source).ok().map(trimmed)).flatten();
         let begin = hir.and_then(|hir| Prefilter::from_hir_prefix(MatchKind::LeftmostFirst, &hir));
         let begin = begin.filter(Prefilter::is_fast);
         let config = BoundedBacktracker::config().prefilter(begin.clone()).visited_capacity(STEPS_BYTES);
         Self {
-            automaton: if is_admitted { Automaton::new(begin.clone(), nfa.clone(), Some(MOST_RESTARTS)) } else { None },
+            automaton: if room.admits(line) {
+                Automaton::new(begin.clone(), nfa.clone(), Some(MOST_RESTARTS))
+            } else {
+                None
+            },
             stepwise: BoundedBacktracker::builder().configure(config).build_from_nfa(nfa.clone()).ok(),
             begin,
         }
