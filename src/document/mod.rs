@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::document::moment::Moment;
 use crate::document::story::Story;
 use crate::log::parse::head::Level;
+use crate::log::parse::version::Version;
 use crate::log::parse::vocabulary::Ending;
 use crate::rules::schema::{Risk, Role, RunOn, Severity};
 pub use check::{Answer, CommandKind, Says, Verify};
@@ -111,7 +112,24 @@ pub struct Input {
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Cluster {
     pub name: Option<String>,
+    /// The logs end with servers of different series, or with different providers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub mixed: bool,
     pub nodes: Vec<Node>,
+}
+
+impl Cluster {
+    /// Who runs what, where the releases are mixed.
+    pub fn mixture(&self) -> Option<String> {
+        let told = |node: &Node| {
+            let server = node.server_version.as_deref().and_then(Version::read).map(|server| format!(" {server}"));
+            let provider = node.provider_version.as_deref().and_then(Version::of_provider);
+            let both: String = server.into_iter().chain(provider.map(|one| format!(" (Galera {one})"))).collect();
+            (!both.is_empty()).then(|| format!("{}{both}", node.name))
+        };
+        let all = || self.nodes.iter().filter_map(told).collect::<Vec<_>>().join(", ");
+        self.mixed.then(|| format!("The releases are mixed: {}.", all()))
+    }
 }
 
 /// One node, as its log tells.
@@ -120,6 +138,12 @@ pub struct Node {
     pub name: String,
     pub server_version: Option<String>,
     pub provider_version: Option<String>,
+    /// The protocol levels that its group spoke last, gcs/repl/appl: `5/11/4`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub protocols: Option<String>,
+    /// The release of its backup program, where a log of that was given.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup_version: Option<String>,
     pub address: Option<String>,
     /// Server processes seen in the log.
     pub starts: usize,

@@ -13,6 +13,9 @@ use crate::rules::schema::{Risk, Severity};
 /// Writing fails.
 pub fn write(out: &mut impl Write, document: &Document) -> io::Result<()> {
     writeln!(out, "# Galera diagnosis: {}\n", verdict(document.verdict))?;
+    if let Some(mixture) = document.cluster.mixture() {
+        writeln!(out, "{}\n", escaped(&mixture))?;
+    }
     if document.diagnoses.is_empty() {
         writeln!(out, "{}\n", nothing_found(document))?;
     }

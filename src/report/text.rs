@@ -340,6 +340,7 @@ impl<W: Write> Page<'_, W> {
             table.add_row(cells);
         }
         self.print(&table)?;
+        self.field("NOTE", &document.cluster.mixture().unwrap_or_default())?;
         for input in document.inputs.iter().filter(|input| !input.problems.is_empty()) {
             for problem in &input.problems {
                 self.field("NOTE", problem)?;

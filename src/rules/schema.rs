@@ -44,6 +44,9 @@ pub struct Rule {
     pub captures: BTreeMap<String, CaptureType>,
     #[serde(default)]
     pub threshold: Option<Threshold>,
+    /// The releases that must have run when the line was printed: any one entry; none: all releases.
+    #[serde(default)]
+    pub releases: Vec<Releases>,
     /// Conditions that must all hold.
     #[serde(default)]
     pub require: Vec<Condition>,
@@ -210,6 +213,44 @@ pub struct Threshold {
     pub within: String,
 }
 
+/// Releases that meet: all that is named must fit.
+#[derive(Clone, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Releases {
+    /// The server that printed the line.
+    pub server: Option<ReleaseRange>,
+    /// Its provider, with all three numbers: `26.4.27`.
+    pub provider: Option<ReleaseRange>,
+    /// The backup program that the same log names.
+    pub backup: Option<ReleaseRange>,
+    /// The server of its donor.
+    pub donor: Option<ReleaseRange>,
+    /// The server of at least one other node.
+    pub peer: Option<ReleaseRange>,
+}
+
+/// Some releases. One that no log tells fits only `is = "unknown"`.
+#[derive(Clone, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ReleaseRange {
+    /// This release or a later one: `10.8`.
+    pub since: Option<String>,
+    /// Earlier than this one.
+    pub before: Option<String>,
+    /// Its series beside that of the server that printed the line.
+    pub is: Option<Age>,
+}
+
+/// How one series stands to another.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Age {
+    Older,
+    Newer,
+    /// No log tells the release.
+    Unknown,
+}
+
 /// Something that must (or must not) be in the logs near a finding.
 #[derive(Clone, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -265,6 +306,8 @@ pub enum When {
     After,
     #[default]
     Around,
+    /// In the server process before that of the finding, in the same log.
+    Previous,
 }
 
 /// A rule (or `"@tag"`) whose findings are consequences of this one.

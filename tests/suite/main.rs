@@ -30,3 +30,4 @@ mod tail;
 mod timeline;
 mod transports;
 mod verify;
+mod versions;

@@ -11,6 +11,8 @@ const FROM_FIELDS: &[(&str, &str, &str)] = &[
     ("server-ready", "version", "server_version"),
     ("provider-load", "path", "provider"),
     ("provider-loaded", "version", "provider_version"),
+    ("backup-program", "version", "backup_version"),
+    ("quorum", "protocols", "protocols"),
     ("connecting", "group", "cluster_name"),
     ("connecting", "peers", "cluster_address"),
     ("bootstrapping", "group", "cluster_name"),

@@ -10,7 +10,7 @@ use super::last_state::{in_service_since, is_unfinished, rest_of};
 use super::missing::{missing, order, strangers};
 use super::story::clean;
 use super::values::Values;
-use super::{coverage, fill};
+use super::{coverage, fill, releases};
 use crate::document::moment::Moment;
 use crate::document::printable::printable;
 use crate::document::{
@@ -266,17 +266,22 @@ fn cluster(logs: &[Log]) -> Cluster {
     let mut names: Vec<&str> = logs.iter().filter_map(|log| log.facts.get("cluster_name")).collect();
     names.sort_unstable();
     names.dedup();
-    let mut nodes: Vec<Node> = logs.iter().map(node).collect();
+    // The backup program has logs of its own.
+    let backups: BTreeMap<&str, &str> =
+        logs.iter().filter_map(|log| Some((log.name(), log.facts.get("backup_version")?))).collect();
+    let mut nodes: Vec<Node> = logs.iter().map(|log| node(log, backups.get(log.name()).copied())).collect();
     nodes.sort_by(|left, right| left.name.cmp(&right.name));
-    Cluster { name: (!names.is_empty()).then(|| clean(&names.join(", "))), nodes }
+    Cluster { name: (!names.is_empty()).then(|| clean(&names.join(", "))), mixed: releases::are_mixed(logs), nodes }
 }
 
-fn node(log: &Log) -> Node {
+fn node(log: &Log, backup: Option<&str>) -> Node {
     let fact = |name| log.facts.get(name).map(clean);
     Node {
         name: clean(log.name()),
         server_version: fact("server_version"),
         provider_version: fact("provider_version"),
+        protocols: fact("protocols"),
+        backup_version: backup.map(clean),
         address: fact("listen_address"),
         starts: log.earlier_starts + log.processes.iter().filter(|process| process.start_seen).count(),
         last_ending: log.processes.last().map_or(Ending::Running, |process| process.ending),

@@ -2,10 +2,12 @@
 
 use chrono::NaiveDateTime;
 
+use super::dialect::fitted;
 use super::fill::{self, Lookup, value};
 use crate::document::check::{Argument, Expected, FilledClaim};
 use crate::document::moment::Moment;
 use crate::document::{Alternative, CommandKind, Diagnosis, Evidence, Explained, Remedy, Verify};
+use crate::log::parse::version::Version;
 use crate::rules::claim::{self, Claim};
 use crate::rules::placeholder::{Piece, pieces};
 use crate::rules::schema::{self, CaptureType, CommandClass, Role, RunOn, Severity, Source};
@@ -61,6 +63,11 @@ pub trait Placeholders {
 
     /// The nodes on which it runs, where they are known.
     fn nodes(&self, on: RunOn) -> Vec<String>;
+
+    /// The servers of the cluster as far as they are known, that of the node at fault first.
+    fn servers(&self) -> Vec<Version> {
+        Vec::new()
+    }
 }
 
 /// A diagnosis without its rank, which [`crate::document::standing`] gives.
@@ -82,7 +89,7 @@ pub fn diagnosis(template: &Template<'_>, mut observed: Observed, values: &dyn P
         impact: values.say(template.impact),
         alternatives: template.alternatives.iter().map(|one| alternative(one, values)).collect(),
         verify: template.verify.iter().map(|one| check(one, values)).collect(),
-        remedy: template.remedy.iter().map(step).collect(),
+        remedy: template.remedy.iter().map(step).map(|step| fitted(step, || values.servers())).collect(),
         references: template.sources.iter().map(reference).collect(),
         confidence: (observed.confidence * 100.0).round() / 100.0,
         node_known: observed.node.is_some(),

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use chrono::{NaiveDateTime, TimeDelta};
 
+use super::releases::Running;
 use super::spans::{Spans, Visit};
 use crate::engine::cluster::burst::Burst;
 use crate::engine::cluster::log::Log;
@@ -106,6 +107,10 @@ impl Judged<'_> {
             }
             finding.note(condition, &met, true);
         }
+        let (running, releases) = (Running { logs, log: &logs[log], burst: subject }, &compiled.rule.releases);
+        if !releases.is_empty() && !releases.iter().any(|wanted| running.fits(wanted)) {
+            return None;
+        }
         for condition in &compiled.evidence {
             let met = self.meet(log, subject, condition);
             if met.holds != condition.absent {
@@ -129,7 +134,9 @@ impl Judged<'_> {
                 }
             }
         }
-        self.look_elsewhere(own, finding, condition, &mut met);
+        if condition.when != When::Previous {
+            self.look_elsewhere(own, finding, condition, &mut met);
+        }
         met.bursts.sort_unstable();
         Met {
             holds: met.fulfils(condition),
@@ -292,6 +299,9 @@ impl Nodes {
 
 /// Are two bursts of one log on the right sides of each other in time?
 fn near(finding: &Burst, other: &Burst, when: When, within: Option<i64>) -> bool {
+    if when == When::Previous {
+        return other.process + 1 == finding.process;
+    }
     if within.is_none() {
         let after = other.last().place() >= finding.first.place();
         let before = other.first.place() <= finding.last().place();
@@ -314,14 +324,14 @@ fn reach(
     let reach = TimeDelta::seconds(within.unwrap_or(DEFAULT_REACH));
     match when {
         When::After => (from, to + reach),
-        When::Before => (from - reach, to),
+        When::Before | When::Previous => (from - reach, to),
         When::Around => (from - reach, to + reach),
     }
 }
 
 fn side(when: When, before: bool, after: bool) -> bool {
     match when {
-        When::Before => before,
+        When::Before | When::Previous => before,
         When::After => after,
         When::Around => true,
     }

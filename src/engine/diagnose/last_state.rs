@@ -60,6 +60,9 @@ pub fn in_service_since(log: &Log, end: NaiveDateTime) -> Option<&Tracked> {
         Event::Shift { to, .. } | Event::Restored { to, .. } => Some((one, to)),
         _ => None,
     });
+    // An excerpt may have only the server's word for it.
+    let said = log.track.events.back().filter(|one| matches!(one.event, Event::Synchronized));
+    let state = state.or(said.map(|one| (one, &MemberState::Synced)));
     let (latest, _) = state.filter(|(_, to)| runs && **to == MemberState::Synced)?;
     latest.at.is_some_and(|at| at > end).then_some(latest)
 }

@@ -7,6 +7,7 @@ pub mod assemble;
 pub mod blame;
 pub mod coverage;
 pub mod diagnosis;
+mod dialect;
 pub mod fill;
 pub mod finding;
 pub mod folding;
@@ -14,6 +15,7 @@ pub mod incident;
 mod last_state;
 pub mod missing;
 pub mod quote;
+mod releases;
 mod spans;
 pub mod story;
 #[cfg(test)]

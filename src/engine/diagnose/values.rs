@@ -4,11 +4,13 @@ use super::blame::Blamed;
 use super::diagnosis::Placeholders;
 use super::fill;
 use super::finding::Finding;
+use super::releases::{Running, latest};
 use super::story::clean;
 use crate::document::place_name;
 use crate::engine::cluster::identity::id::host_of;
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::whose::{NamesById, host_of_node, sought_host};
+use crate::log::parse::version::Version;
 use crate::rules::placeholder::FACTS;
 use crate::rules::schema::{Blame, CaptureType, RunOn};
 use crate::rules::table::CompiledRule;
@@ -28,6 +30,8 @@ impl Placeholders for Values<'_> {
             "node" => Some((self.blamed.name.clone()?, CaptureType::Text)),
             "observer" => Some((self.observer().to_owned(), CaptureType::Node)),
             "log" => Some((self.log_file(place)?, CaptureType::Path)),
+            "release" => Some((self.running()?.server()?.to_string(), CaptureType::Word)),
+            "donor_release" => Some((self.running()?.donor()?.to_string(), CaptureType::Word)),
             "peer_address" => {
                 self.captured(name).or_else(|| Some((with_group_port(self.peer_host()?), CaptureType::Address)))
             }
@@ -39,6 +43,12 @@ impl Placeholders for Values<'_> {
     fn say(&self, text: &str) -> String {
         let text = text.replace("{node}", &format!("{{node|a peer of {}}}", self.observer()));
         clean(&fill::sentence(&text, &|name| self.get(name, RunOn::This)))
+    }
+
+    fn servers(&self) -> Vec<Version> {
+        let own = &self.logs[self.blamed.log.unwrap_or(self.finding.log)];
+        let cluster = self.logs.iter().filter(|log| log.cluster == own.cluster);
+        std::iter::once(own).chain(cluster).filter_map(latest).collect()
     }
 
     fn place(&self, place: RunOn) -> String {
@@ -79,6 +89,10 @@ impl Values<'_> {
         }
         let log = self.names.first_log(node)?;
         Some(logs[log].files.last()?.path.clone())
+    }
+
+    fn running(&self) -> Option<Running<'_>> {
+        Some(Running { logs: self.logs, log: &self.logs[self.finding.log], burst: self.finding.burst(self.logs)? })
     }
 
     fn observer(&self) -> &str {

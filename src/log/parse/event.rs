@@ -468,6 +468,8 @@ events! {
         joined: u32,
         total: u32,
         act_id: Option<i64>,
+        /// The levels that the group speaks, gcs/repl/appl: `5/11/4`.
+        protocols: Option<CompactString>,
         group_uuid: Id,
     },
     /// `Received NON-PRIMARY.` (`gcs/src/gcs.cpp`).
@@ -561,6 +563,8 @@ events! {
         step: ScriptStep,
         role: TransferRole,
     },
+    /// `mariadb-backup based on MariaDB server 11.8.9-MariaDB …` (`extra/mariabackup/xtrabackup.cc`).
+    "backup-program" => BackupProgram { version: CompactString },
     /// `Running: 'wsrep_sst_rsync --role 'joiner' --address '10.0.0.2' --datadir '/var/lib/mysql/' …'`
     /// (`sql/wsrep_sst.cc`).
     "sst-run" => SstRun {

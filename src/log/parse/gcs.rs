@@ -67,18 +67,28 @@ fn exchange_waiting(input: &[u8]) -> Parsed<'_, Event> {
 pub fn quorum(message: &[u8]) -> Option<Event> {
     let rows = message.strip_prefix(b"Quorum results:")?;
     let (mut component, mut conf_id, mut members, mut act_id, mut group_uuid) = (None, None, None, None, None);
+    let mut protocols = None;
     for (key, value) in rows.split(|&byte| byte == b'\n').filter_map(|line| row(line, b"=")) {
         match key {
             b"component" => component = Some(term(value)),
             b"conf_id" => conf_id = number(value),
             b"members" => members = read(joined_of_total, value).or(members),
             b"act_id" => act_id = number(value),
+            b"protocols" => protocols = value.split(|&byte| byte == b' ').next().map(text),
             b"group UUID" => group_uuid = read(uuid, value),
             _ => {}
         }
     }
     let (joined, total) = members?;
-    Some(Event::Quorum { component: component?, conf_id: conf_id?, joined, total, act_id, group_uuid: group_uuid? })
+    Some(Event::Quorum {
+        component: component?,
+        conf_id: conf_id?,
+        joined,
+        total,
+        act_id,
+        protocols,
+        group_uuid: group_uuid?,
+    })
 }
 
 /// `2/3 (joined/total)`.

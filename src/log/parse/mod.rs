@@ -11,5 +11,6 @@ pub mod record;
 pub mod server;
 pub mod stamp;
 pub mod trigger;
+pub mod version;
 pub mod vocabulary;
 pub mod wsrep;

@@ -130,6 +130,8 @@ pub const TRIGGERS: &[Trigger] = &[
     head("Synchronized with group", wsrep::synchronized),
     head("State transfer required", wsrep::transfer_required),
     head("Running: 'wsrep_sst_", wsrep::sst_run),
+    head(" on DONOR side (wsrep_sst_", wsrep::sst_run),
+    any_line(" based on MariaDB server ", wsrep::backup_program),
     head("Process completed with error: wsrep_sst_", wsrep::sst_script_failed),
     head("ST started on ", wsrep::sst_stage),
     head("ST completed on ", wsrep::sst_stage),

@@ -94,9 +94,14 @@ pub fn transfer_required(message: &[u8]) -> Option<Event> {
 
 /// Reads `Running: 'wsrep_sst_rsync --role 'joiner' --address '…' …'` (`sql/wsrep_sst.cc`), also with the positional
 /// arguments of the 5.5 servers, `Running: 'wsrep_sst_rsync 'donor' '10.0.0.2:4444/rsync_sst' …'`.
+/// A donor of 11.8 says `Initiating SST/IST transfer on DONOR side (wsrep_sst_rsync --role 'donor' …)`.
 pub fn sst_run(message: &[u8]) -> Option<Event> {
-    let quoted = message.strip_prefix(b"Running: '")?.trim_ascii_end();
-    let command = quoted.strip_suffix(b"'").unwrap_or(quoted);
+    let between = |opening: &[u8], closing: &[u8]| {
+        let inner = message.strip_prefix(opening)?.trim_ascii_end();
+        Some(inner.strip_suffix(closing).unwrap_or(inner))
+    };
+    let command =
+        between(b"Running: '", b"'").or_else(|| between(b"Initiating SST/IST transfer on DONOR side (", b")"))?;
     let script = script(command)?;
     Some(Event::SstRun {
         role: script.role,
@@ -105,6 +110,12 @@ pub fn sst_run(message: &[u8]) -> Option<Event> {
         datadir: argument(command, b"--datadir"),
         command: text(command),
     })
+}
+
+/// Reads `mariadb-backup based on MariaDB server 11.8.9-MariaDB …` (`extra/mariabackup/xtrabackup.cc`).
+pub fn backup_program(message: &[u8]) -> Option<Event> {
+    let (_, behind) = split_first(read(line, message)?, b" based on MariaDB server ")?;
+    Some(Event::BackupProgram { version: text(read(is_not(" "), behind)?) })
 }
 
 /// Reads `Process completed with error: wsrep_sst_rsync --role 'donor' …: 255 (Unknown error 255)`

@@ -69,6 +69,7 @@ pub fn nodes(document: &Document) -> Markup {
     let clocks = Clocks::of(&document.story);
     html! {
         h2 #nodes { "Nodes" }
+        @if let Some(mixture) = document.cluster.mixture() { p { (mixture) } }
         table {
             thead {
                 tr {

@@ -2,10 +2,11 @@
 
 use super::form::event;
 use super::page::Checked;
+use crate::log::parse::version::Version;
 use crate::rules::duration;
 use crate::rules::pattern::Wanted;
 use crate::rules::read::LoadedRule;
-use crate::rules::schema::{Condition, Explains, Relation, Rule};
+use crate::rules::schema::{Age, Condition, Explains, Relation, Releases, Rule, When};
 
 pub fn check(checked: &mut Checked<'_>) {
     let rule = checked.rule;
@@ -19,6 +20,9 @@ pub fn check(checked: &mut Checked<'_>) {
         if let Err(problem) = duration::seconds(text) {
             checked.say(&place, "", &problem);
         }
+    }
+    for (index, one) in rule.releases.iter().enumerate() {
+        releases(checked, &format!("releases.{index}"), one);
     }
     for (index, one) in rule.require.iter().enumerate() {
         let place = format!("require.{index}");
@@ -40,6 +44,18 @@ pub fn check(checked: &mut Checked<'_>) {
     }
 }
 
+fn releases(checked: &mut Checked<'_>, place: &str, one: &Releases) {
+    let ranges = [&one.server, &one.provider, &one.backup, &one.donor, &one.peer].into_iter().flatten();
+    for limit in ranges.flat_map(|range| range.since.iter().chain(&range.before)) {
+        if Version::read(limit).is_none() {
+            checked.say(place, "", &format!("'{limit}' is no release such as 10.8 or 26.4.27"));
+        }
+    }
+    if one.server.iter().chain(&one.provider).any(|range| matches!(range.is, Some(Age::Older | Age::Newer))) {
+        checked.say(place, "", "only a donor, a peer or a backup program is older or newer than the server");
+    }
+}
+
 fn condition(checked: &mut Checked<'_>, place: &str, one: &Condition) {
     match (&one.rule, &one.event) {
         (None, Some(kind)) => event(checked, place, kind, one.fields.iter()),
@@ -55,6 +71,9 @@ fn condition(checked: &mut Checked<'_>, place: &str, one: &Condition) {
     }
     if one.node == Relation::Same && one.nodes > 1 {
         checked.say(&format!("{place}.nodes"), "", "the same node is only one; say node = \"any\"");
+    }
+    if one.when == When::Previous && (one.node != Relation::Same || one.within.is_some()) {
+        checked.say(&format!("{place}.when"), "", "the previous process is one of the same node, however long ago");
     }
     if one.names && (one.node != Relation::Peer || one.absent) {
         checked.say(

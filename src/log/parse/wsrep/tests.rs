@@ -166,6 +166,8 @@ fn incremental_receivers() {
         ist_receiver(b"Prepared IST receiver for 14-16, listening at: ssl://10.0.0.2:4568"),
         receiver(Some(14), Some(16))
     );
+    let newest = b"Prepared IST receiver for 14-16, listening at: ssl://10.0.0.2:4568, waiting for connection to: ssl://10.0.0.2:4568";
+    assert_eq!(ist_receiver(newest), receiver(Some(14), Some(16)));
     assert_eq!(ist_receiver(b"Prepared IST receiver, listening at: ssl://10.0.0.2:4568"), receiver(None, None));
     assert_eq!(
         ist_receiving(b"Receiving IST: 3 writesets, seqnos 14-16"),

@@ -1,0 +1,50 @@
+//! The number of a release, however it is printed.
+
+use std::fmt;
+
+/// Major, minor and patch number; ordered by age.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Version(pub u32, pub u32, pub u32);
+
+impl Version {
+    /// Reads the beginning of `10.11.18-MariaDB-0+deb12u1` or `10.8`.
+    pub fn read(text: &str) -> Option<Self> {
+        let digits = text.split(|letter: char| !letter.is_ascii_digit() && letter != '.').next()?;
+        let mut numbers = digits.split('.').map(|number| number.parse().ok());
+        Some(Self(numbers.next()??, numbers.next()??, numbers.next().flatten().unwrap_or(0)))
+    }
+
+    /// The same for a provider, of which many builds leave out the number of the interface: `4.23(r1)` is 26.4.23.
+    pub fn of_provider(text: &str) -> Option<Self> {
+        Some(match Self::read(text)? {
+            Self(3, release, _) => Self(25, 3, release),
+            Self(4, release, _) => Self(26, 4, release),
+            whole => whole,
+        })
+    }
+
+    /// What the releases of a server with the same formats and statements have in common.
+    pub fn series(self) -> (u32, u32) {
+        (self.0, self.1)
+    }
+}
+
+impl fmt::Display for Version {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{}.{}.{}", self.0, self.1, self.2)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn releases_are_numbers() {
+        assert!(Version::read("10.11.18-MariaDB-0+deb12u1") > Version::read("10.8"));
+        assert_eq!(Version::of_provider("4.23(rXXXX)"), Version::read("26.4.23"));
+        for text in ["", "10", "10.", "x.y", "99999999999.1"] {
+            assert_eq!(Version::read(text), None, "{text}");
+        }
+    }
+}
