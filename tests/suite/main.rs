@@ -31,3 +31,4 @@ mod timeline;
 mod transports;
 mod upgrade;
 mod verify;
+mod versions;
