@@ -12,6 +12,8 @@ pub mod transfer;
 
 use super::finding::{Change, Finding};
 use super::node::Node;
+use crate::rules::schema::Severity;
+use crate::rules::tables::practice;
 pub use gcache::Wishes;
 
 /// All that speaks against the configuration of a node.
@@ -45,11 +47,14 @@ fn option_files(node: &Node) -> Vec<Finding> {
 }
 
 /// A later `wsrep_provider_options` replaces an earlier one as a whole. So each line to paste has all that is sure to
-/// be right for the node, whichever of them is taken.
+/// be right for the node, whichever of them is taken, and all without which the node does not work. What is only
+/// advice stays in its own line: nobody shall switch TLS on by mending a misspelt key.
 fn write_provider_lines(node: &Node, found: &mut [Finding]) {
-    let sure: Vec<Change> = found.iter().flat_map(|one| &one.changes).filter(|one| one.sure).cloned().collect();
+    let is_fault = |one: &Finding| practice(one.practice).is_some_and(|practice| practice.severity >= Severity::Error);
+    let needed = found.iter().flat_map(|one| one.changes.iter().filter(move |change| change.sure || is_fault(one)));
+    let needed: Vec<Change> = needed.cloned().collect();
     for finding in found.iter_mut().filter(|finding| !finding.changes.is_empty()) {
-        let all = finding.changes.iter().chain(&sure);
+        let all = finding.changes.iter().filter(|own| !needed.contains(own)).chain(&needed);
         let changes: Vec<_> = all.map(|change| (change.key.as_str(), change.value.as_deref())).collect();
         finding.fix = vec![node.provider.with(&changes)];
     }
