@@ -171,6 +171,9 @@ pub struct Diagnosis {
     /// When it was first seen, in the time of the cluster: `first_seen` is as its log has it, whose clock may be wrong.
     #[serde(skip)]
     pub began: Option<NaiveDateTime>,
+    /// The node came back after it, hours before its log ends, whatever has happened since.
+    #[serde(skip)]
+    pub long_over: bool,
 }
 
 impl Diagnosis {

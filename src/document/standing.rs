@@ -136,6 +136,8 @@ fn order(one: &Diagnosis) -> impl Ord + use<> {
         (one.is_refuted(), !failure),
         // Of what is mild, how mild it is counts more than where it comes from.
         if failure { None } else { Some(Reverse(one.severity)) },
+        // Even a bare symptom of tonight matters more than a cause that was cured last month.
+        one.long_over,
         kind,
         !one.is_answered(Says::Confirmed),
         one.in_service_since.is_some(),

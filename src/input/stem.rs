@@ -20,6 +20,8 @@ pub struct LogSource {
     pub stem: String,
     /// The node it belongs to, when the user said so or the name of a backup log does.
     pub node: Option<String>,
+    /// The name of the file tells no node: `syslog`, `error.log`, standard input.
+    pub nameless: bool,
 }
 
 /// Names the families and sorts them by name.
@@ -40,6 +42,7 @@ struct Named {
     backup: Option<String>,
     /// Neither file nor folder says whose log it is.
     weak: bool,
+    nameless: bool,
 }
 
 impl Named {
@@ -61,17 +64,18 @@ impl Named {
             (own.to_owned(), false)
         };
         let backup = backup.map(|(_, rest)| rest.to_owned());
-        Self { family, word, backup, weak }
+        let nameless = says_nothing || name.base == super::STDIN;
+        Self { family, word, backup, weak, nameless }
     }
 
     fn into_source(self) -> LogSource {
-        let Self { family, word, backup, weak } = self;
+        let Self { family, word, backup, weak, nameless } = self;
         let (stem, node) = match backup {
             None => (word, family.node),
             Some(rest) if word.is_empty() => (rest, None),
             Some(rest) => (format!("{word}.{rest}"), (!weak).then_some(word)),
         };
-        LogSource { files: family.files, stem, node }
+        LogSource { files: family.files, stem, node, nameless }
     }
 }
 

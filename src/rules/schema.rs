@@ -208,6 +208,9 @@ pub struct Threshold {
     pub count: u32,
     /// A duration such as `60s`, `5m`, `1h`.
     pub within: String,
+    /// The hits must go on for at least so long: what is routine for some seconds is a fault when it stays.
+    #[serde(default)]
+    pub lasting: Option<String>,
 }
 
 /// Something that must (or must not) be in the logs near a finding.
@@ -235,6 +238,9 @@ pub struct Condition {
     pub nodes: u32,
     #[serde(default)]
     pub absent: bool,
+    /// A capture that must have the same value there as in the finding.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub same: Option<String>,
     /// The node on which it was seen is the node at fault.
     #[serde(default)]
     pub names: bool,

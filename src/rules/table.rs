@@ -45,6 +45,8 @@ pub struct CompiledRule {
     pub explains: Vec<CompiledExplains>,
     /// Hits and seconds.
     pub threshold: Option<(u32, i64)>,
+    /// Seconds for which the hits must go on.
+    pub lasting: Option<i64>,
     /// As in [`LoadedRule`].
     pub prose_left: Option<Range<usize>>,
 }
@@ -70,6 +72,7 @@ pub struct CompiledCondition {
     pub count: u32,
     pub nodes: u32,
     pub absent: bool,
+    pub same: Option<String>,
     pub names: bool,
     pub weight: f64,
 }
@@ -285,10 +288,12 @@ fn compile_rule(rule: Rule, file: String, names: &Names, hidden: &mut Hidden) ->
     let explains =
         rule.explains.iter().map(|one| compile_explains(one, names)).collect::<Result<_, _>>().map_err(wrong)?;
     let threshold = match &rule.threshold {
-        Some(Threshold { count, within }) => Some((*count, duration::seconds(within).map_err(wrong)?)),
+        Some(Threshold { count, within, .. }) => Some((*count, duration::seconds(within).map_err(wrong)?)),
         None => None,
     };
-    Ok(CompiledRule { rule, file, require, evidence, explains, threshold, prose_left: None })
+    let lasting = rule.threshold.as_ref().and_then(|threshold| threshold.lasting.as_deref());
+    let lasting = lasting.map(duration::seconds).transpose().map_err(wrong)?;
+    Ok(CompiledRule { rule, file, require, evidence, explains, threshold, lasting, prose_left: None })
 }
 
 fn compile_condition(one: &Condition, names: &Names, hidden: &mut Hidden) -> Result<CompiledCondition, String> {
@@ -305,6 +310,7 @@ fn compile_condition(one: &Condition, names: &Names, hidden: &mut Hidden) -> Res
         count: one.count,
         nodes: one.nodes,
         absent: one.absent,
+        same: one.same.clone(),
         names: one.names,
         weight: one.weight.unwrap_or(0.0),
     })

@@ -13,6 +13,7 @@ mod cli;
 mod cluster;
 mod engine;
 mod explain;
+mod field;
 mod follow;
 mod follow_cli;
 mod handshake;

@@ -6,6 +6,7 @@ use chrono::{NaiveDateTime, TimeDelta};
 
 use super::clock::align;
 use super::collect::{Collector, take_captures};
+use super::founders::{SecondFounder, second_founders};
 use super::identity::id::{first_group, same_id};
 use super::log::Log;
 use super::process::{Quote, Spot};
@@ -28,6 +29,7 @@ pub fn compare(mut collectors: Vec<Collector<'_>>) -> Vec<Log> {
     }
     set_clocks(&mut collectors);
     put_together(&mut collectors.iter_mut().map(|collector| &mut collector.log).collect::<Vec<_>>());
+    join_founders(&mut collectors);
     conclude(&mut collectors);
     take_captures(&mut collectors);
     let mut logs: Vec<Log> = collectors.into_iter().map(|collector| collector.log).collect();
@@ -60,6 +62,18 @@ fn set_clocks(collectors: &mut [Collector<'_>]) {
                 collector.conclude(&event, (file, line), time, &text);
             }
         }
+    }
+}
+
+/// Founders of one name were meant to be one cluster, though no UUID ties them.
+fn join_founders(collectors: &mut [Collector<'_>]) {
+    let logs: Vec<&Log> = collectors.iter().map(|collector| &collector.log).collect();
+    for SecondFounder { log, first, event, proof: Quote { spot, text } } in second_founders(&logs) {
+        let (one, other) = (collectors[log].log.cluster, collectors[first].log.cluster);
+        for collector in collectors.iter_mut().filter(|collector| collector.log.cluster == one.max(other)) {
+            collector.log.cluster = one.min(other);
+        }
+        collectors[log].conclude(&event, (spot.file, spot.line), spot.time, &text);
     }
 }
 

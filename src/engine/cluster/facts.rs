@@ -13,6 +13,7 @@ const FROM_FIELDS: &[(&str, &str, &str)] = &[
     ("provider-loaded", "version", "provider_version"),
     ("connecting", "group", "cluster_name"),
     ("connecting", "peers", "cluster_address"),
+    ("channel-failed", "peers", "cluster_address"),
     ("bootstrapping", "group", "cluster_name"),
     ("listening", "address", "listen_address"),
     ("sst-run", "datadir", "datadir"),

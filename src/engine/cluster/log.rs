@@ -10,7 +10,7 @@ use super::clock::Clock;
 use super::facts::Facts;
 use super::identity::Identity;
 use super::process::{Process, Quote};
-use super::track::Track;
+use super::track::{Track, Tracked};
 use crate::log::parse::event::Event;
 use crate::log::parse::head::Level;
 use crate::log::parse::stamp::Stamp;
@@ -67,6 +67,8 @@ pub struct Unexplained {
 pub struct Log {
     /// The file stem.
     pub stem: String,
+    /// The file is not called after a node, so the stem is a makeshift.
+    pub nameless: bool,
     /// The name given by `--node`.
     pub given: Option<String>,
     /// A name that tells its node from another one of the same name.
@@ -117,6 +119,12 @@ impl Log {
     /// Is it in the wrong order, so that an end of the log says nothing of the node's state?
     pub fn is_reversed(&self) -> bool {
         self.files.iter().any(File::is_reversed)
+    }
+
+    /// The story of the last server process, the newest event first.
+    pub fn latest_events(&self) -> impl Iterator<Item = &Tracked> {
+        let processes = self.forgotten_processes + self.processes.len();
+        self.track.events.iter().rev().take_while(move |one| one.process + 1 == processes)
     }
 
     /// The bursts of a subject.

@@ -7,6 +7,7 @@ pub mod clock;
 pub mod collect;
 pub mod compare;
 pub mod facts;
+mod founders;
 pub mod identity;
 pub mod log;
 pub mod process;

@@ -23,6 +23,19 @@ pub fn put_together(logs: &mut [&mut Log]) {
     for (log, label) in logs.iter_mut().zip(labels) {
         log.label = label;
     }
+    name_by_hosts(logs);
+}
+
+/// Where neither user, server nor file names a node, the host in the transport's prefix does, if no other log has it.
+fn name_by_hosts(logs: &mut [&mut Log]) {
+    let host = |log: &Log| log.files.iter().find_map(|file| file.host.clone());
+    let mut uses: HashMap<String, usize> = HashMap::new();
+    for name in logs.iter().flat_map(|log| host(log).into_iter().chain([log.name().to_owned()])) {
+        *uses.entry(name).or_default() += 1;
+    }
+    for log in logs.iter_mut().filter(|log| log.nameless && log.given.is_none() && log.identity.own_name().is_none()) {
+        log.label = log.label.take().or(host(log).filter(|host| is_telling(host) && uses.get(host) == Some(&1)));
+    }
 }
 
 /// The number of the cluster of each log; most logs are of number 0.

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use chrono::NaiveDateTime;
+
 use super::blame::{self, Blamed};
 use super::diagnosis::{MOST_EVIDENCE, Observed, Template, diagnosis};
 use super::finding::Finding;
 use super::incident::{Occurrence, incidents};
-use super::last_state::{in_service_since, is_unfinished, rest_of};
+use super::last_state::{in_service_since, is_long_back, rest_of, unfinished};
 use super::missing::{missing, order, strangers};
 use super::story::clean;
 use super::values::Values;
@@ -65,7 +67,8 @@ pub fn document(
     missing_evidence.extend(strangers(logs));
     missing_evidence.extend(order(logs));
     missing_evidence.extend(coverage::gaps(logs, &diagnoses, &incidents));
-    let unsettled = logs.iter().any(|log| log.is_reversed() || is_unfinished(log));
+    let unfinished = unfinished(logs);
+    let unsettled = logs.iter().any(Log::is_reversed) || !unfinished.is_empty();
     let mut document = Document {
         inputs: inputs(logs),
         cluster: cluster(logs),
@@ -79,7 +82,7 @@ pub fn document(
     };
     document.settle();
     if document.verdict == Verdict::Unknown {
-        document.missing_evidence.extend(logs.iter().filter(|log| is_unfinished(log)).map(rest_of));
+        document.missing_evidence.extend(unfinished.into_iter().map(rest_of));
     }
     document
 }
@@ -123,6 +126,7 @@ impl Context<'_> {
             last_seen: last.and_then(|hit| hit.time).map(Moment::from),
             began: first.and_then(|hit| hit.instant()),
             in_service_since: self.in_service_since(members, blamed).map(Moment::from),
+            long_over: self.is_long_over(members, blamed),
             count: bursts.iter().map(|burst| burst.count).sum::<u64>() + self.forgotten(rule, &group),
             evidence: self.evidence(&group),
             explains: self.explained(members),
@@ -134,12 +138,22 @@ impl Context<'_> {
 
     /// Since when the node at fault is in service again, after all that these findings brought.
     fn in_service_since(&self, members: &[usize], blamed: &Blamed) -> Option<Stamp> {
+        let (end, own) = self.end(members, blamed)?;
+        let since: Option<Vec<_>> = own.iter().map(|&log| in_service_since(&self.logs[log], end)).collect();
+        since?.into_iter().max_by_key(|one| one.at)?.time
+    }
+
+    fn is_long_over(&self, members: &[usize], blamed: &Blamed) -> bool {
+        self.end(members, blamed).is_some_and(|(end, own)| own.iter().all(|&log| is_long_back(&self.logs[log], end)))
+    }
+
+    /// When the last of all that these findings brought was seen, and the logs that tell what came after it.
+    fn end(&self, members: &[usize], blamed: &Blamed) -> Option<(NaiveDateTime, Vec<usize>)> {
         let findings = members.iter().chain(members.iter().flat_map(|&member| &self.folded[member]));
         let end = findings.filter_map(|&one| self.findings[one].burst(self.logs)?.last().instant()).max()?;
         let own =
             blamed.log.map_or_else(|| members.iter().map(|&index| self.findings[index].log).collect(), |log| vec![log]);
-        let since: Option<Vec<_>> = own.iter().map(|&log| in_service_since(&self.logs[log], end)).collect();
-        since?.into_iter().max_by_key(|one| one.at)?.time
+        Some((end, own))
     }
 
     fn incidents(&self, ranked: &[Ranked]) -> Vec<Incident> {

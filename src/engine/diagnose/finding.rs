@@ -90,6 +90,10 @@ impl Judged<'_> {
         if compiled.threshold.is_some() && !subject.dense {
             return None;
         }
+        let lasted = subject.first.instant().zip(subject.last().instant()).map(|(from, to)| (to - from).num_seconds());
+        if compiled.lasting.is_some_and(|least| lasted.is_none_or(|seconds| seconds < least)) {
+            return None;
+        }
         let mut finding = Finding {
             rule,
             log,
@@ -123,7 +127,10 @@ impl Judged<'_> {
         if condition.node != Relation::Peer {
             for (order, &subject) in subjects.iter().enumerate() {
                 for (burst, other) in logs[own].bursts_of(subject).iter().enumerate() {
-                    if near(finding, other, condition.when, condition.within) && self.counts(subject, own, burst) {
+                    if near(finding, other, condition.when, condition.within)
+                        && agree(finding, other, condition)
+                        && self.counts(subject, own, burst)
+                    {
                         met.add(self.nodes, other, Sighting { log: own, order, burst });
                     }
                 }
@@ -153,8 +160,12 @@ impl Judged<'_> {
             }
             let is_peer = nodes.of_log[one.log] != nodes.of_log[own];
             let wanted = one.log != own && (is_peer || condition.node != Relation::Peer);
-            if wanted && counts(&self.findings, subjects[one.order], one.log, one.burst) {
-                met.add(nodes, &logs[one.log].bursts_of(subjects[one.order])[one.burst], one);
+            let other = &logs[one.log].bursts_of(subjects[one.order])[one.burst];
+            if wanted
+                && agree(finding, other, condition)
+                && counts(&self.findings, subjects[one.order], one.log, one.burst)
+            {
+                met.add(nodes, other, one);
             }
             Visit::Leave
         });
@@ -288,6 +299,13 @@ impl Nodes {
     pub fn logs(&self, side: Side) -> &[usize] {
         self.logs.get(&side).map(Vec::as_slice).unwrap_or_default()
     }
+}
+
+/// Do both tell of the same thing, where the condition asks for that? Only the hits that a burst keeps can tell.
+fn agree(finding: &Burst, other: &Burst, condition: &CompiledCondition) -> bool {
+    let Some(name) = &condition.same else { return true };
+    let mut own = finding.hits().flat_map(|hit| &hit.captures).filter(|(known, _)| known == name);
+    own.any(|capture| other.hits().any(|hit| hit.captures.contains(capture)))
 }
 
 /// Are two bursts of one log on the right sides of each other in time?

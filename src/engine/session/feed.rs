@@ -31,6 +31,7 @@ pub fn empty_log(source: &LogSource) -> Log {
     let file = |path: &PathBuf| File { path: path.display().to_string(), rotation: rotation(path), ..File::default() };
     Log {
         stem: source.stem.clone(),
+        nameless: source.nameless,
         given: source.node.clone(),
         files: source.files.iter().map(file).collect(),
         ..Log::default()

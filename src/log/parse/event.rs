@@ -293,6 +293,8 @@ events! {
         /// The last one that both have in common, as far as the logs tell.
         seqno: i64,
     },
+    /// No line says this: this node and a peer each founded a cluster of the same name, and stayed its only member.
+    "founded-twice" => FoundedTwice { peer: CompactString, group: CompactString, history: Id, peer_history: Id },
     /// No line says this: what all nodes log at once stands at another time in this log.
     "clock-offset" => ClockOffset {
         /// Seconds between this node's clock and that of most others.
@@ -338,6 +340,8 @@ events! {
     "bootstrapping" => Bootstrapping { group: CompactString },
     /// `gcomm: connected` (`gcs/src/gcs_gcomm.cpp`).
     "connected" => Connected,
+    /// `Failed to open channel 'prod' at 'gcomm://10.0.0.1,10.0.0.2': …` (`gcs/src/gcs.cpp`).
+    "channel-failed" => ChannelFailed { group: CompactString, peers: CompactString },
     /// `Found saved state: <uuid>:-1, safe_to_bootstrap: 0` (`galera/src/saved_state.cpp`).
     "saved-state" => SavedState {
         uuid: Id,

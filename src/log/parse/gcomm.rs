@@ -31,6 +31,14 @@ pub fn connecting(message: &[u8]) -> Option<Event> {
     Some(Event::Connecting { group: text(group), peers: text(peers) })
 }
 
+/// Reads `Failed to open channel 'prod' at 'gcomm://10.0.0.1,10.0.0.2?pc.wait_prim=no': …` (`gcs/src/gcs.cpp`).
+pub fn channel_failed(message: &[u8]) -> Option<Event> {
+    let parts = (preceded(after("Failed to open channel "), quoted), preceded(tag(" at "), quoted));
+    let (group, address) = read(parts, message)?;
+    let peers = address.strip_prefix(b"gcomm://")?.split(|byte| *byte == b'?').next()?;
+    Some(Event::ChannelFailed { group: text(group), peers: text(peers) })
+}
+
 /// Reads `gcomm: bootstrapping new group 'prod'` (`gcs/src/gcs_gcomm.cpp`).
 pub fn bootstrapping(message: &[u8]) -> Option<Event> {
     let group = read(preceded(tag("gcomm: bootstrapping new group "), quoted), message)?;

@@ -66,6 +66,7 @@ pub const TRIGGERS: &[Trigger] = &[
     head("Skipped GCache ring buffer recovery", provider::gcache_recovery),
     head("') listening at ", gcomm::listening),
     head("gcomm: connecting to group '", gcomm::connecting),
+    head("Failed to open channel '", gcomm::channel_failed),
     head("gcomm: bootstrapping new group '", gcomm::bootstrapping),
     head("gcomm: connected", gcomm::connected),
     head("') connection established to ", gcomm::connection_established),

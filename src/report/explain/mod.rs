@@ -18,6 +18,7 @@ use crate::log::parse::event::Event;
 use crate::log::parse::head::{Head, Level, Producer, parse_head};
 use crate::log::parse::record::records;
 use crate::log::unwrap::unwrapped;
+use crate::rules::schema::Role;
 use crate::rules::table::{Subject, Table};
 pub use crate::rules::tables::Normal;
 use crate::rules::tables::event_text;
@@ -130,7 +131,13 @@ fn explained(scanner: &Scanner, pasted: &Pasted) -> Message {
     for (subject, captured) in &found {
         let known = |one: &Meaning| table.rule(*subject).is_some_and(|rule| one.rule.as_ref() == Some(&rule.rule.id));
         if !meanings.iter().any(known) {
-            meanings.extend(rule::meaning(table, *subject, captured));
+            // A rule that other lines can only speak against holds for the line alone. But where it is a symptom, the
+            // event tells the same without calling it a failure.
+            let speaks =
+                scanned.events.is_empty() || table.rule(*subject).is_some_and(|one| one.rule.role == Role::Cause);
+            let alone =
+                |one: Meaning| Meaning { needs_more: !one.needs.is_empty() || (one.needs_more && !speaks), ..one };
+            meanings.extend(rule::meaning(table, *subject, captured).map(alone));
         }
     }
     meanings.sort_by_key(|one| (one.needs_more, one.normal, std::cmp::Reverse(one.severity), one.rule.clone()));
@@ -149,10 +156,11 @@ fn explained(scanner: &Scanner, pasted: &Pasted) -> Message {
     }
 }
 
-/// What the line alone tells; rules that need more lines are asked only where no other knows it.
+/// What the line alone tells: by its rules, else by its events. Rules that need more lines leave it open.
 fn normal(meanings: &[Meaning]) -> Normal {
     let alone = meanings.iter().filter(|one| !one.needs_more && one.rule.is_some()).map(|one| one.normal).min();
-    alone.or_else(|| meanings.iter().map(|one| one.normal).max()).unwrap_or(Normal::Unknown)
+    let told = |one: &Meaning| if one.needs_more { Normal::Depends } else { one.normal };
+    alone.or_else(|| meanings.iter().map(told).max()).unwrap_or(Normal::Unknown)
 }
 
 /// The rules whose texts and expressions match the message, with what they read out of it.
@@ -176,6 +184,7 @@ fn of_event(kind: &str) -> Option<Meaning> {
         severity: None,
         normal: text.normal,
         needs_more: false,
+        needs: Vec::new(),
         printed_by: vec![text.by.clone()],
         says: text.says.clone(),
         why: String::new(),

@@ -34,18 +34,27 @@ impl<W: Write> Page<'_, W> {
         if message.normal == Normal::Unknown {
             self.nearest(&message.nearest)?;
         }
-        let is_whole = |at: usize, one: &Meaning| !one.needs_more || at == 0;
-        for (_, meaning) in message.meanings.iter().enumerate().filter(|(at, one)| is_whole(*at, one)) {
+        // A rule that was asked for by name has no line that could prove too little.
+        let (whole, rest): (Vec<_>, Vec<_>) =
+            message.meanings.iter().partition(|one| !one.needs_more || message.text.is_empty());
+        for meaning in &whole {
             self.meaning(meaning)?;
         }
-        let rest = message.meanings.iter().enumerate().filter(|(at, one)| !is_whole(*at, one));
-        for (index, (_, meaning)) in rest.enumerate() {
+        for (index, meaning) in rest.iter().enumerate() {
             if index == 0 {
                 self.blank()?;
                 self.section("With other lines beside it")?;
             }
             let rule = meaning.rule.as_deref().unwrap_or_default();
             self.field("", &format!("{} ({rule})", meaning.title))?;
+            if meaning.needs.is_empty() {
+                self.field("  IF", "no line around it tells of another reason")?;
+            } else {
+                self.field("  NEEDS", &meaning.needs.join("; "))?;
+            }
+            if whole.is_empty() {
+                self.field("  WHY", &meaning.why)?;
+            }
         }
         if !message.used_by.is_empty() {
             self.blank()?;

@@ -8,7 +8,7 @@ use serde::Serialize;
 use crate::document::place_name;
 use crate::document::printable::printable;
 use crate::engine::diagnose::fill;
-use crate::rules::schema::{Blame, CaptureType, Risk, Role, Rule, Severity, When};
+use crate::rules::schema::{Blame, CaptureType, Relation, Risk, Role, Rule, Severity, When};
 use crate::rules::table::{CompiledCondition, CompiledRule, Subject, Table};
 
 use crate::rules::tables::Normal;
@@ -23,6 +23,8 @@ pub struct Meaning {
     pub normal: Normal,
     /// Only together with other lines, which the rule asks for.
     pub needs_more: bool,
+    /// What must stand beside the line; empty where other lines can only speak against the rule.
+    pub needs: Vec<String>,
     /// Source files.
     pub printed_by: Vec<String>,
     pub says: String,
@@ -89,6 +91,7 @@ pub fn meaning(table: &Table, subject: Subject, captured: &Captured) -> Option<M
         severity: Some(rule.severity),
         normal: normal(rule),
         needs_more: !compiled.require.is_empty() || compiled.threshold.is_some(),
+        needs: needs(table, compiled),
         printed_by: printed_by(rule),
         says: if rule.diagnosis.cause.is_empty() { format!("{}.", rule.title) } else { say(&rule.diagnosis.cause) },
         why: say(&rule.diagnosis.why),
@@ -117,6 +120,25 @@ pub fn meaning(table: &Table, subject: Subject, captured: &Captured) -> Option<M
             .collect(),
         remedy: rule.remedy.iter().map(|one| Step { step: say(&one.step), risk: one.risk }).collect(),
     })
+}
+
+/// The threshold and the lines that a rule requires, in words.
+fn needs(table: &Table, compiled: &CompiledRule) -> Vec<String> {
+    let rule = &compiled.rule;
+    let often = rule.threshold.iter().map(|one| format!("{} such lines within {}", one.count, one.within));
+    let lines = rule.require.iter().zip(&compiled.require).filter(|(one, _)| !one.absent).map(|(one, compiled)| {
+        let only = if let [only] = table.group(compiled.group) { table.rule(*only) } else { None };
+        let name = only.map(|only| &only.rule.title).or(one.rule.as_ref()).or(one.event.as_ref());
+        let fields: Vec<String> = one.fields.iter().map(|(field, value)| format!(" ({field} {value})")).collect();
+        let when = match one.when {
+            When::Before => "before",
+            When::After => "after",
+            When::Around => "near",
+        };
+        let place = if one.node == Relation::Peer { " on a peer" } else { "" };
+        format!("'{}'{} {when} it{place}", name.map_or("", String::as_str), fields.concat())
+    });
+    often.chain(lines).collect()
 }
 
 fn normal(rule: &Rule) -> Normal {

@@ -50,6 +50,9 @@ fn condition(checked: &mut Checked<'_>, place: &str, one: &Condition) {
     for (field, _) in one.fields.iter().filter(|(_, wanted)| Wanted::new(wanted).capturing().is_some()) {
         checked.say(&format!("{place}.where.{field}"), "(?", "only a [[match]] captures; write (?:…) in a condition");
     }
+    if one.same.as_ref().is_some_and(|name| one.rule.is_none() || !checked.rule.captures.contains_key(name)) {
+        checked.say(&format!("{place}.same"), "", "same names one of [captures] that the other rule has, too");
+    }
     if one.count == 0 || one.nodes == 0 {
         checked.say(place, "", "a count of 0 always holds; say absent = true for what must not be there");
     }
@@ -76,6 +79,8 @@ pub fn durations_are_right(one: &LoadedRule) -> bool {
 fn durations(rule: &Rule) -> Vec<(String, &str)> {
     let mut all = Vec::new();
     all.extend(rule.threshold.as_ref().map(|threshold| ("threshold.within".to_owned(), threshold.within.as_str())));
+    let lasting = rule.threshold.as_ref().and_then(|threshold| threshold.lasting.as_deref());
+    all.extend(lasting.map(|lasting| ("threshold.lasting".to_owned(), lasting)));
     for (list, name) in [(&rule.require, "require"), (&rule.evidence, "evidence")] {
         for (index, one) in list.iter().enumerate() {
             all.extend(one.within.as_deref().map(|within| (format!("{name}.{index}.within"), within)));

@@ -46,6 +46,10 @@ pub struct Identity {
     /// The node was a member of a primary component.
     pub primary: bool,
     own_names: History,
+    /// The joiner that the group named last (empty for several), and when; kept while the node's own name is unknown.
+    last_joiner: Option<(String, Stamp)>,
+    /// The name under which the node got a state transfer: Galera 3, and parts of logs, tell it in no other way.
+    joined_as: Option<String>,
     own_ids: History,
     groups: History,
     /// The process with the latest own UUID has not ended yet.
@@ -63,7 +67,7 @@ pub struct Life<'a> {
 impl Identity {
     /// The name that the server itself prints first: a node whose name is set to that of another one is still itself.
     pub fn own_name(&self) -> Option<&str> {
-        self.own_names().next().map(|fact| fact.value.as_str())
+        self.own_names().next().map(|fact| fact.value.as_str()).or(self.joined_as.as_deref())
     }
 
     /// All names of the log's own node, in order.

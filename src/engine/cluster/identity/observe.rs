@@ -6,7 +6,7 @@ use super::{Identity, OWN, is_full, way};
 use crate::engine::cluster::process::{Quote, Spot};
 use crate::log::parse::event::{Event, ViewMember};
 use crate::log::parse::stamp::Stamp;
-use crate::log::parse::vocabulary::{ClusterViewStatus, ServerViewStatus, TransferRole};
+use crate::log::parse::vocabulary::{ClusterViewStatus, MemberState, ServerViewStatus, TransferRole};
 use crate::log::transport::InnerLine;
 
 /// How far behind its first line a record's row is looked for.
@@ -95,10 +95,31 @@ impl Identity {
                 }
             }
             Event::Bootstrapping { group } => self.groups.note(OWN, group, place.time, proof),
+            Event::ChannelFailed { peers, .. } if self.groups().next().is_none() => {
+                peers.split(',').for_each(|peer| self.note_sought(peer, place));
+            }
+            Event::TransferRequested { joiner, .. } | Event::TransferResult { joiner, error: Some(_), .. }
+                if self.own_name().is_none() =>
+            {
+                // Of two joiners of one moment either may be this node.
+                let is_alone = self.take_joiner(place).is_none_or(|other| other == joiner.as_str());
+                let name = if is_alone { joiner.to_string() } else { String::new() };
+                self.last_joiner = place.time.map(|time| (name, time));
+            }
+            Event::Shift { to: MemberState::Joiner, .. } | Event::NeverReceives => {
+                // All members print who the joiner is; only the joiner acts upon it, at once.
+                self.joined_as = self.joined_as.take().or_else(|| self.take_joiner(place).filter(|name| is_name(name)));
+            }
             Event::ServerStart { .. } => self.end_life(place.before),
             Event::ShutdownComplete => self.end_life(place.time),
             _ => self.observe_link(event, place),
         }
+    }
+
+    /// The joiner that was named just before this line.
+    fn take_joiner(&mut self, place: &EventLine<'_>) -> Option<String> {
+        let ((name, named), now) = self.last_joiner.take().zip(place.time)?;
+        (0..=1).contains(&(now.instant() - named.instant()).num_seconds()).then_some(name)
     }
 
     fn observe_link(&mut self, event: &Event, place: &EventLine<'_>) {

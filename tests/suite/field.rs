@@ -1,0 +1,150 @@
+//! Parts of logs as users hand them in (`tests/field`): the right answer, and the change that must take it away.
+
+use serde_json::Value;
+
+use crate::support::{Sandbox, root};
+
+fn case(path: &str) -> String {
+    std::fs::read_to_string(root().join("tests/field").join(path)).expect("a case")
+}
+
+/// The files are called after no node of theirs.
+fn judged(logs: &[&str]) -> Value {
+    let sandbox = Sandbox::new();
+    let mut arguments = vec!["analyze", "--format", "json"];
+    for (name, text) in ["one.log", "two.log"].into_iter().zip(logs) {
+        sandbox.write(name, text);
+        arguments.push(name);
+    }
+    sandbox.run(&arguments).json()
+}
+
+fn rules(logs: &[&str]) -> Vec<String> {
+    let document = judged(logs);
+    let all = document["diagnoses"].as_array().expect("a list");
+    all.iter().map(|one| one["rule"].as_str().expect("an id").to_owned()).collect()
+}
+
+fn first_lines(text: &str, count: usize) -> String {
+    text.split_inclusive('\n').take(count).collect()
+}
+
+#[test]
+fn the_truth_stands_first_with_its_values() {
+    for (path, rule, words) in [
+        ("endless-connect-failures/refused.log", "connects-refused-without-end", "not connected"),
+        ("endless-connect-failures/no-route.log", "connects-unroutable-without-end", "firewall"),
+        ("login-probe-refused/db1.log", "probe-login-refused", "user root"),
+        ("stop-without-end/db1.log", "stop-waits-for-peer", "10.0.0.2"),
+        ("stop-during-transfer/db2.log", "joiner-left-unfinished", "not complete"),
+        ("vote-lost-without-answers/db2.log", "vote-row-missing", "seqno 4661"),
+        ("vote-record-of-others/db4.log", "vote-of-others", "4f1a549f113b:9001"),
+        ("joiner-gives-up/db1.log", "sst-donor-gave-up", "db2"),
+        ("joiner-vanished/db1.log", "joiner-vanished", "10.0.0.3"),
+        ("joiner-aborts-after-donor-left/db1.log", "joiner-aborted-after-member-left", "donor"),
+        ("nobody-is-primary/db1.log", "nobody-is-primary", "bootstrapped"),
+        ("ordered-stop/crash.log", "crash-during-stop", "signal 11"),
+        ("old-fault-above-tonight/db3.log", "crash-signal-6", "signal 6"),
+    ] {
+        let first = &judged(&[&case(path)])["diagnoses"][0];
+        assert_eq!(first["rule"], rule, "{path}");
+        assert!(first["cause"].to_string().contains(words), "{path}: {}", first["cause"]);
+    }
+}
+
+#[test]
+fn without_its_proof_an_answer_is_not_given() {
+    for (path, proof, instead) in [
+        ("login-probe-refused/db1.log", "by: unknown", "by: root[root] @ localhost []"),
+        ("stop-without-end/db1.log", "WSREP: Applier thread exiting ret: 0 thd: 23", "mariadbd: Shutdown complete"),
+        ("stop-during-transfer/db2.log", "JOINER", "SYNCED"),
+        ("vote-lost-without-answers/db2.log", "0000000000000000", "4c1d8a0be7f23956"),
+        ("joiner-vanished/db1.log", "10.0.0.3:4567", "10.0.0.2:4567"),
+        ("joiner-aborts-after-donor-left/db1.log", "10:18:55", "10:16:00"),
+        ("nobody-is-primary/db1.log", "\tbbbb2222-968d,0\n", ""),
+        ("ordered-stop/crash.log", "Normal shutdown", "other words"),
+    ] {
+        let log = case(path);
+        assert!(!rules(&[&log.replace(proof, instead)]).contains(&rules(&[&log])[0]), "{path}");
+    }
+}
+
+#[test]
+fn what_is_routine_stays_healthy() {
+    let refused = case("endless-connect-failures/refused.log");
+    for log in [
+        case("ordered-stop/stop.log"),
+        first_lines(&refused, 7),
+        format!("{refused}2026-11-02 10:16:00 0 [Note] WSREP: Member 0.0 (db1) synced with group.\n"),
+        first_lines(&case("login-probe-refused/db1.log"), 6),
+    ] {
+        assert_eq!(judged(&[&log])["verdict"], "healthy", "{log}");
+    }
+}
+
+#[test]
+fn two_founders_of_one_name_are_a_fault_while_both_run() {
+    let (one, two) = (case("every-pod-its-own-cluster/db1.log"), case("every-pod-its-own-cluster/db2.log"));
+    assert_eq!(rules(&[&one, &two]), ["each-node-its-own-cluster"]);
+    assert!(rules(&[&one, &two.replace("'galera'", "'other'")]).is_empty());
+    assert!(rules(&[&one, &two.replace("db2", "db1")]).is_empty());
+
+    // Primary views at the same time otherwise tell clusters apart.
+    let later = "2026-11-24  9:00:00 2 [Note] WSREP: New cluster view: global state: \
+                 d1111111-e7d9-11f1-b1f2-4f1a549f113b:18, view# 1: Primary, number of nodes: 1, my index: 0, \
+                 protocol version 3\n";
+    let document = judged(&[&(one + later), &(two + &later.replace("d1111111", "d2222222"))]);
+    assert_eq!(document["diagnoses"][0]["rule"], "each-node-its-own-cluster");
+    assert!(!document["missing_evidence"].to_string().contains("another cluster"));
+}
+
+#[test]
+fn the_donor_tells_how_the_joiner_ended() {
+    let (donor, joiner) = (case("transfer-told-by-the-donor/donor.log"), case("transfer-told-by-the-donor/joiner.log"));
+    assert_eq!(judged(&[&donor, &joiner])["verdict"], "healthy");
+    assert_eq!(judged(&[&donor.replace("(db2) synced", "(db3) synced"), &joiner])["verdict"], "unknown");
+    let alone = judged(&[&joiner]);
+    assert_eq!(alone["verdict"], "unknown");
+    assert!(alone["missing_evidence"].to_string().contains("that db1 has sent"));
+}
+
+#[test]
+fn what_the_log_tells_is_not_asked_for() {
+    let known = |name| case(&format!("known-values-asked-for/{name}.log"));
+    assert!(judged(&[&known("peer-address")]).to_string().contains("10.0.0.1 4567"));
+    assert_eq!(judged(&[&known("own-name")])["diagnoses"][0]["node"], "db2");
+    let sandbox = Sandbox::new();
+    for (file, node) in [("syslog.log", "db2"), ("galera-1.log", "galera-1")] {
+        sandbox.write(file, known("syslog"));
+        assert_eq!(sandbox.run(&["--format", "json", file]).json()["diagnoses"][0]["node"], node);
+    }
+}
+
+#[test]
+fn one_line_is_not_given_the_conclusion_of_several() {
+    let text = Sandbox::new().run(&["explain", &case("explain-one-line/lines.txt")]).text();
+    let concludes = |line: &str| ["CRITICAL", "ERROR", "HARMLESS"].iter().any(|mark| line.starts_with(mark));
+    assert!(!text.lines().any(concludes) && text.contains("NEEDS"), "{text}");
+    let crash = Sandbox::new().run(&["explain", "261008  5:32:35 [ERROR] mariadbd got signal 11 ;"]).text();
+    assert!(crash.contains("CRITICAL  The server crashed with signal 11"), "{crash}");
+}
+
+#[test]
+fn each_line_to_paste_has_all_corrections() {
+    let (sandbox, file) = (Sandbox::new(), case("fixes-of-check/my.cnf"));
+    let pasted = |text: &str| -> Vec<String> {
+        sandbox.write("my.cnf", text);
+        let answer = sandbox.run(&["check", "my.cnf"]).text();
+        answer
+            .lines()
+            .map(str::trim)
+            .filter(|line| line.starts_with("wsrep_provider_options = \"") && line.ends_with('"'))
+            .map(str::to_owned)
+            .collect()
+    };
+    let mut lines = pasted(&file);
+    lines.dedup();
+    let [corrected, with_advice] = lines.as_slice() else { panic!("{lines:?}") };
+    assert_eq!(corrected.replace("128M", "2G"), *with_advice);
+    assert_eq!(pasted(&format!("{}{with_advice}\n", first_lines(&file, 12))), Vec::<String>::new());
+}
