@@ -15,6 +15,7 @@ const FROM_FIELDS: &[(&str, &str, &str)] = &[
     ("quorum", "protocols", "protocols"),
     ("connecting", "group", "cluster_name"),
     ("connecting", "peers", "cluster_address"),
+    ("channel-failed", "peers", "cluster_address"),
     ("bootstrapping", "group", "cluster_name"),
     ("listening", "address", "listen_address"),
     ("sst-run", "datadir", "datadir"),

@@ -50,6 +50,7 @@ const LEFT_OUT: &[&str] = &[
     "own-uuid",
     "own-address",
     "backup-program",
+    "channel-failed",
 ];
 
 /// Kinds that are told of links between two nodes.
