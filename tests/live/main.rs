@@ -8,3 +8,4 @@ mod faults;
 mod follow;
 mod handshake;
 mod procedures;
+mod releases;

@@ -15,6 +15,7 @@ pub mod certificates;
 mod firewall;
 mod node;
 mod prepared;
+mod release;
 mod rotation;
 pub mod tools;
 
@@ -27,6 +28,7 @@ use tempfile::TempDir;
 pub use certificates::{Authority, EXPIRED, VALID};
 pub use firewall::Block;
 pub use node::{GROUP_PORT, Node};
+pub use release::Release;
 use tools::{give_to_server, run};
 
 /// The nodes of a cluster, none of them running at first.
@@ -40,16 +42,21 @@ pub struct Cluster {
 impl Cluster {
     /// Nodes `node1`, `node2` and so on with the same data and history; nothing where the machine can't run them.
     pub fn new(size: u8) -> Option<Self> {
-        tools::are_there().then(|| Self::with_data(size, prepared::data()))
+        Self::of(&Release::Installed, size)
     }
 
-    fn with_data(size: u8, data: &Path) -> Self {
+    /// The same with the programs of this release.
+    pub fn of(release: &Release, size: u8) -> Option<Self> {
+        tools::are_there().then(|| Self::with_data(release, size, &prepared::data(release)))
+    }
+
+    fn with_data(release: &Release, size: u8, data: &Path) -> Self {
         let folder = TempDir::new().expect("a folder");
         let (range, network) = free_range();
         let addresses: Vec<Ipv4Addr> = (1..=size).map(|host| Ipv4Addr::new(127, 77, network, host)).collect();
         let node = |(index, address): (usize, &Ipv4Addr)| {
             firewall::unblock(*address);
-            let node = Node::new(folder.path(), &format!("node{}", index + 1), *address, &addresses);
+            let node = Node::new(release, folder.path(), &format!("node{}", index + 1), *address, &addresses);
             run("cp", ["-a", "--sparse=always", &data.display().to_string(), &node.data().display().to_string()]);
             node
         };

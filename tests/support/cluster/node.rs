@@ -11,6 +11,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use super::certificates::{Authority, VALID};
+use super::release::Release;
 use super::tools::{PROVIDER, as_server, give_to_server, run};
 
 /// Where nodes talk to each other.
@@ -22,6 +23,8 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// A server with its files: `data`, `log/error.log`, `my.cnf`, and with TLS `cert.pem`, `key.pem` and `ca.pem`.
 pub struct Node {
     pub name: String,
+    /// Whose programs the next start runs.
+    pub release: Release,
     pub address: Ipv4Addr,
     pub folder: PathBuf,
     /// Server options of `my.cnf`.
@@ -36,7 +39,7 @@ pub struct Node {
 }
 
 impl Node {
-    pub(super) fn new(parent: &Path, name: &str, address: Ipv4Addr, all: &[Ipv4Addr]) -> Self {
+    pub(super) fn new(release: &Release, parent: &Path, name: &str, address: Ipv4Addr, all: &[Ipv4Addr]) -> Self {
         let folder = parent.join(name);
         fs::create_dir_all(folder.join("log")).expect("a folder");
         let all: Vec<String> = all.iter().map(Ipv4Addr::to_string).collect();
@@ -72,6 +75,7 @@ impl Node {
         let owned = |(key, value): (&str, String)| (key.to_owned(), value);
         Self {
             name: name.to_owned(),
+            release: release.clone(),
             address,
             options: options.into_iter().map(owned).collect(),
             provider_options: provider_options.into_iter().map(owned).collect(),
@@ -150,7 +154,7 @@ impl Node {
         let log = OpenOptions::new().append(true).create(true).open(self.log()).expect("a log");
         give_to_server(&self.folder.join("log"));
         self.started_at = self.log_text().len();
-        let server = as_server("mariadbd")
+        let server = as_server(&self.release, "mariadbd")
             .arg(format!("--defaults-file={}", self.configuration().display()))
             .args(arguments)
             .current_dir("/")

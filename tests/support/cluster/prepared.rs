@@ -2,45 +2,41 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::Mutex;
 
 use tempfile::TempDir;
 
-use super::Cluster;
-use super::tools::{give_to_server, run};
+use super::tools::{finish, give_to_server, run};
+use super::{Cluster, Release};
 
 /// A data folder with a history. Nodes that begin with copies of it join without a transfer of the whole state.
 ///
 /// It is made once for each server version and kept in the build folder.
-pub fn data() -> &'static Path {
-    static DATA: OnceLock<PathBuf> = OnceLock::new();
-    DATA.get_or_init(|| {
-        let version = run("mariadbd", ["--version"]);
-        let version: String = version.chars().filter(char::is_ascii_alphanumeric).collect();
-        let kept = Path::new(env!("CARGO_TARGET_TMPDIR")).join(version);
-        if !kept.exists() {
-            make(&kept);
-        }
-        kept
-    })
+pub fn data(release: &Release) -> PathBuf {
+    static MAKING: Mutex<()> = Mutex::new(());
+    let version = finish(release.command("mariadbd").arg("--version"));
+    let version: String = version.chars().filter(char::is_ascii_alphanumeric).collect();
+    let kept = Path::new(env!("CARGO_TARGET_TMPDIR")).join(version);
+    let _alone = MAKING.lock();
+    if !kept.exists() {
+        make(release, &kept);
+    }
+    kept
 }
 
-fn make(kept: &Path) {
+fn make(release: &Release, kept: &Path) {
     let folder = TempDir::new().expect("a folder");
     give_to_server(folder.path());
     let empty = folder.path().join("data");
-    run(
-        "mariadb-install-db",
-        [
-            "--no-defaults",
-            "--user=mysql",
-            "--auth-root-authentication-method=normal",
-            "--skip-test-db",
-            "--innodb-log-file-size=4M",
-            &format!("--datadir={}", empty.display()),
-        ],
-    );
-    let mut cluster = Cluster::with_data(1, &empty);
+    finish(release.command("mariadb-install-db").args([
+        "--no-defaults",
+        "--user=mysql",
+        "--auth-root-authentication-method=normal",
+        "--skip-test-db",
+        "--innodb-log-file-size=4M",
+        &format!("--datadir={}", empty.display()),
+    ]));
+    let mut cluster = Cluster::with_data(release, 1, &empty);
     cluster.start();
     // The owner of the data may log in, as packages have it.
     cluster.nodes[0].sql(

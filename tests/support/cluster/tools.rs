@@ -8,6 +8,8 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::OnceLock;
 
+use super::release::Release;
+
 /// With this in the environment a missing program is a failure.
 const REQUIRED: &str = "GALERA_RCA_LIVE";
 
@@ -21,16 +23,16 @@ pub const ROTATION: &str = "/etc/logrotate.d/mariadb";
 
 const PROGRAMS: [&str; 7] = ["mariadbd", "mariadb-install-db", "mariadb", "rsync", "openssl", "nft", "logrotate"];
 
-/// Can this machine run servers? Says why not, past the test harness, which hides what passing tests print.
+/// Can this machine run servers?
 pub fn are_there() -> bool {
     static MISSING: OnceLock<Option<String>> = OnceLock::new();
-    let missing = MISSING.get_or_init(|| {
-        let missing = missing()?;
-        assert!(env::var_os(REQUIRED).is_none(), "{REQUIRED} is set, but {missing}");
-        let _ = writeln!(io::stderr(), "live tests are skipped: {missing}; see CONTRIBUTING.md");
-        Some(missing)
-    });
-    missing.is_none()
+    MISSING.get_or_init(|| missing().inspect(|missing| skip(missing))).is_none()
+}
+
+/// Says why tests don't run, past the test harness, which hides what passing tests print.
+pub fn skip(why: &str) {
+    assert!(env::var_os(REQUIRED).is_none(), "{REQUIRED} is set, but {why}");
+    let _ = writeln!(io::stderr(), "live tests are skipped: {why}; see CONTRIBUTING.md");
 }
 
 fn missing() -> Option<String> {
@@ -65,8 +67,8 @@ pub fn give_to_server(path: &Path) {
 }
 
 /// A program that runs as the server's user, in a session of its own, and dies with the thread that starts it.
-pub fn as_server(program: &str) -> Command {
-    let mut command = Command::new("setsid");
+pub fn as_server(release: &Release, program: &str) -> Command {
+    let mut command = release.command("setsid");
     command.args(["setpriv", "--reuid", SERVER, "--regid", SERVER, "--init-groups", "--pdeathsig", "KILL", program]);
     command
 }
