@@ -53,6 +53,8 @@ fn four_faults(suite: &str) {
     let statement = regex::Regex::new(r"SET GLOBAL wsrep_provider\w+=('[^']+'|\w+)").expect("an expression");
     cluster.nodes[0].sql(statement.find(&remedy).unwrap_or_else(|| panic!("no way out in {remedy}")).as_str());
     cluster.nodes[0].wait_for("Restored state OPEN -> SYNCED");
+    // With the view that the killed server has left, it would wait for its members without end.
+    cluster.nodes[1].forget_data();
 
     let since = from_now();
     cluster.nodes[1].certify(&authority, EXPIRED);
@@ -68,7 +70,6 @@ fn four_faults(suite: &str) {
     cluster.nodes[1].provider_options.remove("gcache.sise");
 
     let since = from_now();
-    cluster.nodes[1].forget_data();
     cluster.nodes[1].set("wsrep_sst_method", "pigeon");
     cluster.nodes[1].start();
     cluster.nodes[1].wait_for("[ERROR] WSREP: Failed to prepare for");

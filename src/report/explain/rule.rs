@@ -131,7 +131,7 @@ fn needs(table: &Table, compiled: &CompiledRule) -> Vec<String> {
         let name = only.map(|only| &only.rule.title).or(one.rule.as_ref()).or(one.event.as_ref());
         let fields: Vec<String> = one.fields.iter().map(|(field, value)| format!(" ({field} {value})")).collect();
         let when = match one.when {
-            When::Previous => " from the server process before",
+            When::Previous => "in the server process before",
             When::Before => "before",
             When::After => "after",
             When::Around => "near",
