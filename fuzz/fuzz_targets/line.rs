@@ -3,6 +3,7 @@
 
 use galera_rca::document::printable::printable;
 use galera_rca::log::parse::head::parse_head;
+use galera_rca::log::parse::tls;
 use galera_rca::log::parse::trigger::TRIGGERS;
 use libfuzzer_sys::fuzz_target;
 
@@ -12,6 +13,9 @@ fuzz_target!(|line: &[u8]| {
         if let Some(event) = (trigger.parse)(message) {
             assert!(!event.kind().is_empty());
         }
+    }
+    for frame in 0..tls::FRAMES.len() {
+        let _ = tls::failed(line, frame, false);
     }
     assert!(!printable(line).chars().any(char::is_control));
 });

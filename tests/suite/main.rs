@@ -28,5 +28,6 @@ mod samples;
 mod story;
 mod tail;
 mod timeline;
+mod tls;
 mod transports;
 mod verify;

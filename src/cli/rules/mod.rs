@@ -17,6 +17,7 @@ use crate::document::printable::printable;
 use crate::engine::follow;
 use crate::engine::trial;
 use crate::log::parse::event::Event;
+use crate::log::parse::tls::FRAMES;
 use crate::rules::lint;
 use crate::rules::load;
 use crate::rules::nearest::nearest_few;
@@ -179,6 +180,10 @@ fn export(out: &mut impl Write, table: &Table, without_benign: bool) -> Result<u
             }
             Matcher::Regex(regex) => writeln!(out, "{}", portable(&regex.source))?,
         }
+    }
+    // The rules about TLS ask for reasons, which stand in the lines that have these words.
+    for (frame, ..) in FRAMES {
+        writeln!(out, "{}", portable(&regex::escape(frame)))?;
     }
     Ok(EXIT_QUIET)
 }

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use crate::engine::cluster::collect::event_matches;
 use crate::engine::scan::scanner::Scanner;
+use crate::log::parse::event::Event;
 use crate::log::parse::head::Level;
 use crate::rules::table::Subject;
 
@@ -15,19 +17,31 @@ pub struct Known {
     pub signals: BTreeSet<u32>,
     /// Kinds of typed events.
     pub events: BTreeSet<&'static str>,
+    /// What asks for its TLS reason, which stands in the place of a wording.
+    pub by_reason: BTreeSet<Subject>,
 }
 
 /// All that knows a text, which may have several lines.
 pub fn recognise(scanner: &Scanner, text: Vec<u8>) -> Known {
     let scanned = scanner.scan_text(text);
-    Known { signals: scanned.signals().collect(), events: scanned.events.iter().map(|event| event.kind()).collect() }
+    let failures = scanned.events.iter().filter(|event| matches!(event, Event::TlsFailed { .. }));
+    let asking = failures.flat_map(|event| {
+        scanner.table.events.iter().filter(move |one| one.kind == event.kind() && event_matches(one, event, None))
+    });
+    Known {
+        by_reason: asking.map(|one| one.subject).collect(),
+        signals: scanned.signals().collect(),
+        events: scanned.events.iter().map(|event| event.kind()).collect(),
+    }
 }
 
 impl Known {
     /// The rules among them.
     pub fn subjects(&self, scanner: &Scanner) -> BTreeSet<Subject> {
         let signals = &scanner.table.signals;
-        self.signals.iter().filter_map(|&index| signals.get(index as usize)).map(|signal| signal.subject).collect()
+        let by_words =
+            self.signals.iter().filter_map(|&index| signals.get(index as usize)).map(|signal| signal.subject);
+        by_words.chain(self.by_reason.iter().copied()).collect()
     }
 }
 
@@ -44,6 +58,7 @@ pub fn of_template(scanner: &Scanner, component: &str, level: Option<Level>, tem
     let anything = recognise(scanner, lines_with(rotated).into_bytes());
     known.signals.retain(|signal| !anything.signals.contains(signal));
     known.events.retain(|event| !anything.events.contains(event));
+    known.by_reason.retain(|subject| !anything.by_reason.contains(subject));
     known
 }
 

@@ -49,6 +49,7 @@ const LEFT_OUT: &[&str] = &[
     "status-change",
     "own-uuid",
     "own-address",
+    "tls-failed",
 ];
 
 /// Kinds that are told of links between two nodes.

@@ -13,6 +13,7 @@ use super::scanner::{Scanner, Target};
 use crate::log::parse::event::Event;
 use crate::log::parse::head::{Level, Producer, parse_head};
 use crate::log::parse::stamp::Stamp;
+use crate::log::parse::tls;
 use crate::log::parse::trigger::TRIGGERS;
 use crate::log::transport::InnerLine;
 use crate::log::unwrap::Block;
@@ -101,6 +102,7 @@ impl Scanner {
                     }
                     Target::Signal(index) => add(&mut candidates.signals, index),
                     Target::Trigger(index) => add(&mut candidates.triggers, index),
+                    Target::Tls(index) => candidates.frame = Some(index.min(candidates.frame.unwrap_or(index))),
                     Target::Level => candidates.level = true,
                 }
             }
@@ -168,6 +170,10 @@ impl<'a> Found<'a> {
         signals.sort_unstable();
         let first_event = self.events.len();
         self.events.extend(parse_event(text, &range, &candidates.triggers, &mut line));
+        if let Some(frame) = candidates.frame {
+            let known = explained || self.events.len() > first_event;
+            self.events.extend(tls::failed(line.matched(), frame as usize, known));
+        }
         let events = first_event..self.events.len();
         let must_explain = candidates.level && !explained && events.is_empty() && is_bad(&mut line);
         if signals.is_empty() && events.is_empty() && !must_explain {
@@ -261,6 +267,8 @@ fn counted(quiet: &[Quiet]) -> Vec<(u32, u64)> {
 struct Candidates {
     signals: SmallVec<[u32; 8]>,
     triggers: SmallVec<[u32; 8]>,
+    /// The first among the frames of TLS failures.
+    frame: Option<u32>,
     level: bool,
     /// The line was counted, so nobody needs to be told of its level.
     explained: bool,
@@ -269,13 +277,13 @@ struct Candidates {
 impl Candidates {
     /// Most lines with literals are only to be counted.
     fn are_worth_a_look(&self) -> bool {
-        !self.signals.is_empty() || !self.triggers.is_empty() || (self.level && !self.explained)
+        !self.signals.is_empty() || !self.triggers.is_empty() || self.frame.is_some() || (self.level && !self.explained)
     }
 
     fn clear(&mut self) {
         self.signals.clear();
         self.triggers.clear();
-        (self.level, self.explained) = (false, false);
+        (self.frame, self.level, self.explained) = (None, false, false);
     }
 }
 

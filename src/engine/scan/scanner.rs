@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use super::expression::{Expression, SharedRoom};
 use super::line::{Line, level_is, line_around};
 use super::literals::{LiteralError, LiteralHit, Literals};
+use crate::log::parse::tls::FRAMES;
 use crate::log::parse::trigger::{TRIGGERS, Trigger};
 use crate::rules::table::{Matcher, Signal, Table};
 
@@ -20,6 +21,8 @@ pub enum Target {
     Counted(u32),
     /// Index into [`TRIGGERS`].
     Trigger(u32),
+    /// Index into [`FRAMES`].
+    Tls(u32),
     /// The line may be an error or a warning.
     Level,
 }
@@ -52,6 +55,7 @@ impl Scanner {
         });
         let wanted = of_signals
             .chain(triggers.map(|(trigger, index)| (trigger.literal, Target::Trigger(index))))
+            .chain(FRAMES.iter().zip(0..).map(|((mark, ..), index)| (*mark, Target::Tls(index))))
             .chain(LEVEL_MARKS.map(|mark| (mark, Target::Level)));
         let Wanted { texts, starts, targets } = Wanted::new(wanted.collect());
         let literals = Literals::new(&texts)?;

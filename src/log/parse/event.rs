@@ -13,8 +13,8 @@ use compact_str::CompactString;
 
 use super::vocabulary::{
     ClockDirection, ClusterViewStatus, ComponentStatus, Ending, ExchangeStep, GcacheOutcome, JoinerStep, MemberState,
-    PeerState, ScriptStep, ServerStatus, ServerViewStatus, SstMethod, TransferKind, TransferOutcome, TransferRole,
-    ViewStatus, VoteStep,
+    PeerState, ScriptStep, ServerStatus, ServerViewStatus, SstMethod, TlsChannel, TlsReason, TlsSide, TlsStep,
+    TransferKind, TransferOutcome, TransferRole, ViewStatus, VoteStep,
 };
 
 /// An identity as printed: a full UUID, or the short id that group communication prints of it.
@@ -171,6 +171,10 @@ value_by_word!(
     ServerStatus,
     ServerViewStatus,
     SstMethod,
+    TlsChannel,
+    TlsReason,
+    TlsSide,
+    TlsStep,
     TransferKind,
     TransferOutcome,
     TransferRole,
@@ -367,6 +371,19 @@ events! {
     /// `Failed to establish connection: Connection refused` (`gcomm/src/asio_tcp.cpp`); before 26.4.18 the TLS half
     /// of it is `Handshake failed: …`, before 26.4.7 `handshake with remote endpoint … failed: …`.
     "connect-failed" => ConnectFailed { reason: CompactString },
+    /// `read_handler(): tlsv1 alert unknown ca (…)`, `socat[7] E SSL_accept(): error:0A00010B:…`: any failure of TLS.
+    "tls-failed" => TlsFailed {
+        channel: TlsChannel,
+        step: TlsStep,
+        by: TlsSide,
+        reason: TlsReason,
+        /// OpenSSL's text for the reason, also where the line has a number or a symbol.
+        words: Option<CompactString>,
+        peer_address: Option<CompactString>,
+        /// What could not be loaded: `certificate`, `private key` or `CA file`.
+        file: Option<CompactString>,
+        path: Option<CompactString>,
+    },
     /// `(…) connection to peer bf24f34d-bcef with addr tcp://10.0.0.2:4567 timed out, no messages seen in PT3S, …`
     /// (`gcomm/src/gmcast.cpp`).
     "peer-timeout" => PeerTimeout {

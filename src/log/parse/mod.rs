@@ -10,6 +10,7 @@ pub mod provider;
 pub mod record;
 pub mod server;
 pub mod stamp;
+pub mod tls;
 pub mod trigger;
 pub mod vocabulary;
 pub mod wsrep;

@@ -28,6 +28,91 @@ words! {
 }
 
 words! {
+    /// What a TLS connection was for.
+    pub enum TlsChannel {
+        Group = "group",
+        Ist = "ist",
+        Sst = "sst",
+        /// A client program, or the server as the client of another service.
+        Client = "client",
+        /// No known program words it so.
+        Unknown = "unknown",
+    }
+}
+
+words! {
+    /// What was being done when TLS failed.
+    pub enum TlsStep {
+        /// Reading its own certificate, key or CA file.
+        Load = "load",
+        /// The handshake, as the side that listens.
+        Accept = "accept",
+        /// The handshake, as the side that calls.
+        Connect = "connect",
+        /// The handshake, on a side that the line does not tell.
+        Handshake = "handshake",
+        /// After its own half of the handshake: this side has accepted the certificate of the other.
+        Read = "read",
+    }
+}
+
+words! {
+    /// Who refuses. A certificate that is refused is that of the other one.
+    pub enum TlsSide {
+        /// The program that prints the line.
+        Own = "self",
+        /// The other end, by an alert.
+        Peer = "peer",
+    }
+}
+
+words! {
+    /// Why TLS failed; `tls/reasons.tsv` has OpenSSL's words for each.
+    pub enum TlsReason {
+        Expired = "expired",
+        NotYetValid = "not-yet-valid",
+        UnknownIssuer = "unknown-issuer",
+        SelfSigned = "self-signed",
+        /// The chain is whole and ends in a root that is not trusted.
+        OtherCa = "other-ca",
+        BadSignature = "bad-signature",
+        WrongPurpose = "wrong-purpose",
+        Revoked = "revoked",
+        /// A key or digest in the chain that was received.
+        TooWeak = "too-weak",
+        NameMismatch = "name-mismatch",
+        ChainInvalid = "chain-invalid",
+        /// The alert for several verdicts, such as not yet valid and too weak.
+        BadCertificate = "bad-certificate",
+        /// A certificate was refused, and the line does not say why.
+        Unverified = "unverified",
+        NoCertificate = "no-certificate",
+        /// In its own chain.
+        KeyTooSmall = "key-too-small",
+        /// In its own chain.
+        DigestTooWeak = "digest-too-weak",
+        DhTooSmall = "dh-too-small",
+        NoCipher = "no-cipher",
+        NoAlgorithm = "no-algorithm",
+        /// The alert for no common cipher or algorithm.
+        NoAgreement = "no-agreement",
+        Version = "version",
+        Plaintext = "plaintext",
+        Http = "http",
+        Closed = "closed",
+        Damaged = "damaged",
+        Denied = "denied",
+        Internal = "internal",
+        FileMissing = "file-missing",
+        FileUnreadable = "file-unreadable",
+        KeyMismatch = "key-mismatch",
+        WrongPassword = "wrong-password",
+        Malformed = "malformed",
+        Other = "other",
+    }
+}
+
+words! {
     /// The kind of a view of group communication (`gcomm/src/view.cpp`).
     pub enum ViewStatus {
         Primary = "PRIM",

@@ -116,7 +116,11 @@ fn pasted(raw: &[u8], head: Option<&Head<'_>>) -> Vec<Pasted> {
 
 fn explained(scanner: &Scanner, pasted: &Pasted) -> Message {
     let table = &scanner.table;
-    let scanned = scanner.scan_text(pasted.record.clone());
+    let mut scanned = scanner.scan_text(pasted.record.clone());
+    if pasted.bare && scanned.events.is_empty() && scanned.signals().next().is_none() {
+        // The level was not pasted, and unknown words about TLS count only in a complaint.
+        scanned = scanner.scan_text(format!("2000-01-01  0:00:00 0 [Warning] {}\n", pasted.message).into_bytes());
+    }
     let mut found = matched(table, &scanned);
     let mut subjects: BTreeSet<Subject> = found.iter().map(|(subject, _)| *subject).collect();
     let level = parse_head(&pasted.record).and_then(|head| head.level);

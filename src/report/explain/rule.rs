@@ -88,7 +88,8 @@ pub fn meaning(table: &Table, subject: Subject, captured: &Captured) -> Option<M
         title: rule.title.clone(),
         severity: Some(rule.severity),
         normal: normal(rule),
-        needs_more: !compiled.require.is_empty() || compiled.threshold.is_some(),
+        needs_more: compiled.require.iter().any(|one| !one.absent || rule.role != Role::Cause)
+            || compiled.threshold.is_some(),
         printed_by: printed_by(rule),
         says: if rule.diagnosis.cause.is_empty() { format!("{}.", rule.title) } else { say(&rule.diagnosis.cause) },
         why: say(&rule.diagnosis.why),

@@ -5,6 +5,7 @@ use std::path::Path;
 use super::page::Checked;
 use crate::log::parse::event::Event;
 use crate::log::parse::head::Level;
+use crate::log::parse::vocabulary::{TlsChannel, TlsReason, TlsSide, TlsStep};
 use crate::rules::nearest::hint;
 use crate::rules::pattern::{Wanted, compile};
 use crate::rules::schema::{Match, Rule};
@@ -74,6 +75,17 @@ fn subject(checked: &mut Checked<'_>, index: usize, one: &Match) {
     }
 }
 
+/// All values of a field whose words stand in no log, so that nobody would see a wrong one.
+fn closed_set(kind: &str, field: &str) -> Option<&'static [&'static str]> {
+    match (kind, field) {
+        ("tls-failed", "channel") => Some(TlsChannel::WORDS),
+        ("tls-failed", "step") => Some(TlsStep::WORDS),
+        ("tls-failed", "by") => Some(TlsSide::WORDS),
+        ("tls-failed", "reason") => Some(TlsReason::WORDS),
+        _ => None,
+    }
+}
+
 /// An event of a match or a condition, with the fields it asks for.
 pub fn event<'a>(
     checked: &mut Checked<'_>,
@@ -91,6 +103,11 @@ pub fn event<'a>(
         if !known.contains(&field.as_str()) {
             let hint = hint(field, known.iter().copied());
             checked.say(&at, "", &format!("the event '{kind}' has no field '{field}'{hint}"));
+        }
+        if let (Some(set), Wanted::OneOf(words)) = (closed_set(kind, field), Wanted::new(wanted)) {
+            for word in words.iter().filter(|word| !set.iter().any(|known| known.eq_ignore_ascii_case(word))) {
+                checked.say(&at, "", &format!("'{field}' is never '{word}'{}", hint(word, set.iter().copied())));
+            }
         }
         match Wanted::new(wanted) {
             Wanted::AtLeast(None) | Wanted::Below(None) => {

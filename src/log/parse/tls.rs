@@ -1,0 +1,198 @@
+//! Failures of TLS, whoever prints them. The words around one tell the channel; OpenSSL's reason tells who refuses.
+//!
+//! Each part changes with its own release, so the two are read apart. The line may be another event besides.
+
+mod reasons;
+
+use compact_str::CompactString;
+
+use super::event::Event;
+use super::fields::{address, read, split_first, text};
+use super::head::{Level, parse_head};
+use super::vocabulary::TlsChannel::{self, Client, Group, Ist, Sst, Unknown};
+use super::vocabulary::TlsStep::{self, Accept, Connect, Handshake, Load, Read};
+use super::vocabulary::{TlsReason, TlsSide};
+use reasons::List;
+
+/// Words that stand before a reason, with what they tell. Of several in one line the first in this list counts.
+pub const FRAMES: &[(&str, TlsChannel, TlsStep)] = &[
+    ("what():  Handshake failed: ", Ist, Accept),
+    ("what(): Handshake failed: ", Ist, Accept),
+    (": Client handshake failed: ", Ist, Connect),
+    ("Failed to establish connection: ", Group, Handshake),
+    ("handshake with remote endpoint ", Group, Handshake),
+    ("[Galera] Handshake failed: ", Group, Handshake),
+    // Behind `WSREP:` and `[WSREP] P:`
+    ("P: Handshake failed: ", Group, Handshake),
+    ("WARN: Handshake failed: ", Group, Handshake),
+    ("read_handler(): ", Group, Read),
+    ("write_handler(): ", Group, Read),
+    ("read_completion_condition(): ", Group, Read),
+    // socat
+    (" E SSL_accept(", Sst, Accept),
+    (" E SSL_connect(", Sst, Connect),
+    (" E SSL_read(", Sst, Read),
+    (" E SSL_write(", Sst, Read),
+    (" E SSL_CTX_", Sst, Load),
+    // stunnel
+    ("]: SSL_accept: ", Sst, Accept),
+    ("]: SSL_connect: ", Sst, Connect),
+    ("]: SSL_read: ", Sst, Read),
+    ("]: SSL_CTX_", Sst, Load),
+    ("[!] SSL_CTX_", Sst, Load),
+    ("CERT: Pre-verification error: ", Sst, Handshake),
+    ("CERT: Verification error: ", Sst, Handshake),
+    // The client libraries of MariaDB and MySQL
+    ("TLS/SSL error: ", Client, Connect),
+    ("SSL connection error: ", Client, Connect),
+    // Forks, wrappers, guides and releases to come
+    ("ertificate verif", Unknown, Handshake),
+    ("ertificate Verif", Unknown, Handshake),
+    ("CERTIFICATE VERIF", Unknown, Handshake),
+    ("CERTIFICATE_VERIF", Unknown, Handshake),
+    ("andshake fail", Unknown, Handshake),
+    ("andshake Fail", Unknown, Handshake),
+    ("andshake_fail", Unknown, Handshake),
+    ("HANDSHAKE FAIL", Unknown, Handshake),
+    ("HANDSHAKE_FAIL", Unknown, Handshake),
+    ("ailed to load ", Unknown, Load),
+    ("ailed to Load ", Unknown, Load),
+    ("ailed To Load ", Unknown, Load),
+    ("FAILED TO LOAD ", Unknown, Load),
+    ("ertificate has expired", Unknown, Handshake),
+    ("SSL routines", Unknown, Handshake),
+];
+
+/// A reason stands no further from its frame.
+const REACH: usize = 1 << 10;
+
+/// What healthy logs are full of.
+const ROUTINE: [&[u8]; 2] = [b"Connection refused", b"Operation aborted."];
+
+/// Reads a whole line that has the frame with this index.
+///
+/// `known`: a rule or another event knows the line. Then words that any program may print, or quote from a
+/// statement, are left to that.
+pub fn failed(line: &[u8], frame: usize, known: bool) -> Option<Event> {
+    let &(mark, channel, step) = FRAMES.get(frame)?;
+    if (known && matches!(channel, Client | Unknown))
+        || (channel == Group && ROUTINE.iter().any(|end| line.ends_with(end)))
+    {
+        return None;
+    }
+    let (before, behind) = split_first(line, mark.as_bytes())?;
+    let end = before.len() + mark.len() + behind.len().min(REACH);
+    let near = line.get(before.len().saturating_sub(REACH)..end)?;
+    let said = reasons::plain(if channel == Unknown { near } else { line.get(before.len()..end)? });
+    let found = reasons::find(&said, step == Load);
+    let channel = match channel {
+        Unknown if is_complaint(line, &said) && is_of_tls(&said, step, found.map(|one| one.reason)) => {
+            channel_named(&said)
+        }
+        Unknown => return None,
+        // Only the donor's message names the address; without it nothing tells that this is a transfer.
+        Ist if step == Connect && peer_address(near, Ist).is_none() && !known => Unknown,
+        // The provider tells of plain sockets in the same frames.
+        Group | Ist if found.is_none_or(|one| step == Read && one.text == "End of file") => return None,
+        _ => channel,
+    };
+    Some(Event::TlsFailed {
+        channel,
+        step,
+        by: if found.is_some_and(|one| one.list == List::Alert) { TlsSide::Peer } else { TlsSide::Own },
+        reason: found.map_or(TlsReason::Other, |one| one.reason),
+        words: found.map(|one| CompactString::const_new(one.text)),
+        peer_address: peer_address(near, channel),
+        file: (step == Load).then(|| file_kind(&said)).flatten().map(CompactString::const_new),
+        path: (step == Load).then(|| tokens(behind).find(|word| word.starts_with(b"/"))).flatten().map(text),
+    })
+}
+
+/// A line without a level may be a part of any statement, so it has to show where it comes from.
+fn is_complaint(line: &[u8], said: &str) -> bool {
+    const PLAIN: [&str; 4] =
+        ["certificate verify failed", "ssl handshake failed", "failed to load ssl", "ssl routines"];
+    const OPENINGS: [&str; 6] = ["error", "warn", "gcs:", "wsrep:", "ssl routines", "failed to load ssl"];
+    match parse_head(line).and_then(|head| head.level) {
+        Some(Level::Error | Level::Warning) => true,
+        // The provider tells of refusals in notes.
+        Some(_) => {
+            has_word(said, &["wsrep", "galera", "gcs"])
+                && !has_word(said, &["query", "sql"])
+                && PLAIN.iter().any(|words| said.contains(words))
+        }
+        None => {
+            OPENINGS.iter().any(|opening| said.starts_with(opening))
+                || ["[error]", "[warning]", ":ssl routines:"].iter().any(|mark| said.contains(mark))
+        }
+    }
+}
+
+/// Galera has handshakes of its own, and servers load other keys.
+fn is_of_tls(said: &str, step: TlsStep, reason: Option<TlsReason>) -> bool {
+    let named = has_word(said, &["ssl", "tls"]);
+    match step {
+        Load if has_word(said, &["library", "plugin", "table"]) && !said.contains("system library") => false,
+        Load => {
+            named
+                || (file_kind(said).is_some()
+                    && !has_word(said, &["encryption", "foreign", "cache", "keyring", "public", "innodb"]))
+        }
+        _ if said.contains("handshake fail") => named || reason.is_some(),
+        _ if said.contains("certificate verif") || said.contains("has expired") => reason.is_some(),
+        // Any other error of OpenSSL may be that of the SQL port, or of a scanner.
+        _ => {
+            has_word(said, &["wsrep", "galera", "gcs"])
+                && !matches!(reason, None | Some(TlsReason::Closed | TlsReason::Http))
+        }
+    }
+}
+
+fn channel_named(said: &str) -> TlsChannel {
+    if has_word(said, &["sst", "socat", "stunnel"]) {
+        Sst
+    } else if has_word(said, &["slave", "replica", "curl", "vault", "hashicorp", "ldap", "s3", "feedback"])
+        && !has_word(said, &["wsrep", "galera"])
+    {
+        Client
+    } else {
+        Unknown
+    }
+}
+
+/// The first kind of file that is named: the reason behind it may name another.
+fn file_kind(said: &str) -> Option<&'static str> {
+    words_of(said).find_map(|word| match word {
+        "ca" | "cafile" | "locations" => Some("CA file"),
+        "key" | "keyfile" | "privatekey" => Some("private key"),
+        "cert" | "certificate" | "certificates" => Some("certificate"),
+        _ => None,
+    })
+}
+
+fn words_of(said: &str) -> impl Iterator<Item = &str> {
+    said.split(|letter: char| !letter.is_ascii_alphanumeric())
+}
+
+fn has_word(said: &str, wanted: &[&str]) -> bool {
+    words_of(said).any(|word| wanted.contains(&word))
+}
+
+fn tokens(line: &[u8]) -> impl Iterator<Item = &[u8]> {
+    line.split(|byte| b" '\"(),;=".contains(byte)).map(|word| word.strip_suffix(b":").unwrap_or(word))
+}
+
+fn peer_address(line: &[u8], channel: TlsChannel) -> Option<CompactString> {
+    let is_address = |word: &&[u8]| {
+        let host = word.split(|byte| *byte == b':').next().and_then(|host| std::str::from_utf8(host).ok());
+        host.is_some_and(|host| {
+            (matches!(host, "ssl" | "tcp") && word.contains(&b'/')) || host.parse::<core::net::Ipv4Addr>().is_ok()
+        })
+    };
+    match channel {
+        Group => read(address, split_first(line, b"remote endpoint ")?.1),
+        Ist => read(address, split_first(line, b"ailed to connect '")?.1),
+        Unknown => tokens(line).filter(is_address).last().map(text),
+        Sst | Client => None,
+    }
+}

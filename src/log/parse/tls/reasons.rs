@@ -1,0 +1,135 @@
+//! OpenSSL's reasons, found by text, symbol or number. `scripts/tls_reasons.py` makes the table.
+
+use std::sync::LazyLock;
+
+use aho_corasick::{AhoCorasick, MatchKind};
+
+use crate::log::parse::vocabulary::TlsReason;
+
+/// Which of OpenSSL's lists has a reason; of two in one line, that of the earlier list says more.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum List {
+    /// What the other side sent.
+    Alert,
+    /// The verdict on a certificate.
+    Verify,
+    /// What the protocol could not do.
+    Ssl,
+    /// What is wrong with a file.
+    File,
+}
+
+/// One row of the table.
+#[derive(Debug)]
+pub(super) struct Entry {
+    pub list: List,
+    number: Option<u32>,
+    pub reason: TlsReason,
+    pub text: &'static str,
+    spelling: &'static str,
+}
+
+const TABLE: &str = include_str!("reasons.tsv");
+
+static ENTRIES: LazyLock<Vec<Entry>> = LazyLock::new(|| TABLE.lines().filter_map(entry).collect());
+
+/// Two patterns for each entry: its text and its other spelling.
+static SEARCH: LazyLock<Option<AhoCorasick>> = LazyLock::new(|| {
+    let patterns = ENTRIES.iter().flat_map(|one| [one.text, one.spelling]).map(|text| plain(text.as_bytes()));
+    AhoCorasick::builder().match_kind(MatchKind::LeftmostLongest).build(patterns).ok()
+});
+
+fn entry(row: &'static str) -> Option<Entry> {
+    let mut cells = row.split('\t');
+    let list = match cells.next()? {
+        "alert" => List::Alert,
+        "verify" => List::Verify,
+        "ssl" => List::Ssl,
+        "file" => List::File,
+        _ => return None,
+    };
+    let (number, reason, text) = (cells.next()?.parse().ok(), TlsReason::named(cells.next()?)?, cells.next()?);
+    Some(Entry { list, number, reason, text, spelling: cells.next().unwrap_or(text) })
+}
+
+/// Small letters and one blank between words, so that a symbol reads like its text. Paths go: a name is no reason.
+pub(super) fn plain(text: &[u8]) -> String {
+    let mut plain = String::with_capacity(text.len());
+    for word in text.split(|byte| b" \t'\"".contains(byte)).filter(|word| word.first().is_some_and(|one| *one != b'/'))
+    {
+        if !plain.is_empty() {
+            plain.push(' ');
+        }
+        plain.extend(word.iter().map(|byte| match byte {
+            b'-' | b'_' | 128.. => ' ',
+            _ => char::from(byte.to_ascii_lowercase()),
+        }));
+    }
+    plain
+}
+
+/// The reason in a [`plain`] text that says most. What a file can lack counts only where one is loaded.
+pub(super) fn find(text: &str, loading: bool) -> Option<&'static Entry> {
+    let goes_on = |at: usize| text.as_bytes().get(at).is_some_and(u8::is_ascii_alphabetic);
+    let whole = SEARCH.as_ref()?.find_iter(text).filter(|found| !goes_on(found.end()));
+    let spelt = whole.filter_map(|found| ENTRIES.get(found.pattern().as_usize() / 2));
+    let is_vague = |reason| matches!(reason, TlsReason::Unverified | TlsReason::NoAgreement);
+    let all = spelt.chain(numbered(text)).filter(|one| loading || one.list != List::File);
+    all.min_by_key(|one| (is_vague(one.reason), one.list))
+}
+
+/// The entries whose numbers stand in the text: a program that has not loaded OpenSSL's texts prints only these.
+fn numbered(text: &str) -> impl Iterator<Item = &'static Entry> {
+    const FIRST_ALERT: u32 = 1000;
+    let behind = |mark: &str, radix: u32| {
+        let rest = text.get(text.contains(mark).then(|| text.rfind(mark))?? + mark.len()..)?;
+        u32::from_str_radix(rest.split(|letter: char| !letter.is_digit(radix)).next()?, radix).ok()
+    };
+    let packed = behind("error:", 16).or_else(|| behind("asio.ssl:", 10)).and_then(unpacked);
+    let of_ssl = packed.or_else(|| behind("alert number ", 10)?.checked_add(FIRST_ALERT));
+    let numbers = [of_ssl.zip(Some(false)), behind("verify error:num=", 10).zip(Some(true))];
+    numbers.into_iter().flatten().filter_map(|(number, verdict)| {
+        ENTRIES.iter().find(|one| one.number == Some(number) && (one.list == List::Verify) == verdict)
+    })
+}
+
+/// The reason in an error code of the SSL library, whose number OpenSSL 3 has moved by one bit (`err.h`).
+fn unpacked(code: u32) -> Option<u32> {
+    const SSL: u32 = 20;
+    let is_common = code & (1 << 19) != 0;
+    ((code >> 23 == SSL && !is_common) || code >> 24 == SSL).then_some(code & 0xFFF)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn said(text: &str) -> Option<(List, TlsReason)> {
+        find(&plain(text.as_bytes()), true).map(|one| (one.list, one.reason))
+    }
+
+    #[test]
+    fn each_row_is_found_by_text_symbol_and_number() {
+        assert_eq!(ENTRIES.len(), TABLE.lines().count() - 1);
+        for one in ENTRIES.iter() {
+            let mut forms = vec![one.text.to_owned(), one.spelling.to_uppercase().replace(' ', "_")];
+            match one.number {
+                Some(number) if one.list == List::Verify => forms.push(format!("verify error:num={number}")),
+                Some(number) => forms
+                    .extend([format!("error:0A000{number:03X}:lib(20)"), format!("asio.ssl:{}", 0x1409_4000 + number)]),
+                None => {}
+            }
+            for form in forms {
+                assert_eq!(said(&form), Some((one.list, one.reason)), "{form}");
+            }
+        }
+    }
+
+    #[test]
+    fn paths_parts_of_words_and_codes_of_other_libraries_are_no_reasons() {
+        for text in ["'/ssl/certificate-expired.pem'", "unknown cause", "error:05800086:", "error:0A0C0102:", "error:"]
+        {
+            assert_eq!(said(text), None, "{text}");
+        }
+    }
+}
