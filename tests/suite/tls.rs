@@ -58,6 +58,8 @@ const SPELLINGS: &[(&str, &str)] = &[
     ("WSREP: handshake failure, SSL alert number 45", "tls-own-certificate-expired"),
     ("WSREP: TLS handshake failed: error:0A0000C1:lib(20)::reason(193)", "tls-no-shared-cipher"),
     ("WSREP: SSL handshake failure: certificate has expired", "tls-peer-certificate-expired"),
+    ("WSREP: gcs connect failed: handshake failure", "tls-guide-alert-handshake-failure"),
+    ("WSREP: Failed to load provider: failed to load certificate", "tls-guide-failed-to-load-certificate"),
     ("certificate verify failed", "tls-guide-verify-failed"),
     ("WSREP: Certificate verify failed for peer 10.0.0.2", "tls-guide-verify-failed"),
     ("WSREP: SSL error: certificate verify failed", "tls-guide-verify-failed"),
@@ -131,6 +133,17 @@ fn the_three_signatures_of_the_guide_give_a_cause_in_any_spelling() {
             assert_eq!(rules(&found), [*rule], "{message}");
             assert!(found[0]["verify"][0].is_object(), "{message}");
         }
+    }
+}
+
+#[test]
+fn a_signature_stands_above_the_end_of_a_start_and_below_a_reason() {
+    for (first, then, rule) in [
+        ("WSREP: certificate verify failed", "Aborting", "tls-guide-verify-failed"),
+        ("WSREP: failed to load private key", "Aborting", "tls-guide-failed-to-load-certificate"),
+        ("WSREP: SSL handshake failed", "WSREP: certificate has expired", "tls-peer-certificate-expired"),
+    ] {
+        assert_eq!(rules(&of_line("ERROR", &format!("{first}\n2026-11-24  7:48:41 0 [ERROR] {then}"))), [rule]);
     }
 }
 

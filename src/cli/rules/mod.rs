@@ -17,7 +17,7 @@ use crate::document::printable::printable;
 use crate::engine::follow;
 use crate::engine::trial;
 use crate::log::parse::event::Event;
-use crate::log::parse::tls::FRAMES;
+use crate::log::parse::tls;
 use crate::rules::lint;
 use crate::rules::load;
 use crate::rules::nearest::nearest_few;
@@ -181,9 +181,18 @@ fn export(out: &mut impl Write, table: &Table, without_benign: bool) -> Result<u
             Matcher::Regex(regex) => writeln!(out, "{}", portable(&regex.source))?,
         }
     }
-    // The rules about TLS ask for reasons, which stand in the lines that have these words.
-    for (frame, ..) in FRAMES {
-        writeln!(out, "{}", portable(&regex::escape(frame)))?;
+    // The rules about TLS ask for reasons; other tools need the words for these.
+    for signal in table.events.iter().filter(|one| one.kind == "tls-failed" && table.rule(one.subject).is_some()) {
+        let fits = |field: &str, value: &str| {
+            signal.fields.iter().find(|(name, _)| name == field).map(|(_, wanted)| wanted.fits(value))
+        };
+        let asked = tls::texts().filter(|(_, reason, by)| {
+            fits("reason", reason.as_str()) == Some(true) && fits("by", by.as_str()) != Some(false)
+        });
+        let texts: Vec<String> = asked.map(|(text, ..)| regex::escape(text).replace(r"\-", ".")).collect();
+        if !texts.is_empty() {
+            writeln!(out, "{}", portable(&texts.join("|")))?;
+        }
     }
     Ok(EXIT_QUIET)
 }

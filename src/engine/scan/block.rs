@@ -171,7 +171,9 @@ impl<'a> Found<'a> {
         let first_event = self.events.len();
         self.events.extend(parse_event(text, &range, &candidates.triggers, &mut line));
         if let Some(frame) = candidates.frame {
-            let known = explained || self.events.len() > first_event;
+            // That a start has failed is half the message where the reason stands behind it.
+            let is_tail = !signals.is_empty() && signals.iter().all(|&signal| self.scanner.leaves_reason_open(signal));
+            let known = (explained && !is_tail) || self.events.len() > first_event;
             self.events.extend(tls::failed(line.matched(), frame as usize, known));
         }
         let events = first_event..self.events.len();

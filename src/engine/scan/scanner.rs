@@ -7,6 +7,7 @@ use super::line::{Line, level_is, line_around};
 use super::literals::{LiteralError, LiteralHit, Literals};
 use crate::log::parse::tls::FRAMES;
 use crate::log::parse::trigger::{TRIGGERS, Trigger};
+use crate::rules::schema::Role;
 use crate::rules::table::{Matcher, Signal, Table};
 
 /// Marks of lines that must be explained: the level words of server and garbd.
@@ -85,6 +86,12 @@ impl Scanner {
         };
         // Only a rule that narrows the level pays for the head.
         matched && (signal.levels.is_empty() || level_is(&signal.levels, line.level()))
+    }
+
+    /// Does the signal only tell that a start or a handshake has failed, and not why?
+    pub(super) fn leaves_reason_open(&self, signal: u32) -> bool {
+        let rule = self.table.signals.get(signal as usize).and_then(|signal| self.table.rule(signal.subject));
+        rule.is_some_and(|one| one.rule.role == Role::Symptom && matches!(one.rule.area.as_str(), "startup" | "tls"))
     }
 
     /// For each signal, the lines that had its literal and the lines that it matched: what checks watch.

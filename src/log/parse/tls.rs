@@ -99,13 +99,18 @@ pub fn failed(line: &[u8], frame: usize, known: bool) -> Option<Event> {
     Some(Event::TlsFailed {
         channel,
         step,
-        by: if found.is_some_and(|one| one.list == List::Alert) { TlsSide::Peer } else { TlsSide::Own },
+        by: found.map_or(TlsSide::Own, reasons::Entry::side),
         reason: found.map_or(TlsReason::Other, |one| one.reason),
         words: found.map(|one| CompactString::const_new(one.text)),
         peer_address: peer_address(near, channel),
         file: (step == Load).then(|| file_kind(&said)).flatten().map(CompactString::const_new),
         path: (step == Load).then(|| tokens(behind).find(|word| word.starts_with(b"/"))).flatten().map(text),
     })
+}
+
+/// OpenSSL's texts about connections, each with its reason and who refuses.
+pub fn texts() -> impl Iterator<Item = (&'static str, TlsReason, TlsSide)> {
+    reasons::ENTRIES.iter().filter(|one| one.list != List::File).map(|one| (one.text, one.reason, one.side()))
 }
 
 /// A line without a level may be a part of any statement, so it has to show where it comes from.
@@ -132,6 +137,9 @@ fn is_complaint(line: &[u8], said: &str) -> bool {
 fn is_of_tls(said: &str, step: TlsStep, reason: Option<TlsReason>) -> bool {
     let named = has_word(said, &["ssl", "tls"]);
     match step {
+        // The provider's own words about its files, repeated by the server.
+        _ if said.contains("for ssl parameter") => false,
+        Load if said.contains("load provider") && said.matches("failed to load").count() == 1 => false,
         Load if has_word(said, &["library", "plugin", "table"]) && !said.contains("system library") => false,
         Load => {
             named

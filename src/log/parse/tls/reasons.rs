@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use aho_corasick::{AhoCorasick, MatchKind};
 
-use crate::log::parse::vocabulary::TlsReason;
+use crate::log::parse::vocabulary::{TlsReason, TlsSide};
 
 /// Which of OpenSSL's lists has a reason; of two in one line, that of the earlier list says more.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,9 +29,16 @@ pub(super) struct Entry {
     spelling: &'static str,
 }
 
+impl Entry {
+    /// Who refuses.
+    pub fn side(&self) -> TlsSide {
+        if self.list == List::Alert { TlsSide::Peer } else { TlsSide::Own }
+    }
+}
+
 const TABLE: &str = include_str!("reasons.tsv");
 
-static ENTRIES: LazyLock<Vec<Entry>> = LazyLock::new(|| TABLE.lines().filter_map(entry).collect());
+pub(super) static ENTRIES: LazyLock<Vec<Entry>> = LazyLock::new(|| TABLE.lines().filter_map(entry).collect());
 
 /// Two patterns for each entry: its text and its other spelling.
 static SEARCH: LazyLock<Option<AhoCorasick>> = LazyLock::new(|| {
