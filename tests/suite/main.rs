@@ -29,6 +29,7 @@ mod samples;
 mod story;
 mod tail;
 mod timeline;
+mod tls;
 mod transports;
 mod upgrade;
 mod verify;

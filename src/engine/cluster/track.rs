@@ -51,6 +51,7 @@ const LEFT_OUT: &[&str] = &[
     "own-address",
     "backup-program",
     "channel-failed",
+    "tls-failed",
 ];
 
 /// Kinds that are told of links between two nodes.
