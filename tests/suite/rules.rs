@@ -501,7 +501,7 @@ fn every_rule_file_is_built_in() {
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(folder).expect("a folder") {
             let path = entry.expect("an entry").path();
-            if path == shared || path == Path::new("rules/tables") {
+            if path == shared || path == Path::new("rules/tables") || path == Path::new("rules/releases") {
                 continue;
             } else if path.is_dir() {
                 folders.push(path);

@@ -5,6 +5,8 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
+use std::thread::sleep;
+use std::time::Duration;
 
 use crate::support::cluster::certificates::{Authority, EXPIRED, VALID};
 use crate::support::cluster::tools::run;
@@ -133,7 +135,10 @@ impl Bench {
         self.configure();
         let port = self.ports[usize::from(!mended)];
         self.listeners.clear();
-        self.listeners.push(TcpListener::bind((Ipv4Addr::LOCALHOST, port)).expect("still free"));
+        // A child that another test has just forked holds all sockets of this process until it runs its program.
+        let bind =
+            |_| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).map_err(|_| sleep(Duration::from_millis(50))).ok();
+        self.listeners.push((0..200).find_map(bind).expect("still free"));
         if self.mounted && mended {
             run("mount", ["-o", "remount,rw,size=64m,nr_inodes=9999", &self.path("srv/disk").display().to_string()]);
         }
