@@ -46,6 +46,8 @@ impl Node {
         let path = |file: &str| folder.join(file).display().to_string();
         let options = [
             ("datadir", path("data")),
+            // A server that starts removes all temporary tables there, also those of other servers.
+            ("tmpdir", folder.display().to_string()),
             ("socket", path("mysqld.sock")),
             ("pid_file", path("mysqld.pid")),
             ("log_error", path("log/error.log")),

@@ -34,6 +34,7 @@ fn make(release: &Release, kept: &Path) {
         "--auth-root-authentication-method=normal",
         "--skip-test-db",
         "--innodb-log-file-size=4M",
+        &format!("--tmpdir={}", folder.path().display()),
         &format!("--datadir={}", empty.display()),
     ]));
     let mut cluster = Cluster::with_data(release, 1, &empty);
