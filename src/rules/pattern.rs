@@ -1,6 +1,7 @@
 //! What rules ask of text: an expression of a line, and with `where` the fields of a typed event.
 
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use memchr::memmem::Finder;
 use regex::bytes::{Regex, RegexBuilder};
@@ -82,6 +83,9 @@ impl Stepwise {
     }
 }
 
+/// Behind so many values the speed of the general engine is worth its memory.
+const FEW_USES: usize = 4_000;
+
 /// What `where` wants of one field. A field that the event lacks fits nothing.
 #[derive(Debug, Deserialize, Serialize)]
 pub enum Wanted {
@@ -104,6 +108,8 @@ pub enum Wanted {
         finders: OnceLock<Vec<Finder<'static>>>,
         #[serde(skip)]
         stepwise: OnceLock<Option<Box<Stepwise>>>,
+        #[serde(skip)]
+        uses: AtomicUsize,
     },
 }
 
@@ -114,7 +120,13 @@ impl Wanted {
             Self::Present
         } else if let Some(regex) = text.strip_prefix('~') {
             let literals = literal::required(regex, &Frequencies::default()).unwrap_or_default().literals;
-            Self::Found { regex: LazyRegex::new(regex), literals, finders: OnceLock::new(), stepwise: OnceLock::new() }
+            Self::Found {
+                regex: LazyRegex::new(regex),
+                literals,
+                finders: OnceLock::new(),
+                stepwise: OnceLock::new(),
+                uses: AtomicUsize::new(0),
+            }
         } else if let Some(limit) = text.strip_prefix(">=") {
             Self::AtLeast(limit.trim().parse().ok())
         } else if let Some(limit) = text.strip_prefix('<') {
@@ -135,11 +147,15 @@ impl Wanted {
             Self::Not(other) => value != other,
             Self::AtLeast(limit) => number().zip(*limit).is_some_and(|(value, limit)| value >= limit),
             Self::Below(limit) => number().zip(*limit).is_some_and(|(value, limit)| value < limit),
-            Self::Found { literals, finders, .. } => {
+            Self::Found { regex, literals, finders, uses, .. } => {
                 let finders =
                     finders.get_or_init(|| literals.iter().map(|one| Finder::new(one).into_owned()).collect());
                 (finders.is_empty() || finders.iter().any(|finder| finder.find(value.as_bytes()).is_some()))
-                    && self.read(value).is_some()
+                    && if uses.fetch_add(1, Ordering::Relaxed) < FEW_USES {
+                        self.read(value).is_some()
+                    } else {
+                        regex.get().is_some_and(|regex| regex.is_match(value.as_bytes()))
+                    }
             }
         }
     }
@@ -164,6 +180,12 @@ impl Wanted {
 #[cfg(test)]
 mod tests {
     use super::Wanted;
+
+    #[test]
+    fn many_uses_change_no_answer() {
+        let wanted = Wanted::new(r"~^node\d$");
+        assert!((0..super::FEW_USES).all(|_| wanted.fits("node1") && !wanted.fits("node12")));
+    }
 
     #[test]
     fn each_form_takes_its_values_only() {
