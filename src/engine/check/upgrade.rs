@@ -7,9 +7,10 @@ use crate::document::MissingEvidence;
 use crate::document::printable::printable;
 use crate::engine::cluster::log::Log;
 use crate::log::parse::event::Event;
+use crate::log::parse::version::Series;
 use crate::node::status::Snapshot;
 use crate::rules::pattern::Wanted;
-use crate::rules::tables::{Obstacle, Release, Series, releases};
+use crate::rules::tables::{Obstacle, Release, releases};
 
 /// What is known of one node.
 #[derive(Default)]

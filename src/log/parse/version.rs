@@ -1,6 +1,9 @@
 //! The number of a release, however it is printed.
 
 use std::fmt;
+use std::str::FromStr;
+
+use serde::Deserialize;
 
 /// Major, minor and patch number; ordered by age.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,14 +27,45 @@ impl Version {
     }
 
     /// What the releases of a server with the same formats and statements have in common.
-    pub fn series(self) -> (u32, u32) {
-        (self.0, self.1)
+    pub fn series(self) -> Series {
+        Series(self.0, self.1)
     }
 }
 
 impl fmt::Display for Version {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{}.{}.{}", self.0, self.1, self.2)
+    }
+}
+
+/// A series of the server, such as 10.11; ordered by age.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(try_from = "String")]
+pub struct Series(u32, u32);
+
+impl FromStr for Series {
+    type Err = String;
+
+    /// Reads it from the beginning of a version, such as `10.11.18-MariaDB`.
+    fn from_str(text: &str) -> Result<Self, String> {
+        match text.split('.').take(2).map(str::parse::<u16>).collect::<Vec<_>>()[..] {
+            [Ok(major), Ok(minor)] => Ok(Self(major.into(), minor.into())),
+            _ => Err("a series is written like 11.8".to_owned()),
+        }
+    }
+}
+
+impl TryFrom<String> for Series {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        text.parse()
+    }
+}
+
+impl fmt::Display for Series {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{}.{}", self.0, self.1)
     }
 }
 

@@ -10,5 +10,5 @@ mod step;
 pub use meaning::{EventText, Normal, Practice};
 pub use option::{KnownOption, Same, State};
 pub use read::{event_text, known_options, path_of, practice, practices, procedures, releases, wsrep_variables};
-pub use release::{Obstacle, Release, Series};
+pub use release::{Obstacle, Release};
 pub use step::{CommonStep, Path, Procedure, Stage, Step};

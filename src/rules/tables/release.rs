@@ -1,43 +1,11 @@
 //! What changes with a series of the server: the shape of `rules/releases/*.toml`, which `docs/rules.md` explains.
 
 use std::collections::BTreeMap;
-use std::fmt;
-use std::str::FromStr;
 
 use serde::Deserialize;
 
 use super::step::Step;
-
-/// A series of the server, such as 10.11; ordered by age.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
-#[serde(try_from = "String")]
-pub struct Series(u16, u16);
-
-impl FromStr for Series {
-    type Err = String;
-
-    /// Reads it from the beginning of a version, such as `10.11.18-MariaDB`.
-    fn from_str(text: &str) -> Result<Self, String> {
-        match text.split('.').take(2).map(str::parse).collect::<Vec<_>>()[..] {
-            [Ok(major), Ok(minor)] => Ok(Self(major, minor)),
-            _ => Err("a series is written like 11.8".to_owned()),
-        }
-    }
-}
-
-impl TryFrom<String> for Series {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Self, String> {
-        text.parse()
-    }
-}
-
-impl fmt::Display for Series {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}.{}", self.0, self.1)
-    }
-}
+use crate::log::parse::version::Series;
 
 /// What an upgrade meets that reaches or passes one series.
 #[derive(Debug, Deserialize)]
