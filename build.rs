@@ -18,6 +18,8 @@ mod rules {
     pub mod folder;
     #[path = "../src/rules/frequency.rs"]
     pub mod frequency;
+    #[path = "../src/rules/likeness.rs"]
+    pub mod likeness;
     #[path = "../src/rules/literal.rs"]
     pub mod literal;
     #[path = "../src/rules/nearest.rs"]
@@ -32,6 +34,8 @@ mod rules {
     pub mod shared;
     #[path = "../src/rules/table.rs"]
     pub mod table;
+    #[path = "../src/rules/terms.rs"]
+    pub mod terms;
 }
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -67,6 +71,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let out = env::var("OUT_DIR")?;
     fs::write(Path::new(&out).join("releases.rs"), releases()?)?;
     fs::write(Path::new(&out).join("grams.bin"), rules::frequency::slot_counts(&healthy))?;
+    fs::write(Path::new(&out).join("likeness.bin"), rules::likeness::index(packed.iter().map(|one| &one.rule))?)?;
     let examples: Vec<_> = packed.iter_mut().map(rules::read::take_examples).collect();
     let mut prose = Vec::new();
     for one in &mut packed {

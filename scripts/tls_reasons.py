@@ -79,8 +79,11 @@ OTHERS = [
     ("file", "file-missing", "No such file|file not found|ENOENT|error:80000002|error:02001002"),
     ("file", "file-unreadable", "Permission denied|EACCES|error:8000000D|error:0200100D"),
     ("file", "key-mismatch", "key values mismatch|key type mismatch"),
-    ("file", "wrong-password", "bad decrypt|bad password read|problems getting password|maybe wrong password"),
-    ("file", "malformed", "no certificate or crl found|no start line|bad end line|bad base64 decode|wrong tag|PEM lib"),
+    ("file", "wrong-password", "bad decrypt|bad password read|problems getting password|maybe wrong password"
+     "|unable to get passphrase|cipherfinal error|error converting private key"),
+    ("file", "malformed", "no certificate or crl found|no start line|bad end line|bad base64 decode|wrong tag|PEM lib"
+     "|no certificate found|bad magic number|short header|asn1 encoding routines|ASN1 lib|DECODER routines|not enough data"
+     "|nested asn1 error|header too long|routines::unsupported"),
 ]
 
 

@@ -1,12 +1,10 @@
 //! `galera-rca analyze`: logs in, diagnosis out.
 
-use std::io::{self, Write};
-
 use anyhow::{Context, Result};
 use clap::Args;
 
-use super::logs::Judging;
-use super::options::{Failing, Printing};
+use super::logs::{Analysis, Judging};
+use super::options::{Extent, Failing, Printing};
 use super::secrets::{self, Redaction};
 
 /// The options of `analyze`.
@@ -19,24 +17,28 @@ pub struct Analyze {
     #[command(flatten)]
     pub printing: Printing,
     #[command(flatten)]
+    pub extent: Extent,
+    #[command(flatten)]
     pub redaction: Redaction,
 }
 
 /// Runs the analysis and gives the exit status.
 pub fn run(options: &Analyze) -> Result<u8> {
-    let analysis = options.judging.analysis()?;
-    if options.redaction.is_asked_for() {
-        let mut secrets = secrets::secrets_of(&analysis, &options.redaction);
-        let document = secrets.redact_all(&analysis.document).context("the report can't be redacted")?;
-        let mut page = Vec::new();
-        options.printing.print(&document, &mut page)?;
-        options.redaction.release(&page, &secrets)?;
-        io::stdout().lock().write_all(&page)?;
-    } else {
-        options.printing.print(&analysis.document, io::stdout().lock())?;
+    let analyses = options.judging.analyses()?;
+    let mut secrets = options.redaction.is_asked_for().then(|| secrets::secrets_of(&analyses, &options.redaction));
+    let mut page = Vec::new();
+    for (Analysis { document, .. }, number) in analyses.iter().zip(1..) {
+        let redacted = secrets.as_mut().map(|secrets| secrets.redact_all(document));
+        let mut redacted = redacted.transpose().context("the report can't be redacted")?;
+        redacted.iter_mut().for_each(|redacted| redacted.mark_like(document));
+        let document = redacted.as_ref().unwrap_or(document);
+        page.extend(options.printing.caption(&document.cluster, number, analyses.len()).bytes());
+        options.printing.write(document, options.extent, &mut page)?;
+        secrets.iter().try_for_each(|secrets| options.redaction.release(&page, secrets))?;
     }
-    let status = options.failing.status(&analysis.document);
+    options.printing.show(&page)?;
+    let status = analyses.iter().map(|one| options.failing.status(&one.document)).max().unwrap_or_default();
     // The process ends now; giving back thousands of small texts takes longer than a small log.
-    std::mem::forget(analysis);
+    std::mem::forget(analyses);
     Ok(status)
 }

@@ -8,8 +8,9 @@ use chrono::{TimeDelta, Utc};
 use clap::Args;
 
 use super::logs::{Judging, Logs};
-use super::options::{Failing, Printing};
-use super::terminal::EXIT_QUIET;
+use super::options::{Extent, Failing, Printing};
+use super::terminal::{self, EXIT_QUIET};
+use crate::document::Document;
 use crate::engine::check::given::{Expectations, OptionFiles};
 use crate::engine::check::tls::{File, Files, Purpose, request};
 use crate::engine::cluster::track;
@@ -20,7 +21,7 @@ use crate::machine::host::{Host, own_file};
 use crate::machine::probe::file::{self, Copies, Disk};
 use crate::node::certificate::read_certificates;
 use crate::node::configuration::load::{Files as _, OPTION_FILES, load};
-use crate::node::kind::{HEAD, Kind, kind};
+use crate::node::kind::{Kind, is_snapshot, kind};
 use crate::rules::tables::Release;
 
 /// Where these begin in a folder that was copied. All that are there are read.
@@ -44,6 +45,9 @@ pub struct Check {
     /// The configuration is that of this machine, wherever its files are: look at its programs and keys, too.
     #[arg(long)]
     pub here: bool,
+    /// Print only the corrections of the option files, for `patch -p0` (with full paths: `patch -d/ -p0`).
+    #[arg(long, conflicts_with_all = ["format", "request"])]
+    pub diff: bool,
     /// Tell what will stop, change or diverge in a rolling upgrade to this series of MariaDB, such as 11.8.
     #[arg(long, value_name = "SERIES", value_parser = crate::engine::check::upgrade::target)]
     pub upgrade_to: Option<&'static Release>,
@@ -88,8 +92,23 @@ pub fn run(options: &Check) -> Result<u8> {
         io::stdout().write_all(requests(&analysis.reading)?.as_bytes())?;
         return Ok(EXIT_QUIET);
     }
-    options.printing.print(&analysis.document, io::stdout().lock())?;
+    if options.diff {
+        print_diff(&analysis.document)?;
+        return Ok(analysis.status(false));
+    }
+    options.printing.print(&analysis.document, Extent::FULL)?;
     Ok(options.failing.status(&analysis.document))
+}
+
+fn print_diff(document: &Document) -> io::Result<()> {
+    if document.corrections.is_empty() {
+        terminal::complain("there is nothing that a diff can correct; without --diff all findings are told");
+    }
+    for one in &document.corrections {
+        writeln!(io::stdout(), "{}", one.diff.join("\n"))?;
+        one.cautions().for_each(|caution| terminal::complain(&format!("{}: {caution}", one.node)));
+    }
+    Ok(())
 }
 
 /// Gives the session all that is no log; where nothing is given, this machine's own configuration.
@@ -101,6 +120,7 @@ fn sort(options: &Check, mut logs: Logs, session: &mut Session<'_>) -> Result<Lo
         ahead: TimeDelta::days(tls.days.into()),
         upgrade_to: options.upgrade_to,
         hosts: tls.hosts.clone(),
+        needs_snapshots: false,
         downtime: options.downtime.map(|seconds| seconds as f64),
         interval: options.interval.map(|seconds| seconds as f64),
     };
@@ -136,6 +156,7 @@ impl Sorter<'_, '_> {
             _ if path.is_dir() => self.add_folder(node, path),
             Kind::Configuration => self.add_option_files(node, &[path]),
             Kind::Log => self.logs.add(node, path),
+            Kind::Status if is_snapshot(&file::head(&path)) => self.logs.add(node, path),
             Kind::Pem => {
                 let why = "is a certificate or a key; say which: --cert FILE --key FILE --ca FILE";
                 self.session.note(Problem::unread(&path.to_string_lossy(), why));
@@ -148,20 +169,14 @@ impl Sorter<'_, '_> {
         Ok(())
     }
 
-    fn feed(&mut self, node: Option<&str>, path: PathBuf, mut from: impl Read) -> Result<()> {
+    fn feed(&mut self, node: Option<&str>, path: PathBuf, from: impl Read) -> Result<()> {
         if self.fed.contains(&path) {
             return Ok(());
         }
         let source = path.display().to_string();
         self.fed.push(path);
         node.iter().for_each(|node| self.session.name_node(&source, node));
-        let mut piece = vec![0; HEAD];
-        loop {
-            match from.read(&mut piece).with_context(|| format!("{source} can't be read"))? {
-                0 => return Ok(()),
-                length => self.session.feed(&source, &piece[..length]),
-            }
-        }
+        super::logs::feed(self.session, &source, from).with_context(|| format!("{source} can't be read"))
     }
 
     fn add_folder(&mut self, node: Option<&str>, folder: PathBuf) {
@@ -177,7 +192,8 @@ impl Sorter<'_, '_> {
             return self.logs.add(node, folder);
         }
         self.add_option_files(node, &start);
-        for log in others.into_iter().filter(|path| first_time(&file::head(path)).is_some()) {
+        let tells = |head: &[u8]| first_time(head).is_some() || is_snapshot(head);
+        for log in others.into_iter().filter(|path| tells(&file::head(path))) {
             self.logs.add(node, log);
         }
     }

@@ -17,8 +17,9 @@ use crate::rules::nearest::nearest_few;
 /// The options of `explain`.
 #[derive(Debug, Args)]
 pub struct Explain {
-    /// A log line (in quotes), the id of a rule or the kind of an event; - or nothing reads lines from standard input.
-    #[arg(value_name = "LINE|RULE-ID|-", allow_hyphen_values = true)]
+    /// A log line (in quotes), a term such as SST, the id of a rule or the kind of an event; - or nothing reads lines
+    /// from standard input.
+    #[arg(value_name = "LINE|TERM|RULE-ID|-", allow_hyphen_values = true)]
     pub what: Vec<String>,
     /// How to print.
     #[arg(long, value_enum, default_value_t = TextOrJson::Text)]
@@ -50,12 +51,14 @@ fn answer(scanner: &Scanner, options: &Explain) -> Result<Answer> {
     let text = match options.what.as_slice() {
         [] => standard_input()?,
         [dash] if dash == "-" => standard_input()?,
-        [word] => match explain::of_name(&scanner.table, word) {
-            Some(answer) => return Ok(answer),
-            None if looks_like_a_name(word) => bail!("{}", unknown_name(scanner, word)),
-            None => word.clone().into_bytes(),
-        },
-        words => words.join(" ").into_bytes(),
+        words => {
+            let asked = words.join(" ");
+            match explain::of_name(&scanner.table, &asked) {
+                Some(answer) => return Ok(answer),
+                None if looks_like_a_name(&asked) => bail!("{}", unknown_name(scanner, &asked)),
+                None => asked.into_bytes(),
+            }
+        }
     };
     if text.trim_ascii().is_empty() {
         bail!("there is no line to explain; give one in quotes, or the id of a rule");

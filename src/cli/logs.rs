@@ -1,25 +1,30 @@
 //! What all commands that read logs share: their options, and the way through the engine's session.
 
-use std::io::{self, IsTerminal};
-use std::path::PathBuf;
+use std::io::{self, IsTerminal, Read};
+use std::mem::ManuallyDrop;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Result, bail};
-use chrono::{Datelike, Local};
+use chrono::Local;
 use clap::Args;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
-use super::options::{self, Level, RulesFolders, named_file};
-use super::{moment, terminal};
+use super::options::{self, Level, Parting, RulesFolders, named_file};
+use super::{moment, own_log, terminal};
 use crate::document::Document;
 use crate::engine::cluster::collect::Window;
 use crate::engine::cluster::track::{self, Room};
 use crate::engine::scan::scanner::Scanner;
-use crate::engine::session::{Reading, Session, Settings};
-use crate::input::{LogSource, STDIN};
+use crate::engine::session::{Problem, Reading, Session, Settings};
+use crate::input::{LogSource, STDIN, open, small_file};
 use crate::machine::host::Host;
+use crate::machine::probe::file;
+use crate::machine::probe::life;
+use crate::node::kind::{HEAD, is_snapshot};
 use crate::rules::load;
+use crate::rules::table::Table;
 
 /// More threads than this wait for the reader.
 const MOST_THREADS: usize = 4;
@@ -28,14 +33,16 @@ const MOST_THREADS: usize = 4;
 const PROGRESS_AFTER: Duration = Duration::from_secs(1);
 
 /// Which logs to read.
-#[derive(Clone, Debug, Args)]
+#[derive(Clone, Debug, Default, Args)]
 pub struct Logs {
-    /// Log files (plain, gzip, zstd or xz), folders with logs, or - for standard input.
+    /// Log files (plain, gzip, zstd or xz), folders, tar or zip archives, or - for standard input (default: this server's log).
     #[arg(value_name = "FILE|DIR|-")]
     pub inputs: Vec<PathBuf>,
     /// Read FILE as the log of node NAME.
     #[arg(long = "node", value_name = "NAME=FILE", value_parser = named_file)]
     pub nodes: Vec<(String, PathBuf)>,
+    #[command(flatten)]
+    pub parting: Parting,
     /// The year of time stamps that carry none, such as syslog's (default: this year).
     #[arg(long, value_name = "YYYY", value_parser = clap::value_parser!(i32).range(1990..=2100))]
     pub year: Option<i32>,
@@ -89,6 +96,15 @@ impl Logs {
         Ok(self)
     }
 
+    /// The same, and without a pipe the log of this machine's server.
+    pub fn or_own(mut self, session: &mut Session<'_>) -> Result<Self> {
+        if !self.is_empty() || !own_log::nothing_is_piped() {
+            return self.or_pipe();
+        }
+        self.inputs = own_log::find(session).ok_or(NothingGiven)?;
+        Ok(self)
+    }
+
     /// Takes all arguments out, each with the node that the user has named, for who sorts them.
     pub fn take(&mut self) -> Vec<(Option<String>, PathBuf)> {
         let named = self.nodes.drain(..).map(|(node, path)| (Some(node), path));
@@ -99,6 +115,27 @@ impl Logs {
         match node {
             Some(node) => self.nodes.push((node.to_owned(), path)),
             None => self.inputs.push(path),
+        }
+    }
+
+    /// Takes out the inputs that may be no logs, and lets the session tell what they are.
+    pub fn feed_if(&mut self, session: &mut Session<'_>, is_meant: impl Fn(&Path) -> bool) {
+        let mut fed = std::collections::BTreeSet::new();
+        for (node, path) in self.take() {
+            let source = path.display().to_string();
+            if !is_meant(&path) {
+                self.add(node.as_deref(), path);
+            } else if fed.insert(source.clone()) {
+                node.iter().for_each(|node| session.name_node(&source, node));
+                let read = if path.is_file() {
+                    small_file(&path).map(|bytes| session.feed(&source, &bytes)).map_err(io::Error::other)
+                } else {
+                    open(&path).map_err(io::Error::other).and_then(|from| feed(session, &source, from.reader))
+                };
+                if let Err(error) = read {
+                    session.note(Problem::unread(&source, &format!("can't be read: {error}")));
+                }
+            }
         }
     }
 
@@ -125,7 +162,7 @@ impl Logs {
 impl Judging {
     /// Reads and judges the logs.
     pub fn analysis(&self) -> Result<Analysis> {
-        self.analysis_with(track::FOR_DIAGNOSIS, |logs, _| logs.or_pipe())
+        self.analysis_with(track::FOR_DIAGNOSIS, Logs::or_own)
     }
 
     /// The same for who reads more than logs: `sort` gives the session what is none, and returns the rest. Problems with
@@ -135,23 +172,47 @@ impl Judging {
         room: Room,
         sort: impl FnOnce(Logs, &mut Session<'_>) -> Result<Logs>,
     ) -> Result<Analysis> {
-        let year = self.logs.year.unwrap_or_else(|| Local::now().year());
-        let settings = Settings { year, window: self.window()?, room };
+        let began = SystemTime::now();
+        let (reading, table) = self.read(room, sort)?;
+        Ok(self.judge(reading, &table, began))
+    }
+
+    /// As [`Self::analysis`], but one for each cluster where an input has lines of several.
+    pub fn analyses(&self) -> Result<Vec<Analysis>> {
+        let began = SystemTime::now();
+        let (mut first, table) = self.read(track::FOR_DIAGNOSIS, Logs::or_own)?;
+        let others = first.other_clusters();
+        Ok(std::iter::once(first).chain(others).map(|reading| self.judge(reading, &table, began)).collect())
+    }
+
+    fn read(
+        &self,
+        room: Room,
+        sort: impl FnOnce(Logs, &mut Session<'_>) -> Result<Logs>,
+    ) -> Result<(Reading, ManuallyDrop<Table>)> {
+        let settings = Settings { manner: self.logs.parting.manner(self.logs.year), window: self.window()?, room };
         let scanner = Scanner::new(options::table(&self.rules)?)?;
         let mut session = Session::with(&scanner, settings);
-        sort(self.logs.clone(), &mut session)?.read(&mut session);
+        session.given.stalls = options::own_stalls(&self.rules)?;
+        let mut logs = sort(self.logs.clone(), &mut session)?;
+        logs.feed_if(&mut session, |path| is_snapshot(&file::head(path)));
+        logs.read(&mut session);
         let reading = session.end();
         let mut table = scanner.into_table();
         load::add_prose(&mut table, &reading.subjects())?;
-        let mut document = reading.document(&table, &Host);
+        reading.problems.iter().for_each(|problem| terminal::complain(&problem.text));
+        // The process ends soon; giving back thousands of small texts takes longer than a small log.
+        Ok((reading, ManuallyDrop::new(table)))
+    }
+
+    fn judge(&self, reading: Reading, table: &Table, began: SystemTime) -> Analysis {
+        let mut document = reading.document(table, &Host);
+        life::look(&mut document, &reading.logs, began);
         if reading.misses_window && !document.grounds.readable {
             terminal::complain("no line of these logs lies in the time asked for with --since and --until");
         }
-        reading.problems.iter().for_each(|problem| terminal::complain(&problem.text));
         document.hide_below(self.min_severity.into());
-        // The process ends soon; giving back thousands of small texts takes longer than a small log.
-        std::mem::forget(table);
-        Ok(Analysis { document, reading })
+        Analysis { document, reading }
     }
 
     fn window(&self) -> Result<Window> {
@@ -171,6 +232,15 @@ impl Analysis {
     pub fn status(&self, found: bool) -> u8 {
         terminal::status(self.document.grounds.outcome(found))
     }
+}
+
+/// Gives the session all of one source.
+pub fn feed(session: &mut Session<'_>, source: &str, mut from: impl Read) -> io::Result<()> {
+    let mut piece = vec![0; HEAD];
+    while let length @ 1.. = from.read(&mut piece)? {
+        session.feed(source, &piece[..length]);
+    }
+    Ok(())
 }
 
 fn new_bar(sources: &[LogSource]) -> ProgressBar {

@@ -1,19 +1,25 @@
 //! The command line: arguments, standard streams, colour, exit codes. The only part that prints.
 
 mod analyze;
+mod arguments;
+mod asking;
 mod bootstrap;
 mod check;
+mod collect;
 mod explain;
 mod follow;
 mod logs;
 mod moment;
 mod options;
 mod output;
+mod own_log;
+mod pager;
 mod redact;
 mod report;
 mod rules;
 mod runbook;
 mod secrets;
+mod stall;
 mod terminal;
 mod timeline;
 mod verify;
@@ -24,7 +30,7 @@ use std::io;
 use std::process::ExitCode;
 
 use clap::error::{ContextKind, ErrorKind};
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use terminal::{EXIT_QUIET, EXIT_TROUBLE};
 
@@ -48,12 +54,16 @@ struct Cli {
 enum Command {
     /// Analyse logs and name the root cause (the default).
     Analyze(analyze::Analyze),
+    /// Fetch logs, state and configuration from machines, pods or containers into one archive, and analyse it.
+    Collect(collect::Collect),
     /// Show what happened when, one column per node, in corrected time.
     Timeline(timeline::Timeline),
     /// Tell all that the logs know of a node by its name, UUID or address.
     Whois(whois::Whois),
     /// Watch growing logs and tell the cause of a failure while it happens.
     Follow(follow::Follow),
+    /// Tell why commits hang while no log says a word: which node, which connection, what ends it.
+    Stall(stall::Stall),
     /// Tell which node may be bootstrapped after all are down, or what is not known for that.
     Bootstrap(bootstrap::Bootstrap),
     /// Check the diagnoses against this machine as it is now: confirmed, refuted, or what is still to be looked at.
@@ -78,7 +88,12 @@ pub fn main() -> ExitCode {
 }
 
 fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let cli = match Cli::try_parse_from(arguments) {
+    let (parser, mut words) = (Cli::command(), collect::as_plugin(Vec::from_iter(arguments)));
+    if let Err(typo) = arguments::commands_first(&parser, words.get_mut(1..).unwrap_or_default()) {
+        terminal::complain(&typo.to_string());
+        return ExitCode::from(EXIT_TROUBLE);
+    }
+    let cli = match parser.try_get_matches_from(words).and_then(|found| Cli::from_arg_matches(&found)) {
         Ok(cli) => cli,
         Err(error) if asks_to_redact(&error) => {
             terminal::complain(
@@ -98,9 +113,11 @@ fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     };
     let done = match cli.command {
         Some(Command::Analyze(options)) => analyze::run(&options),
+        Some(Command::Collect(options)) => collect::run(options),
         Some(Command::Timeline(options)) => timeline::run(&options),
         Some(Command::Whois(options)) => whois::run(&options),
         Some(Command::Follow(options)) => follow::run(&options),
+        Some(Command::Stall(options)) => stall::run(&options),
         Some(Command::Explain(options)) => explain::run(&options),
         Some(Command::Bootstrap(options)) => bootstrap::run(&options),
         Some(Command::Verify(options)) => verify::run(&options),

@@ -1,18 +1,26 @@
 //! Options that several commands have, each with what obeys it. A command takes only those that it obeys.
 
-use std::io::{BufWriter, Write};
+use std::io::{self, BufWriter, IsTerminal, Write};
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use anyhow::Result;
+use chrono::{Datelike, Local};
 use clap::{Args, ValueEnum};
 
+use super::pager;
 use super::terminal::{self, Terminal};
-use crate::document::Document;
-use crate::report::{json, markdown, text};
+use crate::document::{Cluster, Document};
+use crate::log::shelf::Shelf;
+use crate::log::transport::store::By;
+use crate::log::unwrap::Manner;
+use crate::report::{json, markdown, screen, text};
 use crate::rules::load;
 use crate::rules::read::LoadedRule;
 use crate::rules::schema::Severity;
 use crate::rules::table::Table;
+use crate::rules::tables::{stall::Stalls, stalls};
+use crate::rules::{folder, lint};
 
 /// How a document is printed.
 #[derive(Debug, Args)]
@@ -25,16 +33,83 @@ pub struct Printing {
 }
 
 impl Printing {
+    /// What stands above the document of one of several clusters. Those of JSON just follow each other.
+    pub fn caption(&self, cluster: &Cluster, number: usize, all: usize) -> String {
+        let name = cluster.label.as_deref().or(cluster.name.as_deref()).unwrap_or("without a known name");
+        let gap = if number > 1 { "\n" } else { "" };
+        match self.format {
+            Format::Text if all > 1 => format!("{gap}CLUSTER {number} of {all}: {name}\n\n"),
+            Format::Markdown if all > 1 => format!("{gap}# Cluster {number} of {all}: {}\n\n", markdown::escaped(name)),
+            _ => String::new(),
+        }
+    }
+
+    /// Prints the document on standard output.
+    pub fn print(&self, document: &Document, extent: Extent) -> Result<()> {
+        let mut page = Vec::new();
+        self.write(document, extent, &mut page)?;
+        self.show(&page)
+    }
+
+    /// Prints what [`Self::write`] has made.
+    pub fn show(&self, page: &[u8]) -> Result<()> {
+        Ok(if self.format == Format::Text { pager::show(page) } else { io::stdout().lock().write_all(page) }?)
+    }
+
     /// Writes the document in the form asked for.
-    pub fn print(&self, document: &Document, out: impl Write) -> Result<()> {
+    pub fn write(&self, document: &Document, extent: Extent, out: impl Write) -> Result<()> {
         let mut out = BufWriter::new(out);
         match self.format {
+            Format::Text if extent.is_brief() => screen::write(&mut out, document, terminal::options(&self.terminal))?,
             Format::Text => text::write(&mut out, document, terminal::options(&self.terminal))?,
             Format::Json => json::write(&mut out, document)?,
             Format::Ndjson => json::write_lines(&mut out, document)?,
             Format::Markdown => markdown::write(&mut out, document)?,
         }
         Ok(out.flush()?)
+    }
+}
+
+/// How the lines of an export are told apart.
+#[derive(Clone, Debug, Default, Args)]
+pub struct Parting {
+    /// In an export of a log store, the field that names the server: its name, the end of its path, or the number of its
+    /// column (default: found by itself).
+    #[arg(long, value_name = "FIELD")]
+    pub by: Option<String>,
+    /// In an export of a log store, the field that names the cluster; each is judged by itself.
+    #[arg(long, value_name = "FIELD")]
+    pub cluster_by: Option<String>,
+}
+
+impl Parting {
+    /// How logs are read; time stamps without a year are of the given one, else of this one.
+    pub fn manner(&self, year: Option<i32>) -> Manner {
+        Manner {
+            year: year.unwrap_or_else(|| Local::now().year()),
+            by: By { server: self.by.clone(), cluster: self.cluster_by.clone() },
+            shelf: Shelf::new(|| Some(Box::new(tempfile::tempfile().ok()?))),
+        }
+    }
+}
+
+/// How much of the text is printed.
+#[derive(Clone, Copy, Debug, Args)]
+pub struct Extent {
+    /// The full report, through a pager where it does not fit (the default into a pipe or a file).
+    #[arg(long, overrides_with = "brief")]
+    full: bool,
+    /// Only the first screen (the default on a terminal).
+    #[arg(long)]
+    brief: bool,
+}
+
+impl Extent {
+    /// For a list, of which no first entry is the answer.
+    pub const FULL: Self = Self { full: true, brief: false };
+
+    fn is_brief(self) -> bool {
+        self.brief || (!self.full && io::stdout().is_terminal())
     }
 }
 
@@ -132,6 +207,26 @@ pub fn table_with_examples(folders: &RulesFolders) -> Result<Table> {
 /// The rules as they are written.
 pub fn loaded(folders: &RulesFolders) -> Result<Vec<LoadedRule>> {
     Ok(load::load(&all_folders(folders))?)
+}
+
+/// The rules for stalls, where the user has changed any.
+pub fn own_stalls(folders: &RulesFolders) -> Result<Option<Arc<Stalls>>> {
+    let mut changed = None;
+    for path in all_folders(folders).iter().map(|one| one.join(folder::STALLS)).filter(|path| path.exists()) {
+        let (name, text) = (path.display().to_string(), folder::text_of(&path)?);
+        let own: Stalls = toml::from_str(&text).map_err(|error| anyhow::anyhow!("{name}: {error}"))?;
+        let all: &mut Stalls = changed.get_or_insert_with(|| stalls().clone());
+        all.extend(own.clone());
+        if let Some(remark) = lint::of_stalls(lint::Page::with_text(&name, &text), &own, all).first() {
+            anyhow::bail!("{name}: {}", remark.text);
+        }
+    }
+    Ok(changed.map(Arc::new))
+}
+
+/// The rules for stalls that are in force.
+pub fn all_stalls(folders: &RulesFolders) -> Result<Arc<Stalls>> {
+    Ok(own_stalls(folders)?.unwrap_or_else(|| Arc::new(stalls().clone())))
 }
 
 fn all_folders(folders: &RulesFolders) -> Vec<PathBuf> {

@@ -6,19 +6,23 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, bail};
 use clap::Args;
 
+use super::options::Parting;
 use super::output::{Output, Readers, make_folder};
-use super::secrets::{Log, learn, write, write_map};
+use super::secrets::{Log, collection, learn, write, write_map};
 use super::terminal::{self, EXIT_QUIET, EXIT_TROUBLE};
-use crate::input::STDIN;
+use crate::input::{STDIN, is_archive};
 use crate::report::redact::Secrets;
 
 /// The options of `redact`.
 #[derive(Debug, Args)]
 pub struct Redact {
-    /// Log files, or - for standard input; what they say is written to standard output.
-    #[arg(value_name = "FILE|-")]
+    /// Log files, folders, archives, or - for standard input; what they say is written to standard output.
+    #[arg(value_name = "FILE|DIR|-")]
     pub inputs: Vec<PathBuf>,
-    /// Write each log to a file of its own in this folder, instead of all to standard output.
+    #[command(flatten)]
+    pub parting: Parting,
+    /// Write each log to a file of its own in this folder, instead of all to standard output; of folders and archives
+    /// also the option files, state files and status of each node.
     #[arg(long, value_name = "DIR")]
     pub into: Option<PathBuf>,
     /// Write what each pseudonym stands for to FILE, readable only by you.
@@ -38,12 +42,19 @@ pub fn run(options: &Redact) -> Result<u8> {
     }
     let mut secrets = Secrets::new(options.uuids);
     let (mut logs, mut status) = (Vec::new(), EXIT_QUIET);
-    for path in inputs {
-        match learn(path, &mut secrets, logs.len()) {
-            Ok((log, problem)) => {
+    let (collections, files): (Vec<_>, Vec<_>) =
+        inputs.iter().cloned().partition(|path| path.is_dir() || is_archive(path));
+    let (pieces, problems) = collection::learn(&collections, &options.parting, &mut secrets)?;
+    for problem in problems {
+        terminal::complain(&problem);
+        status = EXIT_TROUBLE;
+    }
+    for path in &files {
+        match learn(path, &options.parting, &mut secrets, logs.len()) {
+            Ok((log, problems)) => {
                 logs.push(log);
-                if let Some(problem) = problem {
-                    terminal::complain(&problem.to_string());
+                for problem in problems {
+                    terminal::complain(&problem);
                     status = EXIT_TROUBLE;
                 }
             }
@@ -59,6 +70,9 @@ pub fn run(options: &Redact) -> Result<u8> {
     }
     if let Some(folder) = &options.into {
         write_into(folder, logs, &secrets)?;
+        for (name, piece) in collection::named(pieces, &secrets) {
+            write_new(&folder.join(name), |out| piece.write(&secrets, false, out))?;
+        }
         return Ok(status);
     }
     let out = io::stdout();
@@ -67,8 +81,22 @@ pub fn run(options: &Redact) -> Result<u8> {
     for log in logs {
         write(log, u64::MAX, &secrets, shown, &mut out)?;
     }
+    write_headed(pieces, &secrets, shown, &mut out)?;
     out.flush()?;
     Ok(status)
+}
+
+/// The logs of several servers in one stream, each under a heading as Ansible prints it, by which they are told apart.
+fn write_headed(pieces: Vec<collection::Piece>, secrets: &Secrets, shown: bool, out: &mut impl Write) -> Result<()> {
+    let (mut last, mut number) = (None, 0);
+    for piece in pieces.into_iter().filter(|piece| piece.server.is_some()) {
+        if piece.server != last {
+            (last, number) = (piece.server.clone(), number + 1);
+            writeln!(out, "\nserver-{number} | SUCCESS | rc=0 >>")?;
+        }
+        piece.write(secrets, shown, out)?;
+    }
+    Ok(())
 }
 
 /// Each log as a file of its own, whose name tells no secret either: `2-node-1.log`.
@@ -80,12 +108,17 @@ fn write_into(folder: &Path, logs: Vec<Log>, secrets: &Secrets) -> Result<()> {
         let stem =
             [".gz", ".zst", ".xz"].iter().fold(name.as_str(), |name, end| name.strip_suffix(end).unwrap_or(name));
         let path = folder.join(format!("{number}-{}", if log.is_piped { "stdin.log" } else { stem }));
-        if path.symlink_metadata().is_ok() {
-            bail!("{} is there already, and was left as it is; give a new folder", path.display());
-        }
-        let mut out = BufWriter::new(Output::new(&path, Readers::All)?);
-        write(log, u64::MAX, secrets, false, &mut out)?;
-        out.into_inner().map_err(|error| error.into_error())?.finish()?;
+        write_new(&path, |out| write(log, u64::MAX, secrets, false, out))?;
     }
     Ok(())
+}
+
+fn write_new(path: &Path, fill: impl FnOnce(&mut BufWriter<Output>) -> Result<()>) -> Result<()> {
+    if path.symlink_metadata().is_ok() {
+        bail!("{} is there already, and was left as it is; give a new folder", path.display());
+    }
+    path.parent().map_or(Ok(()), make_folder)?;
+    let mut out = BufWriter::new(Output::new(path, Readers::All)?);
+    fill(&mut out)?;
+    out.into_inner().map_err(|error| error.into_error())?.finish()
 }

@@ -53,7 +53,8 @@ fn of_logs(options: &Runbook) -> Result<u8> {
     }
     let analysis = options.judging.analysis()?;
     let mut all = runbooks(&analysis.document);
-    let mut secrets = options.redaction.is_asked_for().then(|| secrets_of(&analysis, &options.redaction));
+    let mut secrets =
+        options.redaction.is_asked_for().then(|| secrets_of(std::slice::from_ref(&analysis), &options.redaction));
     if let Some(secrets) = &mut secrets {
         all = secrets.redact_all(&all).context("the runbook can't be redacted")?;
     }

@@ -2,6 +2,7 @@
 
 use std::io::{self, IsTerminal, Write};
 
+use anyhow::{Context, Result};
 use clap::{Args, ValueEnum};
 
 use crate::document::printable::printable;
@@ -69,6 +70,14 @@ fn write_lines(message: &str, start: &str) {
     for line in message.lines() {
         let _ = writeln!(out, "{start}{}", printable(line.as_bytes()));
     }
+}
+
+/// Asks at the terminal; anything but yes is no.
+pub fn agrees(question: &str) -> Result<bool> {
+    write!(io::stderr().lock(), "\n{question} [y/N] ")?;
+    let mut answer = String::new();
+    io::stdin().read_line(&mut answer).context("cannot read the answer")?;
+    Ok(["y", "yes"].contains(&answer.trim().to_lowercase().as_str()))
 }
 
 /// The exit status of an outcome.

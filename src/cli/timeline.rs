@@ -38,7 +38,7 @@ pub fn run(options: &Timeline) -> Result<u8> {
     if let Some(unknown) = options.kind.iter().find(|kind| RowKind::named(kind).is_none()) {
         bail!("there are no rows of kind '{unknown}'; the kinds are {}", RowKind::WORDS.join(", "));
     }
-    let analysis = options.judging.analysis_with(track::FOR_TIMELINE, |logs, _| logs.or_pipe())?;
+    let analysis = options.judging.analysis_with(track::FOR_TIMELINE, |logs, session| logs.or_own(session))?;
     let mut story = build(&analysis.reading.logs, &analysis.document, &options.only);
     story.keep(|row| options.kind.is_empty() || options.kind.iter().any(|kind| kind == row.kind.as_str()));
     let mut links = 0;

@@ -5,12 +5,12 @@ use std::io::{self, IsTerminal, Write};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use chrono::{DateTime, Local, Utc};
 use clap::Args;
 
 use super::logs::Judging;
-use super::options::{Failing, Printing, named_file};
+use super::options::{Extent, Failing, Printing, named_file};
 use super::terminal::{self, EXIT_TROUBLE};
 use crate::document::moment::Moment;
 use crate::engine::cluster::log::Log;
@@ -37,6 +37,8 @@ pub struct Verify {
     pub failing: Failing,
     #[command(flatten)]
     pub printing: Printing,
+    #[command(flatten)]
+    pub extent: Extent,
     /// Don't ask before looking, for scripts.
     #[arg(short, long)]
     pub yes: bool,
@@ -85,7 +87,7 @@ pub fn run(options: &Verify) -> Result<u8> {
         return Ok(EXIT_TROUBLE);
     }
     io::stderr().lock().write_all(&shown)?;
-    if something && !options.yes && !agreed()? {
+    if something && !options.yes && !terminal::agrees("Look at all of this?")? {
         terminal::complain("nothing was looked at");
         return Ok(EXIT_TROUBLE);
     }
@@ -96,7 +98,7 @@ pub fn run(options: &Verify) -> Result<u8> {
         one.answer = Some(examine(&world, seen, one, how, commands));
     }
     judge(&mut analysis.document);
-    options.printing.print(&analysis.document, io::stdout().lock())?;
+    options.printing.print(&analysis.document, options.extent)?;
     Ok(options.failing.status(&analysis.document))
 }
 
@@ -122,13 +124,6 @@ fn instant(moment: Moment) -> Option<DateTime<Utc>> {
 
 fn may_ask() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
-}
-
-fn agreed() -> Result<bool> {
-    write!(io::stderr().lock(), "\nLook at all of this? [y/N] ")?;
-    let mut answer = String::new();
-    io::stdin().read_line(&mut answer).context("cannot read the answer")?;
-    Ok(["y", "yes"].contains(&answer.trim().to_lowercase().as_str()))
 }
 
 fn maybe_named_file(text: &str) -> Result<(Option<String>, PathBuf), String> {

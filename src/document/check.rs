@@ -21,15 +21,25 @@ pub struct Verify {
     pub refutes: String,
     /// Arguments that the logs could not fill; they stand in `run` as `'<name>'`.
     pub missing: Vec<String>,
-    /// The command that prints missing arguments from the option files, where they stand there.
+    /// The command that prints missing arguments.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub told_by: String,
-    /// What came out, after `galera-rca verify`.
+    /// The same for further nodes of `on`, where their paths or names are others.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub others: Vec<OnNode>,
+    /// What came out: at once of a search in a log that was given, else after `galera-rca verify`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub answer: Option<Answer>,
     /// Only known where the document is made.
     #[serde(skip)]
     pub expected: Expected,
+}
+
+/// A command for one node.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct OnNode {
+    pub on: String,
+    pub run: String,
 }
 
 words! {
@@ -70,6 +80,8 @@ pub enum Says {
     Refuted,
     /// It was looked at, and a person has to judge.
     Unclear,
+    /// The logs that were given were searched, and a person has to judge.
+    Found,
     /// It was not looked at.
     NotRun,
 }
@@ -81,6 +93,7 @@ impl Says {
             Self::Confirmed => "confirmed",
             Self::Refuted => "refuted",
             Self::Unclear => "unclear",
+            Self::Found => "found",
             Self::NotRun => "not looked at",
         }
     }
@@ -89,6 +102,14 @@ impl Says {
 /// Where to look, for what, and what confirms or refutes.
 #[derive(Clone, Debug, Default)]
 pub struct Expected {
+    /// The command as it runs beside the server, and what it lacks there.
+    pub run: String,
+    pub missing: Vec<String>,
+    /// It only reads the node's log.
+    pub reads_log: bool,
+    /// The logs that were given of the place, and whether it has no others.
+    pub logs: Vec<usize>,
+    pub are_all_logs: bool,
     pub place: RunOn,
     /// The nodes that the place stands for; none where the logs don't tell, or where it is every node.
     pub nodes: Vec<String>,

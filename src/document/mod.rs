@@ -2,7 +2,9 @@
 
 pub mod check;
 pub mod moment;
+pub mod now;
 pub mod printable;
+pub mod stall;
 pub mod standing;
 pub mod story;
 
@@ -13,11 +15,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::document::moment::Moment;
+use crate::document::now::NodeNow;
 use crate::document::story::Story;
 use crate::log::parse::head::Level;
 use crate::log::parse::version::Version;
 use crate::log::parse::vocabulary::Ending;
-use crate::rules::schema::{Risk, Role, RunOn, Severity};
+use crate::rules::command::platform::Platform;
+use crate::rules::schema::{Risk, Role, RunOn, SettledBy, Severity};
 pub use check::{Answer, CommandKind, Says, Verify};
 
 /// The name of this contract, the first field of every document.
@@ -31,10 +35,20 @@ pub struct Document {
     pub inputs: Vec<Input>,
     pub cluster: Cluster,
     pub verdict: Verdict,
-    /// Worst and most certain first.
+    /// There was a failure, and it is over: the verdict is `warning`.
+    #[serde(default)]
+    pub recovered: bool,
+    /// The last proven state of each node, in order of names.
+    #[serde(default)]
+    pub now: Vec<NodeNow>,
+    /// The first one is the headline: the cause of the newest incident that is still open. Older ones and those that are
+    /// over follow.
     pub diagnoses: Vec<Diagnosis>,
     /// Messages at ERROR or Warning that no rule explains, grouped by shape.
     pub unexplained: Vec<Unexplained>,
+    /// What mends the option files that were given.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub corrections: Vec<Corrections>,
     /// What was not given but would decide.
     pub missing_evidence: Vec<MissingEvidence>,
     /// Harmless lines that were recognised, with their counts.
@@ -43,12 +57,35 @@ pub struct Document {
     pub incidents: Vec<Incident>,
     /// Lifetimes, views, transfers and votes, joined from all logs.
     pub story: Story,
+    /// Which node may start the cluster anew; only where state files lay beside the logs, in a folder or an archive.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bootstrap: Option<Bootstrap>,
     /// Diagnoses that were found and are not shown, since they are milder than asked for.
     #[serde(default, skip_serializing_if = "is_none")]
     pub hidden: usize,
     /// Only known where the document is made.
     #[serde(skip)]
     pub grounds: Grounds,
+}
+
+/// The answer of `galera-rca bootstrap` in short.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Bootstrap {
+    /// The node that has the whole history; missing while there is any doubt.
+    pub node: Option<String>,
+    /// Its proof, or the doubts.
+    pub reasons: Vec<String>,
+}
+
+impl Bootstrap {
+    /// For people.
+    pub fn sentence(&self) -> String {
+        let why = self.reasons.first().map_or("", String::as_str);
+        match &self.node {
+            Some(node) => format!("Bootstrap {node}: {why}. `galera-rca bootstrap` has the steps."),
+            None => format!("Bootstrap no node: {why}. `galera-rca bootstrap` tells what lacks."),
+        }
+    }
 }
 
 /// The tool that made the document.
@@ -74,21 +111,28 @@ pub struct Grounds {
     pub readable: bool,
     /// Something that was given could not be read, or only in part.
     pub in_part: bool,
-    /// A log ends while its node starts or joins, or its lines stand in no order that can be judged.
-    pub unsettled: bool,
+    /// Of a running node too little was seen to call it well.
+    pub undecided: bool,
+    /// The end of the time asked for: what became of a node after it is told, and not judged.
+    pub until: Option<NaiveDateTime>,
     /// The worst of what stands and is not shown.
     pub hidden: Option<Severity>,
+    /// The same of what is over.
+    pub hidden_over: Option<Severity>,
 }
 
-/// The whole in one word.
+/// How it is now, in one word.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Verdict {
     /// Database logs were read, and nothing stands against the cluster.
     Healthy,
+    /// Something needs a look, or a failure is over.
     Warning,
+    /// Something is broken.
     Failure,
-    /// No database log could be read, or none has a line in the time asked for.
+    /// Nothing was found, and nothing proves health: a log stops without a sign that its server lives, could not be read,
+    /// or has no line in the time asked for.
     Unknown,
 }
 
@@ -112,6 +156,9 @@ pub struct Input {
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Cluster {
     pub name: Option<String>,
+    /// What an export calls it: the value of `--cluster-by`, or a name space.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub label: Option<String>,
     /// The logs end with servers of different series, or with different providers.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub mixed: bool,
@@ -158,7 +205,7 @@ pub struct Node {
 /// One root cause, with everything that follows from it.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Diagnosis {
-    /// 1 is the worst and most certain.
+    /// 1 is the headline.
     pub rank: usize,
     pub rule: String,
     pub title: String,
@@ -166,10 +213,16 @@ pub struct Diagnosis {
     pub severity: Severity,
     /// 0 to 1.
     pub confidence: f64,
-    /// The node at fault; the observer where the logs don't tell.
+    /// The node at fault, or several with commas between them; the observer where the logs don't tell.
     pub node: String,
     /// False where `node` is only the node that noticed the fault of a peer the logs don't name.
     pub node_known: bool,
+    /// The connection or statement that causes a stall.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub connection: Option<stall::Connection>,
+    /// Only where it comes from the snapshots of running nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stall: Option<stall::Stall>,
     pub observed_by: Vec<String>,
     pub first_seen: Option<Moment>,
     pub last_seen: Option<Moment>,
@@ -180,10 +233,13 @@ pub struct Diagnosis {
     pub evidence: Vec<Evidence>,
     pub explains: Vec<Explained>,
     pub alternatives: Vec<Alternative>,
+    /// Alternatives that the logs decide, those that hold first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub settled: Vec<Settled>,
     pub verify: Vec<Verify>,
     pub remedy: Vec<Remedy>,
     pub references: Vec<String>,
-    /// Since when the node is synced again, where that was after the last line of the fault and of what it explains.
+    /// It is over: since then all nodes that it struck have been in service again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub in_service_since: Option<Moment>,
     /// What the checks say as a whole, after `galera-rca verify`.
@@ -192,19 +248,25 @@ pub struct Diagnosis {
     /// Only known where the document is made.
     #[serde(skip)]
     pub role: Option<Role>,
+    /// Where the node at fault runs.
+    #[serde(skip)]
+    pub platform: Platform,
     /// When it was first seen, in the time of the cluster: `first_seen` is as its log has it, whose clock may be wrong.
     #[serde(skip)]
     pub began: Option<NaiveDateTime>,
-    /// The node came back after it, hours before its log ends, whatever has happened since.
+    /// From when to when it happened last, in the time of the cluster.
     #[serde(skip)]
-    pub long_over: bool,
+    pub latest: Option<(NaiveDateTime, NaiveDateTime)>,
+    /// It only says that something before it failed.
+    #[serde(skip)]
+    pub follows_error: bool,
 }
 
 impl Diagnosis {
     /// Says that the node is in service again.
     pub fn recovery(&self) -> Option<String> {
         let since = self.in_service_since?.short();
-        Some(format!("{} has been synced again since {since}, so this may be over.", self.node))
+        Some(format!("The fault is over: in service again since {since}."))
     }
 }
 
@@ -237,6 +299,12 @@ pub struct Evidence {
     /// Control characters are written as escapes.
     pub text: String,
     pub role: EvidenceRole,
+    /// What the line proves by its place and not by its words: `last line before the silence`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub note: String,
+    /// The words that decide, to be looked for in `text` and never shown by themselves: they are not redacted.
+    #[serde(skip)]
+    pub deciding: String,
 }
 
 /// What a line says to the diagnosis.
@@ -258,12 +326,39 @@ pub struct Explained {
 }
 
 /// Another cause that is still possible.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Alternative {
     pub cause: String,
     /// The one command that tells it apart; may be empty.
     pub check: String,
     pub on: String,
+    /// The command that prints what `check` lacks.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub told_by: String,
+    /// What the command finds, where it searches a log that was given.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub answer: Option<Answer>,
+    /// Only known where the document is made.
+    #[serde(skip)]
+    pub expected: check::Expected,
+    #[serde(skip)]
+    pub settled_by: Option<SettledBy>,
+}
+
+/// Another cause that the logs prove or rule out.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Settled {
+    pub cause: String,
+    pub holds: bool,
+    /// The place of the line that proves it, or what rules it out.
+    pub why: String,
+}
+
+impl Settled {
+    /// For people.
+    pub fn sentence(&self) -> String {
+        format!("{} ({}): {}", if self.holds { "Shown" } else { "Ruled out" }, self.why, self.cause)
+    }
 }
 
 /// One step of the way out.
@@ -288,6 +383,61 @@ pub struct Unexplained {
     pub line: u64,
     pub time: Option<Moment>,
     pub text: String,
+    /// What it may be about, by its words alone; the likeliest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub most_likely: Vec<Guess>,
+}
+
+/// A rule that an unknown wording is like. It is no diagnosis, and changes no verdict.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Guess {
+    pub rule: String,
+    pub title: String,
+    pub category: String,
+    /// 0.3 at most.
+    pub confidence: f64,
+}
+
+impl Unexplained {
+    /// The likeliest guess, marked as one.
+    pub fn guessed(&self) -> Option<String> {
+        let Guess { rule, title, confidence, .. } = self.most_likely.first()?;
+        Some(format!("unknown wording, most likely: {title} ({:.0} %; galera-rca explain {rule})", confidence * 100.0))
+    }
+}
+
+/// All corrections of the option files of one node.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Corrections {
+    pub node: String,
+    /// The lines of a unified diff, for `patch -p0`.
+    pub diff: Vec<String>,
+    /// Options whose value in the diff is an example, or has not counted so far.
+    pub examples: Vec<String>,
+    /// Ids of the practices that the diff leaves violated: a person must choose values, or change all nodes.
+    pub undecided: Vec<String>,
+}
+
+impl Corrections {
+    /// Does the diff bring this line to paste?
+    pub fn has(&self, paste: &str) -> bool {
+        self.diff.iter().any(|line| line.strip_prefix('+') == Some(paste))
+    }
+
+    /// The command that applies it.
+    pub fn command(&self) -> String {
+        let from_root = if self.diff.iter().any(|line| line.starts_with("--- /")) { " -d/" } else { "" };
+        format!("galera-rca check --diff … | patch -b{from_root} -p0")
+    }
+
+    /// What to know before the diff is applied.
+    pub fn cautions(&self) -> impl Iterator<Item = String> {
+        let all =
+            [("Make sure of the value of", &self.examples), ("Not in it, since you must decide:", &self.undecided)];
+        all.into_iter()
+            .filter(|(_, names)| !names.is_empty())
+            .map(|(words, names)| format!("{words} {}.", names.join(", ")))
+    }
 }
 
 /// Something to ask for.
@@ -314,12 +464,16 @@ impl Document {
             inputs: Vec::new(),
             cluster: Cluster::default(),
             verdict: Verdict::Unknown,
+            recovered: false,
+            now: Vec::new(),
             diagnoses: Vec::new(),
             unexplained: Vec::new(),
+            corrections: Vec::new(),
             missing_evidence: Vec::new(),
             benign: Vec::new(),
             incidents: Vec::new(),
             story: Story::default(),
+            bootstrap: None,
             hidden: 0,
             grounds: Grounds::default(),
         }
@@ -330,6 +484,19 @@ impl Document {
         let is_elsewhere = |time: Moment| time.offset().is_some_and(|east| east != 0);
         let elsewhere = self.inputs.iter().any(|input| input.first_time.is_some_and(is_elsewhere));
         if elsewhere { " (in UTC)" } else { "" }
+    }
+
+    /// When the last log ends.
+    pub fn ends(&self) -> Option<Moment> {
+        self.inputs.iter().filter_map(|input| input.last_time).max_by_key(|time| time.instant())
+    }
+
+    /// Gives a redacted copy the marks of its proof back.
+    pub fn mark_like(&mut self, original: &Self) {
+        let lines = self.diagnoses.iter_mut().flat_map(|one| &mut one.evidence);
+        for (line, original) in lines.zip(original.diagnoses.iter().flat_map(|one| &one.evidence)) {
+            line.deciding.clone_from(&original.deciding);
+        }
     }
 
     /// What the notes say where there is no verdict.

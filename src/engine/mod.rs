@@ -8,6 +8,7 @@ pub mod diagnose;
 pub mod follow;
 pub mod scan;
 pub mod session;
+pub mod stall;
 #[cfg(feature = "program")]
 pub mod trial;
 pub mod verify;

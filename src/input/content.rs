@@ -41,6 +41,7 @@ pub(super) enum Oddity {
 
 const ERROR_LOG: &str = "give the error log (SHOW VARIABLES LIKE 'log_error')";
 const UNPACK: &str = "unpack it first";
+const AS_FILE: &str = "an archive is read as a file of its own: galera-rca FILE";
 const ZEROS: &str = "give an undamaged copy, or cut the zero bytes: tr -d '\\000' < FILE > node.log";
 
 /// Place, bytes, name and advice for what is found beside logs or mistaken for one.
@@ -49,8 +50,8 @@ const MAGIC: &[(usize, &[u8], &str, &str)] = &[
     (0, b"\x28\xb5\x2f\xfd", "zstd data inside compressed data", UNPACK),
     (0, b"\xfd7zXZ\0", "xz data inside compressed data", UNPACK),
     (4, b"1AY&SY", "bzip2 data, which is not supported", "unpack it first: bunzip2 -k FILE"),
-    (0, b"PK\x03\x04", "a zip archive", "unpack it first: unzip FILE"),
-    (257, b"ustar", "a tar archive", "unpack it first: tar -xf FILE"),
+    (0, b"PK\x03\x04", "a zip archive", AS_FILE),
+    (257, b"ustar", "a tar archive", AS_FILE),
     (0, b"7z\xbc\xaf\x27\x1c", "a 7-Zip archive", UNPACK),
     (0, b"Rar!\x1a\x07", "a RAR archive", UNPACK),
     (0, b"\x04\x22\x4d\x18", "lz4 data, which is not supported", "unpack it first: lz4 -d FILE"),
@@ -88,6 +89,14 @@ pub(super) fn oddity(head: &[u8]) -> Option<Oddity> {
         return Some(Oddity::WideText { encoding });
     }
     if text_with_holes(head) { None } else { Some(zero_bytes(head)) }
+}
+
+/// Whether the low byte stands first, if this is UTF-16.
+pub(super) fn utf16(head: &[u8]) -> Option<bool> {
+    match oddity(head)? {
+        Oddity::WideText { encoding } => Some(encoding.strip_prefix("UTF-16")? == "LE"),
+        Oddity::Binary { .. } => None,
+    }
 }
 
 fn byte_order_mark(head: &[u8]) -> Option<&'static str> {

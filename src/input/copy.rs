@@ -126,7 +126,7 @@ enum Ends {
 impl Ends {
     fn of(path: &Path) -> io::Result<Self> {
         let opened = open(path).map_err(io::Error::other)?;
-        if opened.content != Content::Plain {
+        if opened.content != Content::Plain || opened.bytes_on_disk.is_none() {
             return Ok(Self::Compressed { reader: opened.reader, length: 0, end: Vec::new() });
         }
         let file = File::open(path)?;

@@ -24,7 +24,7 @@ const MEMORY: u64 = 256 * 1024 * 1024;
 /// The largest window of zstd, as a power of two: `zstd --ultra --long=31`.
 const LARGEST_WINDOW: u32 = 31;
 
-type Stream = Box<dyn Read + Send>;
+pub(super) type Stream = Box<dyn Read + Send>;
 
 /// Why a compressed stream ended before its end mark. Travels inside an [`io::Error`].
 #[derive(Debug)]

@@ -1,15 +1,16 @@
-//! Arguments to logs: folders are searched, rotated siblings put together, doubles left out.
+//! Arguments to logs: folders and archives are searched, rotated siblings put together, doubles left out.
 //!
 //! What a time stamp looks like only the function passed in knows.
 
 use std::path::PathBuf;
 
+use super::home::{self, Home};
 use super::problem::InputProblem;
 use super::search::Search;
 use super::stem::{self, LogSource};
 use super::{copy, sibling};
 
-/// Finds the logs behind the arguments: files, folders or `-`; `named` are pairs of a node name
+/// Finds the logs behind the arguments: files, folders, archives or `-`; `named` are pairs of a node name
 /// and a file or folder.
 ///
 /// `first_stamp` returns the first time stamp in the given bytes, in a unit that only needs to
@@ -24,19 +25,40 @@ pub fn discover(
     named: &[(String, PathBuf)],
     first_stamp: impl Fn(&[u8]) -> Option<i64>,
 ) -> (Vec<LogSource>, Vec<InputProblem>) {
-    let mut search = Search::default();
+    let Survey { sources, problems, .. } = survey(arguments, named, &first_stamp);
+    (sources, problems)
+}
+
+/// All that is behind the arguments.
+#[derive(Debug)]
+pub struct Survey {
+    pub sources: Vec<LogSource>,
+    /// What folders and archives hold, by node.
+    pub homes: Vec<Home>,
+    pub problems: Vec<InputProblem>,
+}
+
+/// As [`discover`], with the files that lie beside the logs.
+pub fn survey(
+    arguments: &[PathBuf],
+    named: &[(String, PathBuf)],
+    first_stamp: &dyn Fn(&[u8]) -> Option<i64>,
+) -> Survey {
+    let mut search = Search::new(first_stamp);
     for path in arguments {
         search.gather(path, None);
     }
     for (node, path) in named {
         search.gather(path, Some(node));
     }
-    let (files, mut problems) = search.look(&first_stamp);
+    let (files, entries, mut problems) = search.look();
     let files = copy::leave_out(files, &mut problems);
     let families = sibling::families(files, &mut problems);
+    problems.retain(|problem| !home::is_usual_copy(problem, &entries));
     problems.sort();
     problems.dedup();
-    (stem::name_all(families), problems)
+    let (sources, homes) = home::settle(stem::name_all(families), &entries);
+    Survey { sources: stem::in_order(sources), homes, problems }
 }
 
 #[cfg(test)]

@@ -1,6 +1,5 @@
 //! Second looks at a file that was analysed: some of its lines, and its checksum.
 
-use std::fs::File;
 use std::io::{self, Read};
 use std::ops::RangeInclusive;
 use std::path::Path;
@@ -59,7 +58,7 @@ pub fn lines_of(path: &Path, wanted: &[RangeInclusive<u64>], longest: usize) -> 
 /// # Errors
 /// The file can't be read.
 pub fn checksum(path: &Path) -> io::Result<Checksum> {
-    checksum_of(&mut File::open(path)?)
+    checksum_of(&mut super::archive::stored(path)?)
 }
 
 /// The checksum of what is left to read.

@@ -1,4 +1,4 @@
-//! A folder to the files in it that may be logs, one level of subfolders deep.
+//! A folder to the files in it at any depth.
 //!
 //! It goes by names and by what lies beside them; it opens no file and does not know what is in
 //! one. Data folders of a server are never entered: they hold thousands of files and no log.
@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use super::likeness::{Likeness, likeness};
 use super::problem::InputProblem;
+use crate::node::layout::is_entered;
 
 /// Files that only the top of a data directory has. All its subfolders are databases.
 const DATA_DIRECTORY: &[&str] = &["ibdata1", "ib_logfile0", "aria_log_control", "mysql.ibd", "#innodb_redo", "undo001"];
@@ -20,61 +21,53 @@ const TABLE_FILES: &[&str] = &["ibd", "frm", "myd", "myi", "mai", "mad", "csm", 
 /// What a folder holds.
 #[derive(Debug, Default)]
 pub(super) struct Listing {
-    /// Files that are logs by name or may be, sorted by path.
-    pub(super) files: Vec<(PathBuf, Likeness)>,
-    /// Files left out: other names, special files, dangling links.
+    /// Regular files, sorted by path.
+    pub(super) files: Vec<PathBuf>,
+    /// Files left out: special files, dangling links.
     pub(super) skipped_files: u64,
-    /// Folders left out: databases, hidden ones, and those too deep.
+    /// Folders left out: databases, hidden ones, links.
     pub(super) skipped_folders: u64,
-    /// Subfolders that could not be listed.
+    /// Folders that could not be listed.
     pub(super) problems: Vec<InputProblem>,
 }
 
-/// Lists `folder` and its direct subfolders.
-///
-/// # Errors
-/// When `folder` itself cannot be listed.
-pub(super) fn list(folder: &Path) -> io::Result<Listing> {
-    let entries = entries(folder)?;
+/// Lists `top` and all below it.
+pub(super) fn list(top: &Path) -> Listing {
     let mut listing = Listing::default();
-    let mut entered = BTreeSet::new();
-    entered.extend(fs::canonicalize(folder));
-    let is_data = has_name(&entries, DATA_DIRECTORY);
-    for subfolder in add_files(entries, &mut listing) {
-        let again = fs::canonicalize(&subfolder).is_ok_and(|real| !entered.insert(real));
-        if is_data || again || is_hidden(&subfolder) {
-            listing.skipped_folders += 1;
-        } else {
-            add_subfolder(&subfolder, &mut listing);
+    let mut entered = BTreeSet::from_iter(fs::canonicalize(top));
+    let mut folders = vec![top.to_path_buf()];
+    while let Some(folder) = folders.pop() {
+        match entries(&folder) {
+            Err(error) => listing.problems.push(InputProblem::from_io(&folder, &error)),
+            Ok(entries) if folder != top && is_database(&entries) => listing.skipped_folders += 1,
+            Ok(entries) => {
+                let is_data = has_name(&entries, DATA_DIRECTORY);
+                for inner in add_files(entries, &mut listing) {
+                    // People link the folders of their nodes. A link further down is one of the machine that was copied.
+                    let is_wanted =
+                        !is_data && is_entered(&name_in(top, &inner)) && (folder == top || !inner.is_symlink());
+                    if is_wanted && fs::canonicalize(&inner).is_ok_and(|real| entered.insert(real)) {
+                        folders.push(inner);
+                    } else {
+                        listing.skipped_folders += 1;
+                    }
+                }
+            }
         }
     }
     listing.files.sort();
-    Ok(listing)
-}
-
-fn add_subfolder(folder: &Path, listing: &mut Listing) {
-    match entries(folder) {
-        Err(error) => listing.problems.push(InputProblem::from_io(folder, &error)),
-        Ok(entries) if is_database(&entries) => listing.skipped_folders += 1,
-        Ok(entries) => {
-            let deeper = add_files(entries, listing);
-            listing.skipped_folders += deeper.len() as u64;
-        }
-    }
+    listing
 }
 
 /// Sorts the entries into files to look at and files to skip, and returns the folders.
 fn add_files(entries: Vec<PathBuf>, listing: &mut Listing) -> Vec<PathBuf> {
     let mut folders = Vec::new();
     for path in entries {
+        // All files of /proc and /sys say that they are empty, and reading some of them never ends.
+        let is_worth = |length| length > 0 || likeness(&file_name(&path)) == Likeness::Log;
         match fs::metadata(&path) {
             Ok(metadata) if metadata.is_dir() => folders.push(path),
-            Ok(metadata) if metadata.is_file() => match likeness(&file_name(&path)) {
-                Likeness::Never => listing.skipped_files += 1,
-                // All files of /proc and /sys say so, and reading some of them never ends.
-                Likeness::Unknown if metadata.len() == 0 => listing.skipped_files += 1,
-                likely => listing.files.push((path, likely)),
-            },
+            Ok(metadata) if metadata.is_file() && is_worth(metadata.len()) => listing.files.push(path),
             _ => listing.skipped_files += 1,
         }
     }
@@ -100,8 +93,9 @@ fn has_name(entries: &[PathBuf], names: &[&str]) -> bool {
     entries.iter().any(|path| names.contains(&file_name(path).as_str()))
 }
 
-fn is_hidden(path: &Path) -> bool {
-    file_name(path).starts_with('.')
+/// The path of a file from the top of its folder or archive.
+pub(super) fn name_in(top: &Path, path: &Path) -> String {
+    path.strip_prefix(top).unwrap_or(path).to_string_lossy().into_owned()
 }
 
 /// The last part of a path as text, empty if there is none.

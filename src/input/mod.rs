@@ -6,20 +6,21 @@
 //! This is the only place of the program that opens log files. Logs that are still written to are
 //! followed by [`tail`].
 //!
-//! What it does not know: it parses no line, knows no time stamp format (the caller passes in a
-//! function that finds one), reads no clock, prints nothing and, but for what is followed, holds no
-//! state between calls.
-//! Whether a text file is a database log at all is decided by the engine.
+//! What it does not know: it parses no line (what a file in a folder or an archive is, `node::layout` says), reads no
+//! clock, prints nothing and, but for what is followed and the places of entries in archives, holds no state between calls.
 #![forbid(unsafe_code)]
 
+mod archive;
 mod backwards;
 mod chunk;
+mod collection;
 mod content;
 mod copy;
 mod decoder;
 mod discover;
 mod excerpt;
 mod folder;
+mod home;
 mod likeness;
 mod name;
 mod open;
@@ -30,13 +31,16 @@ mod search;
 mod sibling;
 mod stem;
 pub mod tail;
+mod wide;
 
+pub use archive::{is_archive, is_entry, place};
 pub use backwards::{LineStart, last_line_with};
 pub use chunk::{Chunk, ChunkReader, CutLine, Limits};
 pub use content::Content;
-pub use discover::discover;
+pub use discover::{Survey, discover, survey};
 pub use excerpt::{Checksum, NumberedLine, checksum, checksum_of, lines_of};
+pub use home::Home;
 pub use name::rotation;
-pub use open::{Opened, is_once_only, open, open_file};
+pub use open::{Opened, is_once_only, open, open_file, small_file};
 pub use problem::{InputProblem, STDIN, SourceError};
-pub use stem::LogSource;
+pub use stem::{LogSource, Strand};

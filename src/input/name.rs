@@ -12,7 +12,8 @@ const COMPRESSED: &[&str] = &[".gz", ".zst", ".zstd", ".xz", ".bz2", ".lz4"];
 const LOG_ENDINGS: &[&str] = &[".log", ".err", ".txt", ".out", ".json"];
 
 /// Names that say what a log is but not whose.
-const GENERIC: &[&str] = &["error", "mysqld", "mariadbd", "mariadb", "mysql", "syslog", "messages", "err", "galera"];
+const GENERIC: &[&str] =
+    &["error", "mysqld", "mariadbd", "mariadb", "mysql", "syslog", "messages", "err", "galera", "current"];
 
 /// Folder names that say as little.
 const GENERIC_FOLDERS: &[&str] = &["log", "logs", "var", "lib", "tmp", "data", "datadir", "opt", "srv", "home", "root"];
@@ -49,6 +50,9 @@ impl LogName {
     /// A number counts only behind the name of a log: `192.168.1.11` is no rotation.
     pub(super) fn parse(file_name: &str) -> Self {
         let mut base = without_compression(file_name);
+        if let Some(base) = after_previous(base) {
+            return Self { base, number: 1, date: None };
+        }
         let (mut number, mut date) = (0, None);
         loop {
             if let Some((rest, digits)) = split_date(base).filter(|_| date.is_none()) {
@@ -98,6 +102,14 @@ impl LogName {
         let known = BACKUP_TOOLS.contains(&tool) && BACKUP_PHASES.contains(&phase);
         known.then(|| (node, &stem[stem.len() - tool.len() - 1 - phase.len()..]))
     }
+}
+
+/// What a container printed before its last start is the older part of its log: `previous.log` of `current.log`, and
+/// `db-previous.log` of `db.log`.
+fn after_previous(name: &str) -> Option<String> {
+    let (stem, ending) = split_log_ending(name)?;
+    let rest = stem.strip_suffix("previous")?;
+    Some(format!("{}{ending}", if rest.is_empty() { "current" } else { rest.strip_suffix(['-', '_', '.'])? }))
 }
 
 /// The name before compression: `error.log.1` of `error.log.1.gz`.

@@ -8,8 +8,10 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use super::content::{self, Content, Oddity};
-use super::decoder;
 use super::problem::{InputProblem, STDIN, SourceError};
+use super::wide::Narrowed;
+use super::{archive, decoder};
+use crate::node::kind::LONGEST;
 
 /// Bytes looked at to tell text from everything else.
 const HEAD: usize = 8 * 1024;
@@ -21,23 +23,58 @@ pub struct Opened {
     pub reader: Box<dyn Read + Send>,
     /// How the bytes were stored.
     pub content: Content,
+    /// They were stored as UTF-16.
+    pub is_wide: bool,
     /// Size in bytes as stored, for progress; `None` for pipes and standard input.
     pub bytes_on_disk: Option<u64>,
 }
 
-/// Opens a file, a named pipe or, for `-`, standard input, compressed or not.
+/// Opens a file, an entry of an archive, a named pipe or, for `-`, standard input, compressed or not.
 ///
 /// # Errors
 /// One [`InputProblem`] with `path` in it: not found, permission denied, a special file, empty,
-/// binary, UTF-16, unreadable, or compressed data without one good byte.
+/// binary, UTF-32, unreadable, or compressed data without one good byte.
 pub fn open(path: &Path) -> Result<Opened, SourceError> {
     if path == Path::new(STDIN) {
         return open_stream(Box::new(io::stdin()), path, None);
     }
+    if let Some(most) = archive::most_text(path) {
+        let stored = archive::stored(path).map_err(|error| InputProblem::from_io(path, &error))?;
+        let mut opened = open_stream(stored, path, None)?;
+        if opened.content != Content::Plain {
+            opened.reader = decoder::held_to(opened.reader, most);
+        }
+        return Ok(opened);
+    }
     open_file(File::open(path).map_err(|error| InputProblem::from_io(path, &error))?, path)
 }
 
-/// The same for a file that is open already, from where it stands; `path` is only for the messages.
+/// The plain bytes of what is no log, up to the [`LONGEST`] of such.
+///
+/// # Errors
+/// As [`open`], or it can't be read so far.
+pub fn small_file(path: &Path) -> Result<Vec<u8>, SourceError> {
+    unpadded(open(path)?.reader).map_err(|error| InputProblem::from_io(path, &error))
+}
+
+/// One byte more than [`LONGEST`] at most. A client's boxes are mostly blanks, which do not count: half a minute of
+/// pt-stalk has 4 MB of them.
+fn unpadded(reader: impl Read) -> std::io::Result<Vec<u8>> {
+    let (mut reader, mut bytes) = (reader.take(16 * LONGEST as u64), Vec::new());
+    loop {
+        let room = (LONGEST + 1 - bytes.len()) as u64;
+        let mut piece = Vec::new();
+        if reader.by_ref().take(room).read_to_end(&mut piece)? == 0 {
+            return Ok(bytes);
+        }
+        if [&bytes, &piece].iter().any(|start| start.starts_with(b"+---")) {
+            piece.dedup_by(|next, last| (*next, *last) == (b' ', b' '));
+        }
+        bytes.extend(piece);
+    }
+}
+
+/// As [`open`], for a file that is open already, from where it stands; `path` is only for the messages.
 ///
 /// # Errors
 /// As [`open`].
@@ -51,7 +88,11 @@ pub fn open_file(file: File, path: &Path) -> Result<Opened, SourceError> {
 }
 
 /// The same for a stream that is open already; `path` is only for the messages.
-fn open_stream(mut raw: Box<dyn Read + Send>, path: &Path, bytes_on_disk: Option<u64>) -> Result<Opened, SourceError> {
+pub(super) fn open_stream(
+    mut raw: Box<dyn Read + Send>,
+    path: &Path,
+    bytes_on_disk: Option<u64>,
+) -> Result<Opened, SourceError> {
     let head = Head::read(&mut raw);
     let content = Content::of(&head.bytes);
     let (head, rest) = if content == Content::Plain {
@@ -60,6 +101,14 @@ fn open_stream(mut raw: Box<dyn Read + Send>, path: &Path, bytes_on_disk: Option
         let joined = Box::new(Joined { head, at: 0, rest: raw });
         let mut plain = decoder::decode(content, joined).map_err(|error| InputProblem::from_io(path, &error))?;
         (Head::read(&mut plain), plain)
+    };
+    let wide = content::utf16(&head.bytes);
+    let (head, rest) = match wide {
+        None => (head, rest),
+        Some(is_low_first) => {
+            let mut narrow: Box<dyn Read + Send> = Box::new(Narrowed::new(Joined { head, at: 0, rest }, is_low_first));
+            (Head::read(&mut narrow), narrow)
+        }
     };
     if head.bytes.is_empty() {
         return Err(match &head.failure {
@@ -70,13 +119,27 @@ fn open_stream(mut raw: Box<dyn Read + Send>, path: &Path, bytes_on_disk: Option
     if let Some(oddity) = content::oddity(&head.bytes) {
         return Err(refused(path.to_path_buf(), oddity));
     }
-    Ok(Opened { reader: Box::new(Joined { head, at: 0, rest }), content, bytes_on_disk })
+    Ok(Opened { reader: Box::new(Joined { head, at: 0, rest }), content, is_wide: wide.is_some(), bytes_on_disk })
+}
+
+/// The plain bytes of a stream that is still written, so that only what comes at once can be looked at.
+pub(super) fn open_live(mut raw: Box<dyn Read + Send>) -> io::Result<Box<dyn Read + Send>> {
+    let mut first = vec![0; HEAD];
+    let count = raw.read(&mut first)?;
+    first.truncate(count);
+    let (content, wide) = (Content::of(&first), content::utf16(&first));
+    let whole = Box::new(io::Cursor::new(first).chain(raw));
+    match (content, wide) {
+        (Content::Plain, None) => Ok(whole),
+        (Content::Plain, Some(is_low_first)) => Ok(Box::new(Narrowed::new(whole, is_low_first))),
+        _ => decoder::decode(content, whole),
+    }
 }
 
 fn refused(path: PathBuf, oddity: Oddity) -> InputProblem {
     match oddity {
         Oddity::Binary { what, advice } => InputProblem::Binary { path, what, advice },
-        Oddity::WideText { encoding } => InputProblem::Utf16 { path, encoding },
+        Oddity::WideText { encoding } => InputProblem::WideText { path, encoding },
     }
 }
 

@@ -43,7 +43,7 @@ pub enum InputProblem {
 
     /// Text, but two or four bytes per character, as some Windows tools write it.
     #[error("{}: is {encoding} text; convert it first: iconv -f {encoding} -t UTF-8 FILE > node.log", shown(path))]
-    Utf16 { path: PathBuf, encoding: &'static str },
+    WideText { path: PathBuf, encoding: &'static str },
 
     /// Reading failed at the start or in the middle; `cause` is the text of the operating system.
     #[error("{}: cannot be read: {cause}; what was read until then is analysed", shown(path))]
@@ -75,9 +75,17 @@ pub enum InputProblem {
     )]
     LargeCompressed { path: PathBuf, after: u64, cause: String },
 
-    /// A folder without a single log; `skipped` counts the files looked at and left out.
-    #[error("{}: no log file in this folder ({skipped} other files skipped); name the log file itself", shown(path))]
+    /// An entry of an archive that is not read.
+    #[error("{}: its entry {entry} is refused: {why}; the others are analysed", shown(path))]
+    RefusedEntry { path: PathBuf, entry: String, why: String },
+
+    /// A folder or an archive without a single log; `skipped` counts the files looked at and left out.
+    #[error("{}: no log file in this {} ({skipped} other files skipped); name the log file itself", shown(path), if path.is_file() { "archive" } else { "folder" })]
     NoLogInFolder { path: PathBuf, skipped: u64 },
+
+    /// The first of the archives that lie beside logs.
+    #[error("{}: archives beside logs are not opened; name them if they hold the logs of other nodes", shown(path))]
+    Unopened { path: PathBuf },
 
     /// What a folder held besides logs. A note, only worth showing when asked for details.
     #[error("{}: {files} files that are no logs and {folders} folders skipped", shown(path))]
@@ -119,6 +127,7 @@ impl InputProblem {
         !matches!(
             self,
             Self::Empty { .. }
+                | Self::Unopened { .. }
                 | Self::Skipped { .. }
                 | Self::Copy { .. }
                 | Self::OtherName { .. }
@@ -135,7 +144,7 @@ impl InputProblem {
     /// Whether lines of this input may be missing from the analysis.
     #[must_use]
     pub fn loses_lines(&self) -> bool {
-        !self.is_note() && !matches!(self, Self::OtherName { .. })
+        !self.is_note() && !matches!(self, Self::OtherName { .. } | Self::Unopened { .. })
     }
 
     /// The input concerned, as the user gave it.
@@ -147,12 +156,14 @@ impl InputProblem {
             | Self::SpecialFile { path, .. }
             | Self::Empty { path }
             | Self::Binary { path, .. }
-            | Self::Utf16 { path, .. }
+            | Self::WideText { path, .. }
             | Self::Unreadable { path, .. }
             | Self::TruncatedCompressed { path, .. }
             | Self::DamagedCompressed { path, .. }
             | Self::LargeCompressed { path, .. }
+            | Self::RefusedEntry { path, .. }
             | Self::NoLogInFolder { path, .. }
+            | Self::Unopened { path }
             | Self::Skipped { path, .. }
             | Self::Copy { path, .. }
             | Self::OtherName { path, .. }

@@ -1,21 +1,19 @@
 //! Paths to files that exist, each once, with a look at the first 64 KiB of each.
 //!
-//! The look tells when a log begins and, for files with unknown names in a folder, whether it is
-//! a log at all. Pipes and standard input are not touched: what is read from them is gone.
+//! The look tells when a log begins. Pipes and standard input are not touched: what is read from them is gone.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Metadata};
-use std::hash::{DefaultHasher, Hasher as _};
 use std::path::{Path, PathBuf};
 
-use super::likeness::Likeness;
+use super::archive::is_archive;
+use super::collection::{Collection, FirstBytes, FirstStamp, Item};
+use super::home::{Entries, Entry};
 use super::open::{open, read_up_to};
 use super::problem::{InputProblem, STDIN};
 use super::sibling::LogFile;
-use super::{copy, folder};
-
-/// Plain bytes in which the first time stamp is looked for.
-const FIRST_BYTES: usize = 64 * 1024;
+use crate::node::kind::HEAD;
+use crate::node::layout::What;
 
 /// What makes two paths the same file.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,7 +21,6 @@ enum Identity {
     Stdin,
     #[cfg(unix)]
     Inode(u64, u64),
-    #[cfg(not(unix))]
     Path(PathBuf),
 }
 
@@ -46,68 +43,64 @@ struct Found {
     path: PathBuf,
     /// The names given to its node; more than one is a mistake.
     nodes: BTreeSet<String>,
-    /// The folder it was found in; `None` if the user named the file itself.
-    folder: Option<PathBuf>,
-    likeness: Likeness,
+    /// Known of what was found in a folder or an archive.
+    first: Option<FirstBytes>,
     regular: bool,
 }
 
-/// Counts for one folder argument.
-#[derive(Debug, Default)]
-struct Tally {
-    candidates: u64,
-    skipped: u64,
-    folders: u64,
-}
-
 /// The files behind the arguments, each once, and what was wrong on the way.
-#[derive(Default)]
-pub(super) struct Search {
+pub(super) struct Search<'a> {
+    first_stamp: FirstStamp<'a>,
     found: BTreeMap<Identity, Found>,
-    folders: BTreeMap<PathBuf, Tally>,
+    entries: Entries,
     problems: Vec<InputProblem>,
 }
 
-impl Search {
+impl<'a> Search<'a> {
+    pub(super) fn new(first_stamp: FirstStamp<'a>) -> Self {
+        Self { first_stamp, found: BTreeMap::new(), entries: Entries::new(), problems: Vec::new() }
+    }
+
     /// Takes in one argument; `node` is the name given to it.
     pub(super) fn gather(&mut self, path: &Path, node: Option<&String>) {
-        let found = |path: &Path, regular| Found {
+        let found = |regular| Found {
             path: path.to_path_buf(),
             nodes: node.cloned().into_iter().collect(),
-            folder: None,
-            likeness: Likeness::Log,
+            first: None,
             regular,
         };
         if path == Path::new(STDIN) {
-            return self.add(Identity::Stdin, found(path, false));
+            return self.add(Identity::Stdin, found(false));
         }
         match fs::metadata(path) {
             Err(error) => self.problems.push(InputProblem::from_io(path, &error)),
-            Ok(metadata) if metadata.is_dir() => self.gather_folder(path, node),
-            Ok(metadata) => {
-                self.add(Identity::of(path, &metadata), found(path, metadata.is_file()));
-            }
+            Ok(metadata) if metadata.is_dir() || is_archive(path) => self.gather_collection(path, node),
+            Ok(metadata) => self.add(Identity::of(path, &metadata), found(metadata.is_file())),
         }
     }
 
-    fn gather_folder(&mut self, folder: &Path, node: Option<&String>) {
-        let listing = match folder::list(folder) {
-            Ok(listing) => listing,
-            Err(error) => return self.problems.push(InputProblem::from_io(folder, &error)),
-        };
-        self.problems.extend(listing.problems);
-        let mut tally = Tally { candidates: 0, skipped: listing.skipped_files, folders: listing.skipped_folders };
-        for (path, likeness) in listing.files {
-            let Ok(metadata) = fs::metadata(&path) else {
-                continue;
-            };
-            let identity = Identity::of(&path, &metadata);
-            tally.candidates += 1;
-            let nodes = node.cloned().into_iter().collect();
-            let folder = Some(folder.to_path_buf());
-            self.add(identity, Found { path, nodes, folder, likeness, regular: true });
+    fn gather_collection(&mut self, top: &Path, node: Option<&String>) {
+        let Collection { items, skipped_files: files, skipped_folders: folders, problems, .. } =
+            Collection::of(top, self.first_stamp);
+        let tells =
+            |what: What| what.is_log() || matches!(what, What::StateFile | What::Status | What::Sessions | What::Gaps);
+        if problems.is_empty() && !items.iter().any(|item| tells(item.entry.what)) {
+            let skipped = files + items.len() as u64;
+            return self.problems.push(InputProblem::NoLogInFolder { path: top.to_path_buf(), skipped });
         }
-        self.folders.insert(folder.to_path_buf(), tally);
+        if files + folders > 0 {
+            self.problems.push(InputProblem::Skipped { path: top.to_path_buf(), files, folders });
+        }
+        self.problems.extend(problems);
+        for Item { path, entry, first, .. } in items {
+            if entry.what.is_log() {
+                let identity =
+                    fs::metadata(&path).map_or(Identity::Path(path.clone()), |about| Identity::of(&path, &about));
+                let nodes = node.cloned().into_iter().collect();
+                self.add(identity, Found { path: path.clone(), nodes, first: Some(first), regular: true });
+            }
+            self.entries.insert(path, Entry { node: node.cloned(), ..entry });
+        }
     }
 
     /// Keeps one of two paths to a file: the one that is no link, then the shorter one.
@@ -116,26 +109,23 @@ impl Search {
             if preference(&old.path) < preference(&new.path) {
                 std::mem::swap(&mut new, &mut old);
             }
-            new.folder = new.folder.zip(old.folder).map(|(one, other)| one.min(other));
-            new.likeness = new.likeness.min(old.likeness);
             new.nodes.append(&mut old.nodes);
         }
         self.found.insert(identity, new);
     }
 
-    /// Opens every file to see whether it is a log and when it begins.
-    pub(super) fn look(mut self, first_stamp: &dyn Fn(&[u8]) -> Option<i64>) -> (Vec<LogFile>, Vec<InputProblem>) {
+    /// Opens every log that was named, to see when it begins.
+    pub(super) fn look(mut self) -> (Vec<LogFile>, Entries, Vec<InputProblem>) {
         let mut files = Vec::new();
         for mut found in std::mem::take(&mut self.found).into_values() {
             let node = self.one_name(&mut found);
-            let seen = if found.regular { self.first_bytes(&found, first_stamp) } else { Some(FirstBytes::default()) };
+            let Found { path, regular, first, .. } = found;
+            let seen = if regular { first.or_else(|| self.first_bytes(&path)) } else { Some(FirstBytes::default()) };
             if let Some(FirstBytes { stamp, print, starts }) = seen {
-                let Found { path, regular, .. } = found;
                 files.push(LogFile { path, node, stamp, print, starts, rotates: regular });
             }
         }
-        self.note_folders();
-        (files, self.problems)
+        (files, self.entries, self.problems)
     }
 
     fn one_name(&mut self, found: &mut Found) -> Option<String> {
@@ -148,65 +138,10 @@ impl Search {
     }
 
     /// `None` if this is no log to read; the reason is noted then.
-    fn first_bytes(&mut self, found: &Found, first_stamp: &dyn Fn(&[u8]) -> Option<i64>) -> Option<FirstBytes> {
-        // A file with an unknown name that the user did not name has to prove that it is a log.
-        let doubtful = found.likeness != Likeness::Log;
-        match open(&found.path) {
-            Ok(mut opened) => {
-                let (bytes, _) = read_up_to(opened.reader.as_mut(), FIRST_BYTES);
-                let stamp = first_stamp(&bytes);
-                match &found.folder {
-                    Some(folder) if doubtful && stamp.is_none() => self.skip(folder),
-                    _ => {
-                        return Some(FirstBytes {
-                            stamp,
-                            print: Some(fingerprint(&bytes)),
-                            starts: copy::starts(&bytes),
-                        });
-                    }
-                }
-            }
-            Err(problem) => {
-                let silent = doubtful || matches!(problem, InputProblem::Binary { .. });
-                match &found.folder {
-                    Some(folder) if silent => self.skip(folder),
-                    _ => self.problems.push(problem),
-                }
-            }
-        }
-        None
+    fn first_bytes(&mut self, path: &Path) -> Option<FirstBytes> {
+        let mut opened = open(path).map_err(|problem| self.problems.push(problem)).ok()?;
+        Some(FirstBytes::of(&read_up_to(&mut opened.reader, HEAD).0, self.first_stamp))
     }
-
-    fn skip(&mut self, folder: &Path) {
-        let tally = self.folders.entry(folder.to_path_buf()).or_default();
-        tally.skipped += 1;
-        tally.candidates = tally.candidates.saturating_sub(1);
-    }
-
-    fn note_folders(&mut self) {
-        for (path, tally) in std::mem::take(&mut self.folders) {
-            let Tally { candidates, skipped, folders } = tally;
-            if candidates == 0 {
-                self.problems.push(InputProblem::NoLogInFolder { path, skipped });
-            } else if skipped > 0 || folders > 0 {
-                self.problems.push(InputProblem::Skipped { path, files: skipped, folders });
-            }
-        }
-    }
-}
-
-/// What the start of a file told.
-#[derive(Default)]
-struct FirstBytes {
-    stamp: Option<i64>,
-    print: Option<u64>,
-    starts: Vec<u64>,
-}
-
-fn fingerprint(bytes: &[u8]) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    hasher.write(bytes);
-    hasher.finish()
 }
 
 fn preference(path: &Path) -> (bool, usize, &Path) {

@@ -128,6 +128,9 @@ fn drop_copies(members: &mut Vec<Member>, problems: &mut Vec<InputProblem>) {
     let mut kept: BTreeMap<_, PathBuf> = BTreeMap::new();
     members.retain(|Member { file, name, .. }| {
         let Some(print) = file.print else { return true };
+        // While a container waits for its next start, its previous log is the current one.
+        let name =
+            if file_name(&file.path).contains("previous") { &LogName { number: 0, ..name.clone() } } else { name };
         if let Some(of) = kept.get(&(print, name.clone())) {
             let (path, of) = (file.path.clone(), of.clone());
             problems.push(InputProblem::Copy { path, of });

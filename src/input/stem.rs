@@ -7,9 +7,13 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use chrono::NaiveDate;
+
 use super::folder::file_name;
 use super::name::{is_generic, is_generic_folder};
 use super::sibling::Family;
+use crate::node::layout::called;
+use crate::node::pod::Happening;
 
 /// One log: a file with its rotated siblings, a pipe, or standard input (`-`).
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,13 +26,41 @@ pub struct LogSource {
     pub node: Option<String>,
     /// The name of the file tells no node: `syslog`, `error.log`, standard input.
     pub nameless: bool,
+    /// It was found among other files, and may have nothing to say of a server.
+    pub is_optional: bool,
+    /// It lay in the folder of a machine or a pod.
+    pub is_collected: bool,
+    /// What `files` consists of, in their order, where it is put together from the folder of a node.
+    pub strands: Vec<Strand>,
 }
 
-/// Names the families and sorts them by name.
+/// Files of a log that follow each other in time, while other strands may tell of the same time.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Strand {
+    /// So many files with lines of the server.
+    Server { files: usize },
+    /// So many with lines of all programs, collected on this day.
+    System { files: usize, day: Option<NaiveDate> },
+    /// One description, and what it tells of this node.
+    Told(Vec<Happening>),
+}
+
+impl LogSource {
+    /// Is there more to do than to read one file after the other?
+    pub fn is_braided(&self) -> bool {
+        !matches!(self.strands[..], [] | [Strand::Server { .. }])
+    }
+}
+
+/// Names the families.
 pub(super) fn name_all(families: Vec<Family>) -> Vec<LogSource> {
     let mut named: Vec<Named> = families.into_iter().map(Named::new).collect();
     tell_apart(&mut named);
-    let mut sources: Vec<LogSource> = named.into_iter().map(Named::into_source).collect();
+    named.into_iter().map(Named::into_source).collect()
+}
+
+/// Sorts logs by name, and makes the names unique.
+pub(super) fn in_order(mut sources: Vec<LogSource>) -> Vec<LogSource> {
     sources.sort_by(|a, b| order(a).cmp(&order(b)));
     number_equals(&mut sources);
     sources.sort_by(|a, b| order(a).cmp(&order(b)));
@@ -58,7 +90,7 @@ impl Named {
         let (word, weak) = if let Some(node) = &family.node {
             (node.clone(), false)
         } else if says_nothing {
-            let folder = folder_name(&family.folder);
+            let folder = called(&folder_name(&family.folder)).0.to_owned();
             if folder.is_empty() || is_generic_folder(&folder) { (own.to_owned(), true) } else { (folder, false) }
         } else {
             (own.to_owned(), false)
@@ -75,7 +107,15 @@ impl Named {
             Some(rest) if word.is_empty() => (rest, None),
             Some(rest) => (format!("{word}.{rest}"), (!weak).then_some(word)),
         };
-        LogSource { files: family.files, stem, node, nameless }
+        LogSource {
+            files: family.files,
+            stem,
+            node,
+            nameless,
+            is_optional: false,
+            is_collected: false,
+            strands: Vec::new(),
+        }
     }
 }
 
@@ -90,7 +130,7 @@ fn stream_name(file_name: &str) -> &str {
     }
 }
 
-fn folder_name(folder: &Path) -> String {
+pub(super) fn folder_name(folder: &Path) -> String {
     let given = file_name(folder);
     if !given.is_empty() {
         return given;
@@ -105,9 +145,7 @@ fn tell_apart(named: &mut [Named]) {
     let mut seen = BTreeSet::new();
     let clash = named.iter().filter(|it| it.weak).any(|it| !seen.insert((it.word.clone(), it.backup.clone())));
     for it in named.iter_mut().filter(|it| clash && it.weak) {
-        let Ok(folder) = fs::canonicalize(&it.family.folder) else {
-            continue;
-        };
+        let folder = fs::canonicalize(&it.family.folder).unwrap_or_else(|_| it.family.folder.clone());
         let telling = folder.ancestors().map(file_name);
         let found = telling.into_iter().find(|name| !name.is_empty() && !is_generic_folder(name));
         if let Some(name) = found {

@@ -1,7 +1,12 @@
 //! Raw lines of any wrapping to the server's own lines: node, time, level, typed events. Pure, and total: any bytes give
 //! records.
 
+pub mod block;
+mod lines;
+mod order;
 pub mod parse;
+mod seams;
+pub mod shelf;
 pub mod transport;
 pub mod unwrap;
 pub(crate) mod words;

@@ -1,214 +1,207 @@
-//! Raw lines of one file to blocks of the server's own lines: tells the transport, takes it off, keeps records whole.
+//! The bytes of one file to blocks of the servers' own lines, in the order of writing: the one way in for all commands.
 //!
 //! Pure, and fed by pieces, so that a file that grows is read as one that is complete.
 
+pub use crate::log::block::Block;
+pub use crate::log::lines::LONGEST_LINE;
+use crate::log::lines::{Lines, Records};
+use crate::log::order::Order;
 use crate::log::parse::head::parse_head;
-use crate::log::transport::{Decoded, Decoder, Folded, InnerLine, Transport, detect, needs_decoding};
+use crate::log::seams::Seams;
+use crate::log::shelf::Shelf;
+use crate::log::transport::store::{By, Export, bytes_that_tell};
+use crate::log::transport::{Senders, Transport};
 
-/// Decoded text of one input, in whole lines.
-#[derive(Debug, Default)]
-pub struct Block {
-    pub text: Vec<u8>,
-    /// 1-based number of the first line.
-    pub first_line: u64,
-    /// For each line what its transport said; empty for plain text.
-    pub inner: Vec<InnerLine>,
-    /// The server that these lines are of, where several share a file.
-    pub server: Option<Server>,
+/// Bytes that are taken at once: they stay in the processor's cache, together with the filters of the search.
+pub const BLOCK: usize = 96 << 10;
+
+/// What a file can't tell by itself.
+#[derive(Clone, Debug)]
+pub struct Manner {
+    /// That of the first line, for time stamps that carry none.
+    pub year: i32,
+    pub by: By,
+    /// Where a long log waits to be turned round.
+    pub shelf: Shelf,
 }
 
-/// One of several servers in one file.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Server {
-    /// In order of appearance.
-    pub index: usize,
-    /// Name of its pod or container.
-    pub name: String,
+impl Manner {
+    /// Nothing is said outright, and all stays in memory.
+    pub fn of_year(year: i32) -> Self {
+        Self { year, by: By::default(), shelf: Shelf::default() }
+    }
 }
-
-/// Bytes looked at to tell the transport of a file's first block, and whether a later one changes it.
-const FIRST_SAMPLE: usize = Folded::SAMPLE;
-const SAMPLE: usize = 2 << 10;
-
-/// Of a longer line only the head is kept.
-pub const LONGEST_LINE: usize = 1 << 20;
-
-/// Raw lines of one record that wait for more of it; a longer record is judged in parts.
-const WAITING: usize = 256 << 10;
-
-/// A record that is held back for its next lines may be this long.
-const HELD: usize = 64 << 10;
 
 /// What was read of one file.
 #[derive(Clone, Debug)]
 pub struct Unwrap {
-    decoder: Decoder,
-    transport: Transport,
-    format: &'static str,
-    begun: bool,
-    /// Lines with a head were seen, which tell what was done to all lines.
-    settled: bool,
-    /// Even plain lines have to be decoded.
-    altered: bool,
-    /// Decoded lines of a record that may go on, for each server.
-    held: Vec<Decoded>,
+    manner: Manner,
+    first_line: u64,
+    form: Form,
+    order: Order,
+    seams: Seams,
+}
+
+#[derive(Clone, Debug)]
+enum Form {
+    /// The first bytes, and how many of them are needed to tell.
+    Unknown(Vec<u8>, usize),
+    Lines(Records, Box<Lines>),
+    Export(Box<Export>),
 }
 
 impl Unwrap {
-    /// `year` is that of the first line, for time stamps that carry none.
-    pub fn new(year: i32) -> Self {
-        Self {
-            decoder: Decoder::new(year),
-            transport: Transport::Plain,
-            format: Transport::Plain.name(),
-            begun: false,
-            settled: false,
-            altered: false,
-            held: vec![Decoded::default()],
+    /// The first byte will be of the line with this number.
+    pub fn new(manner: &Manner, first_line: u64) -> Self {
+        let order = Order::new(manner.shelf.clone());
+        Self { manner: manner.clone(), first_line, form: Form::Unknown(Vec::new(), 0), order, seams: Seams::default() }
+    }
+
+    /// For who can look ahead: tells the form from the first bytes, as many as [`bytes_that_tell`] asks for.
+    pub fn learn(&mut self, head: &[u8]) {
+        self.form = match Export::of(head, &self.manner.by, self.first_line) {
+            Some(export) => Form::Export(Box::new(export)),
+            None => Form::Lines(Records::new(self.first_line), Box::new(Lines::new(self.manner.year))),
+        };
+        self.order.is_export = self.is_export();
+    }
+
+    /// Takes bytes that are cut anywhere.
+    pub fn feed(&mut self, bytes: &[u8]) {
+        bytes.chunks(BLOCK).for_each(|piece| self.feed_piece(piece));
+    }
+
+    /// The same without a copy, for whole lines that end where a record ends. A file comes in one of the two ways only.
+    pub fn feed_lines(&mut self, bytes: Vec<u8>, first_line: u64) {
+        match &mut self.form {
+            Form::Lines(_, lines) => self.order.extend(lines.push(bytes, first_line)),
+            _ => self.feed(&bytes),
         }
     }
 
-    /// Takes whole raw lines that end where a record ends, and gives out what can be judged: one block for each server.
-    pub fn push(&mut self, bytes: Vec<u8>, first_line: u64) -> Vec<Block> {
-        let is_first = !std::mem::replace(&mut self.begun, true);
-        let sample = if is_first { FIRST_SAMPLE } else { SAMPLE };
-        let sample = &bytes[..bytes.len().min(sample)];
-        let is_new = !self.settled;
-        if is_new {
-            self.decoder.learn_paste(sample);
+    /// Nothing more comes.
+    pub fn finish(&mut self) {
+        self.settle();
+        match &mut self.form {
+            Form::Unknown(..) => {}
+            Form::Lines(records, lines) => {
+                self.order.extend(records.finish().into_iter().flat_map(|(rest, line)| lines.push(rest, line)));
+                self.order.extend(lines.finish());
+            }
+            Form::Export(export) => {
+                export.finish();
+                self.order.extend(blocks_of(export, true));
+            }
         }
-        // `detect` takes colours off by itself.
-        let cleaned = (is_new || self.altered).then(|| self.decoder.cleaned(sample));
-        let sample = cleaned.as_deref().unwrap_or(sample);
-        let found = detect(sample);
-        // Only the first lines of a journal tell it from syslog.
-        let journal = self.transport == Transport::JournaldShort && found == Transport::Syslog;
-        if is_new {
-            self.transport = found;
-            self.altered = self.decoder.learn(sample, found);
-            self.settled =
-                found != Transport::Plain || sample.split(|byte| *byte == b'\n').any(|line| parse_head(line).is_some());
-        } else if !matches!(found, Transport::Plain | Transport::Prefixed) && !journal {
-            // Lines that quote others later on make no prefix of what stands before them.
-            self.transport = found;
-        }
-        if self.transport != Transport::Plain {
-            self.format = self.transport.name();
-        }
-        let is_held = self.held.iter().any(|held| !held.text.is_empty());
-        if !is_held && !self.altered && !needs_decoding(&bytes, self.transport) {
-            return vec![Block { text: bytes, first_line, ..Block::default() }];
-        }
-        self.decode(|decoder, transport, out| decoder.decode(&bytes, first_line, transport, out));
-        self.blocks(false)
+        self.order.finish();
     }
 
-    /// Decodes more, and gives each server its lines.
-    fn decode(&mut self, more: impl FnOnce(&mut Decoder, Transport, &mut Decoded)) {
-        let Some(first) = self.held.first_mut() else { return };
-        let known = first.lines.len();
-        more(&mut self.decoder, self.transport, first);
-        if first.lines[known..].iter().any(|line| line.server > 0) {
-            self.part(known);
+    /// The next lines that can be judged.
+    pub fn next_block(&mut self) -> Option<Block> {
+        loop {
+            if let Some(block) = self.seams.next_block() {
+                return Some(block);
+            }
+            let Some(block) = self.order.next_block() else { break };
+            self.seams.push(block);
         }
+        if self.order.has_ended {
+            self.seams.finish();
+        }
+        self.seams.next_block()
     }
 
-    /// Takes the lines of other servers away from the first, from this line on.
-    fn part(&mut self, from: usize) {
-        self.held.resize_with(self.decoder.servers().len().max(1), Decoded::default);
-        let mut lines = self.held[0].lines.split_off(from).into_iter();
-        let start = memchr::memchr_iter(b'\n', &self.held[0].text).nth(from.wrapping_sub(1)).map_or(0, |end| end + 1);
-        let text = self.held[0].text.split_off(start);
-        for (text, line) in text.split_inclusive(|byte| *byte == b'\n').zip(&mut lines) {
-            let held = &mut self.held[usize::from(line.server)];
-            held.text.extend_from_slice(text);
-            held.lines.push(line);
-        }
+    /// Whether logs of several servers stand one below the other, with nothing around them that names these.
+    pub fn is_stack(&self) -> bool {
+        self.seams.has_parted()
     }
 
-    /// Gives out what was held back.
-    pub fn finish(&mut self) -> Vec<Block> {
-        self.decode(|decoder, _, out| decoder.finish(out));
-        self.blocks(true)
+    /// An export may stand in one line of any length.
+    pub fn is_export(&self) -> bool {
+        matches!(self.form, Form::Export(_))
+    }
+
+    /// Whether a raw line can't be understood by itself and those above it.
+    pub fn is_recast(&self) -> bool {
+        let is_disguised = matches!(&self.form, Form::Lines(_, lines) if lines.are_disguised());
+        is_disguised || self.is_export() || self.order.is_turned()
     }
 
     /// The name of the transport.
     pub fn format(&self) -> &'static str {
-        self.format
+        match &self.form {
+            Form::Unknown(..) => Transport::Plain.name(),
+            Form::Lines(_, lines) => lines.format(),
+            Form::Export(export) => export.format(),
+        }
+    }
+
+    /// All names that the transport has printed.
+    pub fn senders(&self) -> Senders {
+        match &self.form {
+            Form::Lines(_, lines) => lines.senders().clone(),
+            Form::Export(export) => export.facts(),
+            Form::Unknown(..) => Senders::default(),
+        }
     }
 
     /// Pod, host or container by the transport.
     pub fn host(&self) -> Option<String> {
-        let facts = self.decoder.facts();
-        let seen = facts.pod.as_ref().or(facts.host.as_ref()).or(facts.container.as_ref());
-        seen.map(|seen| seen.last.clone())
-    }
-
-    /// The decoded lines so far, without the records that the next lines may go on with.
-    fn blocks(&mut self, last: bool) -> Vec<Block> {
-        let servers = self.decoder.servers();
-        let name = |index: usize| Some(String::from_utf8_lossy(servers.get(index)?).into_owned());
-        let server = |index| Some(Server { index, name: name(index).filter(|_| servers.len() > 1)? });
-        let blocks = self.held.iter_mut().enumerate().filter_map(|(index, held)| {
-            let block = block(held, last)?;
-            Some(Block { server: server(index), ..block })
-        });
-        blocks.collect()
-    }
-}
-
-fn block(held: &mut Decoded, last: bool) -> Option<Block> {
-    let cut = if last { held.text.len() } else { last_record(&held.text, HELD) };
-    if cut == 0 {
-        return None;
-    }
-    let lines = memchr::memchr_iter(b'\n', &held.text[..cut]).count();
-    let rest = Decoded { text: held.text.split_off(cut), lines: held.lines.split_off(lines.min(held.lines.len())) };
-    let whole = std::mem::replace(held, rest);
-    let first_line = whole.lines.first().map_or(1, |line| line.raw_line);
-    Some(Block { text: whole.text, first_line, inner: whole.lines, server: None })
-}
-
-/// Bytes that are cut anywhere, to the pieces that [`Unwrap::push`] takes.
-#[derive(Clone, Debug)]
-pub struct Records {
-    waiting: Vec<u8>,
-    /// Bytes of `waiting` that are whole lines.
-    whole: usize,
-    /// Number of the first line that waits.
-    line: u64,
-    begun: bool,
-}
-
-impl Records {
-    /// The first byte will be of the line with this number.
-    pub fn new(line: u64) -> Self {
-        Self { waiting: Vec::new(), whole: 0, line, begun: false }
-    }
-
-    /// Takes at most [`LONGEST_LINE`] bytes, and gives out the records that can't go on, with the number of their first line.
-    pub fn push(&mut self, bytes: &[u8]) -> Option<(Vec<u8>, u64)> {
-        let (going_on, more) = bytes.split_at(memchr::memchr(b'\n', bytes).unwrap_or(bytes.len()));
-        let room = LONGEST_LINE.saturating_sub(self.waiting.len() - self.whole);
-        self.waiting.extend_from_slice(&going_on[..going_on.len().min(room)]);
-        self.whole = self.waiting.len() + memchr::memrchr(b'\n', more)? + 1;
-        self.waiting.extend_from_slice(more);
-        let cut = last_record(&self.waiting[..self.whole], WAITING);
-        // The transport is learned from the first piece, which must tell as much as that of a file that has ended.
-        if cut == 0 || (!self.begun && cut < FIRST_SAMPLE) {
-            return None;
+        match &self.form {
+            Form::Unknown(..) => None,
+            Form::Lines(_, lines) => lines.host(),
+            Form::Export(export) => export.host(),
         }
-        let rest = self.waiting.split_off(cut);
-        let (records, line) = (std::mem::replace(&mut self.waiting, rest), self.line);
-        self.line += memchr::memchr_iter(b'\n', &records).count() as u64;
-        (self.whole, self.begun) = (self.whole - cut, true);
-        Some((records, line))
     }
 
-    /// What still waits, now that nothing more comes.
-    pub fn finish(self) -> Option<(Vec<u8>, u64)> {
-        (!self.waiting.is_empty()).then_some((self.waiting, self.line))
+    /// Why lines are missing or out of order, and what to do; each goes on after the name of the file.
+    pub fn troubles(&self) -> Vec<String> {
+        let of_export = if let Form::Export(export) = &self.form { export.troubles() } else { Vec::new() };
+        of_export.into_iter().chain(self.order.trouble.clone()).collect()
     }
+
+    fn feed_piece(&mut self, piece: &[u8]) {
+        match &mut self.form {
+            Form::Unknown(head, wanted) => {
+                head.extend_from_slice(piece);
+                if head.len() >= *wanted {
+                    *wanted = bytes_that_tell(head, &self.manner.by);
+                }
+                if head.len() >= *wanted {
+                    self.settle();
+                }
+            }
+            Form::Lines(records, lines) => {
+                self.order.extend(records.push(piece).into_iter().flat_map(|(whole, line)| lines.push(whole, line)));
+            }
+            Form::Export(export) => {
+                export.push(piece);
+                self.order.extend(blocks_of(export, false));
+            }
+        }
+    }
+
+    fn settle(&mut self) {
+        if let Form::Unknown(head, _) = &mut self.form {
+            let head = std::mem::take(head);
+            self.learn(&head);
+            self.feed(&head);
+        }
+    }
+}
+
+fn blocks_of(export: &mut Export, last: bool) -> impl Iterator<Item = Block> {
+    // Each block costs a walk through all signals, so small ones wait where much comes.
+    let worth = export.servers().filter(move |(_, held)| last || held.text.len() >= BLOCK / 2);
+    worth.filter_map(move |(server, held)| Some(Block { server: Some(server.clone()), ..Block::out_of(held, last)? }))
+}
+
+/// A short text, or the beginning of a long one, read to its end.
+pub fn read_whole(text: &[u8], manner: &Manner) -> Unwrap {
+    let mut unwrap = Unwrap::new(manner, 1);
+    unwrap.feed(text);
+    unwrap.finish();
+    unwrap
 }
 
 /// The first time stamp of raw lines in milliseconds, for ordering rotated files and telling logs from other files.
@@ -221,40 +214,6 @@ pub fn first_time(bytes: &[u8]) -> Option<i64> {
 
 /// The server's own lines of a short text.
 pub fn unwrapped(text: &[u8], year: i32) -> Vec<u8> {
-    let mut unwrap = Unwrap::new(year);
-    let blocks = [unwrap.push(text.to_vec(), 1), unwrap.finish()];
-    blocks.into_iter().flatten().flat_map(|block| block.text).collect()
-}
-
-/// Where the last record of whole lines begins, if it is no longer than `most` bytes; else their end.
-fn last_record(text: &[u8], most: usize) -> usize {
-    let from = text.len().saturating_sub(most);
-    let mut end = text.len();
-    while let Some(newline) = text[from..end.saturating_sub(1)].iter().rposition(|byte| *byte == b'\n') {
-        let start = from + newline + 1;
-        if text.get(start).is_some_and(u8::is_ascii_digit) {
-            return start;
-        }
-        end = start;
-    }
-    if from == 0 { 0 } else { text.len() }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{HELD, last_record};
-
-    #[test]
-    fn the_last_record_is_held_back() {
-        assert_eq!(last_record(b"1 a\n\tb\n2 c\n\td\n", HELD), 7);
-        assert_eq!(last_record(b"1 a\n\tb\n", HELD), 0);
-        assert_eq!(last_record(b"1 a\n2 b\n", HELD), 4);
-        assert_eq!(last_record(b"", HELD), 0);
-    }
-
-    #[test]
-    fn a_record_without_end_is_judged_in_parts() {
-        let text = "\tmore\n".repeat(HELD / 3);
-        assert_eq!(last_record(text.as_bytes(), HELD), text.len());
-    }
+    let mut unwrap = read_whole(text, &Manner::of_year(year));
+    std::iter::from_fn(|| unwrap.next_block()).flat_map(|block| block.text).collect()
 }

@@ -1,7 +1,9 @@
 //! What an input is, by its content: here a new kind of input gets its word.
 
+use super::activity::{shows_host, shows_sessions};
 use super::status::snapshots;
 use crate::log::parse::head::parse_head;
+use crate::log::transport::store::{By, Export};
 use crate::node::configuration::option_file::{Line, lines};
 
 /// Bytes that tell what an input is.
@@ -15,7 +17,7 @@ pub const LONGEST: usize = 4 << 20;
 pub enum Kind {
     /// An option file of a server.
     Configuration,
-    /// What a client printed for `SHOW STATUS` or `SHOW VARIABLES`.
+    /// What a client printed of a running server, such as `SHOW STATUS` or its process list; or figures of its host.
     Status,
     /// `grastate.dat` or `gvwstate.dat`, in which the provider keeps how far the node has come, and with whom.
     SavedState,
@@ -28,7 +30,8 @@ pub enum Kind {
 /// Tells the kind from the first [`HEAD`] bytes.
 pub fn kind(head: &[u8]) -> Kind {
     let head = &head[..head.len().min(HEAD)];
-    let is_log = || head.split(|byte| *byte == b'\n').any(|line| parse_head(line).is_some());
+    let is_export = || Export::of(head, &By::default(), 1).is_some();
+    let is_log = || head.split(|byte| *byte == b'\n').any(|line| parse_head(line).is_some()) || is_export();
     let is_word = |name: &str| name.starts_with(char::is_alphabetic) && name.chars().all(|c| c.is_ascii_graphic());
     let says_options = |line: &Line| match line {
         Line::Group(name) => is_word(name),
@@ -43,6 +46,8 @@ pub fn kind(head: &[u8]) -> Kind {
         Kind::SavedState
     } else if text.lines().any(|line| line.starts_with("-----BEGIN ")) && !is_log() {
         Kind::Pem
+    } else if is_snapshot(head) {
+        Kind::Status
     } else if is_configuration && !is_log() {
         Kind::Configuration
     } else if !snapshots(&text).is_empty() && !is_log() {
@@ -50,6 +55,19 @@ pub fn kind(head: &[u8]) -> Kind {
     } else {
         Kind::Log
     }
+}
+
+/// Is it surely what a client printed of a running server, or a host of itself? This costs a log next to nothing.
+pub fn is_snapshot(head: &[u8]) -> bool {
+    const OF_LOGS: [&str; 7] = ["[Note]", "[Warning]", "[ERROR]", "[System]", "[INFO]", "[00] ", " kernel: "];
+    let text = String::from_utf8_lossy(head);
+    let is_logged = |line: &str| OF_LOGS.iter().any(|word| line.contains(word)) && !line.contains("Using a password");
+    // In a wide box the first variable of Galera comes long after the head.
+    let has_variables = || ["Variable_name", "VARIABLE_NAME", "wsrep_ready\t"].iter().any(|word| text.contains(word));
+    // Our own documents quote snapshots, and an archive may begin with one.
+    let is_other =
+        text.lines().any(is_logged) || ["\"galera-rca/", "[mysqld]", "\0\0\0\0"].iter().any(|mark| text.contains(mark));
+    !is_other && (has_variables() || shows_host(&text) || shows_sessions(&text))
 }
 
 /// A piece of an option file: `wsrep_provider_options = "…"`.

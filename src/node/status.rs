@@ -1,4 +1,4 @@
-//! Reads what a client printed for `SHOW STATUS` and `SHOW VARIABLES`: tables, tabs, `\G` and JSON.
+//! Reads what a client printed for `SHOW STATUS` and `SHOW VARIABLES`: tables, tabs, `\G`, XML and JSON.
 
 use std::collections::BTreeMap;
 
@@ -48,6 +48,25 @@ impl Snapshot {
     /// Whether a switch is on.
     pub fn is_on(&self, name: &str) -> Option<bool> {
         self.text(name).map(|value| value.eq_ignore_ascii_case("ON") || value == "1")
+    }
+
+    /// Does it tell how the node is, and not only how it is configured?
+    pub fn has_counters(&self) -> bool {
+        const STARTS: [&str; 8] =
+            ["local_", "flow_control_", "cluster_s", "last_", "ready", "connected", "evs_", "replicated"];
+        let mut names = self.variables.keys().filter_map(|name| name.strip_prefix("wsrep_"));
+        names.any(|name| STARTS.iter().any(|start| name.starts_with(start)))
+    }
+
+    /// Does it tell how the node is configured?
+    pub fn has_settings(&self) -> bool {
+        !self.has_counters() || self.has("wsrep_on") || self.has("wsrep_node_name")
+    }
+
+    /// Where the members take clients, as far as they tell it.
+    pub fn members(&self) -> impl Iterator<Item = &str> {
+        let all = self.text("wsrep_incoming_addresses").unwrap_or_default().split(',').map(str::trim);
+        all.filter(|address| !matches!(*address, "" | "AUTO" | "unspecified"))
     }
 
     fn has(&self, name: &str) -> bool {
@@ -109,7 +128,8 @@ fn table_row(line: &str) -> Option<(&str, &str)> {
 /// A tab between name and value, or the blanks that a table leaves when its lines were lost on the way.
 fn columns(line: &str) -> Option<(&str, &str)> {
     if let Some((name, value)) = line.split_once('\t') {
-        return Some((name.trim(), value.trim()));
+        // More columns are of another table.
+        return (!value.trim().contains('\t')).then(|| (name.trim(), value.trim()));
     }
     let line = line.trim();
     let (name, value) = line.split_once(' ').unwrap_or((line, ""));
@@ -124,7 +144,9 @@ enum Vertical<'a> {
 
 /// `Variable_name: wsrep_ready`, then `Value: ON`.
 fn vertical(line: &str) -> Option<Vertical<'_>> {
-    let (key, value) = line.trim().split_once(':')?;
+    let field =
+        line.trim().strip_prefix("<field name=\"").and_then(|rest| rest.strip_suffix("</field>")?.split_once("\">"));
+    let (key, value) = field.or_else(|| line.trim().split_once(':'))?;
     match key.to_ascii_lowercase().as_str() {
         "variable_name" => Some(Vertical::Name(value.trim())),
         "value" | "variable_value" => Some(Vertical::Value(value.trim())),
@@ -133,7 +155,9 @@ fn vertical(line: &str) -> Option<Vertical<'_>> {
 }
 
 fn variable_name(word: &str) -> Option<String> {
-    let fits = word.len() > 3 && word.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    let fits = word.len() > 3
+        && word.starts_with(char::is_alphabetic)
+        && word.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
     (fits && !word.eq_ignore_ascii_case("variable_name")).then(|| word.to_ascii_lowercase())
 }
 

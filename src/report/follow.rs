@@ -58,6 +58,7 @@ impl<W: Write> Page<'_, W> {
             let line = status(name, state, &summary.open, self.options);
             writeln!(self.out, "{line}")?;
         }
+        self.field("NOW", &super::summary::now(&summary.now, Some(summary.at)))?;
         for alert in &summary.open {
             let text = format!("#{} {}: {}", alert.number, alert.node, alert.title);
             self.headline(severity_style(alert.severity), severity_word(alert.severity), &text)?;
@@ -82,12 +83,17 @@ impl<W: Write> Page<'_, W> {
         self.field("NODE", &format!("{node}, confidence {:.0} %", told.confidence * 100.0))?;
         if let Some(line) = told.evidence.first() {
             self.field("PROOF", &format!("{}:{}", line.input, line.line))?;
-            self.field("", &format!("  {}", line.text))?;
+            self.quote(line)?;
         }
         if let Some(next) = told.verify.first() {
-            self.labelled("NEXT", &format!("on {}:", next.on))?;
+            self.labelled("DO", &format!("on {}:", next.on))?;
             let run = self.paint(AnsiColor::Cyan.on_default(), &next.run);
             self.labelled("", &format!("  {run}"))?;
+        } else if let Some(remedy) = told.remedy.first() {
+            self.field("DO", &format!("{}{}", remedy.step, super::text::risk_mark(remedy.risk)))?;
+            for line in remedy.paste.lines() {
+                self.labelled("", &format!("  {}", self.paint(AnsiColor::Cyan.on_default(), line)))?;
+            }
         }
         Ok(())
     }
@@ -105,8 +111,11 @@ pub fn status(name: &str, state: &NodeState, alerts: &[Alert], options: Options)
     } else {
         String::new()
     };
-    let open: Vec<String> =
-        alerts.iter().filter(|alert| alert.node == name).map(|alert| format!("#{}", alert.number)).collect();
+    let open: Vec<String> = alerts
+        .iter()
+        .filter(|alert| alert.node.split(", ").any(|node| node == name))
+        .map(|alert| format!("#{}", alert.number))
+        .collect();
     let open = if open.is_empty() { String::new() } else { format!("  open: {}", open.join(" ")) };
     let line = printable(format!("{name}  {}{seqno}{members}{open}", state.state).as_bytes());
     let line: String = line.chars().take(options.width).collect();

@@ -48,6 +48,8 @@ pub fn write_lines(out: &mut impl Write, document: &Document) -> io::Result<()> 
         "tool": document.tool,
         "cluster": document.cluster,
         "verdict": document.verdict,
+        "recovered": document.recovered,
+        "now": document.now,
     });
     line(out, "summary", &summary)?;
     for input in &document.inputs {
@@ -55,6 +57,9 @@ pub fn write_lines(out: &mut impl Write, document: &Document) -> io::Result<()> 
     }
     for diagnosis in &document.diagnoses {
         line(out, "diagnosis", diagnosis)?;
+    }
+    if let Some(bootstrap) = &document.bootstrap {
+        line(out, "bootstrap", bootstrap)?;
     }
     for one in &document.unexplained {
         line(out, "unexplained", one)?;

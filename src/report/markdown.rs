@@ -2,9 +2,10 @@
 
 use std::io::{self, Write};
 
+use super::summary;
 use crate::document::moment::Moment;
 use crate::document::standing::Nothing;
-use crate::document::{Diagnosis, Document, EvidenceRole, Verdict};
+use crate::document::{Answer, Diagnosis, Document, EvidenceRole, Verdict};
 use crate::rules::schema::{Risk, Severity};
 
 /// Writes the report.
@@ -12,7 +13,7 @@ use crate::rules::schema::{Risk, Severity};
 /// # Errors
 /// Writing fails.
 pub fn write(out: &mut impl Write, document: &Document) -> io::Result<()> {
-    writeln!(out, "# Galera diagnosis: {}\n", verdict(document.verdict))?;
+    write_head(out, document)?;
     if let Some(mixture) = document.cluster.mixture() {
         writeln!(out, "{}\n", escaped(&mixture))?;
     }
@@ -20,8 +21,14 @@ pub fn write(out: &mut impl Write, document: &Document) -> io::Result<()> {
         writeln!(out, "{}\n", nothing_found(document))?;
     }
     for diagnosis in &document.diagnoses {
-        write_diagnosis(out, diagnosis)?;
+        if diagnosis.is_history(&document.diagnoses[0]) {
+            writeln!(out, "**{}. Over.** {}\n", diagnosis.rank, escaped(&summary::past(diagnosis)))?;
+        } else {
+            write_diagnosis(out, diagnosis)?;
+        }
     }
+    write_corrections(out, document)?;
+    write_bootstrap(out, document)?;
     write_incidents(out, document)?;
     write_story(out, document)?;
     write_unexplained(out, document)?;
@@ -29,13 +36,29 @@ pub fn write(out: &mut impl Write, document: &Document) -> io::Result<()> {
     write_inputs(out, document)
 }
 
-pub(super) fn verdict(verdict: Verdict) -> &'static str {
+/// The verdict, and where each node stands.
+pub(super) fn write_head(out: &mut impl Write, document: &Document) -> io::Result<()> {
+    let recovered = if document.recovered { " (recovered)" } else { "" };
+    writeln!(out, "# Galera diagnosis: {}{recovered}\n", verdict(document.verdict))?;
+    if document.now.is_empty() {
+        return Ok(());
+    }
+    writeln!(out, "**Now**\n")?;
+    summary::each_node(document).try_for_each(|node| writeln!(out, "- {}", escaped(&node)))?;
+    writeln!(out)
+}
+
+fn verdict(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Failure => "failure",
         Verdict::Warning => "warning",
         Verdict::Healthy => "healthy",
         Verdict::Unknown => "unknown",
     }
+}
+
+pub(super) fn write_bootstrap(out: &mut impl Write, document: &Document) -> io::Result<()> {
+    document.bootstrap.iter().try_for_each(|one| writeln!(out, "## Bootstrap\n\n{}\n", escaped(&one.sentence())))
 }
 
 pub(super) fn write_incidents(out: &mut impl Write, document: &Document) -> io::Result<()> {
@@ -70,6 +93,9 @@ pub(super) fn write_story(out: &mut impl Write, document: &Document) -> io::Resu
 }
 
 pub(super) fn nothing_found(document: &Document) -> String {
+    if let Some(answer) = summary::answer(document) {
+        return format!("No cause was found: {}.", escaped(&answer));
+    }
     match document.nothing() {
         Nothing::Judged => {
             format!("The cluster can't be judged: the notes below say {}.", document.lacks())
@@ -144,7 +170,8 @@ fn write_evidence(out: &mut impl Write, diagnosis: &Diagnosis) -> io::Result<()>
             EvidenceRole::Supports => "supports",
             EvidenceRole::Contradicts => "contradicts",
         };
-        writeln!(out, "- {role}, {}, {}:{}", escaped(&line.node), escaped(&line.input), line.line)?;
+        let note = if line.note.is_empty() { String::new() } else { format!(", {}", escaped(&line.note)) };
+        writeln!(out, "- {role}, {}, {}:{}{note}", escaped(&line.node), escaped(&line.input), line.line)?;
         writeln!(out, "{}", indented(&fenced(&line.text)))?;
     }
     writeln!(out)
@@ -153,30 +180,41 @@ fn write_evidence(out: &mut impl Write, diagnosis: &Diagnosis) -> io::Result<()>
 fn write_checks(out: &mut impl Write, diagnosis: &Diagnosis) -> io::Result<()> {
     for verify in &diagnosis.verify {
         writeln!(out, "**Check** on {}:\n\n{}\n", escaped(&verify.on), fenced(&verify.run))?;
+        for other in verify.others.iter().filter(|_| verify.answer.is_none()) {
+            writeln!(out, "On {}:\n\n{}\n", escaped(&other.on), fenced(&other.run))?;
+        }
         writeln!(out, "- confirmed if {}", escaped(&verify.confirms))?;
         if !verify.refutes.is_empty() {
             writeln!(out, "- refuted if {}", escaped(&verify.refutes))?;
         }
-        if let Some(answer) = &verify.answer {
-            writeln!(out, "- **{}**: {}", answer.says.word(), escaped(&answer.why))?;
-            if !answer.output.is_empty() {
-                writeln!(out, "\n{}", indented(&fenced(&answer.output.join("\n"))))?;
-            }
-        }
+        write_answer(out, verify.answer.as_ref())?;
         if !verify.missing.is_empty() {
             writeln!(out, "- not in the logs: {}", escaped(&verify.missing.join(", ")))?;
             if !verify.told_by.is_empty() {
-                writeln!(out, "- the option files tell it: `{}`", verify.told_by)?;
+                writeln!(out, "- this tells it:\n\n{}", indented(&fenced(&verify.told_by)))?;
             }
         }
         writeln!(out)?;
+    }
+    for one in &diagnosis.settled {
+        writeln!(out, "{}\n", escaped(&one.sentence()))?;
     }
     for one in &diagnosis.alternatives {
         writeln!(out, "**Or:** {}", escaped(&one.cause))?;
         if !one.check.is_empty() {
             writeln!(out, "\nTell it apart on {}:\n\n{}", escaped(&one.on), fenced(&one.check))?;
         }
+        write_answer(out, one.answer.as_ref())?;
         writeln!(out)?;
+    }
+    Ok(())
+}
+
+fn write_answer(out: &mut impl Write, answer: Option<&Answer>) -> io::Result<()> {
+    let Some(answer) = answer else { return Ok(()) };
+    writeln!(out, "- **{}**: {}", answer.says.word(), escaped(&answer.why))?;
+    if !answer.output.is_empty() {
+        writeln!(out, "\n{}", indented(&fenced(&answer.output.join("\n"))))?;
     }
     Ok(())
 }
@@ -196,6 +234,14 @@ fn write_remedy(out: &mut impl Write, diagnosis: &Diagnosis) -> io::Result<()> {
     writeln!(out)
 }
 
+fn write_corrections(out: &mut impl Write, document: &Document) -> io::Result<()> {
+    for one in &document.corrections {
+        writeln!(out, "## All corrections for {}\n\n{}\n", escaped(&one.node), fenced(&one.diff.join("\n")))?;
+        one.cautions().try_for_each(|caution| writeln!(out, "{}\n", escaped(&caution)))?;
+    }
+    Ok(())
+}
+
 pub(super) fn write_unexplained(out: &mut impl Write, document: &Document) -> io::Result<()> {
     if document.unexplained.is_empty() {
         return Ok(());
@@ -206,7 +252,8 @@ pub(super) fn write_unexplained(out: &mut impl Write, document: &Document) -> io
     )?;
     for one in &document.unexplained {
         let place = format!("{}:{}", escaped(&one.input), one.line);
-        writeln!(out, "| {} | {} | {place} | {} |", one.count, one.level, escaped(&one.template))?;
+        let guess = one.guessed().map_or_else(String::new, |guess| format!(" *{}*", escaped(&guess)));
+        writeln!(out, "| {} | {} | {place} | {}{guess} |", one.count, one.level, escaped(&one.template))?;
     }
     writeln!(out)
 }
@@ -272,7 +319,7 @@ fn indented(block: &str) -> String {
 
 /// Log text can't open a tag, a link, a table cell or an emphasis. What trackers make a link or a mention of although it
 /// is plain text stands as code.
-pub(super) fn escaped(text: &str) -> String {
+pub(crate) fn escaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for piece in text.split_inclusive(ends_word) {
         let word = piece.trim_end_matches(ends_word);

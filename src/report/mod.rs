@@ -7,11 +7,16 @@ pub mod follow;
 pub mod html;
 pub mod json;
 pub mod markdown;
+mod proof;
 pub mod redact;
 pub mod runbook;
+pub mod screen;
+mod summary;
+mod terms;
 pub mod text;
 pub mod ticket;
 pub mod timeline;
 #[cfg(feature = "program")]
 pub mod verify;
+pub mod watch;
 pub mod whois;

@@ -1,4 +1,4 @@
-//! The document for a terminal: what happened, where, the proof and the next command on the first screen.
+//! The full report as text: now, cause, what to do, the fix, why, what else it could be; then all the rest.
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -6,9 +6,11 @@ use std::io::{self, Write};
 use anstyle::{AnsiColor, Style};
 use comfy_table::{ContentArrangement, Table, presets};
 
+use super::proof::{Proof, painted};
+use super::summary;
+use super::terms::Terms;
 use crate::document::moment::Moment;
 use crate::document::printable::printable;
-use crate::document::standing::Nothing;
 use crate::document::{Answer, Diagnosis, Document, Evidence, EvidenceRole, Explained, Says, Verdict, Verify};
 use crate::engine::cluster::template::template;
 use crate::rules::schema::{Risk, Severity};
@@ -19,6 +21,14 @@ pub struct Options {
     /// Columns of the terminal.
     pub width: usize,
     pub color: bool,
+}
+
+impl Options {
+    /// A text from anywhere, made harmless, in a style where there is colour.
+    pub(super) fn paint(self, style: Style, text: &str) -> String {
+        let text = printable(text.as_bytes());
+        if self.color && !text.trim().is_empty() { format!("{style}{text}{style:#}") } else { text }
+    }
 }
 
 /// The label column.
@@ -35,8 +45,8 @@ const SHOWN_HIGHLIGHTS: usize = 12;
 /// Lines that are shown of what a command printed.
 const SHOWN_OUTPUT: usize = 5;
 
-/// All that was found is milder than what the user wants to see.
-const HIDDEN: &str = "what was found is below --min-severity, so it is not shown";
+/// Rows of one line of proof.
+const PROOF_ROWS: usize = 4;
 
 /// Writes the report.
 ///
@@ -44,13 +54,23 @@ const HIDDEN: &str = "what was found is below --min-severity, so it is not shown
 /// Writing fails.
 pub fn write(out: &mut impl Write, document: &Document, options: Options) -> io::Result<()> {
     let mut page = Page { out, options };
+    let terms = &mut Terms::default();
     match document.diagnoses.split_first() {
-        None => page.nothing_found(document)?,
-        Some((first, others)) => {
-            page.first(document, first)?;
-            page.others(others)?;
+        Some((first, others)) if summary::in_question(document).is_none() => {
+            page.first(document, first, terms)?;
+            let (past, present): (Vec<_>, Vec<_>) = others.iter().partition(|one| one.is_history(first));
+            page.others(document, &present, terms)?;
+            page.history(&past)?;
+        }
+        _ => {
+            page.nothing_found(document, terms)?;
+            page.others(document, &Vec::from_iter(&document.diagnoses), terms)?;
         }
     }
+    if let Some(bootstrap) = &document.bootstrap {
+        page.field("START", &bootstrap.sentence())?;
+    }
+    page.corrections(document)?;
     page.incidents(document)?;
     page.story(document)?;
     page.unexplained(document)?;
@@ -65,72 +85,73 @@ pub(super) struct Page<'a, W: Write> {
 }
 
 impl<W: Write> Page<'_, W> {
-    fn nothing_found(&mut self, document: &Document) -> io::Result<()> {
-        match document.nothing() {
-            Nothing::Judged => {
-                let text = format!("the cluster can't be judged: the notes below say {}", document.lacks());
-                self.headline(Style::new().bold(), "UNKNOWN", &text)
-            }
-            Nothing::Found => {
-                let lines: u64 = document.inputs.iter().map(|input| input.lines).sum();
-                let but = document.reservation();
-                let what = if document.cluster.nodes.is_empty() { "files" } else { "logs" };
-                let text = format!("nothing in these {what} stands against the cluster ({lines} lines read{but})");
-                self.headline(AnsiColor::Green.on_default().bold(), "HEALTHY", &text)
-            }
-            Nothing::Known => {
-                let text = "no rule knows the errors below, so no cause can be named";
-                self.headline(AnsiColor::Yellow.on_default().bold(), "WARNING", text)
-            }
-            Nothing::Shown if document.verdict == Verdict::Failure => {
-                self.headline(AnsiColor::Red.on_default().bold(), "FAILURE", HIDDEN)
-            }
-            Nothing::Shown => self.headline(AnsiColor::Yellow.on_default().bold(), "WARNING", HIDDEN),
-        }
+    fn nothing_found(&mut self, document: &Document, terms: &mut Terms) -> io::Result<()> {
+        self.headline(verdict_style(document), summary::word(document), &summary::nothing_found(document))?;
+        self.now(document, terms)?;
+        let Some(node) = summary::in_question(document).filter(|node| !node.run.is_empty()) else { return Ok(()) };
+        self.field("DO", &format!("on {}:", node.node))?;
+        self.paste(&node.run)
     }
 
-    fn first(&mut self, document: &Document, diagnosis: &Diagnosis) -> io::Result<()> {
-        let word = match document.verdict {
-            _ if says(diagnosis) == Some(Says::Refuted) => "REFUTED",
-            Verdict::Failure => "FAILURE",
-            Verdict::Warning => "WARNING",
-            Verdict::Healthy => "HEALTHY",
-            Verdict::Unknown => "UNKNOWN",
-        };
+    fn now(&mut self, document: &Document, terms: &mut Terms) -> io::Result<()> {
+        let mut nodes = summary::each_node(document).enumerate();
+        nodes.try_for_each(|(index, node)| self.prose(if index == 0 { "NOW" } else { "" }, &node, terms))
+    }
+
+    /// A field, and below it the terms that stand there first.
+    fn prose(&mut self, label: &str, text: &str, terms: &mut Terms) -> io::Result<()> {
+        self.field(label, text)?;
+        self.terms(text, terms)
+    }
+
+    fn terms(&mut self, text: &str, terms: &mut Terms) -> io::Result<()> {
+        let lines = wrap(&terms.explain(text), self.options.width.saturating_sub(LABEL));
+        lines.iter().filter(|line| !line.is_empty()).try_for_each(|line| self.labelled("", &self.dim(line)))
+    }
+
+    fn first(&mut self, document: &Document, diagnosis: &Diagnosis, terms: &mut Terms) -> io::Result<()> {
         let title = match document.verdict {
             Verdict::Healthy => format!("with a note: {}", diagnosis.title),
             _ => diagnosis.title.clone(),
         };
-        self.headline(severity_style(diagnosis.severity), word, &title)?;
+        self.headline(verdict_style(document), summary::word(document), &title)?;
+        self.terms(&title, terms)?;
         self.field("", &facts_line(diagnosis))?;
         self.field("", &diagnosis.recovery().unwrap_or_default())?;
         self.blank()?;
-        self.field("CAUSE", &diagnosis.cause)?;
+        self.now(document, terms)?;
+        self.prose("CAUSE", &diagnosis.cause, terms)?;
         self.verified(diagnosis)?;
         self.field("NODE", &node_line(diagnosis))?;
         self.proof(diagnosis, PROOF_LINES)?;
-        let (next, later) = diagnosis.verify.split_at(diagnosis.verify.len().min(1));
-        for verify in next {
-            self.verify("NEXT", verify)?;
+        for (index, verify) in diagnosis.verify.iter().enumerate() {
+            self.verify(if index == 0 { "DO" } else { "" }, verify)?;
+            self.terms(&format!("{} {} {}", verify.on, verify.confirms, verify.refutes), terms)?;
         }
-        self.field("WHY", &diagnosis.why)?;
-        self.field("IMPACT", &diagnosis.impact)?;
-        for (index, verify) in later.iter().enumerate() {
-            self.verify(if index == 0 { "THEN" } else { "" }, verify)?;
-        }
-        self.explained(diagnosis)?;
-        self.alternatives(diagnosis)?;
         for (index, remedy) in diagnosis.remedy.iter().enumerate() {
             let text = format!("{}. {}{}", index + 1, remedy.step, risk_mark(remedy.risk));
-            self.field(if index == 0 { "FIX" } else { "" }, &text)?;
+            self.prose(if index == 0 { "FIX" } else { "" }, &text, terms)?;
             self.paste(&remedy.paste)?;
         }
+        self.prose("WHY", &diagnosis.why, terms)?;
+        self.prose("EFFECT", &diagnosis.impact, terms)?;
+        self.explained(diagnosis, terms)?;
+        self.alternatives(diagnosis, terms)?;
         self.labelled("RULE", &diagnosis.rule)?;
         let show = self.paint(AnsiColor::Cyan.on_default(), &format!("galera-rca rules show {}", diagnosis.rule));
         self.labelled("", &format!("  {show}"))
     }
 
-    fn others(&mut self, others: &[Diagnosis]) -> io::Result<()> {
+    fn history(&mut self, past: &[&Diagnosis]) -> io::Result<()> {
+        if past.is_empty() {
+            return Ok(());
+        }
+        self.blank()?;
+        self.section("Over")?;
+        past.iter().try_for_each(|one| self.field(&format!("{}.", one.rank), &summary::past(one)))
+    }
+
+    fn others(&mut self, document: &Document, others: &[&Diagnosis], terms: &mut Terms) -> io::Result<()> {
         if others.is_empty() {
             return Ok(());
         }
@@ -146,15 +167,38 @@ impl<W: Write> Page<'_, W> {
             self.field("", &facts_line(diagnosis))?;
             self.field("", &diagnosis.recovery().unwrap_or_default())?;
             self.field("", &diagnosis.cause)?;
+            self.terms(&format!("{title} {}", diagnosis.cause), terms)?;
             self.verified(diagnosis)?;
             self.proof(diagnosis, 1)?;
             if let Some(verify) = diagnosis.verify.first() {
-                self.verify("NEXT", verify)?;
+                self.verify("DO", verify)?;
             }
             if let Some(remedy) = diagnosis.remedy.iter().find(|remedy| !remedy.paste.is_empty()) {
-                self.field("FIX", &format!("{}{}", remedy.step, risk_mark(remedy.risk)))?;
-                self.paste(&remedy.paste)?;
+                if document.corrections.iter().any(|all| all.has(&remedy.paste)) {
+                    self.field("FIX", &format!("It is in the diff below.{}", risk_mark(remedy.risk)))?;
+                } else {
+                    self.field("FIX", &format!("{}{}", remedy.step, risk_mark(remedy.risk)))?;
+                    self.paste(&remedy.paste)?;
+                }
             }
+        }
+        Ok(())
+    }
+
+    fn corrections(&mut self, document: &Document) -> io::Result<()> {
+        for all in &document.corrections {
+            self.blank()?;
+            self.section(&format!("All corrections for {}", all.node))?;
+            for line in &all.diff {
+                let style = match line.chars().next() {
+                    Some('+') => AnsiColor::Green.on_default(),
+                    Some('-') => AnsiColor::Red.on_default(),
+                    _ => Style::new().dimmed(),
+                };
+                writeln!(self.out, "{}", self.paint(style, line))?;
+            }
+            self.labelled("APPLY", &self.paint(AnsiColor::Cyan.on_default(), &all.command()))?;
+            all.cautions().try_for_each(|caution| self.field("", &caution))?;
         }
         Ok(())
     }
@@ -169,12 +213,22 @@ impl<W: Write> Page<'_, W> {
 
     fn proof(&mut self, diagnosis: &Diagnosis, most: usize) -> io::Result<()> {
         for (index, line) in different_lines(diagnosis).take(most).enumerate() {
-            let place = format!("{}:{}", line.input, line.line);
+            let time = line.time.map_or_else(String::new, |time| format!("  {}", time.clock()));
+            let place = format!("{}:{}{time}", line.input, line.line);
             self.labelled(if index == 0 { "PROOF" } else { "" }, &self.dim(&place))?;
-            let room = self.options.width.saturating_sub(LABEL + 2).max(20) * 2;
-            self.field("", &format!("  {}", shortened(&line.text, room)))?;
+            self.quote(line)?;
         }
         Ok(())
+    }
+
+    /// The message of a line, with its deciding words marked.
+    pub(super) fn quote(&mut self, line: &Evidence) -> io::Result<()> {
+        let room = self.options.width.saturating_sub(LABEL + 2);
+        let proof = Proof::new(&line.text, &line.deciding);
+        let rows = wrap(&proof.shortest(), room).len().clamp(PROOF_ROWS, 2 * PROOF_ROWS);
+        let text = proof.fitted(|text| wrap(text, room).len() <= rows);
+        let text = if line.note.is_empty() { text } else { format!("{}: {text}", line.note) };
+        painted(wrap(&text, room), self.options.color).iter().try_for_each(|row| self.labelled("", &format!("  {row}")))
     }
 
     /// What the present state says, after `verify`.
@@ -187,7 +241,11 @@ impl<W: Write> Page<'_, W> {
         self.field("", &format!("  {}: {}", answer.says.word(), answer.why))?;
         let room = self.options.width.saturating_sub(LABEL + 4).max(20);
         for line in answer.output.iter().take(SHOWN_OUTPUT) {
-            self.labelled("", &format!("    {}", self.dim(&shortened(line, room))))?;
+            match answer.says {
+                // What a line of a log says stands behind its long head.
+                Says::Found => self.field("", &format!("    {}", shortened(line, 3 * room)))?,
+                _ => self.labelled("", &format!("    {}", self.dim(&shortened(line, room))))?,
+            }
         }
         Ok(())
     }
@@ -198,6 +256,9 @@ impl<W: Write> Page<'_, W> {
         let command = self.paint(AnsiColor::Cyan.on_default(), &verify.run);
         self.labelled(if answer.is_some() { "LOOKED" } else { label }, &format!("on {}:", verify.on))?;
         self.labelled("", &format!("  {command}"))?;
+        for other in verify.others.iter().filter(|_| answer.is_none()) {
+            self.command_on(&other.run, &other.on)?;
+        }
         if let Some(answer) = answer {
             self.answer(answer)?;
             if matches!(answer.says, Says::Confirmed | Says::Refuted) {
@@ -210,16 +271,15 @@ impl<W: Write> Page<'_, W> {
         }
         if !verify.missing.is_empty() {
             self.field("", &format!("  not in the logs, put it in by hand: {}", verify.missing.join(", ")))?;
-            // Once is enough: on the first screen.
-            if label == "NEXT" && !verify.told_by.is_empty() {
-                self.field("", "  the option files tell it:")?;
+            if !verify.told_by.is_empty() {
+                self.field("", "  this tells it:")?;
                 self.labelled("", &format!("    {}", self.paint(AnsiColor::Cyan.on_default(), &verify.told_by)))?;
             }
         }
         Ok(())
     }
 
-    fn explained(&mut self, diagnosis: &Diagnosis) -> io::Result<()> {
+    fn explained(&mut self, diagnosis: &Diagnosis, terms: &mut Terms) -> io::Result<()> {
         let mut rules: Vec<&str> = diagnosis.explains.iter().map(|one| one.rule.as_str()).collect();
         rules.dedup();
         for (index, rule) in rules.into_iter().enumerate() {
@@ -228,18 +288,28 @@ impl<W: Write> Page<'_, W> {
             let nodes: Vec<&str> = all.iter().map(|one| one.node.as_str()).collect();
             let title = all.first().map_or("", |one| one.title.as_str());
             let text = format!("{count} x {title} ({})", nodes.join(", "));
-            self.field(if index == 0 { "FOLLOWS" } else { "" }, &text)?;
+            self.prose(if index == 0 { "LED TO" } else { "" }, &text, terms)?;
         }
         Ok(())
     }
 
-    fn alternatives(&mut self, diagnosis: &Diagnosis) -> io::Result<()> {
+    fn command_on(&mut self, run: &str, on: &str) -> io::Result<()> {
+        self.labelled("", &format!("  {}  (on {on})", self.paint(AnsiColor::Cyan.on_default(), run)))
+    }
+
+    fn alternatives(&mut self, diagnosis: &Diagnosis, terms: &mut Terms) -> io::Result<()> {
+        for (index, one) in diagnosis.settled.iter().enumerate() {
+            self.field(if index == 0 { "SETTLED" } else { "" }, &one.sentence())?;
+        }
         for (index, one) in diagnosis.alternatives.iter().enumerate() {
-            self.field(if index == 0 { "OR" } else { "" }, &one.cause)?;
+            self.prose(if index == 0 { "ELSE" } else { "" }, &one.cause, terms)?;
             if !one.check.is_empty() {
-                let check = self.paint(AnsiColor::Cyan.on_default(), &one.check);
-                self.labelled("", &format!("  {check}  (on {})", one.on))?;
+                self.command_on(&one.check, &one.on)?;
             }
+            if !one.told_by.is_empty() && diagnosis.verify.first().is_none_or(|first| first.told_by != one.told_by) {
+                self.labelled("", &format!("  for the blanks: {}", one.told_by))?;
+            }
+            one.answer.iter().try_for_each(|answer| self.answer(answer))?;
         }
         Ok(())
     }
@@ -254,7 +324,7 @@ impl<W: Write> Page<'_, W> {
         if earlier > 0 {
             writeln!(self.out, "{earlier} earlier ones: --format json has them all")?;
         }
-        for one in &document.incidents[earlier..] {
+        for one in document.incidents[earlier..].iter().rev() {
             let when = one.from.map_or_else(|| "time unknown".to_owned(), |from| from.span_to(one.to));
             let more = one.diagnoses.len() - 1;
             let more = if more == 0 { String::new() } else { format!(", with {more} more") };
@@ -303,7 +373,8 @@ impl<W: Write> Page<'_, W> {
         let mut table = self.table(&["count", "level", "first at", "message"]);
         for one in document.unexplained.iter().take(SHOWN_UNEXPLAINED) {
             let place = format!("{}:{}", one.input, one.line);
-            table.add_row([one.count.to_string(), one.level.to_string(), place, shortened(&one.template, 160)]);
+            let message: Vec<String> = [shortened(&one.template, 160)].into_iter().chain(one.guessed()).collect();
+            table.add_row([one.count.to_string(), one.level.to_string(), place, message.join("\n")]);
         }
         self.print(&table)?;
         let more = document.unexplained.len().saturating_sub(SHOWN_UNEXPLAINED);
@@ -404,8 +475,7 @@ impl<W: Write> Page<'_, W> {
     }
 
     pub(super) fn paint(&self, style: Style, text: &str) -> String {
-        let text = printable(text.as_bytes());
-        if self.options.color && !text.trim().is_empty() { format!("{style}{text}{style:#}") } else { text }
+        self.options.paint(style, text)
     }
 }
 
@@ -422,7 +492,7 @@ fn different_lines(diagnosis: &Diagnosis) -> impl Iterator<Item = &Evidence> {
 }
 
 /// Lines of a text, with nothing hidden in them wherever the text comes from.
-pub(super) fn wrap(text: &str, width: usize) -> Vec<String> {
+pub(crate) fn wrap(text: &str, width: usize) -> Vec<String> {
     // A date, an option or a file name is not parted at its hyphens.
     let options = textwrap::Options::new(width.max(20)).word_splitter(textwrap::WordSplitter::NoHyphenation);
     textwrap::wrap(text, options).iter().map(|line| printable(line.as_bytes())).collect()
@@ -454,9 +524,13 @@ pub(super) fn unnamed_peer(seen_by: &str) -> String {
     format!("a peer of {seen_by} that these logs do not name")
 }
 
-fn node_line(diagnosis: &Diagnosis) -> String {
+/// The node at fault, or what is known of it.
+pub(super) fn node_line(diagnosis: &Diagnosis) -> String {
     let seen = diagnosis.observed_by.join(", ");
-    if !diagnosis.node_known {
+    if !diagnosis.node_known && diagnosis.stall.is_some() {
+        // Who shows a stall is not acquitted by that.
+        format!("not known; it shows on {seen}")
+    } else if !diagnosis.node_known {
         unnamed_peer(&seen)
     } else if seen == diagnosis.node {
         diagnosis.node.clone()
@@ -471,6 +545,15 @@ pub(super) fn severity_word(severity: Severity) -> &'static str {
         Severity::Error => "ERROR",
         Severity::Warning => "WARNING",
         Severity::Info => "INFO",
+    }
+}
+
+pub(super) fn verdict_style(document: &Document) -> Style {
+    match document.verdict {
+        Verdict::Failure => AnsiColor::BrightRed.on_default().bold(),
+        Verdict::Warning => severity_style(Severity::Warning),
+        Verdict::Healthy if summary::in_question(document).is_none() => AnsiColor::Green.on_default().bold(),
+        Verdict::Healthy | Verdict::Unknown => Style::new().bold(),
     }
 }
 

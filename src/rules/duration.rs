@@ -22,6 +22,15 @@ pub fn seconds(text: &str) -> Result<i64, String> {
         .ok_or_else(|| format!("'{text}' is not a duration; write for example 90s, 5m, 3h or 2d"))
 }
 
+/// Seconds for people: `14 s`, `3 min`, `5 h`.
+pub fn told(seconds: i64) -> String {
+    match seconds {
+        ..120 => format!("{} s", seconds.max(0)),
+        120..7_200 => format!("{} min", seconds / 60),
+        _ => format!("{} h", seconds / 3_600),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::seconds;

@@ -12,6 +12,9 @@ use super::read::{LoadedRule, from_text};
 use super::schema::Severity;
 use super::shared::{self, Pieces, SharedFile};
 
+/// The file with a user's rules for stalls.
+pub const STALLS: &str = "stalls.toml";
+
 /// The rule files below a folder, in order of their paths; shared pieces and tables are none.
 ///
 /// # Errors
@@ -21,7 +24,7 @@ pub fn rule_files(folder: &Path) -> Result<Vec<PathBuf>, RuleError> {
     let mut found = Vec::new();
     for entry in fs::read_dir(folder).map_err(unreadable)? {
         let path = entry.map_err(unreadable)?.path();
-        if is_of_tables(&path) {
+        if is_of_tables(&path) || path.ends_with(STALLS) {
             continue;
         } else if path.is_dir() {
             found.extend(rule_files(&path)?);

@@ -11,6 +11,7 @@ use serde::de::DeserializeOwned;
 use super::error::RuleError;
 #[cfg(feature = "program")]
 use super::folder::extend;
+use super::likeness::Index;
 use super::read::{Examples, LoadedRule, put_examples, put_prose};
 use super::schema::Rule;
 use super::shared::SharedFile;
@@ -27,6 +28,9 @@ pub static PROSE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/prose.json")
 
 /// The examples of the embedded rules, in the same order.
 static EXAMPLES: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/examples.json"));
+
+/// What the embedded rules are about, for lines that none of them knows.
+static LIKENESS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/likeness.bin"));
 
 /// The text that the built-in rules share; a user's rules may use it, too.
 static SHARED: &[(&str, &str)] = &[
@@ -103,6 +107,11 @@ pub fn embedded() -> Result<Vec<LoadedRule>, RuleError> {
         put_examples(&mut rule.rule, examples);
     }
     Ok(rules)
+}
+
+/// The terms of the built-in rules; `None` where the build was damaged.
+pub fn likeness() -> Option<Index<'static>> {
+    postcard::from_bytes(LIKENESS).ok()
 }
 
 fn compiled() -> Result<Table, RuleError> {

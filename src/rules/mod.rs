@@ -9,6 +9,7 @@ pub mod error;
 #[cfg(feature = "program")]
 pub mod folder;
 pub mod frequency;
+pub mod likeness;
 #[cfg(feature = "program")]
 pub mod lint;
 pub mod literal;
@@ -21,3 +22,4 @@ pub mod schema;
 pub mod shared;
 pub mod table;
 pub mod tables;
+pub mod terms;

@@ -5,6 +5,11 @@ pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
     known.into_iter().min_by_key(|one| distance(word, one))
 }
 
+/// The known word that this one is but for a slip of the fingers.
+pub fn misspelt<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    nearest(word, known).filter(|one| distance(word, one) <= 2)
+}
+
 /// The nearest of the known words, nearest first; of equally near ones the first by letter.
 pub fn nearest_few<'a>(word: &str, known: impl IntoIterator<Item = &'a str>, most: usize) -> Vec<&'a str> {
     let mut near: Vec<(usize, &str)> = known.into_iter().map(|one| (distance(one, word), one)).collect();

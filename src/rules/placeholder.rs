@@ -1,4 +1,5 @@
-//! Placeholders in the sentences and commands of rules: `{name}`, `{name|words}`, `{name.host}`, `{name.port}`.
+//! Placeholders in the sentences and commands of rules: `{name}`, `{name|words}`, `{name.host}`, `{name.port}`,
+//! `{name.folder}`.
 
 use super::schema::CaptureType;
 
@@ -6,6 +7,7 @@ use super::schema::CaptureType;
 pub const FACTS: &[(&str, CaptureType)] = &[
     ("node", CaptureType::Node),
     ("observer", CaptureType::Node),
+    ("observers", CaptureType::Text),
     ("peer", CaptureType::Node),
     ("peer_address", CaptureType::Address),
     ("log", CaptureType::Path),
@@ -18,6 +20,9 @@ pub const FACTS: &[(&str, CaptureType)] = &[
     ("ssl_cert", CaptureType::Path),
     ("ssl_key", CaptureType::Path),
     ("ssl_ca", CaptureType::Path),
+    ("sst_cert", CaptureType::Path),
+    ("sst_key", CaptureType::Path),
+    ("sst_ca", CaptureType::Path),
     ("ssl_cipher", CaptureType::Text),
     ("config_file", CaptureType::Path),
     ("provider", CaptureType::Path),
@@ -69,12 +74,44 @@ fn hole(inside: &str) -> Option<Piece<'_>> {
         None => (inside, None),
     };
     let (name, part) = match name.split_once('.') {
-        Some((name, part)) if part == "host" || part == "port" => (name, Some(part)),
+        Some((name, part)) if matches!(part, "host" | "port" | "folder") => (name, Some(part)),
         Some(_) => return None,
         None => (name, None),
     };
     let is_name = !name.is_empty() && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_');
     is_name.then_some(Piece::Hole { name, part, otherwise })
+}
+
+/// A title where no node is known, as in a list of rules.
+///
+/// ```
+/// use galera_rca::rules::placeholder::general;
+/// assert_eq!(general("{node} refuses the donor {donor|}"), "The node refuses the donor");
+/// ```
+pub fn general(title: &str) -> String {
+    let mut out = String::new();
+    for piece in pieces(title) {
+        match piece {
+            Piece::Text(text) => out.push_str(text),
+            Piece::Hole { otherwise: Some(words), .. } => push_words(&mut out, words),
+            Piece::Hole { name: "observer" | "observers", .. } => push_words(&mut out, "the node"),
+            Piece::Hole { name, .. } => push_words(&mut out, &format!("the {name}")),
+        }
+    }
+    out
+}
+
+/// Goes on with the words for an unknown value: no words leave no gap, and the first ones begin a sentence.
+pub fn push_words(sentence: &mut String, words: &str) {
+    const ARTICLES: [&str; 5] = ["a ", "an ", "another ", "one ", "the "];
+    if words.is_empty() {
+        sentence.truncate(sentence.trim_end().len());
+    }
+    let begins = sentence.is_empty() && ARTICLES.iter().any(|article| words.starts_with(article));
+    sentence.push_str(words);
+    if begins {
+        sentence[..1].make_ascii_uppercase();
+    }
 }
 
 /// Does this beginning of a command end inside quotes?

@@ -16,7 +16,7 @@ pub struct Rule {
     /// The file's stem, unique over all rules and never reused; may be left out.
     #[serde(default)]
     pub id: String,
-    /// One line for the head of a diagnosis.
+    /// One line for the head of a diagnosis, with placeholders for the nodes.
     pub title: String,
     /// The folder of the file; becomes `category` in the JSON document. May be left out.
     #[serde(default)]
@@ -30,6 +30,15 @@ pub struct Rule {
     /// Confidence before evidence, 0 to 1.
     #[serde(default = "default_confidence")]
     pub confidence: f64,
+    /// The line proves what ended the server, or who asked it to stop.
+    #[serde(default)]
+    pub ends: Option<End>,
+    /// The line only says that something before it failed, so it stands below every other failure of its incident.
+    #[serde(default)]
+    pub follows_error: bool,
+    /// The harm stays when the node is synced again, as that of two clusters does.
+    #[serde(default)]
+    pub outlasts_restart: bool,
     /// Groups that `explains` and conditions can name as `"@tag"`.
     #[serde(default)]
     pub tags: Vec<String>,
@@ -174,6 +183,10 @@ pub struct Match {
     /// such expressions are the captures; without any, the fields are.
     #[serde(default, rename = "where", skip_serializing_if = "BTreeMap::is_empty")]
     pub fields: BTreeMap<String, String>,
+    /// With a text or regex: symbols such as `EACCES|EPERM`, or `*`. The line must tell one of them, in any spelling; its English
+    /// text is the capture `reason`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub errno: Option<String>,
     /// Levels that the line may have; empty: any.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub level: Vec<String>,
@@ -346,6 +359,37 @@ pub struct Texts {
     pub why: String,
     #[serde(default)]
     pub impact: String,
+    /// What is said instead where several nodes have it at once.
+    #[serde(default)]
+    pub together: Option<Box<Together>>,
+}
+
+/// One diagnosis of several nodes; `{node}` names them all, and nothing else is filled in.
+#[derive(Clone, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Together {
+    pub title: String,
+    pub cause: String,
+    pub impact: String,
+    /// The program whose check then comes first.
+    #[serde(default)]
+    pub ask_first: Option<String>,
+}
+
+/// What ended a server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum End {
+    Kill,
+    Crash,
+    /// It gave up by itself.
+    Abort,
+    /// It stopped in order.
+    Stop,
+    /// The service manager asked it to stop.
+    Systemd,
+    /// The platform asked it to stop, since a health check failed.
+    Probe,
 }
 
 /// Another cause of the same lines, and the check that tells them apart.
@@ -357,6 +401,21 @@ pub struct Alternative {
     pub check: Option<String>,
     #[serde(default)]
     pub on: RunOn,
+    /// How the given logs decide it; without this it stays open.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub settled_by: Option<SettledBy>,
+}
+
+/// What in the logs decides an alternative.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum SettledBy {
+    /// It holds if its check finds a line of that time, and does not if there is none.
+    Lines,
+    /// It does not hold if its check finds no line of that time; a line proves nothing.
+    Absence,
+    /// It does not hold if all nodes run one release of the provider.
+    Providers,
 }
 
 /// A read-only command, and what its answer says.

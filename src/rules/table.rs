@@ -94,6 +94,8 @@ pub struct Signal {
     /// A line that has one of the literals matches, whatever else it says.
     pub exact: bool,
     pub matcher: Matcher,
+    /// The line must tell one of these, too: `EACCES|EPERM`.
+    pub errno: Option<Box<str>>,
     pub levels: Vec<String>,
     /// Hits are only counted: a benign or context rule that no condition asks for.
     pub quiet: bool,
@@ -114,6 +116,13 @@ pub struct EventSignal {
     pub kind: String,
     pub fields: Vec<(String, Wanted)>,
     pub levels: Vec<String>,
+}
+
+impl EventSignal {
+    /// Does it take this value? `None` where it does not ask for the field.
+    pub fn takes(&self, field: &str, value: &str) -> Option<bool> {
+        self.fields.iter().find(|(name, _)| name == field).map(|(_, wanted)| wanted.fits(value))
+    }
 }
 
 impl Table {
@@ -144,8 +153,8 @@ impl Table {
         table.conditions_first = table.in_order();
         let asked_for = table.asked_for();
         for (subject, sought) in sought.into_iter().enumerate() {
-            let role = table.rules[subject].rule.role;
-            let quiet = matches!(role, Role::Benign | Role::Context) && !asked_for.contains(&subject);
+            let Rule { role, ends, .. } = table.rules[subject].rule;
+            let quiet = matches!(role, Role::Benign | Role::Context) && ends.is_none() && !asked_for.contains(&subject);
             table.add_signals(subject, sought, quiet);
             table.rules[subject].drop_sources();
         }
@@ -163,7 +172,7 @@ impl Table {
             None => rule.rule.matches.clone(),
         };
         for (one, Sought { mut literals, exact }) in matches.into_iter().zip(sought) {
-            let Match { text, texts, regex, event, fields, level: levels } = one;
+            let Match { text, texts, regex, event, fields, errno, level: levels } = one;
             let matcher = match (regex, event) {
                 (Some(regex), _) => Matcher::Regex(LazyRegex::new(&regex)),
                 (None, Some(kind)) => {
@@ -175,13 +184,26 @@ impl Table {
                     Matcher::Text
                 }
             };
-            self.signals.push(Signal { subject, literals, exact, matcher, levels, quiet });
+            self.signals.push(Signal {
+                subject,
+                literals,
+                exact,
+                matcher,
+                errno: errno.map(Into::into),
+                levels,
+                quiet,
+            });
         }
     }
 
     /// The rule of a subject; hidden event conditions have none.
     pub fn rule(&self, subject: Subject) -> Option<&CompiledRule> {
         self.rules.get(subject)
+    }
+
+    /// All that asks for a kind of event.
+    pub fn asking_for(&self, kind: &str) -> impl Iterator<Item = &EventSignal> {
+        self.events_by_kind.get(kind).into_iter().flatten().filter_map(|&index| self.events.get(index))
     }
 
     /// The subjects of a group.

@@ -4,8 +4,12 @@
 #[path = "../support/mod.rs"]
 mod support;
 
+mod collect;
+mod commands;
 mod faults;
 mod follow;
 mod handshake;
+mod own_log;
 mod procedures;
 mod releases;
+mod stall;

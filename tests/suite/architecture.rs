@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 const ORDER: [&str; 9] = ["log", "node", "input", "rules", "document", "engine", "machine", "report", "cli"];
 
 /// What is pure: text in, data out.
-const PURE: [&str; 12] = [
+const PURE: [&str; 13] = [
     "log",
     "node",
     "engine/catalogue",
@@ -19,6 +19,7 @@ const PURE: [&str; 12] = [
     "engine/check",
     "engine/bootstrap",
     "engine/follow",
+    "engine/stall",
     "engine/verify",
     "report",
 ];
@@ -38,7 +39,7 @@ const OUTSIDE: [&str; 10] = [
 ];
 
 /// Who opens files: logs, rules, and what a diagnosis is held against.
-const OPENS_FILES: [&str; 4] = ["input", "rules/folder.rs", "machine/probe", "cli"];
+const OPENS_FILES: [&str; 5] = ["input", "rules/folder.rs", "machine/collect", "machine/probe", "cli"];
 
 /// Who reads the environment, the arguments and the clock.
 const KNOWS_THE_WORLD: [&str; 2] = ["cli", "machine/probe"];
@@ -209,9 +210,11 @@ fn only_the_command_line_prints() {
 }
 
 /// What only these files do, and why that is right.
-const MAY: [(&str, &str, &str); 7] = [
+const MAY: &[(&str, &str, &str)] = &[
     ("cli/follow/hook.rs", "Command::new", "starts the user's own program, without a shell"),
     ("cli/follow/metrics.rs", "TcpListener", "serves metrics on an address of the machine itself"),
+    ("cli/pager.rs", "Command::new", "starts the user's own pager; no text of a log is in its command"),
+    ("machine/collect/shell.rs", "Command::new", "starts the user's own ssh, kubectl, docker or podman"),
     ("machine/probe/handshake.rs", "TcpStream", "asks the group port of a peer, once and briefly"),
     ("machine/probe/handshake/connection.rs", "TcpStream", "the same connection"),
     ("machine/probe/port.rs", "TcpStream", "sees whether a port answers, and closes it at once"),

@@ -169,6 +169,50 @@ fn the_line_to_paste_mends() {
     }
 }
 
+/// What `check` says before and after its diff went through `patch`.
+fn patched(text: &str) -> (Document, Document) {
+    let folder = TempDir::new().expect("a folder");
+    let path = written(&folder, "a copy/my.cnf", text);
+    let before = document(&[&path]);
+    Command::new("patch").args(["-d/", "-p0"]).write_stdin(check(&["--diff", &path]).stdout).assert().success();
+    (before, document(&[&path]))
+}
+
+#[test]
+fn the_diff_mends_each_fault_that_needs_no_decision() {
+    let to_decide = [
+        "cluster-address-empty",
+        "cluster-address-only-self",
+        "node-address-unusable",
+        "ports-clash",
+        "tls-ca-not-named",
+        "sst-plaintext",
+    ];
+    for (change, id, _) in FAULTS.into_iter().filter(|(_, id, _)| !to_decide.contains(id)) {
+        let (before, after) = patched(&broken(change));
+        assert_eq!(serious(&after), [""; 0], "{id}: {:?}", before.corrections);
+    }
+}
+
+#[test]
+fn the_diff_mends_faults_that_hide_each_other_and_says_what_it_leaves() {
+    let (before, after) = patched(
+        "[mysqld]\n\twsrep_onn\t= ON\nwsrep_provider=/usr/lib/galera/libgalera_smm.so\nwsrep_sst_auth=sst:hunter2\n  \
+         binlog_format=STATEMENT # old\nwsrep_provider_options='gcache.size=4G'\n\
+         wsrep_cluster_adress=10.0.0.1,10.0.0.2,10.0.0.3\n[galera]\nwsrep_provider_options='gcs.fc_limitt=100'",
+    );
+    let corrections = &before.corrections[0];
+    assert_eq!(serious(&after), ["group-traffic-plaintext"], "{corrections:#?}");
+    assert_eq!(corrections.undecided, serious(&after));
+    let diff = corrections.diff.join("\n");
+    let line = corrections.diff.iter().find(|line| line.starts_with("+wsrep_provider_options")).expect("a line");
+    assert!(
+        line.contains("gcs.fc_limit=100") && line.contains("gcache.size=4G") && !diff.contains("hunter2"),
+        "{diff}"
+    );
+    assert!(after.corrections.is_empty());
+}
+
 #[test]
 fn a_healthy_node_is_clean() {
     let document = document(&[&file("node3.cnf")]);

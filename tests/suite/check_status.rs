@@ -39,7 +39,10 @@ fn the_node_that_pauses_all_others_is_named() {
         check(&["--fail-on", "warning"], &["paused-node1.txt", "paused-node2.txt", "paused-node3.txt"]);
     assert_eq!(told(&document), [("status-slow-node".to_owned(), "paused-node3".to_owned())]);
     let proof = &document["diagnoses"][0]["evidence"][0];
-    assert_eq!((proof["line"].as_u64(), proof["text"].as_str()), (Some(90), Some("wsrep_flow_control_sent  1")));
+    assert_eq!(
+        (proof["line"].as_u64(), proof["text"].as_str()),
+        (Some(99), Some("wsrep_flow_control_requested  true"))
+    );
     assert_eq!(status, 1);
 }
 
@@ -49,8 +52,9 @@ fn two_snapshots_of_a_node_tell_what_happened_between_them() {
     let (document, _) = check(&["--node", &node("healthy-node3.txt"), "--node", &node("paused-node3.txt")], &[]);
     let titles: Vec<&str> =
         document["diagnoses"].as_array().expect("a list").iter().filter_map(|one| one["title"].as_str()).collect();
-    assert!(titles.iter().any(|title| title.contains("The receive queue of node3 grows")), "{titles:?}");
-    assert!(titles.iter().any(|title| title.contains("Flow control")), "{titles:?}");
+    assert_eq!(titles, ["All commits hang: node3 asks for the pauses of flow control"]);
+    let proof = document["diagnoses"][0]["evidence"].to_string();
+    assert!(proof.contains("% of the time") && proof.contains("wsrep_local_recv_queue  32"), "{proof}");
 }
 
 #[test]

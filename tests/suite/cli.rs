@@ -157,10 +157,7 @@ fn what_is_no_log_is_told_and_never_looks_clean() {
     sandbox.write("program.log", [&b"\x7fELF\x02\x01\x01"[..], &[0, 7, 200, 3, 255].repeat(900)].concat());
     sandbox.write("noise.log", (0..4000u32).map(|n| (n.wrapping_mul(2_654_435_761) >> 13) as u8).collect::<Vec<_>>());
     sandbox.write("prose.log", "Dear diary,\nthe cluster is down again.\n");
-    sandbox.write(
-        "utf16.log",
-        "2026-11-24 7:00:00 0 [Note] x\n".encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>(),
-    );
+    sandbox.write("utf32.log", b"\xff\xfe\0\0x\0\0\0");
     sandbox.write("nothing/my.cnf", "[mysqld]\n");
     sandbox.write("bad.log.gz", [&gz(&node1())[..30], b"garbage that is not deflate at all"].concat());
     for (input, message) in [
@@ -168,7 +165,7 @@ fn what_is_no_log_is_told_and_never_looks_clean() {
         ("program.log", "a program, library or core dump"),
         ("noise.log", "binary data"),
         ("prose.log", "no line looks like a database log"),
-        ("utf16.log", "UTF-16LE"),
+        ("utf32.log", "UTF-32LE"),
         ("nothing", "no log file in this folder"),
         ("absent.log", "no such file or folder"),
         ("bad.log.gz", "compressed data"),
@@ -453,6 +450,7 @@ fn the_text_report_fits_the_width() {
         let document = sandbox.run_at_root(&[folder, "--format", "json"]).json();
         let mut unbroken: Vec<String> = Vec::new();
         collect_strings(&document["diagnoses"], &["run", "check", "told_by", "input", "on", "rule"], &mut unbroken);
+        collect_strings(&document["now"], &["run"], &mut unbroken);
         for width in [20, 40, 80, 200] {
             let text = quiet(sandbox.run_at_root(&[folder, "--width", &width.to_string()])).text();
             for line in text.lines().filter(|line| line.chars().count() > width.max(40)) {

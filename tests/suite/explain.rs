@@ -1,5 +1,11 @@
 //! `galera-rca explain`: a pasted line, a rule, an event; and what knows a message catalogue.
 
+use galera_rca::engine::scan::scanner::Scanner;
+use galera_rca::report::explain::{of_name, of_text};
+use galera_rca::rules::load::{embedded, whole_table};
+use galera_rca::rules::table::Table;
+use galera_rca::rules::tables::concepts;
+
 use crate::support::{Sandbox, assert_harmless, assert_recorded};
 
 const EXPIRED: &str = "2026-11-24  7:48:40 0 [Note] WSREP: Failed to establish connection: certificate verify failed: \
@@ -152,4 +158,40 @@ fn every_rule_is_hit_by_a_log_or_an_example_with_a_source() {
         "{}",
         ran.text()
     );
+}
+
+#[test]
+fn terms_of_the_field_are_explained_and_lead_on() {
+    for asked in [&["split brain"][..], &["Split", "Brain"], &["split-brain"], &["SST"], &["seqno"]] {
+        let ran = Sandbox::new().run(&[&["explain"], asked].concat());
+        assert!(ran.code == 0 && ran.text().contains("MYSQL"), "{asked:?}: {}{}", ran.text(), ran.err);
+    }
+    let table = whole_table().expect("built in");
+    for name in concepts().iter().flat_map(|concept| &concept.see) {
+        assert!(of_name(&table, name).is_some(), "{name}");
+    }
+}
+
+#[test]
+fn no_line_of_an_example_is_given_a_conclusion_that_needs_more() {
+    let scanner = Scanner::new(Table::new(embedded().expect("built in")).expect("a table")).expect("a search");
+    for rule in scanner.table.rules.iter().map(|one| &one.rule) {
+        if rule.threshold.is_none() && rule.releases.is_empty() && rule.require.iter().all(|one| one.absent) {
+            continue;
+        }
+        let messages = rule.examples.iter().flat_map(|one| of_text(&scanner, one.log.as_bytes(), 2026).messages);
+        let mut own = messages.flat_map(|one| one.meanings).filter(|one| one.rule.as_ref() == Some(&rule.id));
+        assert!(own.all(|one| one.needs_more && !one.needs.is_empty()), "{}", rule.id);
+    }
+}
+
+#[test]
+fn options_may_stand_before_the_command_and_a_typo_is_told() {
+    let sandbox = Sandbox::new();
+    assert!(sandbox.run(&["--color", "never", "explain", "SST"]).text().contains("full copy"));
+    assert_eq!(sandbox.run(&["--format=json", "--width", "60", "explain", "SST"]).json()["concept"]["names"][0], "SST");
+    let typo = sandbox.run(&["--color", "never", "expalin", "SST"]);
+    assert!(typo.code == 2 && typo.err.contains("did you mean 'explain'"), "{}", typo.err);
+    sandbox.write("reports", EXPIRED);
+    assert_eq!(sandbox.run(&["--format", "json", "reports"]).json()["inputs"][0]["name"], "reports");
 }

@@ -70,7 +70,7 @@ fn without_its_proof_an_answer_is_not_given() {
 }
 
 #[test]
-fn what_is_routine_stays_healthy() {
+fn what_is_routine_is_no_fault() {
     let refused = case("endless-connect-failures/refused.log");
     for log in [
         case("ordered-stop/stop.log"),
@@ -78,7 +78,8 @@ fn what_is_routine_stays_healthy() {
         format!("{refused}2026-11-02 10:16:00 0 [Note] WSREP: Member 0.0 (db1) synced with group.\n"),
         first_lines(&case("login-probe-refused/db1.log"), 6),
     ] {
-        assert_eq!(judged(&[&log])["verdict"], "healthy", "{log}");
+        // No warning or failure; and no health, since each stops without an end of its server.
+        assert_eq!(judged(&[&log])["verdict"], "unknown", "{log}");
     }
 }
 

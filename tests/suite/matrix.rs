@@ -47,10 +47,10 @@ fn answer(sandbox: &Sandbox, line: &str) -> Answer {
 }
 
 const LOGS: &str = "node1.log node2.log node3.log";
-const TITLE: &str = "signed by a CA";
+const TITLE: &str = "not know the CA";
 
 /// The plain twin of each command; `{}` are its logs.
-const COMMANDS: [(&str, &str); 19] = [
+const COMMANDS: [(&str, &str); 20] = [
     ("analyze", "{}"),
     ("timeline", "{}"),
     ("whois", "127.0.1.1 {}"),
@@ -58,6 +58,7 @@ const COMMANDS: [(&str, &str); 19] = [
     ("bootstrap", "{}"),
     ("verify", "--yes --on elsewhere {}"),
     ("check", "{}"),
+    ("stall", "stalled"),
     ("runbook", "{}"),
     ("report", "-o out/page.md {}"),
     ("redact", "short.log"),
@@ -99,6 +100,8 @@ const CELLS: &[(&str, &str, &str, Effect)] = &[
     ("*", "", "--color always", Only(r"\x1b\[[0-9;]*m")),
     ("*", "", "--width 80", Same),
     ("*", "", "--width 1000", Wider),
+    ("*", "", "--full", Same),
+    ("*", "", "--brief", Brings("MORE   --full")),
     ("*", "", "--format text", Same),
     ("*", "", "--format json", Json),
     ("follow", "", "--format ndjson", Json),
@@ -107,15 +110,21 @@ const CELLS: &[(&str, &str, &str, Effect)] = &[
     ("*", "", "--until 2026-12-01", Same),
     ("*", "", "--until 2026-01-01", Brings("no line of these logs lies in the time")),
     ("*", "", "--min-severity info", Same),
-    ("*", "", "--min-severity critical", Removes("peer's")),
+    ("*", "", "--min-severity critical", Removes("can't join")),
     ("*", "", "--fail-on error", Same),
     ("*", "", "--fail-on critical", Status(0)),
-    ("*", "", "--rules off", Removes("A peer's")),
+    ("*", "", "--rules off", Removes("can't join")),
     ("rules export", "", "--rules off", Only(r"(?m)^.*(issuer|self.signed|first certificate|signature).*\n")),
     ("rules coverage", "--all --messages messages.tsv", "--rules off", Removes("tls-peer-certificate-untrusted")),
     ("rules list", "", "--rules off", Only("(?m)^tls-peer-certificate-untrusted .*\n")),
     ("rules hits", "", "--rules off", Only(r"\d")),
     ("rules test", "", "--rules off", Brings("there is no rule")),
+    ("*", "", "--by tauri export.csv", Brings("no field 'tauri' for --by")),
+    ("*", "", "--cluster-by tauri export.csv", Brings("no field 'tauri' for --cluster-by")),
+    ("whois", "127.0.1.1 export.csv", "--by tauri", Brings("no field 'tauri' for --by")),
+    ("whois", "127.0.1.1 export.csv", "--cluster-by tauri", Brings("no field 'tauri' for --cluster-by")),
+    ("follow", "- <export.csv", "--by tauri", Brings("'tauri'")),
+    ("follow", "- <export.csv", "--cluster-by tauri", Brings("'tauri'")),
     ("*", "", "--year 2019", Same),
     ("analyze, timeline, check", "yearless.log", "--year 2019", Only(r"\b20\d\d\b")),
     ("*", "", "--node tauri=node1.log", Brings("tauri")),
@@ -124,6 +133,7 @@ const CELLS: &[(&str, &str, &str, Effect)] = &[
     ("follow", "--timeout 0 node2.log", "--node tauri=node1.log", Brings("tauri")),
     ("*", "", "--redact=off", Same),
     ("*", "", "--redact", Removes("node3")),
+    ("report", "", "--fail-on error", Status(1)),
     ("report", "", "--redact", Same),
     ("report", "", "--redact=off", Brings("node3")),
     ("*", "--redact {}", "--redact-map out/key", File("out/key", "node3")),
@@ -148,6 +158,7 @@ const CELLS: &[(&str, &str, &str, Effect)] = &[
     ("verify", "--yes --on node3 {}", "--config node3=my.cnf", Brings("server-cert.pem")),
     ("verify", "", "--limit 1", Same),
     ("check", "my.cnf", "--upgrade-to 11.8", Brings("MariaDB 11.8")),
+    ("check", "my.cnf", "--diff", Brings("nothing that a diff can correct")),
     ("check", "my.cnf", "--here", Removes("the TLS files of")),
     ("check", "my.cnf", "--downtime 4h", Brings("gcache")),
     ("check", "my.cnf", "--interval 10s", Same),
@@ -157,7 +168,7 @@ const CELLS: &[(&str, &str, &str, Effect)] = &[
     ("check", "--cert db1.pem --ca ca.pem", "--days 300", Brings("WARNING")),
     ("check", "--request --host db1", "--host tauri", Brings("DNS:tauri")),
     ("check", "my.cnf", "--request", Brings("openssl req")),
-    ("follow", "--timeout 0 short.log", "--from end", Removes("peer's")),
+    ("follow", "--timeout 0 short.log", "--from end", Removes("can't join")),
     ("follow", "", "--metrics out/metrics", File("out/metrics", "galera_rca_")),
     ("follow", "", "--state out/state", File("out/state", TITLE)),
     ("follow", "", "--on-diagnosis ./hook", File("out/event", TITLE)),
@@ -166,6 +177,19 @@ const CELLS: &[(&str, &str, &str, Effect)] = &[
     ("follow", "", "--metrics-listen 127.0.0.1:0", Same),
     ("follow", "", "--settled 600", Same),
     ("follow", "", "--quiet 600", Same),
+    ("stall", "", "--rules calm", Removes("stall-table-lock")),
+    ("stall", "timeless.txt", "--interval 10s", Brings("50 % of the time")),
+    ("stall", "", "--node tauri=timeless.txt", Brings("tauri")),
+    ("stall", "", "--watch", Brings("files do not change")),
+    ("stall", "", "--save out", Brings("only files were given")),
+    // What these do to running servers is tried in tests/live/stall.rs.
+    ("follow", "", "--live=short.log", Brings("no host and no socket")),
+    ("follow", "", "--save out", Same),
+    ("follow", "", "--interval 1s", Same),
+    ("stall, follow", "", "--defaults-file absent.cnf", Brings("absent.cnf")),
+    ("stall, follow", "", "--extra-port 3307", Same),
+    ("stall, follow", "", "--alone", Same),
+    ("stall, follow", "", "--limit 1", Same),
     ("rules list", "", "--area sst", Removes(TITLE)),
     ("rules export", "", "--without-benign", Removes("Aborted connection\n")),
     ("rules coverage", "--all", "--messages messages.tsv", Brings("gcomm")),
@@ -189,12 +213,19 @@ fn workplace() -> Sandbox {
     let refusal = "Failed to establish connection: certificate verify failed: unable to get local issuer certificate";
     let start = "2026-11-24  7:48:40 0 [Note] WSREP:";
     sandbox.write("short.log", format!("{start} IST receiver addr using ssl://10.77.0.1:4568\n{start} {refusal}\n"));
+    sandbox.write("export.csv", format!("host,line\ndb9,{start} {refusal}\n"));
     sandbox.write("yearless.log", format!("Nov 24 07:48:40 db1 mariadbd[812]: [Note] WSREP: {refusal}\n"));
     sandbox.write(
         "messages.tsv",
         format!("component\tseverity\ttemplate\ngcomm\twarn\t{refusal}\ninnodb\terror\tA new one\n"),
     );
     sandbox.write("off/overrides.toml", "[rule.tls-peer-certificate-untrusted]\nenabled = false\n");
+    sandbox.write("stalled/db3.txt", fs::read(root().join("tests/stall/lock-tables-write/db3.txt")).expect("shipped"));
+    sandbox.write(
+        "timeless.txt",
+        [0, 5].map(|paused| format!("wsrep_ready\tON\nwsrep_flow_control_paused_ns\t{paused}e9\n")).concat(),
+    );
+    sandbox.write("calm/stalls.toml", "disabled = ['stall-table-lock']");
     sandbox.write("my.cnf", fs::read(root().join("tests/check/node3.cnf")).expect("shipped"));
     for (name, seqno) in [("db1.dat", 7), ("db2.dat", 9)] {
         sandbox
@@ -256,7 +287,8 @@ fn every_command_obeys_every_option_of_its_help() {
     let sandbox = workplace();
     let commands = |of| listed(&sandbox, of, r"(?m)^  ([a-z]+)  ");
     for command in commands("").into_iter().chain(commands("rules").iter().map(|name| format!("rules {name}"))) {
-        let has_options = !["rules", "rules events"].contains(&&*command);
+        // `collect` needs other machines: its options are tried in collect.rs, here and in tests/live.
+        let has_options = !["rules", "rules events", "collect"].contains(&&*command);
         assert_eq!(COMMANDS.iter().any(|(known, _)| *known == command), has_options, "{command}");
     }
     let mut wrong = Vec::new();
@@ -306,7 +338,7 @@ const JUDGES: [&str; 8] = [
 
 /// Inputs of which nothing can be used.
 fn useless() -> [(&'static str, Vec<u8>); 5] {
-    let wide = "\u{feff}2026-11-24  7:48:40 0 [Note] x\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let wide = "\u{feff}2026-11-24  7:48:40 0 [Note] x\n".chars().map(u32::from).flat_map(u32::to_le_bytes).collect();
     [
         ("program.log", [&b"\x7fELF"[..], &[0, 1, 2].repeat(99)].concat()),
         ("wide.log", wide),

@@ -142,7 +142,7 @@ fn wrong_usage_is_told_before_anything_is_read() {
     let sandbox = Sandbox::new();
     let nowhere = sandbox.run(&["report", "some.log"]);
     assert_eq!(nowhere.code, 2);
-    assert!(nowhere.err.contains("--output"), "{}", nowhere.err);
+    assert!(nowhere.err.contains("no report was written"), "{}", nowhere.err);
     let ending = sandbox.run(&["report", "-o", "ticket.pdf", "some.log"]);
     assert_eq!(ending.code, 2);
     assert!(ending.err.contains(".html, .md, .json or .txt"), "{}", ending.err);
@@ -154,8 +154,32 @@ fn a_pipe_can_be_reported() {
     let sandbox = Sandbox::new();
     let log = crate::support::sample("tls-untrusted-ca/node3.log");
     let ran = sandbox.run_with_input(&["report", "-o", "ticket.json"], &log);
-    assert_eq!(ran.code, 1, "{}", ran.err);
+    assert_eq!(ran.code, 0, "{}", ran.err);
     let ticket: Value = serde_json::from_slice(&fs::read(sandbox.path("ticket.json")).expect("written")).expect("JSON");
     assert_eq!(ticket["files"], serde_json::json!([]));
     assert!(ticket["diagnoses"][0]["rule"].is_string());
+}
+
+#[test]
+fn a_report_without_a_name_gets_one_that_tells_no_secret() {
+    let sandbox = Sandbox::new();
+    let log = String::from_utf8(crate::support::sample("tls-untrusted-ca/node3.log")).expect("UTF-8");
+    sandbox.write("node3.log", log.replace("group '", "group '../"));
+    for (redact, begins) in [("--redact", "galera-report-cluster-"), ("--redact=off", "galera-report-")] {
+        let ran = sandbox.run(&["report", redact, "node3.log"]);
+        assert_eq!(ran.code, 0, "{}", ran.err);
+        let said = ran.text();
+        let name = said.split([' ', ';']).nth(1).expect("a name");
+        assert!(name.starts_with(begins) && name.ends_with(".html") && !name.contains('/'), "{said}");
+        assert!(sandbox.path(name).is_file());
+    }
+    assert_eq!(sandbox.run(&["report", "--fail-on", "error", "node3.log"]).code, 1);
+}
+
+#[test]
+fn redaction_invents_no_node() {
+    let named = [1, 2, 3].map(|n| format!("--node=tauri{n}=samples/tls-untrusted-ca/node{n}.log"));
+    let page = written(&Sandbox::new(), "ticket.json", &named.each_ref().map(String::as_str));
+    let page = String::from_utf8_lossy(&page);
+    assert!(page.contains("node-3") && !page.contains("node-4") && !page.contains("node-5"), "{page}");
 }

@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 use crate::support::{Sandbox, sample};
 use galera_rca::engine::session::{Session, Settings};
 use galera_rca::log::transport::Transport;
+use galera_rca::log::unwrap::Manner;
 use regex::Regex;
 use serde_json::{Value, json};
 
@@ -24,7 +25,8 @@ fn incident() -> Logs {
 fn large() -> Logs {
     let rolling = log_of("healthy/ctl-rolling-restart/node1.log");
     let transfer = log_of("sst-tls-donor-expired-cert/node1.log");
-    let killed = log_of("kill9-one-restart/node3.log");
+    // Under its own name it would be parted from the rest.
+    let killed = log_of("kill9-one-restart/node3.log").replace("node1", "node4").replace("node3", "node1");
     vec![("node1", [rolling.repeat(9), transfer, rolling.repeat(5), killed, rolling.repeat(2)].concat())]
 }
 
@@ -144,7 +146,8 @@ fn bare(lines: &[Line<'_>]) -> Vec<u8> {
 
 /// The document of logs that grow.
 fn line_by_line(logs: &Logs, wrap: &dyn Fn(&[Line<'_>]) -> Vec<u8>) -> Value {
-    let mut session = Session::with(crate::follow::scanner(), Settings { year: 2026, ..Settings::default() });
+    let mut session =
+        Session::with(crate::follow::scanner(), Settings { manner: Manner::of_year(2026), ..Settings::default() });
     for (node, log) in logs {
         let source = format!("./{node}.log");
         session.begin_log(&source, node);

@@ -60,6 +60,19 @@ fn each_fault_is_named_by_its_mechanism() {
 }
 
 #[test]
+fn one_log_that_cannot_tell_the_cause_is_not_sure() {
+    for case in [
+        "schema-change-of-a-newer-member/node3.log",
+        "unknown-collation/node3.log",
+        "versioned-table-105-and-118/node3.log",
+        "sst-backup-105-from-1011/node1.log",
+    ] {
+        let first = &judged(case, |log| log)["diagnoses"][0];
+        assert!(first["confidence"].as_f64().is_some_and(|sure| sure <= 0.7), "{case}: {first}");
+    }
+}
+
+#[test]
 fn what_did_not_happen_is_not_told() {
     for (case, rule) in [
         ("snapshot-from-an-older-donor", "upgrade-after-unclean-stop"),
@@ -71,7 +84,8 @@ fn what_did_not_happen_is_not_told() {
     ] {
         assert!(!tells(&judged(case, |log| log), rule), "{case}");
     }
-    assert_eq!(judged("change-buffer-line-but-synced", |log| log)["verdict"], "healthy");
+    let stopped = |log: String| log + "2026-12-22 14:36:00 0 [Note] mariadbd: Shutdown complete\n";
+    assert_eq!(judged("change-buffer-line-but-synced", stopped)["verdict"], "healthy");
 }
 
 #[test]

@@ -6,6 +6,7 @@ pub mod authority;
 pub mod browser;
 #[cfg(target_os = "linux")]
 pub mod cluster;
+pub mod collected;
 pub mod follower;
 
 use std::fs;

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant, SystemTime};
 use anyhow::{Context, Result, bail};
 use clap::ValueEnum;
 
+use crate::cli::secrets::is_recast;
 use crate::engine::Session;
 use crate::input::tail::{Checkpoint, Delivery, FileId, Note, Poke, Sink, Start, Stream, Tail};
 use crate::input::{Content, InputProblem, LineStart, STDIN, discover, is_once_only, last_line_with, open};
@@ -85,7 +86,13 @@ fn refuse_what_never_grows(path: &Path) -> Result<()> {
         Ok(opened) if opened.content != Content::Plain => {
             bail!("{0} is compressed, so nothing is added to it any more; read it with: galera-rca {0}", path.display())
         }
-        Err(problem @ (InputProblem::Binary { .. } | InputProblem::Utf16 { .. })) => bail!(problem),
+        Ok(opened) if opened.is_wide => {
+            bail!(
+                "{0} is UTF-16, which no server writes, so it is a copy; read it with: galera-rca {0}",
+                path.display()
+            )
+        }
+        Err(problem @ (InputProblem::Binary { .. } | InputProblem::WideText { .. })) => bail!(problem),
         _ => Ok(()),
     }
 }
@@ -165,6 +172,8 @@ fn beginning(path: &Path, from: FollowFrom) -> Option<Checkpoint> {
     let line = match from {
         FollowFrom::End => return None,
         FollowFrom::Start => None,
+        // An export can only be read from its header or its first bracket on.
+        FollowFrom::LastStart if is_recast(path) => None,
         FollowFrom::LastStart => last_line_with(path, &SERVER_START).ok()?,
     };
     Checkpoint::at(path, line.unwrap_or(LineStart { offset: 0, number: 1 })).ok()

@@ -15,12 +15,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use chrono::{Datelike, Local, TimeDelta};
+use chrono::TimeDelta;
 use clap::Args;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 
+use super::asking::{self, Asking, Looks};
 use super::logs::NothingGiven;
-use super::options::{Level, RulesFolders, named_file, whole_table};
+use super::options::{Level, Parting, RulesFolders, all_stalls, named_file, own_stalls, whole_table};
 use super::output::{Kept, Readers};
 use super::terminal::{self, EXIT_FOUND, EXIT_QUIET, Terminal};
 use crate::engine::follow::alerts::Patience;
@@ -47,6 +48,8 @@ pub struct Follow {
     /// Follow FILE as the log of node NAME.
     #[arg(long = "node", value_name = "NAME=FILE", value_parser = named_file)]
     pub nodes: Vec<(String, PathBuf)>,
+    #[command(flatten)]
+    pub parting: Parting,
     /// Where to begin: at the last server start of each log, at its start, or at its end.
     #[arg(long, value_enum, default_value_t = FollowFrom::LastStart)]
     pub from: FollowFrom,
@@ -85,6 +88,14 @@ pub struct Follow {
     pub rules: RulesFolders,
     #[command(flatten)]
     pub terminal: Terminal,
+    /// Also ask running nodes why commits wait, as stall does: these, or the server of this machine and its members.
+    #[arg(long, value_name = "NODE,…", num_args = 0..=1, require_equals = true, value_delimiter = ',')]
+    pub live: Option<Vec<PathBuf>>,
+    /// With --live: where a folder with snapshots is made when something stops.
+    #[arg(long, value_name = "DIR", default_value = ".")]
+    pub save: PathBuf,
+    #[command(flatten)]
+    pub asking: Asking,
 }
 
 /// `--timeout` passed, and what was waited for did not happen.
@@ -96,7 +107,7 @@ const SAVE: Duration = Duration::from_secs(30);
 /// Runs until a signal, the end of all streams, `--exit-on` or `--timeout`.
 pub fn run(options: &Follow) -> Result<u8> {
     let mut options = options.clone();
-    if options.inputs.is_empty() && options.nodes.is_empty() {
+    if options.inputs.is_empty() && options.nodes.is_empty() && options.live.is_none() {
         if io::stdin().is_terminal() {
             bail!(NothingGiven);
         }
@@ -118,11 +129,19 @@ pub fn run(options: &Follow) -> Result<u8> {
     };
     let files = options.inputs.iter().chain(options.nodes.iter().map(|(_, path)| path));
     let wake = Wake::new(files.filter(|path| !is_once_only(path)).cloned().collect());
-    let mut session = Session::with(&scanner, Settings { year: Local::now().year(), ..Settings::default() });
+    let mut session = Session::with(&scanner, Settings { manner: options.parting.manner(None), ..Settings::default() });
     let logs =
         inputs::followed(&mut session, &options.inputs, &options.nodes, options.from, &state.logs, &wake.poke())?;
+    session.given.stalls = own_stalls(&options.rules)?;
     let mut watch = Watch::new(&scanner.table, session, logs, state.alerts, patience, listener);
     watch.until = until;
+    if let Some(nodes) = &options.live {
+        let door = |node: &PathBuf| {
+            asking::door(node).with_context(|| format!("--live: {} is no host and no socket", node.display()))
+        };
+        let live = options.asking.live(nodes.iter().map(door).collect::<Result<_>>()?);
+        watch.live = Some((Looks::start(live, options.asking.pause()), options.save.clone()));
+    }
     if let Some(problem) = problem {
         watch.note(problem)?;
     }
@@ -184,7 +203,8 @@ fn ignores_hangup() -> bool {
 
 fn until(options: &Follow, scanner: &Scanner) -> Result<Option<Until>> {
     let Some(text) = &options.exit_on else { return Ok(None) };
-    let ids = || scanner.table.rules.iter().map(|one| one.rule.id.as_str());
+    let stalls = options.live.as_ref().map(|_| all_stalls(&options.rules)).transpose()?.unwrap_or_default();
+    let ids = || scanner.table.rules.iter().map(|one| &*one.rule.id).chain(stalls.stall.iter().map(|one| &*one.id));
     match Until::parse(text, |id| ids().any(|known| known == id)) {
         Some(until) => Ok(Some(until)),
         None => bail!(

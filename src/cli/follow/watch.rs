@@ -1,7 +1,8 @@
 //! The loop of `follow`: wait, read, judge, tell.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::path::PathBuf;
+use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::Result;
 use chrono::{Local, NaiveDateTime, TimeDelta};
@@ -9,6 +10,7 @@ use chrono::{Local, NaiveDateTime, TimeDelta};
 use super::inputs::{Followed, Word};
 use super::listener::Listener;
 use super::until::Until;
+use crate::cli::asking::{Looks, save_dated};
 use crate::document::moment::Moment;
 use crate::document::standing::Outcome;
 use crate::document::{Document, Grounds};
@@ -16,6 +18,7 @@ use crate::engine::follow::alerts::{Alerts, Patience, Situation};
 use crate::engine::follow::event::{Event, NodeChange, Notice, SCHEMA, Summary, time};
 use crate::engine::follow::state::{NodeState, states};
 use crate::engine::session::{Reading, Session};
+use crate::machine::probe::life;
 use crate::rules::schema::Severity;
 use crate::rules::table::Table;
 
@@ -40,6 +43,8 @@ pub struct Watch<'a> {
     pub patience: Patience,
     pub until: Option<Until>,
     pub listener: Listener,
+    /// The looks at running nodes, and where they are saved.
+    pub live: Option<(Looks, PathBuf)>,
     judged: Option<(Document, Reading)>,
     states: BTreeMap<String, NodeState>,
     clock: LogClock,
@@ -88,6 +93,7 @@ impl<'a> Watch<'a> {
             alerts,
             patience,
             until: None,
+            live: None,
             listener,
             judged: None,
             states: BTreeMap::new(),
@@ -111,6 +117,11 @@ impl<'a> Watch<'a> {
                 .set_growing(&log.input, !log.ended && log.written.is_some_and(|written| written.elapsed() < LAG));
         }
         self.tell_words(words)?;
+        if let Some((looks, _)) = &self.live
+            && let Some(answers) = looks.next(Duration::ZERO)?
+        {
+            (self.session.given.statuses, self.stale) = (answers, true);
+        }
         if Instant::now() < self.next_look || (!self.stale && self.told.elapsed() < TICK) {
             return Ok(());
         }
@@ -149,7 +160,11 @@ impl<'a> Watch<'a> {
             is_last: self.has_ended(),
         };
         let mut events: Vec<Event> = changes(&self.states, &known, time(now)).map(Event::State).collect();
+        let before = self.stalls();
         events.extend(self.alerts.update(&situation, self.patience).iter().map(|one| Event::of(one, now)));
+        if self.stalls().iter().any(|stall| !before.contains(stall)) {
+            events.extend(self.save_snapshots());
+        }
         self.states = known;
         for event in &events {
             self.met |= self.until.as_ref().is_some_and(|until| until.is_met_by(event));
@@ -159,6 +174,25 @@ impl<'a> Watch<'a> {
         let lines = self.logs.iter().map(|log| log.lines).sum();
         self.listener.show(&self.states, self.alerts.open(), lines, self.gaps);
         Ok(())
+    }
+
+    /// Number and rule of each open alert that comes from running nodes.
+    fn stalls(&self) -> Vec<(u64, String)> {
+        self.alerts
+            .open()
+            .iter()
+            .filter(|alert| alert.is_stall)
+            .map(|alert| (alert.number, alert.rule.clone()))
+            .collect()
+    }
+
+    /// What the nodes show now is gone a minute later.
+    fn save_snapshots(&self) -> Option<Event> {
+        let text = match save_dated(&self.live.as_ref()?.1, &self.session.given.statuses) {
+            Ok(folder) => format!("snapshots are saved: galera-rca stall {}", folder.display()),
+            Err(error) => format!("no snapshots are saved: {error:#}"),
+        };
+        Some(Event::Note(self.notice("galera-rca".to_owned(), text)))
     }
 
     fn tell_words(&mut self, words: Vec<Word>) -> Result<()> {
@@ -201,7 +235,7 @@ impl<'a> Watch<'a> {
 
     /// All inputs are streams that have ended.
     pub fn has_ended(&self) -> bool {
-        self.logs.iter().all(|log| log.ended)
+        self.live.is_none() && self.logs.iter().all(|log| log.ended)
     }
 
     /// Whether something bad is still open. Only of streams that have ended can it be said that they were no logs.
@@ -225,10 +259,15 @@ impl<'a> Watch<'a> {
         for problem in problems.map(|problem| problem.text.clone()).collect::<Vec<_>>() {
             self.note(problem)?;
         }
+        let now = self.judged.as_mut().map(|(document, reading)| {
+            life::look(document, &reading.logs, SystemTime::now());
+            document.now.clone()
+        });
         let summary = Summary {
             schema: SCHEMA,
             at: time(self.clock.now()),
             nodes: self.states.clone(),
+            now: now.unwrap_or_default(),
             open: self.alerts.open().to_vec(),
             lines: self.logs.iter().map(|log| log.lines).sum(),
             gaps: self.gaps,

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
 
+use crate::cli::secrets::is_recast;
 use crate::document::Document;
 use crate::document::printable::printable;
 use crate::input::{checksum, lines_of, open};
@@ -26,7 +27,9 @@ pub fn look_again(document: &Document) -> (Vec<StoredFile>, Vec<Excerpt>) {
         let path = PathBuf::from(name);
         let stored =
             checksum(&path).ok().map(|sum| StoredFile { name: name.clone(), bytes: sum.bytes, sha256: sum.sha256 });
-        let lines = wanted.get(name).and_then(|ranges| lines_of(&path, ranges, LONGEST_LINE).ok()).unwrap_or_default();
+        // The raw lines around an entry are not those that the server wrote around it.
+        let wanted = wanted.get(name).filter(|_| !is_recast(&path));
+        let lines = wanted.and_then(|ranges| lines_of(&path, ranges, LONGEST_LINE).ok()).unwrap_or_default();
         let lines = lines.into_iter().map(|line| (line.number, printable(&line.text))).collect();
         (stored, excerpts(document, name, lines))
     };

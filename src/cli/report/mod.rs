@@ -3,14 +3,15 @@
 mod bundle;
 mod files;
 
-use std::io::Cursor;
+use std::io::{self, Cursor, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
+use chrono::Local;
 use clap::Args;
 
 use super::logs::{Analysis, Judging};
-use super::options::Failing;
+use super::options::{Failing, Level};
 use super::output::{Readers, write_whole};
 use super::secrets::{self, Redaction, Switch};
 use crate::input::is_once_only;
@@ -25,12 +26,14 @@ use files::Form;
 pub struct Report {
     #[command(flatten)]
     pub judging: Judging,
-    #[command(flatten)]
-    pub failing: Failing,
+    /// Exit with status 1 from this severity on (default: 0 when the report is written).
+    #[arg(long, value_enum)]
+    pub fail_on: Option<Level>,
     #[command(flatten)]
     pub redaction: Redaction,
-    /// Write the report to FILE; its ending says how: .html, .md, .json or .txt.
-    #[arg(short, long, value_name = "FILE", required_unless_present = "bundle")]
+    /// Write the report to FILE; its ending says how: .html, .md, .json or .txt
+    /// (default: galera-report-CLUSTER-TIME.html).
+    #[arg(short, long, value_name = "FILE")]
     pub output: Option<PathBuf>,
     /// Write a bundle (.tar.zst) with the report in all forms, the lines around the evidence and checksums.
     #[arg(long, value_name = "FILE", value_parser = super::output::no_log)]
@@ -40,9 +43,9 @@ pub struct Report {
     pub with_logs: bool,
 }
 
-/// Runs the command and gives the exit status of the analysis.
+/// Runs the command and gives the exit status.
 pub fn run(options: &Report) -> Result<u8> {
-    let form = options.output.as_deref().map(Form::of).transpose()?;
+    let form = options.output.as_deref().map_or(Ok(Form::Html), Form::of)?;
     let mut named: Vec<&PathBuf> = options.judging.logs.inputs.iter().collect();
     for file in [&options.output, &options.bundle, &options.redaction.redact_map].into_iter().flatten() {
         if named.iter().any(|other| std::path::absolute(other).ok() == std::path::absolute(file).ok()) {
@@ -51,10 +54,16 @@ pub fn run(options: &Report) -> Result<u8> {
         named.push(file);
     }
     let analysis = options.judging.analysis()?;
-    let status = options.failing.status(&analysis.document);
+    let status =
+        options.fail_on.map_or(analysis.status(false), |fail_on| Failing { fail_on }.status(&analysis.document));
+    let is_unnamed = options.output.is_none() && options.bundle.is_none();
+    if is_unnamed && !analysis.document.grounds.readable {
+        bail!("no report was written: there is nothing to tell of");
+    }
     let logs = options.logs_to_pack(&analysis);
     let (ticket, secrets, learned) = make(analysis, &options.redaction, options.with_logs)?;
-    if let Some((form, path)) = form.zip(options.output.as_deref()) {
+    let own_name = is_unnamed.then(|| file_name(&ticket));
+    if let Some(path) = options.output.as_ref().or(own_name.as_ref()) {
         let page = form.write(&ticket)?;
         refuse_leaks(&secrets, &page, path)?;
         write_whole(path, &page, Readers::All)?;
@@ -65,7 +74,18 @@ pub fn run(options: &Report) -> Result<u8> {
     if let Some(path) = &options.redaction.redact_map {
         secrets::write_map(path, secrets.as_ref())?;
     }
+    if let Some(path) = own_name {
+        let how = if secrets.is_some() { "names and addresses are replaced" } else { "nothing in it is replaced" };
+        writeln!(io::stdout(), "wrote {}; {how}", path.display())?;
+    }
     Ok(status)
+}
+
+/// The name goes into a ticket, too, so it has the cluster as the report calls it; and that name comes out of a log.
+fn file_name(ticket: &Ticket) -> PathBuf {
+    let cluster = ticket.document.cluster.name.as_deref().unwrap_or("cluster");
+    let cluster = cluster.replace(|c: char| !c.is_ascii_alphanumeric() && c != '-', "_");
+    format!("galera-report-{cluster:.40}-{}.html", Local::now().format("%Y%m%d-%H%M%S")).into()
 }
 
 fn write_bundle(
@@ -101,6 +121,7 @@ impl Report {
     /// The logs that go whole into the bundle, each as far as it was analysed; what came by a pipe is gone.
     fn logs_to_pack(&self, analysis: &Analysis) -> Vec<(PathBuf, u64)> {
         let inputs = analysis.document.inputs.iter().filter(|input| self.with_logs && input.bytes > 0);
+        let inputs = inputs.filter(|input| analysis.reading.is_log(&input.name));
         let files = inputs.map(|input| (PathBuf::from(&input.name), input.bytes));
         files.filter(|(path, _)| !is_once_only(path)).collect()
     }
@@ -113,13 +134,15 @@ fn make(
     whole_logs: bool,
 ) -> Result<(Ticket, Option<Secrets>, Vec<secrets::Log>)> {
     let Analysis { document, reading } = analysis;
-    let (files, excerpts) = files::look_again(&document);
+    let (files, mut excerpts) = files::look_again(&document);
+    excerpts.retain(|excerpt| reading.is_log(&excerpt.input));
     let runbooks = runbooks(&document);
     let mut ticket = Ticket { document, files, excerpts, runbooks, redaction: ticket::Redaction::default() };
     if redaction.redact == Some(Switch::Off) {
         return Ok((ticket, None, Vec::new()));
     }
     let mut secrets = Secrets::of_logs(&reading.logs, redaction.redact_uuids);
+    secrets.add_found(&reading);
     let learned = secrets::read_logs(&mut secrets, &ticket.document, whole_logs);
     // Half a name is not recognised. The evidence itself is whole.
     ticket.excerpts.retain(|excerpt| !files::is_folded(&excerpt.input));

@@ -10,21 +10,24 @@ use std::path::PathBuf;
 use anyhow::{Result, bail};
 use clap::{Args, Subcommand, ValueEnum};
 
-use super::options::{RulesFolders, loaded, table};
+use super::options::{RulesFolders, all_stalls, loaded, table};
 use super::terminal::{EXIT_FOUND, EXIT_QUIET};
 use crate::document::Document;
 use crate::document::printable::printable;
 use crate::engine::follow;
 use crate::engine::trial;
+use crate::log::parse::errno::Errno;
 use crate::log::parse::event::Event;
 use crate::log::parse::tls;
 use crate::rules::lint;
 use crate::rules::load;
 use crate::rules::nearest::nearest_few;
+use crate::rules::placeholder::general;
 use crate::rules::read::LoadedRule;
 use crate::rules::schema::{Role, of_files};
 use crate::rules::table::{Matcher, Signal, Table};
 use crate::rules::tables::practice;
+use crate::rules::tables::stall::Stalls;
 
 /// The options of `rules`.
 #[derive(Debug, Args)]
@@ -98,13 +101,14 @@ pub enum SchemaOf {
 pub fn run(options: &Rules) -> Result<u8> {
     let mut out = BufWriter::new(io::stdout().lock());
     let status = match &options.command {
-        RulesCommand::List { rules, area } => list(&mut out, &loaded(rules)?, area.as_deref())?,
-        RulesCommand::Show { id, rules } => show(&mut out, &loaded(rules)?, id)?,
+        RulesCommand::List { rules, area } => list(&mut out, &loaded(rules)?, &*all_stalls(rules)?, area.as_deref())?,
+        RulesCommand::Show { id, rules } => show(&mut out, &loaded(rules)?, &*all_stalls(rules)?, id)?,
         RulesCommand::Lint { rules, healthy } => {
             let of_rules = trial::lint(loaded(rules)?, healthy.as_deref())?;
-            remarks(&mut out, &[of_rules, lint::of_tables(&load::embedded()?)].concat())?
+            let of_stalls = trial::stall_examples(&*all_stalls(rules)?, &[]).failed;
+            remarks(&mut out, &[of_rules, of_stalls, lint::of_tables(&load::embedded()?)].concat())?
         }
-        RulesCommand::Test { ids, rules } => test(&mut out, loaded(rules)?, ids)?,
+        RulesCommand::Test { ids, rules } => test(&mut out, loaded(rules)?, &*all_stalls(rules)?, ids)?,
         RulesCommand::Export { rules, without_benign } => export(&mut out, &table(rules)?, *without_benign)?,
         RulesCommand::Coverage(options) => coverage::run(&mut out, options)?,
         RulesCommand::Hits(options) => hits::run(&mut out, options)?,
@@ -115,24 +119,31 @@ pub fn run(options: &Rules) -> Result<u8> {
     Ok(status)
 }
 
-fn list(out: &mut impl Write, rules: &[LoadedRule], area: Option<&str>) -> Result<u8> {
+fn list(out: &mut impl Write, rules: &[LoadedRule], stalls: &Stalls, area: Option<&str>) -> Result<u8> {
     let areas: BTreeSet<&str> = rules.iter().map(|one| one.rule.area.as_str()).collect();
     if let Some(unknown) = area.filter(|area| !areas.contains(area)) {
         let areas: Vec<&str> = areas.into_iter().collect();
         bail!("there is no area '{unknown}'; the areas are {}", areas.join(", "));
     }
-    for one in rules.iter().map(|one| &one.rule).filter(|rule| area.is_none_or(|area| rule.area == area)) {
-        let role = format!("{:?}", one.role).to_lowercase();
-        let severity = format!("{:?}", one.severity).to_lowercase();
-        writeln!(out, "{}", printable_lines(&format!("{:44} {severity:8} {role:8} {}", one.id, one.title)))?;
+    let of_logs = rules.iter().map(|one| &one.rule).map(|one| (&one.area, &one.id, one.severity, one.role, &one.title));
+    let of_stalls = stalls.stall.iter().map(|one| (&one.category, &one.id, one.severity, one.role, &one.title));
+    for (_, id, severity, role, title) in
+        of_logs.chain(of_stalls).filter(|(own, ..)| area.is_none_or(|area| *own == area))
+    {
+        let kind = format!("{:8} {:8}", format!("{severity:?}"), format!("{role:?}")).to_lowercase();
+        writeln!(out, "{}", printable_lines(&format!("{id:44} {kind} {}", general(title))))?;
     }
     Ok(EXIT_QUIET)
 }
 
-fn show(out: &mut impl Write, rules: &[LoadedRule], id: &str) -> Result<u8> {
+fn show(out: &mut impl Write, rules: &[LoadedRule], stalls: &Stalls, id: &str) -> Result<u8> {
     let Some(found) = rules.iter().find(|one| one.rule.id == id) else {
         if let Some(practice) = practice(id) {
             writeln!(out, "# a practice of galera-rca check\n{}", toml::to_string_pretty(practice)?)?;
+            return Ok(EXIT_QUIET);
+        }
+        if let Some(rule) = stalls.stall.iter().find(|rule| rule.id == id) {
+            writeln!(out, "# a rule of galera-rca stall\n{}", printable_lines(&toml::to_string_pretty(rule)?))?;
             return Ok(EXIT_QUIET);
         }
         let near = nearest_few(id, rules.iter().map(|one| one.rule.id.as_str()), 3);
@@ -154,14 +165,16 @@ fn printable_lines(text: &str) -> String {
     text.lines().map(|line| printable(line.as_bytes())).collect::<Vec<_>>().join("\n")
 }
 
-fn test(out: &mut impl Write, rules: Vec<LoadedRule>, ids: &[String]) -> Result<u8> {
+fn test(out: &mut impl Write, rules: Vec<LoadedRule>, stalls: &Stalls, ids: &[String]) -> Result<u8> {
     for id in ids {
-        if !rules.iter().any(|one| &one.rule.id == id) {
+        if !rules.iter().any(|one| &one.rule.id == id) && !stalls.stall.iter().any(|one| &one.id == id) {
             bail!("there is no rule '{id}'");
         }
     }
-    let count = if ids.is_empty() { rules.len() } else { ids.iter().collect::<BTreeSet<_>>().len() };
-    let trial::Tested { passed, failed } = trial::examples(rules, ids)?;
+    let count =
+        if ids.is_empty() { rules.len() + stalls.stall.len() } else { ids.iter().collect::<BTreeSet<_>>().len() };
+    let (of_logs, of_stalls) = (trial::examples(rules, ids)?, trial::stall_examples(stalls, ids));
+    let (passed, failed) = (of_logs.passed + of_stalls.passed, [of_logs.failed, of_stalls.failed].concat());
     for remark in &failed {
         writeln!(out, "{}", printable_lines(&format!("{}: {}", remark.file, remark.text)))?;
     }
@@ -172,22 +185,26 @@ fn test(out: &mut impl Write, rules: Vec<LoadedRule>, ids: &[String]) -> Result<
 fn export(out: &mut impl Write, table: &Table, without_benign: bool) -> Result<u8> {
     let benign = |signal: &Signal| table.rule(signal.subject).is_some_and(|rule| rule.rule.role == Role::Benign);
     for signal in table.signals.iter().filter(|signal| !(without_benign && benign(signal))) {
+        let words = |symbols| format!(".*(?:{})", spellings(|errno| errno.is_among(symbols), r"\b"));
+        let errno = signal.errno.as_deref().filter(|symbols| *symbols != "*").map(words).unwrap_or_default();
         match &signal.matcher {
             Matcher::Text => {
                 for text in &signal.literals {
-                    writeln!(out, "{}", portable(&regex::escape(text)))?;
+                    writeln!(out, "{}{errno}", portable(&regex::escape(text)))?;
                 }
             }
-            Matcher::Regex(regex) => writeln!(out, "{}", portable(&regex.source))?,
+            Matcher::Regex(regex) => writeln!(out, "{}{errno}", portable(&regex.source))?,
         }
     }
-    // The rules about TLS ask for reasons; other tools need the words for these.
-    for signal in table.events.iter().filter(|one| one.kind == "tls-failed" && table.rule(one.subject).is_some()) {
-        let fits = |field: &str, value: &str| {
-            signal.fields.iter().find(|(name, _)| name == field).map(|(_, wanted)| wanted.fits(value))
-        };
+    // Some rules ask for reasons; other tools need the words for these.
+    let asked =
+        |errno: Errno| table.asking_for("call-failed").any(|one| one.takes("errno", errno.as_str()) == Some(true));
+    if Errno::all().any(asked) {
+        writeln!(out, "{}", spellings(asked, "(?:errno|Errcode|rror number|OS error)[:= ]+"))?;
+    }
+    for signal in table.asking_for("tls-failed").filter(|one| table.rule(one.subject).is_some()) {
         let asked = tls::texts().filter(|(_, reason, by)| {
-            fits("reason", reason.as_str()) == Some(true) && fits("by", by.as_str()) != Some(false)
+            signal.takes("reason", reason.as_str()) == Some(true) && signal.takes("by", by.as_str()) != Some(false)
         });
         let texts: Vec<String> = asked.map(|(text, ..)| regex::escape(text).replace(r"\-", ".")).collect();
         if !texts.is_empty() {
@@ -195,6 +212,13 @@ fn export(out: &mut impl Write, table: &Table, without_benign: bool) -> Result<u
         }
     }
     Ok(EXIT_QUIET)
+}
+
+/// An expression for these errnos: in English, and as numbers behind `label`.
+fn spellings(asked: impl Fn(Errno) -> bool, label: &str) -> String {
+    let both = |errno: Errno| (regex::escape(errno.text()), errno.number().to_string());
+    let (texts, numbers): (Vec<_>, Vec<_>) = Errno::all().filter(|errno| asked(*errno)).map(both).unzip();
+    format!(r"{}|{label}(?:{})\b", texts.join("|"), numbers.join("|"))
 }
 
 /// Named groups become plain ones: other tools read all expressions as one, and no name may stand twice.

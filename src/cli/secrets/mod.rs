@@ -2,7 +2,9 @@
 //!
 //! Each log is read twice: what is learned at its end is also replaced at its beginning.
 
+pub mod collection;
 mod lines;
+mod recast;
 mod twice;
 
 use std::fs::File;
@@ -13,16 +15,21 @@ use anyhow::{Context, Result, bail};
 use clap::{Args, ValueEnum};
 
 use super::logs::Analysis;
+use super::options::Parting;
 use super::output::{Readers, write_whole};
 use crate::document::Document;
 use crate::document::printable::printable;
+use crate::engine::session::Problem;
 use crate::input::{InputProblem, is_once_only, open};
+use crate::log::transport::store::SAMPLE;
+use crate::log::unwrap::{Manner, read_whole};
 use crate::report::redact::{OpenStatement, Secrets};
 use lines::{Lines, without_end};
+use recast::Recast;
 use twice::Known;
 
 /// How names, addresses and other secrets are treated.
-#[derive(Clone, Debug, Args)]
+#[derive(Clone, Debug, Default, Args)]
 pub struct Redaction {
     /// Replace names, addresses, statements and other secrets by pseudonyms (default: on for reports, off elsewhere).
     #[arg(long, value_enum, value_name = "on|off", num_args = 0..=1, require_equals = true, default_missing_value = "on")]
@@ -61,6 +68,7 @@ pub enum Switch {
 /// One log that was learned from: what is appended or changed meanwhile is not written.
 pub struct Log {
     known: Known,
+    manner: Manner,
     pub is_piped: bool,
 }
 
@@ -73,22 +81,32 @@ impl Log {
 /// For a report, logs of so many bytes together are read once more for names.
 const SMALL: u64 = 32 << 20;
 
-/// All that is secret in what an analysis may show, and its key, where it is asked for.
-pub fn secrets_of(analysis: &Analysis, redaction: &Redaction) -> Secrets {
-    let mut secrets = Secrets::of_logs(&analysis.reading.logs, redaction.redact_uuids);
-    read_logs(&mut secrets, &analysis.document, false);
+/// All that is secret in what analyses may show, and its key, where it is asked for.
+pub fn secrets_of(analyses: &[Analysis], redaction: &Redaction) -> Secrets {
+    let mut secrets = Secrets::of_logs(analyses.iter().flat_map(|one| &one.reading.logs), redaction.redact_uuids);
+    analyses.iter().for_each(|one| secrets.add_found(&one.reading));
+    analyses.iter().for_each(|one| drop(read_logs(&mut secrets, &one.document, false)));
     secrets
 }
 
 /// What the logs behind a document say beside the lines that an analysis keeps. Large ones are left unless they are to
 /// be shown whole: that takes longer than the analysis.
 pub fn read_logs(secrets: &mut Secrets, document: &Document, whole: bool) -> Vec<Log> {
+    // What could not be read is named all the same, as are the entries of an archive that were refused.
+    for input in document.inputs.iter().filter(|input| !input.problems.is_empty()) {
+        let paths = input.problems.iter().flat_map(|text| text.split([' ', ':'])).filter(|word| word.contains('/'));
+        paths.chain([input.name.as_str()]).for_each(|path| secrets.add_path(path));
+    }
     let all: u64 = document.inputs.iter().map(|input| input.bytes).sum();
-    let files = document.inputs.iter().map(|input| PathBuf::from(&input.name));
+    // Certificates and the descriptions of pods have no lines to learn from.
+    let read = document.inputs.iter().filter(|input| !["PEM", ""].contains(&&*input.format));
+    let mut files: Vec<PathBuf> = read.map(|input| PathBuf::from(&input.name)).collect();
+    // Servers that share a file are an input each.
+    files.dedup();
     let mut logs = Vec::new();
-    for path in files.filter(|path| (whole || all <= SMALL) && !is_once_only(path)) {
+    for path in files.into_iter().filter(|path| (whole || all <= SMALL) && !is_once_only(path)) {
         // A file that has gone was told of by the analysis, and nothing more of it is shown.
-        logs.extend(learn(&path, secrets, logs.len()).ok().map(|(log, _)| log));
+        logs.extend(learn(&path, &Parting::default(), secrets, logs.len()).ok().map(|(log, _)| log));
     }
     logs
 }
@@ -112,9 +130,13 @@ pub fn redacted_copy(log: Log, bytes: u64, secrets: &Secrets) -> Result<File> {
     Ok(out)
 }
 
-/// Reads a log to learn from it. A problem that comes after good lines is given beside them.
-pub fn learn(path: &Path, secrets: &mut Secrets, number: usize) -> Result<(Log, Option<InputProblem>)> {
+/// Reads a log to learn from it. Problems that leave good lines are given beside them.
+pub fn learn(path: &Path, parting: &Parting, secrets: &mut Secrets, number: usize) -> Result<(Log, Vec<String>)> {
     secrets.add_path(&path.to_string_lossy());
+    learn_lines(path, parting, secrets, number)
+}
+
+fn learn_lines(path: &Path, parting: &Parting, secrets: &mut Secrets, number: usize) -> Result<(Log, Vec<String>)> {
     let is_piped = is_once_only(path);
     let mut problem = None;
     let copy = if is_piped {
@@ -128,7 +150,8 @@ pub fn learn(path: &Path, secrets: &mut Secrets, number: usize) -> Result<(Log, 
     };
     // A copy has no name to be opened by once more.
     let (mut known, first) = Known::open(path, copy, if is_piped { 0 } else { number })?;
-    let mut lines = Lines::new(first);
+    let manner = parting.manner(None);
+    let mut lines = Lines::new(Recast::new(first, &manner));
     let mut line = Vec::new();
     loop {
         match lines.next(&mut line) {
@@ -141,14 +164,25 @@ pub fn learn(path: &Path, secrets: &mut Secrets, number: usize) -> Result<(Log, 
         }
     }
     secrets.end_log();
-    known.close(lines.reader.into_inner());
-    Ok((Log { known, is_piped }, problem))
+    let read = lines.reader.into_inner();
+    let troubles = read.troubles().into_iter().map(|why| Problem::unread(&path.to_string_lossy(), &why).text);
+    let problems = problem.iter().map(ToString::to_string).chain(troubles).collect();
+    known.close(read.raw);
+    Ok((Log { known, manner, is_piped }, problems))
+}
+
+/// Whether a raw line of this file can't be understood by itself and those above it.
+pub fn is_recast(path: &Path) -> bool {
+    let mut head = Vec::new();
+    let is_read =
+        !is_once_only(path) && open(path).map(|log| log.reader.take(SAMPLE as u64).read_to_end(&mut head)).is_ok();
+    is_read && read_whole(&head, &Parting::default().manner(None)).is_recast()
 }
 
 /// Writes so many bytes of a log without its secrets; `shown` on a terminal.
 pub fn write(log: Log, bytes: u64, secrets: &Secrets, shown: bool, out: &mut impl Write) -> Result<()> {
     let path = log.path().to_path_buf();
-    let mut lines = Lines::new(log.known.again()?.take(bytes));
+    let mut lines = Lines::new(Recast::new(log.known.again()?.take(bytes), &log.manner));
     let mut line = Vec::new();
     let mut place = OpenStatement::default();
     while lines.next(&mut line).with_context(|| format!("the rest of {} is not written", path.display()))? {

@@ -8,7 +8,7 @@ use std::hash::{BuildHasher, Hasher, RandomState};
 use std::io::{self, Read, Seek};
 use std::path::{Path, PathBuf};
 
-use crate::input::{SourceError, open_file};
+use crate::input::{SourceError, is_entry, open, open_file};
 
 /// What is compared at once.
 const BLOCK: usize = 1 << 20;
@@ -29,12 +29,13 @@ pub struct Known {
 impl Known {
     /// Opens a log for the first reading; `number` counts those that are open before it.
     pub fn open(path: &Path, file: Option<File>, number: usize) -> Result<(Self, First), SourceError> {
-        let file = match file {
-            Some(file) => file,
-            None => File::open(path).map_err(|error| crate::input::InputProblem::from_io(path, &error))?,
+        let io_error = |error: io::Error| SourceError::from_io(path, &error);
+        let (held, reader) = if is_entry(path) {
+            (None, open(path)?.reader)
+        } else {
+            let file = file.map_or_else(|| File::open(path), Ok).map_err(io_error)?;
+            (if number < MOST_HELD { file.try_clone().ok() } else { None }, open_file(file, path)?.reader)
         };
-        let held = if number < MOST_HELD { file.try_clone().ok() } else { None };
-        let reader = open_file(file, path)?.reader;
         let key = RandomState::new();
         let sums = Sums { hasher: key.build_hasher(), open: 0, done: Vec::new(), key: key.clone() };
         let known = Self { path: path.to_path_buf(), file: held, sums: Vec::new(), key, bytes: 0 };
@@ -50,14 +51,14 @@ impl Known {
     /// The same bytes once more, or an error before the first one that differs.
     pub fn again(self) -> Result<Again, SourceError> {
         let io_error = |error: io::Error| crate::input::InputProblem::from_io(&self.path, &error);
-        let file = match self.file {
+        let opened = match self.file {
             Some(mut file) => {
                 file.rewind().map_err(io_error)?;
-                file
+                open_file(file, &self.path)?
             }
-            None => File::open(&self.path).map_err(io_error)?,
+            None => open(&self.path)?,
         };
-        let reader = open_file(file, &self.path)?.reader.take(self.bytes);
+        let reader = opened.reader.take(self.bytes);
         Ok(Again { reader, sums: self.sums.into_iter(), key: self.key, block: Vec::new(), at: 0 })
     }
 }

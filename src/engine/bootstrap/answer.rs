@@ -5,6 +5,7 @@ use serde::Serialize;
 
 use super::steps::{comparison, recovery, way};
 use super::{Evidence, Node, Position, Refusal, Side};
+use crate::document::Bootstrap;
 use crate::document::moment::Moment;
 use crate::document::printable::printable;
 use crate::node::state_file::NO_HISTORY;
@@ -34,9 +35,24 @@ impl Answer {
     /// An input was not read to its end. What is missing may be a later start, or a split: no node is named.
     pub fn doubt_for(&mut self, problem: &str) {
         let doubt = format!("Not all could be read: {}.", printable(problem.as_bytes()));
-        self.refusals
-            .push(Refusal::new(doubt, "Give it whole, or leave it out: what is missing may tell of later writes."));
+        self.refuse(Refusal::new(doubt, "Give it whole, or leave it out: what is missing may tell of later writes."));
+    }
+
+    /// One more doubt, with which no node is named.
+    pub fn refuse(&mut self, refusal: Refusal) {
+        self.refusals.push(refusal);
         (self.bootstrap, self.steps) = (None, Vec::new());
+    }
+
+    /// As a diagnosis tells it.
+    pub fn in_short(&self) -> Bootstrap {
+        let clean = |text: &String| printable(text.as_bytes());
+        let best = self.nodes.iter().find(|node| Some(&node.name) == self.bootstrap.as_ref());
+        let proof = best.and_then(|node| node.position.as_ref());
+        let proof =
+            proof.map(|at| format!("all nodes are down, and none is beyond its seqno {} ({})", at.seqno, at.proof));
+        let reasons = proof.iter().chain(self.refusals.iter().map(|refusal| &refusal.doubt));
+        Bootstrap { node: self.bootstrap.as_ref().map(clean), reasons: reasons.map(clean).collect() }
     }
 }
 

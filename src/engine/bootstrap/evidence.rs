@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{NaiveDateTime, TimeDelta};
 
-use super::life::{Life, is_arbitrator, is_recovery, life};
+use super::life::{Life, is_recovery, life};
 use super::sides::{Descent, outvoted, sides, strays};
 use super::sighting::{Sighting, sightings};
 use super::{Copy, Evidence, Node, Refusal};
@@ -61,7 +61,7 @@ struct Proof {
 pub fn evidence(given: &Given<'_>) -> Evidence {
     let is_gone = |name: &str| given.without.iter().any(|gone| gone == name);
     let (arbiters, logs): (Vec<&Log>, Vec<&Log>) =
-        given.logs.iter().filter(|log| !log.track.events.is_empty()).partition(|log| is_arbitrator(log));
+        given.logs.iter().filter(|log| !log.track.events.is_empty()).partition(|log| log.is_of_arbitrator());
     let names = NamesById::new(given.logs);
     let called = called(given.logs);
     let name_here = |member: &str| called.get(member).cloned().unwrap_or_else(|| member.to_owned());

@@ -5,9 +5,10 @@ use chrono::NaiveDateTime;
 use super::{Node, Position};
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::track::Tracked;
+use crate::engine::diagnose::origin::platform;
 use crate::engine::diagnose::story::{node_name, place};
+use crate::log::block::cited;
 use crate::log::parse::event::{Event, Gtid};
-use crate::log::parse::head::{Producer, parse_head};
 use crate::log::parse::vocabulary::{Ending, MemberState};
 use crate::node::state_file::NO_HISTORY;
 
@@ -35,6 +36,7 @@ pub fn life(logs: &[&Log]) -> Life {
         }
         let datadir = log.facts.get("datadir").map(str::to_owned);
         life.node.datadir = datadir.or(life.node.datadir.take());
+        life.node.platform = platform(log);
         life.ends = log.ends().max(life.ends);
         life.last = log.last_time.map(|time| time.instant()).max(life.last);
         let lived = log.processes.iter().any(|process| process.start_seen || process.synced);
@@ -56,12 +58,6 @@ pub fn is_recovery(log: &Log) -> bool {
     let told = |tracked: &Tracked| matches!(tracked.event, Event::RecoveredPosition { .. });
     log.track.events.iter().any(told)
         && log.processes.iter().all(|process| !process.synced && process.connected.is_none())
-}
-
-/// Is this the log of an arbitrator, which is a member without data?
-pub fn is_arbitrator(log: &Log) -> bool {
-    let last = log.last_line.as_ref().and_then(|(_, _, text)| parse_head(text));
-    last.is_some_and(|head| head.producer == Producer::Garbd)
 }
 
 fn take(node: &mut Node, log: &Log, tracked: &Tracked) {
@@ -134,5 +130,5 @@ fn stopped(log: &Log) -> Option<String> {
 
 fn proof(log: &Log, tracked: &Tracked) -> String {
     let file = log.files.get(tracked.file).map_or("", |file| file.path.as_str());
-    format!("{file}:{}", tracked.line)
+    format!("{file}:{}", cited(tracked.line))
 }

@@ -18,6 +18,7 @@ use serde::Serialize;
 use crate::document::moment::Moment;
 use crate::log::parse::event::Gtid;
 use crate::node::state_file::SavedState;
+use crate::rules::command::platform::Platform;
 
 /// What is known of all nodes.
 #[derive(Clone, Debug, Default)]
@@ -68,6 +69,9 @@ pub struct Node {
     pub contradiction: Option<String>,
     /// Its data directory, where its log names it.
     pub datadir: Option<String>,
+    /// Where it runs, by its log.
+    #[serde(skip)]
+    pub platform: Platform,
     /// Its own log was given.
     pub has_log: bool,
 }

@@ -3,7 +3,9 @@
 
 use super::{Evidence, Node, Side};
 use crate::document::printable::printable;
+use crate::engine::diagnose::fill;
 use crate::engine::diagnose::quote::{quoted, shell_word};
+use crate::rules::command::platform::{Platform, Runner};
 use crate::rules::schema::{CaptureType, Risk};
 use crate::rules::tables::{Stage, Step};
 
@@ -20,7 +22,7 @@ const ALONE: &str = "--wsrep-on=OFF --wsrep-provider=none --skip-log-bin --skip-
 /// The command that tells the position of a node, and the file that it writes.
 pub(super) fn recovery(node: &Node) -> (String, String) {
     let file = file(&node.name, "recovered.log");
-    (format!("{RECOVERY} {file}"), file)
+    (format!("{} {file}", node.platform.inside(RECOVERY)), file)
 }
 
 /// A file in the folder where the user is, as one word of the shell.
@@ -42,14 +44,16 @@ fn step(stage: Stage, text: &str, on: &str, run: Vec<String>, check: &str, risk:
 
 /// How to go on with the node that has the whole history.
 pub(super) fn way(best: &Node, evidence: &Evidence) -> Vec<Step> {
-    let run = |command: &str| vec![command.to_owned()];
+    let fit = |platform: &Platform, command: &str| fill::command(&platform.fit(command).run, &|_| None).text;
+    let run = |command: &str| vec![fit(&best.platform.of_another(), command)];
+    let is_on_host = best.platform.runner == Runner::Systemd;
     let name = &best.name;
     let mut steps = vec![step(
         Stage::Confirm,
         "Make sure that no server runs: the proofs are as old as the files.",
         "every node",
         run("systemctl is-active mariadb"),
-        "no node says active or activating",
+        if is_on_host { "no node says active or activating" } else { "none runs, or only a script that waits" },
         Risk::None,
     )];
     for arbitrator in &evidence.arbitrators {
@@ -57,7 +61,7 @@ pub(super) fn way(best: &Node, evidence: &Evidence) -> Vec<Step> {
             Stage::Confirm,
             "Stop the arbitrator, too: it may hold the old primary component.",
             arbitrator,
-            run("systemctl stop garb"),
+            is_on_host.then(|| "systemctl stop garb".to_owned()).into_iter().collect(),
             "pgrep garbd prints nothing there",
             Risk::Low,
         ));
@@ -68,23 +72,24 @@ pub(super) fn way(best: &Node, evidence: &Evidence) -> Vec<Step> {
                 let path = format!("{path}/grastate.dat");
                 shell_word(&path, CaptureType::Path).unwrap_or_else(|| quoted(&path))
             }
-            None => format!("\"$({ASKED})/grastate.dat\""),
+            None => format!("\"$({})/grastate.dat\"", best.platform.inside(ASKED)),
         };
         steps.push(step(
             Stage::Fix,
             "Mark this node, and no other, as the one to begin with.",
-            name,
+            &if is_on_host { name.clone() } else { format!("a container with the volume of {name}") },
             vec![format!("sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' {state}")],
             "grastate.dat of this node says safe_to_bootstrap: 1",
             Risk::Low,
         ));
     }
     let status = "mariadb -e \"SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_status','wsrep_cluster_size','wsrep_local_state_comment')\"";
+    let (how, first_start) = first_start(&best.platform);
     steps.push(step(
         Stage::Fix,
-        "Bootstrap it.",
+        how,
         name,
-        vec!["galera_new_cluster".to_owned(), status.to_owned()],
+        first_start.map(str::to_owned).into_iter().chain([fit(&best.platform, status)]).collect(),
         "it says Primary and Synced",
         Risk::Restart,
     ));
@@ -107,6 +112,20 @@ pub(super) fn way(best: &Node, evidence: &Evidence) -> Vec<Step> {
         Risk::None,
     ));
     steps
+}
+
+/// How the first node of a cluster is started, and the command where there is one.
+fn first_start(platform: &Platform) -> (&'static str, Option<&'static str>) {
+    match platform.runner {
+        Runner::Systemd if platform.is_mysql => {
+            ("Bootstrap it; without Percona's unit by mysqld_bootstrap.", Some("systemctl start mysql@bootstrap"))
+        }
+        Runner::Systemd => ("Bootstrap it.", Some("galera_new_cluster")),
+        Runner::Docker | Runner::Kubernetes => (
+            "Bootstrap it by the switch of its image or operator, else with --wsrep-new-cluster; for one start only.",
+            None,
+        ),
+    }
 }
 
 /// How to see what each side of a split cluster has, without a change to its data.

@@ -17,14 +17,17 @@ pub struct Known {
     pub signals: BTreeSet<u32>,
     /// Kinds of typed events.
     pub events: BTreeSet<&'static str>,
-    /// What asks for its TLS reason, which stands in the place of a wording.
+    /// What asks for its reason, which stands in the place of a wording.
     pub by_reason: BTreeSet<Subject>,
 }
 
 /// All that knows a text, which may have several lines.
 pub fn recognise(scanner: &Scanner, text: Vec<u8>) -> Known {
     let scanned = scanner.scan_text(text);
-    let failures = scanned.events.iter().filter(|event| matches!(event, Event::TlsFailed { .. }));
+    let failures = scanned
+        .events
+        .iter()
+        .filter(|event| matches!(event, Event::TlsFailed { .. } | Event::CallFailed { .. } | Event::Exited { .. }));
     let asking = failures.flat_map(|event| {
         scanner.table.events.iter().filter(move |one| one.kind == event.kind() && event_matches(one, event, None))
     });

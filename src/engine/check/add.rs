@@ -6,8 +6,10 @@ use std::cmp::Ordering;
 use super::finding::{Finding, Proof};
 use crate::document::printable::printable;
 use crate::document::{Diagnosis, Document, Evidence, EvidenceRole, Explained, place_name};
-use crate::engine::diagnose::diagnosis::{MOST_EVIDENCE, Observed, Placeholders, Template, diagnosis};
+use crate::engine::diagnose::commands::{Place, Placeholders};
+use crate::engine::diagnose::diagnosis::{MOST_EVIDENCE, Observed, Template, diagnosis};
 use crate::engine::diagnose::fill::{self, Lookup};
+use crate::log::parse::version::Version;
 use crate::rules::placeholder::{Piece, pieces};
 use crate::rules::schema::{self, CaptureType, RunOn, Severity};
 use crate::rules::tables::{Practice, practice};
@@ -42,13 +44,13 @@ fn is_explained(practice: &Practice, log: &Diagnosis) -> bool {
 }
 
 fn is_near(log: &Diagnosis, finding: &Diagnosis) -> bool {
-    let nodes: Vec<&str> = finding.node.split(", ").collect();
-    nodes.contains(&log.node.as_str()) || log.observed_by.iter().any(|node| nodes.contains(&node.as_str()))
+    let nodes: Vec<&str> = finding.nodes().collect();
+    log.nodes().any(|node| nodes.contains(&node)) || log.observed_by.iter().any(|node| nodes.contains(&node.as_str()))
 }
 
 /// Does the log tell a failure of which this is only how it shows?
 fn causes(practice: &Practice, log: &Diagnosis, finding: &Diagnosis) -> bool {
-    practice.is_symptom && log.severity >= Severity::Error && is_near(log, finding)
+    practice.is_symptom && log.severity >= Severity::Error && !log.is_over() && is_near(log, finding)
 }
 
 fn latest(one: &&mut Diagnosis, other: &&mut Diagnosis) -> Ordering {
@@ -68,6 +70,7 @@ fn fold(cause: &mut Diagnosis, finding: Diagnosis) {
 fn join(explained: &mut Diagnosis, finding: Diagnosis) {
     let lines = finding.evidence.into_iter().map(|line| Evidence { role: EvidenceRole::Supports, ..line });
     explained.evidence.extend(lines);
+    explained.in_service_since.take_if(|_| finding.severity >= Severity::Error);
     explained.remedy.splice(0..0, finding.remedy);
     explained.confidence = explained.confidence.max(finding.confidence);
 }
@@ -81,22 +84,22 @@ fn told(practice: &Practice, finding: &Finding) -> Diagnosis {
     let observed = Observed {
         confidence: practice.confidence,
         node: Some(clean(&finding.node)),
-        by: finding.nodes(RunOn::This),
+        by: finding.place(RunOn::This).nodes,
         count: 1,
         evidence: finding.evidence.iter().take(MOST_EVIDENCE).map(|proof| evidence(finding, proof)).collect(),
-        paste: pasted(practice, finding, &|name| finding.get(name, RunOn::This)),
+        paste: pasted(practice, finding),
         ..Observed::default()
     };
     diagnosis(&template, observed, finding)
 }
 
 impl Placeholders for Finding {
-    fn get(&self, name: &str, _: RunOn) -> Option<(String, CaptureType)> {
+    fn get(&self, name: &str, _: Option<usize>) -> Option<(String, CaptureType)> {
         if name == "node" { Some((self.node.clone(), CaptureType::Node)) } else { self.values.get(name).cloned() }
     }
 
     fn say(&self, text: &str) -> String {
-        let sentence = clean(&fill::sentence(text, &|name| self.get(name, RunOn::This)));
+        let sentence = clean(&fill::sentence(text, &|name| self.get(name, None)));
         // A node without a name is "this node", which may begin a sentence.
         match sentence.strip_prefix("this ").filter(|_| text.starts_with('{')) {
             Some(rest) => format!("This {rest}"),
@@ -104,12 +107,14 @@ impl Placeholders for Finding {
         }
     }
 
-    fn place(&self, on: RunOn) -> String {
-        if on == RunOn::This { clean(&self.node) } else { place_name(on).to_owned() }
+    fn servers(&self) -> Vec<Version> {
+        Vec::from_iter(self.values.get("server_version").and_then(|(version, _)| Version::read(version)))
     }
 
-    fn nodes(&self, on: RunOn) -> Vec<String> {
-        self.node.split(", ").filter(|_| on == RunOn::This).map(clean).collect()
+    fn place(&self, on: RunOn) -> Place {
+        let words = if on == RunOn::This { clean(&self.node) } else { place_name(on).to_owned() };
+        let nodes = self.node.split(", ").filter(|_| on == RunOn::This).map(clean).collect();
+        Place { words, nodes, ..Place::default() }
     }
 }
 
@@ -121,11 +126,14 @@ fn evidence(finding: &Finding, proof: &Proof) -> Evidence {
         time: None,
         text: clean(&proof.text),
         role: EvidenceRole::Decisive,
+        note: String::new(),
+        deciding: String::new(),
     }
 }
 
 /// What to paste. A line break in a value must not begin an option of its own.
-fn pasted(practice: &Practice, finding: &Finding, lookup: &Lookup<'_>) -> String {
+pub(super) fn pasted(practice: &Practice, finding: &Finding) -> String {
+    let lookup: &Lookup<'_> = &|name| finding.get(name, None);
     if !practice.command.is_empty() {
         return clean(&fill::command(&practice.command, lookup).text);
     }

@@ -1,24 +1,32 @@
 //! All that nodes tell beside their logs, judged together with those logs.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
 use super::configuration::{self, Wishes, needs};
-use super::status::names::{Known, name};
-use super::status::{self, Circumstances, Position, STATUS};
+use super::corrections::corrections;
+use super::gaps::Gap;
+use super::status::names::Known;
+use super::status::owners::Owned;
+pub use super::status::owners::Status;
+use super::status::{self, Position, STATUS};
 use super::tls::{self, File, Files, Horizon};
 use super::{Finding, Node, add, cluster, upgrade};
 use crate::document::printable::printable;
 use crate::document::{self, Document, Input, MissingEvidence};
+use crate::engine::bootstrap::Refusal;
 use crate::engine::bootstrap::evidence::Saved;
 use crate::engine::bootstrap::life::life;
 use crate::engine::cluster::identity::id::host_of;
 use crate::engine::cluster::log::Log;
+use crate::engine::stall::{self, seen::Seen};
 use crate::node::configuration::Configuration;
 use crate::node::state_file::NO_HISTORY;
 use crate::node::status::{Snapshot, snapshots};
 use crate::rules::tables::Release;
+use crate::rules::tables::{stall::Stalls, stalls};
 
 /// Answers what a configuration leads to. It returns bytes and facts, and judges nothing.
 pub trait Surroundings {
@@ -49,6 +57,8 @@ pub struct Expectations {
     pub downtime: Option<f64>,
     /// Seconds between two status snapshots of one node, where they don't tell themselves.
     pub interval: Option<f64>,
+    /// It is asked why commits wait, which logs alone never deny.
+    pub needs_snapshots: bool,
     /// The series to which the nodes are about to go.
     pub upgrade_to: Option<&'static Release>,
 }
@@ -63,15 +73,6 @@ pub struct OptionFiles {
     pub is_here: bool,
 }
 
-/// The status of one or more nodes, as a client printed it.
-#[derive(Clone, Debug)]
-pub struct Status {
-    /// The name that the user gave to the node.
-    pub node: Option<String>,
-    pub input: String,
-    pub text: String,
-}
-
 /// What was given beside logs.
 #[derive(Clone, Debug, Default)]
 pub struct Given {
@@ -82,6 +83,10 @@ pub struct Given {
     pub members: Option<usize>,
     /// TLS files that no configuration names.
     pub tls: Vec<Files>,
+    /// What could not be collected.
+    pub gaps: Vec<Gap>,
+    /// The rules for stalls, where they are not the built-in ones.
+    pub stalls: Option<Arc<Stalls>>,
     pub expected: Expectations,
 }
 
@@ -90,6 +95,8 @@ impl Given {
     pub fn judge(&self, document: &mut Document, logs: &[Log], around: &dyn Surroundings) {
         if self.configurations.is_empty()
             && self.statuses.is_empty()
+            && !self.expected.needs_snapshots
+            && self.gaps.is_empty()
             && self.tls.is_empty()
             && self.expected.upgrade_to.is_none()
         {
@@ -97,16 +104,27 @@ impl Given {
         }
         let Expectations { now, ahead, downtime, interval, .. } = self.expected;
         let nodes = self.nodes(logs, around);
-        let snapshots = self.snapshots(&document.cluster.nodes, &nodes);
-        let wishes = Wishes { downtime, write_rate: status::write_rate(&snapshots, interval) };
+        let mut owned = self.owned(&document.cluster.nodes, &nodes);
+        let running = Seen::all(&mut owned, interval);
+        let snapshots = &owned.snapshots;
+        for node in document.now.iter_mut().filter(|node| snapshots.iter().any(|one| one.node == node.node)) {
+            node.lives(document::now::Life::Status);
+        }
+        let wishes = Wishes { downtime, write_rate: status::write_rate(snapshots, interval) };
         let mut findings: Vec<Finding> = nodes.iter().flat_map(|node| configuration::findings(node, wishes)).collect();
+        document.corrections = nodes.iter().filter_map(|node| corrections(node, wishes)).collect();
         findings.extend(cluster::findings(&nodes));
-        findings.extend(status::findings(&snapshots, &Circumstances { interval, stopped: self.stopped(logs) }));
+        findings.extend(status::findings(snapshots, &self.stopped(logs)));
 
         let missing = &mut document.missing_evidence;
         missing.extend(nodes.iter().flat_map(not_given));
+        findings.extend(self.gaps.iter().filter_map(Gap::finding));
+        missing.extend(self.gaps.iter().filter(|gap| gap.finding().is_none()).map(|gap| MissingEvidence {
+            what: printable(format!("more of {}", gap.node).as_bytes()),
+            why: printable(gap.text.as_bytes()),
+        }));
         if let Some(to) = self.expected.upgrade_to {
-            let (obstacles, doubts) = upgrade::findings(to, &nodes, logs, &snapshots);
+            let (obstacles, doubts) = upgrade::findings(to, &nodes, logs, snapshots);
             findings.extend(obstacles);
             missing.extend(doubts);
         }
@@ -121,12 +139,45 @@ impl Given {
         missing.dedup();
 
         let read = nodes.iter().flat_map(Node::inputs).chain(tls::all::inputs(&files));
-        for input in read.chain(self.statuses.iter().map(|status| status.input(&snapshots))) {
+        for input in read {
             document.grounds.readable |= input.lines > 0;
             document.inputs.push(input);
         }
+        document.inputs.extend(self.statuses.iter().map(|status| status.input(&owned)));
+        document.grounds.readable |= !snapshots.is_empty();
         document.inputs.sort_by(|left, right| left.name.cmp(&right.name));
         add(document, &findings);
+        if !running.is_empty() {
+            stall::judge(document, &running, self.stalls.as_deref().unwrap_or_else(|| stalls()));
+        }
+        let is_asked = self.expected.needs_snapshots || (!self.statuses.is_empty() && !document.grounds.readable);
+        if is_asked && !running.iter().any(Seen::has_counters) {
+            stall::ask_for_status(document);
+        }
+    }
+
+    /// The answers of servers that were in a primary component when they were asked.
+    pub fn in_primary(&self) -> impl Iterator<Item = &Status> {
+        let is_primary = |last: &Snapshot| last.text("wsrep_cluster_status") == Some("Primary");
+        self.statuses.iter().filter(move |status| snapshots(&status.text).last().is_some_and(is_primary))
+    }
+
+    /// What speaks against any bootstrap, whatever logs and state files say.
+    pub fn doubts(&self, without: &[String]) -> impl Iterator<Item = Refusal> {
+        let unseen =
+            self.gaps.iter().filter(|gap| gap.finding().is_some() && !without.contains(&gap.node)).map(|gap| {
+                Refusal::new(
+                    format!("the log of {} was not collected: it may run, or have more data", gap.node),
+                    "its log and its grastate.dat",
+                )
+            });
+        let runs = self.in_primary().take(1).map(|status| {
+            Refusal::new(
+                format!("{} shows a primary component, which the others can join", status.input),
+                "files that were copied now",
+            )
+        });
+        unseen.chain(runs)
     }
 
     /// The nodes as their configurations show them.
@@ -167,8 +218,13 @@ impl Given {
         all
     }
 
+    /// What was seen of running nodes, without the help of logs.
+    pub fn running(&self) -> Vec<Seen> {
+        Seen::all(&mut self.owned(&[], &[]), self.expected.interval)
+    }
+
     /// All snapshots with the names of their nodes.
-    fn snapshots(&self, logs: &[document::Node], nodes: &[Node]) -> Vec<Snapshot> {
+    fn owned(&self, logs: &[document::Node], nodes: &[Node]) -> Owned {
         let from_logs = logs.iter().map(|node| Known {
             name: node.name.clone(),
             host: node.address.as_deref().map(|address| host_of(address).to_owned()),
@@ -180,14 +236,7 @@ impl Given {
             uuids: Vec::new(),
         });
         let known: Vec<Known> = from_logs.chain(from_files).collect();
-        let one = |status: &Status| {
-            let mut all = snapshots(&status.text);
-            let stem = Path::new(&status.input).file_stem().unwrap_or_default().to_string_lossy();
-            name(&mut all, status.node.as_deref(), &stem, &known);
-            all.iter_mut().for_each(|snapshot| snapshot.input.clone_from(&status.input));
-            all
-        };
-        self.statuses.iter().flat_map(one).collect()
+        Owned::new(&self.statuses, &known)
     }
 
     /// Where stopped nodes stand: from their saved state, else from their logs.
@@ -207,10 +256,8 @@ impl Given {
 
 impl Status {
     /// As the document lists it.
-    fn input(&self, snapshots: &[Snapshot]) -> Input {
-        let mut nodes: Vec<&str> =
-            snapshots.iter().filter(|one| one.input == self.input).map(|one| one.node.as_str()).collect();
-        nodes.dedup();
+    fn input(&self, owned: &Owned) -> Input {
+        let nodes: Vec<&str> = owned.nodes.get(&self.input).into_iter().flatten().map(String::as_str).collect();
         Input {
             node: printable(nodes.join(", ").as_bytes()),
             name: printable(self.input.as_bytes()),

@@ -6,7 +6,9 @@
 pub mod add;
 pub mod cluster;
 pub mod configuration;
+mod corrections;
 pub mod finding;
+pub mod gaps;
 pub mod given;
 pub mod node;
 pub mod status;

@@ -13,6 +13,8 @@ use crate::node::configuration::{Configuration, Provider, Server, Setting};
 pub struct Node {
     pub name: String,
     pub configuration: Configuration,
+    /// The series of its server, which tells the groups that it reads.
+    pub version: Option<String>,
     pub server: Server,
     pub provider: Provider,
     pub cluster: ClusterAddress,
@@ -32,7 +34,8 @@ impl Node {
         let name = given.or(server.value("wsrep_node_name")).unwrap_or("this node").to_owned();
         let provider = Provider::parse(server.value("wsrep_provider_options").unwrap_or_default());
         let cluster = ClusterAddress::read(server.value("wsrep_cluster_address").unwrap_or_default());
-        Self { name, configuration, server, provider, cluster, is_here: false, lacks: BTreeSet::new() }
+        let version = version.map(str::to_owned);
+        Self { name, configuration, version, server, provider, cluster, is_here: false, lacks: BTreeSet::new() }
     }
 
     /// `wsrep_on`, as the server understands it.

@@ -17,16 +17,16 @@ use super::process::{Process, Quote, Spot};
 use super::template::template;
 use super::track;
 use crate::engine::scan::block::{HitLine, Scanned};
-use crate::engine::scan::line::level_is;
+pub use crate::engine::scan::line::event_matches;
 use crate::log::parse::event::Event;
 use crate::log::parse::head::{Level, parse_head};
 use crate::log::parse::stamp::Stamp;
 use crate::log::parse::vocabulary::Ending;
 use crate::log::transport::InnerLine;
 use crate::rules::schema::Role;
-use crate::rules::table::{EventSignal, Matcher, Subject, Table};
+use crate::rules::table::{EventSignal, Subject, Table};
 pub use capture::captures_of;
-use capture::{captures, tells};
+use capture::{has_captures, tells};
 use conclusion::{Votes, history_differs, name_given_twice};
 use times::Times;
 
@@ -112,6 +112,7 @@ impl<'a> Collector<'a> {
     /// Takes in one block of the log's file number `file`.
     pub fn take(&mut self, file: usize, scanned: &mut Scanned) {
         if let Some(entry) = self.log.files.get_mut(file) {
+            self.log.facts.observe_opening(entry.lines, &scanned.block.text);
             entry.lines += scanned.lines;
             entry.heads += scanned.heads;
             entry.first_time = entry.first_time.or(scanned.first_stamp);
@@ -122,6 +123,7 @@ impl<'a> Collector<'a> {
             let subject = self.table.signals[signal as usize].subject;
             *self.log.quiet.entry(subject).or_default() += count;
         }
+        self.log.recent.take(file, &scanned.block);
         lives::hear_first_word(&mut self.log, &scanned.block.text);
         for hit in &scanned.hits {
             let from = scanned.block.inner.partition_point(|inner| inner.raw_line < hit.number);
@@ -131,8 +133,13 @@ impl<'a> Collector<'a> {
                 inner: scanned.block.inner.get(from..).unwrap_or_default(),
             };
             let above = &scanned.block.text[..hit.range.start];
+            if scanned.events[hit.events.clone()].iter().any(|event| matches!(event, Event::ServerStart { .. })) {
+                lives::hear_last_word(&mut self.log, file, above, &scanned.block.inner[..from], hit.number);
+            }
             self.take_line(file, hit, &mut scanned.events[hit.events.clone()], record, above);
         }
+        let below = scanned.block.first_line + scanned.lines;
+        lives::hear_last_word(&mut self.log, file, &scanned.block.text, &scanned.block.inner, below);
         self.times.end_block(&scanned.block.text);
         if let Some(hit) = scanned.hits.last() {
             let text = &scanned.block.text[hit.range.clone()];
@@ -178,13 +185,10 @@ impl<'a> Collector<'a> {
             if voted.as_ref().is_some_and(|error| tells(signal, error.as_bytes())) {
                 continue;
             }
-            let captures = || match &signal.matcher {
-                Matcher::Regex(regex) if !regex.source.contains("(?<") && !regex.source.contains("(?P<") => {
-                    Captures::None
-                }
-                Matcher::Regex(_) if text.len() <= KEPT_BYTES => Captures::Signal(index),
-                Matcher::Regex(regex) => Captures::Ready(captures(regex.get(), text)),
-                Matcher::Text => Captures::None,
+            let captures = || match has_captures(signal) {
+                false => Captures::None,
+                true if text.len() <= KEPT_BYTES => Captures::Signal(index),
+                true => Captures::Ready(captures_of(signal, text)),
             };
             self.add(signal.subject, file, line.number, time, text, captures);
         }
@@ -339,10 +343,4 @@ pub fn event_captures(signal: &EventSignal, event: &Event) -> Vec<(String, Strin
     }
     let value = |name: &&str| Some(((*name).to_owned(), event.field(name)?.into_owned()));
     event.field_names().iter().filter_map(value).collect()
-}
-
-/// Does the event fulfil the signal's conditions?
-pub fn event_matches(signal: &EventSignal, event: &Event, level: Option<Level>) -> bool {
-    level_is(&signal.levels, level)
-        && signal.fields.iter().all(|(name, wanted)| event.field(name).is_some_and(|value| wanted.fits(&value)))
 }

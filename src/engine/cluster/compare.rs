@@ -1,6 +1,6 @@
 //! What no log says alone: conclusions from holding the logs of several nodes against each other.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use chrono::{NaiveDateTime, TimeDelta};
 
@@ -11,7 +11,7 @@ use super::identity::id::{first_group, same_id};
 use super::log::Log;
 use super::process::{Quote, Spot};
 use super::split::{Fork, Lineage, Split, fork, splits};
-use super::together::put_together;
+use super::together::{name_apart, put_together};
 use crate::log::parse::event::Event;
 use crate::log::parse::head::{Level, parse_head};
 use crate::log::parse::vocabulary::{ClockDirection, Ending};
@@ -22,6 +22,22 @@ const SILENCE: i64 = 10;
 /// What is known of all logs, now that nothing more comes: adds the conclusions to the logs that they are about, and
 /// brings all times into the time of the cluster.
 pub fn compare(mut collectors: Vec<Collector<'_>>) -> Vec<Log> {
+    let labels: BTreeSet<Option<String>> = collectors.iter().map(|one| one.log.cluster_label.clone()).collect();
+    if labels.iter().flatten().count() < 2 {
+        return compare_all(collectors);
+    }
+    // What an export calls two clusters are two, however alike their names and addresses are.
+    let mut logs: Vec<Log> = Vec::new();
+    for label in labels {
+        let before = logs.iter().map(|log| log.cluster + 1).max().unwrap_or(0);
+        let own = compare_all(collectors.extract_if(.., |one| one.log.cluster_label == label).collect());
+        logs.extend(own.into_iter().map(|log| Log { cluster: before + log.cluster, ..log }));
+    }
+    name_apart(&mut logs.iter_mut().collect::<Vec<_>>());
+    logs
+}
+
+fn compare_all(mut collectors: Vec<Collector<'_>>) -> Vec<Log> {
     for collector in &mut collectors {
         let last = collector.log.last_time;
         collector.log.identity.close(last);

@@ -19,11 +19,13 @@ const FROM_FIELDS: &[(&str, &str, &str)] = &[
     ("bootstrapping", "group", "cluster_name"),
     ("listening", "address", "listen_address"),
     ("sst-run", "datadir", "datadir"),
+    ("sst-run", "role", "sst_role"),
     ("own-uuid", "uuid", "node_uuid"),
     ("quorum", "group_uuid", "state_uuid"),
     ("shift", "seqno", "seqno"),
-    ("transfer-requested", "joiner", "joiner"),
-    ("transfer-requested", "donor", "donor"),
+    ("sst-tls-files", "cert", "sst_cert"),
+    ("sst-tls-files", "key", "sst_key"),
+    ("sst-tls-files", "ca", "sst_ca"),
 ];
 
 /// Facts that come from provider options: option, fact.
@@ -36,6 +38,13 @@ const FROM_OPTIONS: &[(&str, &str)] = &[
     ("base_host", "node_address"),
     ("ist.recv_addr", "ist_address"),
 ];
+
+/// Facts that the look of a file's first lines tells: mark, fact.
+const FROM_MARKS: &[(&str, &str)] =
+    &[("] [MY-0", "mysql_lines"), ("] [Entrypoint]", "entrypoint_lines"), (" INFO  ==> ", "entrypoint_lines")];
+
+/// So many lines are the first ones.
+const OPENING: u64 = 20;
 
 /// The latest value of each fact.
 #[derive(Clone, Debug, Default)]
@@ -65,6 +74,16 @@ impl Facts {
                 }
             }
             _ => {}
+        }
+    }
+
+    /// Takes in what the first lines of a file tell; so many lines stand `above` this text.
+    pub fn observe_opening(&mut self, above: u64, text: &[u8]) {
+        for (_, line) in (above..OPENING).zip(text.split(|byte| *byte == b'\n')) {
+            for (_, fact) in FROM_MARKS.iter().filter(|(mark, _)| memchr::memmem::find(line, mark.as_bytes()).is_some())
+            {
+                self.set(fact, "yes");
+            }
         }
     }
 

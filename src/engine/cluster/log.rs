@@ -10,9 +10,10 @@ use super::clock::Clock;
 use super::facts::Facts;
 use super::identity::Identity;
 use super::process::{Process, Quote};
+use super::recent::Recent;
 use super::track::{Track, Tracked};
-use crate::log::parse::event::Event;
-use crate::log::parse::head::Level;
+use crate::log::parse::event::{Event, Id};
+use crate::log::parse::head::{Level, Producer, parse_head};
 use crate::log::parse::stamp::Stamp;
 use crate::log::parse::vocabulary::ViewStatus;
 use crate::rules::table::Subject;
@@ -25,6 +26,8 @@ pub struct File {
     pub format: &'static str,
     /// Its rotation number; 0 for none.
     pub rotation: u32,
+    /// Nobody has named it, and other files may have said all that it has.
+    pub is_optional: bool,
     pub lines: u64,
     pub bytes: u64,
     pub first_time: Option<Stamp>,
@@ -41,10 +44,20 @@ pub struct File {
     pub problems: Vec<String>,
     /// Host, pod or container as the transport names it.
     pub host: Option<String>,
+    /// The transport names a pod.
+    pub is_of_pod: bool,
+    /// The container that the transport names.
+    pub container: Option<String>,
 }
 
 impl File {
-    /// Does the newest line stand first, as web consoles show and export logs? Threads print a little out of order, and
+    /// Namespace and pod in `/var/log/pods/NAMESPACE_POD_UID/CONTAINER/0.log`.
+    pub fn pod_of_path(&self) -> Option<(&str, &str)> {
+        let (namespace, rest) = self.path.rsplit_once("pods/")?.1.split_once('_')?;
+        Some((namespace, rest.split_once('_')?.0))
+    }
+
+    /// Does the newest line stand first, behind a beginning that did not tell so? Threads print a little out of order, and
     /// the clock of a server may be set back, but not with nearly every line.
     pub fn is_reversed(&self) -> bool {
         self.earlier > 2 && self.earlier > 4 * self.later
@@ -69,12 +82,16 @@ pub struct Log {
     pub stem: String,
     /// The file is not called after a node, so the stem is a makeshift.
     pub nameless: bool,
+    /// A collector has brought it, with whatever else ran on those machines or in those pods.
+    pub is_collected: bool,
     /// The name given by `--node`.
     pub given: Option<String>,
     /// A name that tells its node from another one of the same name.
     pub label: Option<String>,
     /// Number of its cluster: 0 for that of most logs.
     pub cluster: usize,
+    /// What an export calls its cluster.
+    pub cluster_label: Option<String>,
     pub files: Vec<File>,
     /// Shared with the copies of this log, as long as neither changes them.
     pub bursts: BTreeMap<Subject, Arc<Bursts>>,
@@ -84,6 +101,8 @@ pub struct Log {
     /// Those of them whose start was seen.
     pub earlier_starts: usize,
     pub facts: Facts,
+    /// Its last lines.
+    pub recent: Recent,
     /// What it knows of its own node and of others, over time.
     pub identity: Identity,
     /// Hosts that the node told the others to send state transfers to, and the line that says so.
@@ -125,6 +144,70 @@ impl Log {
     pub fn latest_events(&self) -> impl Iterator<Item = &Tracked> {
         let processes = self.forgotten_processes + self.processes.len();
         self.track.events.iter().rev().take_while(move |one| one.process + 1 == processes)
+    }
+
+    /// A process by its number from the log's beginning, if it is still kept.
+    pub fn process(&self, number: usize) -> Option<&Process> {
+        self.processes.get(number.checked_sub(self.forgotten_processes)?)
+    }
+
+    /// The last view of the group that a process printed.
+    pub fn last_view(&self, process: usize) -> Option<(Id, u64)> {
+        let events = &self.track.events;
+        let up_to_its_end = events.range(..events.partition_point(|one| one.process <= process));
+        up_to_its_end.rev().take_while(|one| one.process == process).find_map(|one| match &one.event {
+            Event::GcommView { id, seq, .. } => id.zip(*seq),
+            _ => None,
+        })
+    }
+
+    /// Was this process started without Galera, unlike others of the log?
+    pub fn runs_alone(&self, process: &Process) -> bool {
+        let is_bare = process.start_seen && process.provider_loaded.is_none() && !process.service.in_group;
+        is_bare && self.processes.iter().any(|other| other.provider_loaded.is_some())
+    }
+
+    /// The number under which the next lines of a file are kept. File and line must tell the order of all lines, so a
+    /// file that comes again after a later one, as in a braid, is entered once more.
+    pub fn stretch_of(&mut self, file: usize) -> usize {
+        const MOST_STRETCHES: usize = 2000;
+        let Some(own) = self.files.get(file).filter(|own| own.is_optional) else { return file };
+        match self.files.iter().rposition(|file| file.lines > 0).filter(|last| *last > file) {
+            Some(last) if self.files[last].path == own.path => last,
+            Some(_) if self.files.len() < MOST_STRETCHES => {
+                self.files.push(File {
+                    path: own.path.clone(),
+                    rotation: own.rotation,
+                    is_optional: true,
+                    ..File::default()
+                });
+                self.files.len() - 1
+            }
+            _ => file,
+        }
+    }
+
+    /// Each file once, with all its stretches; without those that nobody has named and that had nothing to add.
+    pub fn whole_files(&self) -> Vec<File> {
+        let mut all: Vec<File> = Vec::new();
+        for file in &self.files {
+            match all.iter_mut().find(|whole| file.is_optional && whole.path == file.path) {
+                Some(whole) => {
+                    (whole.lines, whole.heads) = (whole.lines + file.lines, whole.heads + file.heads);
+                    whole.first_time = whole.first_time.or(file.first_time);
+                    whole.last_time = file.last_time.or(whole.last_time);
+                }
+                None => all.push(file.clone()),
+            }
+        }
+        all.retain(|file| file.lines > 0 || !file.is_optional);
+        all
+    }
+
+    /// Is this the log of an arbitrator, which is a member without data?
+    pub fn is_of_arbitrator(&self) -> bool {
+        let last = self.last_line.as_ref().and_then(|(_, _, text)| parse_head(text));
+        last.is_some_and(|head| head.producer == Producer::Garbd)
     }
 
     /// The bursts of a subject.

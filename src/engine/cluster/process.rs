@@ -1,5 +1,6 @@
 //! Server processes of one log: where each started, how far it came, how it ended.
 
+use super::service::Service;
 use crate::log::parse::event::Event;
 use crate::log::parse::stamp::Stamp;
 use crate::log::parse::vocabulary::{Ending, MemberState};
@@ -38,6 +39,7 @@ pub struct Process {
     pub ending: Ending,
     /// A shutdown was asked for.
     pub stopping: bool,
+    pub asked_to_stop: Option<Spot>,
     /// Who asked for it, where the server says so.
     pub stopped_by: Option<String>,
     pub version: Option<String>,
@@ -61,6 +63,10 @@ pub struct Process {
     /// Its first and last line at ERROR.
     pub first_error: Option<Quote>,
     pub last_error: Option<Quote>,
+    /// Where it left no word of its end: its last line that is no warning, and the last warning below that.
+    pub last_other: Option<Box<Quote>>,
+    pub last_warning: Option<Box<Quote>>,
+    pub service: Service<Spot>,
 }
 
 /// Text kept of an error line.
@@ -77,6 +83,7 @@ impl Process {
             synced: false,
             ending: Ending::Running,
             stopping: false,
+            asked_to_stop: None,
             stopped_by: None,
             version: None,
             provider: None,
@@ -93,6 +100,9 @@ impl Process {
             query: None,
             first_error: None,
             last_error: None,
+            last_other: None,
+            last_warning: None,
+            service: Service::NONE,
         }
     }
 
@@ -102,6 +112,7 @@ impl Process {
         if let Event::ServerStart { version, pid } = event {
             (process.version, process.pid) = (Some(version.to_string()), *pid);
         }
+        process.service.observe(event, spot);
         process
     }
 
@@ -122,6 +133,11 @@ impl Process {
         seconds.is_some_and(|seconds| seconds > 0)
     }
 
+    /// Its last line, where it left no word of its end.
+    pub fn last_said(&self) -> Option<&Quote> {
+        self.last_warning.as_deref().or(self.last_other.as_deref())
+    }
+
     /// Does it live, and nobody asked for its end?
     pub fn runs(&self) -> bool {
         self.ending == Ending::Running && !self.stopping
@@ -137,6 +153,9 @@ impl Process {
 
     /// Takes in what an event says of the process.
     pub fn observe(&mut self, event: &Event, spot: Spot) {
+        if self.runs() {
+            self.service.observe(event, spot);
+        }
         match event {
             Event::Synchronized | Event::ServerReady { .. } => self.note_synced(spot),
             Event::Shift { to, .. } | Event::Restored { to, .. } if *to == MemberState::Synced => {
@@ -150,7 +169,7 @@ impl Process {
                 self.connected.get_or_insert(spot);
             }
             Event::ShutdownStart { by } => {
-                self.stopping = true;
+                (self.stopping, self.asked_to_stop) = (true, Some(spot));
                 self.stopped_by = by.as_deref().map(str::to_owned);
                 self.ended = Some(spot);
             }

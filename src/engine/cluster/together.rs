@@ -19,6 +19,28 @@ pub fn put_together(logs: &mut [&mut Log]) {
     for (log, cluster) in logs.iter_mut().zip(clusters) {
         log.cluster = cluster;
     }
+    name_apart(logs);
+}
+
+/// Whether one file, or what collectors brought, has logs of clusters that differ by a label, by their names, or by having several nodes each. A single
+/// node that went its own way under the name of the others is a part of their incident.
+pub fn share_a_file(logs: &[Log]) -> bool {
+    let has_peers = |log: &Log| logs.iter().filter(|other| other.cluster == log.cluster).count() > 1;
+    let is_named = |log: &Log| log.identity.primary && log.identity.groups().next().is_some();
+    let differ = |one: &Log, other: &Log| {
+        let by_name = is_named(one) && is_named(other) && groups_of(one).is_disjoint(&groups_of(other));
+        one.cluster_label != other.cluster_label || by_name || (has_peers(one) && has_peers(other))
+    };
+    let mut first: HashMap<&str, &Log> = HashMap::new();
+    logs.iter().filter_map(|log| Some((log, log.files.first()?))).any(|(log, file)| {
+        let other = *first.entry(if log.is_collected { "" } else { &file.path }).or_insert(log);
+        other.cluster != log.cluster && differ(log, other)
+    })
+}
+
+/// Gives nodes that have the same name names that tell them apart.
+pub fn name_apart(logs: &mut [&mut Log]) {
+    logs.iter_mut().for_each(|log| log.label = None);
     let labels = labels(logs);
     for (log, label) in logs.iter_mut().zip(labels) {
         log.label = label;
@@ -277,8 +299,10 @@ fn labels(logs: &[&mut Log]) -> Vec<Option<String>> {
     for (name, mut members) in by_name.into_iter().filter(|(_, members)| members.len() > 1) {
         members.sort_by_key(|&log| logs[log].stem != name);
         for node in nodes(logs, &members, &rivals).into_iter().skip(1) {
+            let (own, first) = (&logs[node[0]], &logs[members[0]]);
+            let cluster = own.cluster_label.as_ref().filter(|_| own.cluster_label != first.cluster_label);
             for &log in &node {
-                labels[log] = Some(format!("{name} ({})", logs[node[0]].stem));
+                labels[log] = Some(format!("{name} ({})", cluster.unwrap_or(&own.stem)));
             }
         }
     }

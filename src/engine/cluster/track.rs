@@ -50,8 +50,11 @@ const LEFT_OUT: &[&str] = &[
     "own-uuid",
     "own-address",
     "backup-program",
+    "sst-tls-files",
     "channel-failed",
     "tls-failed",
+    "call-failed",
+    "exited",
 ];
 
 /// Kinds that are told of links between two nodes.

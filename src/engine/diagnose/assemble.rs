@@ -7,24 +7,31 @@ use chrono::NaiveDateTime;
 use super::blame::{self, Blamed};
 use super::diagnosis::{MOST_EVIDENCE, Observed, Template, diagnosis};
 use super::finding::Finding;
+use super::hearsay::hearsay;
 use super::incident::{Occurrence, incidents};
-use super::last_state::{in_service_since, is_long_back, rest_of, unfinished};
 use super::missing::{missing, order, strangers};
-use super::story::clean;
+use super::now::{now, unfinished};
+use super::once::{self, Made, Occasion};
+use super::recovery::{Fault, Services, Sign};
+use super::story::{clean, place};
 use super::values::Values;
-use super::{coverage, fill, releases};
+use super::{coverage, deciding, releases};
 use crate::document::moment::Moment;
 use crate::document::printable::printable;
+use crate::document::story::LogPosition;
 use crate::document::{
     BenignCount, Cluster, Diagnosis, Document, Evidence, EvidenceRole, Explained, Grounds, Incident, Input, Node, Tool,
     Unexplained, Verdict, standing,
 };
 use crate::engine::cluster::burst::Hit;
 use crate::engine::cluster::log::Log;
+use crate::engine::cluster::process::Process;
 use crate::engine::cluster::whose::NamesById;
+use crate::log::block::cited;
 use crate::log::parse::stamp::Stamp;
 use crate::log::parse::vocabulary::Ending;
-use crate::rules::schema::{Role, Rule};
+use crate::rules::placeholder::general;
+use crate::rules::schema::{Role, Rule, Severity};
 use crate::rules::table::{Subject, Table};
 
 /// Evidence lines of one kind per node.
@@ -54,9 +61,12 @@ pub fn document(
             folded[*parent].push(index);
         }
     }
-    let context = Context { names, table, logs, findings, folded };
+    let hearsay = hearsay(table, logs, names);
+    let context = Context { names, table, logs, findings, folded, services: Services::new(logs, &hearsay) };
     let mut diagnoses: Vec<_> =
         groups.into_iter().filter_map(|((rule, blamed), members)| context.diagnosis(rule, &blamed, &members)).collect();
+    standing::rank(&mut diagnoses, |ranked| &mut ranked.diagnosis);
+    let mut diagnoses = once::join(diagnoses);
     standing::rank(&mut diagnoses, |ranked| &mut ranked.diagnosis);
     let incidents = context.incidents(&diagnoses);
     let mut diagnoses: Vec<Diagnosis> = diagnoses.into_iter().map(|ranked| ranked.diagnosis).collect();
@@ -67,33 +77,23 @@ pub fn document(
     missing_evidence.extend(strangers(logs));
     missing_evidence.extend(order(logs));
     missing_evidence.extend(coverage::gaps(logs, &diagnoses, &incidents));
-    let unfinished = unfinished(logs);
-    let unsettled = logs.iter().any(Log::is_reversed) || !unfinished.is_empty();
     let mut document = Document {
         inputs: inputs(logs),
         cluster: cluster(logs),
+        now: now(table, logs, findings, &hearsay),
         missing_evidence,
         diagnoses,
         unexplained: unexplained(logs),
         benign: benign(table, logs),
         incidents,
-        grounds: Grounds { readable: is_readable(logs), unsettled, ..Grounds::default() },
+        grounds: Grounds { readable: is_readable(logs), ..Grounds::default() },
         ..Document::empty(tool)
     };
     document.settle();
     if document.verdict == Verdict::Unknown {
-        document.missing_evidence.extend(unfinished.into_iter().map(rest_of));
+        document.missing_evidence.extend(unfinished(logs, &document.now));
     }
     document
-}
-
-/// A diagnosis with what only the division into incidents needs.
-struct Ranked {
-    role: Role,
-    diagnosis: Diagnosis,
-    /// Its findings, and the log of the node at fault.
-    members: Vec<usize>,
-    blamed: Option<usize>,
 }
 
 struct Context<'a> {
@@ -103,18 +103,24 @@ struct Context<'a> {
     findings: &'a [Finding],
     /// For each finding those that it explains.
     folded: Vec<Vec<usize>>,
+    services: Services<'a>,
 }
 
 impl Context<'_> {
-    fn diagnosis(&self, rule: Subject, blamed: &Blamed, members: &[usize]) -> Option<Ranked> {
+    fn diagnosis(&self, rule: Subject, blamed: &Blamed, members: &[usize]) -> Option<Made<'_>> {
         let compiled = self.table.rule(rule)?;
         let group: Vec<&Finding> = members.iter().map(|&index| &self.findings[index]).collect();
-        let best = *group.iter().max_by(|left, right| left.confidence.total_cmp(&right.confidence))?;
+        let (older, recent) = self.by_age(members);
+        let latest = self.span(&recent, &compiled.rule);
+        let best = recent
+            .iter()
+            .map(|&index| &self.findings[index])
+            .max_by(|left, right| left.confidence.total_cmp(&right.confidence))?;
         let bursts: Vec<_> = group.iter().filter_map(|finding| finding.burst(self.logs)).collect();
-        let values = Values { names: self.names, logs: self.logs, compiled, finding: best, blamed };
         let mut observed_by: Vec<String> = group.iter().map(|finding| clean(self.logs[finding.log].name())).collect();
         observed_by.sort();
         observed_by.dedup();
+        let values = Values::new(self.names, self.logs, compiled, best, blamed, &observed_by);
         let hits = || bursts.iter().flat_map(|burst| [&burst.first, burst.last()]).filter(|hit| hit.time.is_some());
         let first = hits().min_by_key(|hit| hit.instant());
         let last = hits().max_by_key(|hit| hit.instant());
@@ -125,44 +131,80 @@ impl Context<'_> {
             first_seen: first.and_then(|hit| hit.time).map(Moment::from),
             last_seen: last.and_then(|hit| hit.time).map(Moment::from),
             began: first.and_then(|hit| hit.instant()),
-            in_service_since: self.in_service_since(members, blamed).map(Moment::from),
-            long_over: self.is_long_over(members, blamed),
+            in_service_since: self.over_since(&recent, &compiled.rule, blamed).map(Moment::from),
+            latest,
+            follows_error: compiled.rule.follows_error,
             count: bursts.iter().map(|burst| burst.count).sum::<u64>() + self.forgotten(rule, &group),
-            evidence: self.evidence(&group),
+            evidence: self.evidence(&recent, &older),
             explains: self.explained(members),
             paste: String::new(),
         };
         let diagnosis = diagnosis(&template(&compiled.rule), observed, &values);
-        Some(Ranked { role: compiled.rule.role, diagnosis, members: members.to_vec(), blamed: blamed.log })
+        let newest = &self.findings[*recent.last()?];
+        let occasion = Occasion::of(self.logs, newest, self.silenced(newest).is_some());
+        let members = members.iter().map(|&member| (member, blamed.log)).collect();
+        Some(Made { rule: &compiled.rule, diagnosis, members, occasion })
     }
 
-    /// Since when the node at fault is in service again, after all that these findings brought.
-    fn in_service_since(&self, members: &[usize], blamed: &Blamed) -> Option<Stamp> {
-        let (end, own) = self.end(members, blamed)?;
-        let since: Option<Vec<_>> = own.iter().map(|&log| in_service_since(&self.logs[log], end)).collect();
-        since?.into_iter().max_by_key(|one| one.at)?.time
+    /// The findings before the last time of quiet, and those since; both in order of time.
+    fn by_age(&self, members: &[usize]) -> (Vec<usize>, Vec<usize>) {
+        let mut older = members.to_vec();
+        older.sort_by_key(|&member| self.times(member).map(|(from, _)| from));
+        let (mut begin, mut until) = (0, None);
+        for (index, (from, to)) in older.iter().enumerate().filter_map(|(index, &one)| Some((index, self.times(one)?)))
+        {
+            if until.is_some_and(|until| from - until > standing::QUIET) {
+                begin = index;
+            }
+            until = until.max(Some(to));
+        }
+        let recent = older.split_off(begin);
+        (older, recent)
     }
 
-    fn is_long_over(&self, members: &[usize], blamed: &Blamed) -> bool {
-        self.end(members, blamed).is_some_and(|(end, own)| own.iter().all(|&log| is_long_back(&self.logs[log], end)))
+    fn times(&self, finding: usize) -> Option<(NaiveDateTime, NaiveDateTime)> {
+        let burst = self.findings[finding].burst(self.logs)?;
+        burst.first.instant().zip(burst.last().instant())
     }
 
-    /// When the last of all that these findings brought was seen, and the logs that tell what came after it.
-    fn end(&self, members: &[usize], blamed: &Blamed) -> Option<(NaiveDateTime, Vec<usize>)> {
-        let findings = members.iter().chain(members.iter().flat_map(|&member| &self.folded[member]));
-        let end = findings.filter_map(|&one| self.findings[one].burst(self.logs)?.last().instant()).max()?;
-        let own =
-            blamed.log.map_or_else(|| members.iter().map(|&index| self.findings[index].log).collect(), |log| vec![log]);
-        Some((end, own))
+    /// From when to when these findings and their consequences were seen. A symptom belongs to the outage that its node is
+    /// in, so that a vain restart does not displace the cause.
+    fn span(&self, members: &[usize], rule: &Rule) -> Option<(NaiveDateTime, NaiveDateTime)> {
+        let (first, (from, _)) = members.iter().find_map(|&one| Some((&self.findings[one], self.times(one)?)))?;
+        let all = members.iter().chain(members.iter().flat_map(|&member| &self.folded[member]));
+        let to = all.filter_map(|&one| self.times(one)).map(|(_, to)| to).max()?;
+        Some((
+            if rule.role == Role::Cause { from } else { self.services.outage_since(&self.logs[first.log], from) },
+            to,
+        ))
     }
 
-    fn incidents(&self, ranked: &[Ranked]) -> Vec<Incident> {
+    fn over_since(&self, members: &[usize], rule: &Rule, blamed: &Blamed) -> Option<Stamp> {
+        let sign = |&index: &usize| {
+            let (log, burst) = (self.findings[index].log, self.findings[index].burst(self.logs)?);
+            let process = burst.process + usize::from(burst.leads_on);
+            Some(Sign { log, process, place: burst.last().place(), at: burst.last().instant()? })
+        };
+        let is_failure = |index: &&usize| {
+            self.table.rule(self.findings[**index].rule).is_some_and(|one| one.rule.severity >= Severity::Error)
+        };
+        let consequences = members.iter().flat_map(|&member| &self.folded[member]).filter(is_failure);
+        self.services.over_since(&Fault {
+            rule,
+            blamed: blamed.name.as_deref(),
+            began: members.iter().find_map(|&one| self.times(one))?.0,
+            signs: members.iter().filter_map(sign).collect(),
+            consequences: consequences.filter_map(sign).collect(),
+        })
+    }
+
+    fn incidents(&self, ranked: &[Made<'_>]) -> Vec<Incident> {
         let mut all = Vec::new();
         for (diagnosis, one) in ranked.iter().enumerate() {
-            let judged = (diagnosis, one.role, one.diagnosis.severity);
-            for &member in &one.members {
+            let judged = (diagnosis, one.rule.role, one.diagnosis.severity);
+            for &(member, blamed) in &one.members {
                 let (below, finding) = (&self.folded[member], &self.findings[member]);
-                all.push(Occurrence::new(self.logs, self.findings, below, finding, one.blamed, judged));
+                all.push(Occurrence::new(self.logs, self.findings, below, finding, blamed, judged));
             }
         }
         let titles: Vec<String> = ranked.iter().map(|one| one.diagnosis.title.clone()).collect();
@@ -176,11 +218,48 @@ impl Context<'_> {
         logs.iter().filter_map(|&log| self.logs[log].bursts.get(&rule)).map(|bursts| bursts.forgotten).sum()
     }
 
-    fn evidence(&self, group: &[&Finding]) -> Vec<Evidence> {
-        let mut lines: Vec<Evidence> = Vec::new();
+    /// The process of which a finding says that its lines just stop.
+    fn silenced(&self, finding: &Finding) -> Option<&Process> {
+        let signals = self.table.events_by_kind.get("process-ended")?;
+        signals.iter().find(|&&signal| self.table.events[signal].subject == finding.rule)?;
+        let burst = finding.burst(self.logs)?;
+        let ends_here = |one: &&Process| one.ended.is_some_and(|end| (end.file, end.line) == burst.last().place());
+        self.logs[finding.log].process(burst.process).filter(ends_here)
+    }
+
+    /// No line says that a server was killed: the proof is that nothing follows this one.
+    fn before_silence(&self, finding: &Finding) -> Option<Evidence> {
+        let (log, said) = (&self.logs[finding.log], self.silenced(finding)?.last_said()?);
+        let LogPosition { input, time, .. } = place(log, said.spot);
+        let (node, text, note) = (clean(log.name()), printable(&said.text), "last line before the silence".to_owned());
+        Some(Evidence {
+            input,
+            line: said.spot.line,
+            node,
+            time,
+            text,
+            role: EvidenceRole::Decisive,
+            note,
+            deciding: String::new(),
+        })
+    }
+
+    /// The lines of the last time that it happened stand first.
+    fn evidence(&self, recent: &[usize], older: &[usize]) -> Vec<Evidence> {
+        let mut lines = Vec::from_iter(recent.last().and_then(|&last| self.before_silence(&self.findings[last])));
+        for members in [recent, older] {
+            self.cite(&mut lines, &members.iter().map(|&index| &self.findings[index]).collect::<Vec<_>>());
+        }
+        lines.sort_by_key(|line| line.role);
+        lines.iter_mut().for_each(|line| line.line = cited(line.line));
+        lines
+    }
+
+    fn cite(&self, lines: &mut Vec<Evidence>, group: &[&Finding]) {
+        let known = lines.len();
         for finding in group {
             let decisive = finding.burst(self.logs).into_iter().flat_map(crate::engine::cluster::burst::Burst::hits);
-            self.add_lines(&mut lines, finding.log, decisive, EvidenceRole::Decisive);
+            self.add_lines(lines, finding.log, decisive, EvidenceRole::Decisive);
         }
         for finding in group {
             for (list, role) in
@@ -188,12 +267,12 @@ impl Context<'_> {
             {
                 for &(log, subject, burst) in list {
                     let burst = self.logs[log].bursts_of(subject).get(burst);
-                    self.add_lines(&mut lines, log, burst.into_iter().map(|burst| &burst.first), role);
+                    self.add_lines(lines, log, burst.into_iter().map(|burst| &burst.first), role);
                 }
             }
         }
-        lines.sort_by(|left, right| (left.role, &left.input, left.line).cmp(&(right.role, &right.input, right.line)));
-        lines
+        lines[known..]
+            .sort_by(|left, right| (left.role, &left.input, left.line).cmp(&(right.role, &right.input, right.line)));
     }
 
     fn add_lines<'h>(
@@ -215,12 +294,15 @@ impl Context<'_> {
             if known || same_node >= LINES_PER_NODE {
                 continue;
             }
+            let text = printable(&hit.text);
             lines.push(Evidence {
                 input,
                 line: hit.line,
                 node: node.clone(),
                 time: hit.time.map(Moment::from),
-                text: printable(&hit.text),
+                deciding: deciding::of_event(hit, &text),
+                note: String::new(),
+                text,
                 role,
             });
         }
@@ -237,7 +319,7 @@ impl Context<'_> {
             .into_iter()
             .filter_map(|((rule, node), count)| {
                 let rule = &self.table.rule(rule)?.rule;
-                let title = fill::sentence(&rule.title, &|_| None);
+                let title = general(&rule.title);
                 Some(Explained { rule: rule.id.clone(), title, node: clean(node), count })
             })
             .collect()
@@ -260,7 +342,7 @@ fn inputs(logs: &[Log]) -> Vec<Input> {
     let mut inputs: Vec<Input> = logs
         .iter()
         .flat_map(|log| {
-            log.files.iter().map(|file| Input {
+            log.whole_files().into_iter().map(|file| Input {
                 name: clean(&file.path),
                 node: clean(log.name()),
                 format: file.format.to_owned(),
@@ -285,7 +367,14 @@ fn cluster(logs: &[Log]) -> Cluster {
         logs.iter().filter_map(|log| Some((log.name(), log.facts.get("backup_version")?))).collect();
     let mut nodes: Vec<Node> = logs.iter().map(|log| node(log, backups.get(log.name()).copied())).collect();
     nodes.sort_by(|left, right| left.name.cmp(&right.name));
-    Cluster { name: (!names.is_empty()).then(|| clean(&names.join(", "))), mixed: releases::are_mixed(logs), nodes }
+    let label = logs.first().and_then(|log| log.cluster_label.as_deref());
+    let label = label.filter(|_| logs.iter().all(|log| log.cluster_label.as_deref() == label)).map(clean);
+    Cluster {
+        label,
+        name: (!names.is_empty()).then(|| clean(&names.join(", "))),
+        mixed: releases::are_mixed(logs),
+        nodes,
+    }
 }
 
 fn node(log: &Log, backup: Option<&str>) -> Node {
@@ -319,9 +408,10 @@ fn unexplained(logs: &[Log]) -> Vec<Unexplained> {
                 count: one.count,
                 node: clean(log.name()),
                 input: log.files.get(one.file).map_or_else(String::new, |file| clean(&file.path)),
-                line: one.line,
+                line: cited(one.line),
                 time: one.time.map(Moment::from),
                 text: printable(&one.text),
+                most_likely: Vec::new(),
             })
         })
         .collect();
@@ -347,7 +437,7 @@ fn benign(table: &Table, logs: &[Log]) -> Vec<BenignCount> {
         .into_iter()
         .filter_map(|(subject, count)| {
             let rule = &table.rule(subject).filter(|rule| rule.rule.role == Role::Benign)?.rule;
-            Some(BenignCount { rule: rule.id.clone(), title: fill::sentence(&rule.title, &|_| None), count })
+            Some(BenignCount { rule: rule.id.clone(), title: general(&rule.title), count })
         })
         .collect()
 }

@@ -1,10 +1,11 @@
 //! Who is at fault: the node that printed the line, or the peer that evidence and addresses name.
 
 use super::finding::Finding;
+use super::sides::Sides;
 use crate::engine::cluster::identity::id::host_of;
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::whose::{NamesById, name_of_host};
-use crate::rules::schema::{Blame, CaptureType};
+use crate::rules::schema::{Blame, CaptureType, Rule};
 use crate::rules::table::Table;
 
 /// The node at fault, as far as the logs tell.
@@ -33,9 +34,21 @@ fn peer(ids: &NamesById<'_>, table: &Table, logs: &[Log], finding: &Finding) -> 
         let log = if finding.named.len() == 1 { finding.named.first().copied() } else { None };
         return Blamed { name: Some(names.join(", ")), log };
     }
-    let name = captured_peer(ids, table, logs, finding);
+    let name = captured_peer(ids, table, logs, finding).or_else(|| other_side(table, logs, finding));
     let log = name.as_deref().and_then(|name| ids.first_log(name));
     Blamed { name, log }
+}
+
+/// What a line of a state transfer blames on a peer is the fault of the other side of that transfer.
+fn other_side(table: &Table, logs: &[Log], finding: &Finding) -> Option<String> {
+    table.rule(finding.rule).filter(|compiled| is_of_transfer(&compiled.rule))?;
+    let log = &logs[finding.log];
+    Sides::at(log, finding.burst(logs)?).opposite(log.name()).map(str::to_owned)
+}
+
+/// Is the rule about a state transfer?
+pub fn is_of_transfer(rule: &Rule) -> bool {
+    matches!(rule.area.as_str(), "sst" | "ist")
 }
 
 /// The peer that the line itself names: by node name, UUID or address.
@@ -44,6 +57,12 @@ fn captured_peer(names: &NamesById<'_>, table: &Table, logs: &[Log], finding: &F
     let burst = finding.burst(logs)?;
     let moment = burst.first.instant();
     let captures = burst.hits().flat_map(|hit| &hit.captures);
+    // A line that every member prints may name the one that prints it.
+    if let Some((_, member)) = burst.first.captures.iter().find(|(name, _)| types.get(name) == Some(&CaptureType::Node))
+    {
+        let log = &logs[finding.log];
+        return Some(if log.is_of(member) { log.name() } else { member }.to_owned());
+    }
     captures
         .filter_map(|(name, value)| match (types.get(name), name.as_str()) {
             (Some(CaptureType::Node), _) => Some(value.clone()),

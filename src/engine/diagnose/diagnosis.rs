@@ -2,15 +2,12 @@
 
 use chrono::NaiveDateTime;
 
+use super::commands::{Placeholders, alternative, checks};
 use super::dialect::fitted;
-use super::fill::{self, Lookup, value};
-use crate::document::check::{Argument, Expected, FilledClaim};
+use super::title::About;
 use crate::document::moment::Moment;
-use crate::document::{Alternative, CommandKind, Diagnosis, Evidence, Explained, Remedy, Verify};
-use crate::log::parse::version::Version;
-use crate::rules::claim::{self, Claim};
-use crate::rules::placeholder::{Piece, pieces};
-use crate::rules::schema::{self, CaptureType, CommandClass, Role, RunOn, Severity, Source};
+use crate::document::{Diagnosis, Evidence, Explained, Remedy};
+use crate::rules::schema::{self, Role, Severity, Source};
 
 /// Lines of evidence in one diagnosis.
 pub const MOST_EVIDENCE: usize = 16;
@@ -43,7 +40,8 @@ pub struct Observed {
     pub last_seen: Option<Moment>,
     pub began: Option<NaiveDateTime>,
     pub in_service_since: Option<Moment>,
-    pub long_over: bool,
+    pub latest: Option<(NaiveDateTime, NaiveDateTime)>,
+    pub follows_error: bool,
     pub count: u64,
     pub evidence: Vec<Evidence>,
     pub explains: Vec<Explained>,
@@ -51,28 +49,9 @@ pub struct Observed {
     pub paste: String,
 }
 
-/// What the placeholders of a template stand for.
-pub trait Placeholders {
-    /// A capture, a name, or a fact of the node on which the text is about to be used.
-    fn get(&self, name: &str, on: RunOn) -> Option<(String, CaptureType)>;
-
-    /// A sentence with its values, fit to be shown.
-    fn say(&self, text: &str) -> String;
-
-    /// Where a command runs, for people.
-    fn place(&self, on: RunOn) -> String;
-
-    /// The nodes on which it runs, where they are known.
-    fn nodes(&self, on: RunOn) -> Vec<String>;
-
-    /// The servers of the cluster as far as they are known, that of the node at fault first.
-    fn servers(&self) -> Vec<Version> {
-        Vec::new()
-    }
-}
-
 /// A diagnosis without its rank, which [`crate::document::standing`] gives.
 pub fn diagnosis(template: &Template<'_>, mut observed: Observed, values: &dyn Placeholders) -> Diagnosis {
+    let (title, cause) = headline(template, &observed, values);
     let step = |one: &schema::Remedy| Remedy {
         step: values.say(&one.step),
         risk: one.risk,
@@ -80,16 +59,20 @@ pub fn diagnosis(template: &Template<'_>, mut observed: Observed, values: &dyn P
     };
     Diagnosis {
         rank: 0,
+        connection: None,
+        stall: None,
         rule: template.id.to_owned(),
-        title: values.say(template.title),
+        title,
         category: template.category.to_owned(),
         severity: template.severity,
         role: template.role,
-        cause: values.say(template.cause),
+        cause,
         why: values.say(template.why),
         impact: values.say(template.impact),
         alternatives: template.alternatives.iter().map(|one| alternative(one, values)).collect(),
-        verify: template.verify.iter().map(|one| check(one, values)).collect(),
+        verify: checks(template.verify, values),
+        settled: Vec::new(),
+        platform: values.platform(),
         remedy: template.remedy.iter().map(step).map(|step| fitted(step, || values.servers())).collect(),
         references: template.sources.iter().map(reference).collect(),
         confidence: (observed.confidence * 100.0).round() / 100.0,
@@ -99,7 +82,8 @@ pub fn diagnosis(template: &Template<'_>, mut observed: Observed, values: &dyn P
         first_seen: observed.first_seen,
         last_seen: observed.last_seen,
         began: observed.began,
-        long_over: observed.long_over,
+        latest: observed.latest,
+        follows_error: observed.follows_error,
         in_service_since: observed.in_service_since,
         count: observed.count,
         evidence: observed.evidence,
@@ -108,26 +92,16 @@ pub fn diagnosis(template: &Template<'_>, mut observed: Observed, values: &dyn P
     }
 }
 
-fn alternative(one: &schema::Alternative, values: &dyn Placeholders) -> Alternative {
-    let check = one.check.as_deref().map(|check| fill::command(check, &|name| values.get(name, one.on)).text);
-    Alternative { cause: values.say(&one.cause), check: check.unwrap_or_default(), on: values.place(one.on) }
-}
-
-fn check(one: &schema::Verify, values: &dyn Placeholders) -> Verify {
-    let lookup: &Lookup<'_> = &|name| values.get(name, one.on);
-    let run = fill::command(&one.run, lookup);
-    Verify {
-        kind: CommandKind::of(&one.run),
-        run: run.text,
-        on: values.place(one.on),
-        safe: one.class == CommandClass::ReadOnly,
-        confirms: values.say(&one.confirms),
-        refutes: values.say(&one.refutes),
-        told_by: fill::told_by(&run.missing).to_owned(),
-        missing: run.missing,
-        answer: None,
-        expected: expected(one, values.nodes(one.on), lookup),
+/// Title and cause.
+fn headline(template: &Template<'_>, observed: &Observed, values: &dyn Placeholders) -> (String, String) {
+    let say = |text: &str| values.say(text);
+    // A practice is about a file, whose node often has no name.
+    if template.role.is_none() {
+        return (say(template.title), say(template.cause));
     }
+    let nodes = observed.node.iter().flat_map(|nodes| nodes.split(", ")).collect();
+    let about = About { nodes, observers: observed.by.iter().map(String::as_str).collect() };
+    (about.title(template.title, say), about.cause(template.cause, say))
 }
 
 /// A source as the documents write it.
@@ -140,50 +114,4 @@ fn reference(source: &Source) -> String {
         .filter(|part| !part.is_empty())
         .collect::<Vec<_>>()
         .join(": ")
-}
-
-/// What the answer of a check must be: for `galera-rca verify`, never written.
-fn expected(verify: &schema::Verify, nodes: Vec<String>, lookup: &Lookup<'_>) -> Expected {
-    let filled = |template: &String| claim::parts(template).map(|(claim, words)| filled(claim, &words, lookup));
-    Expected {
-        place: verify.on,
-        nodes,
-        claim: verify.claim.as_ref().and_then(filled),
-        confirmed_by: verify.confirmed_by.clone(),
-        refuted_by: verify.refuted_by.clone(),
-    }
-}
-
-fn filled(claim: &'static Claim, words: &[&str], lookup: &Lookup<'_>) -> FilledClaim {
-    let arguments = words.iter().map(|word| argument(word, lookup)).collect();
-    FilledClaim { claim, arguments, option: lookup("option").map(|(value, _)| value) }
-}
-
-fn argument(word: &str, lookup: &Lookup<'_>) -> Argument {
-    match pieces(word).as_slice() {
-        [Piece::Hole { name, part, otherwise }] => {
-            let known = value(name, *part, lookup).map(|(value, _)| value);
-            Argument { name: (*name).to_owned(), value: known.or_else(|| otherwise.map(str::to_owned)) }
-        }
-        _ => Argument { name: String::new(), value: Some(word.to_owned()) },
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::rules::schema::CaptureType;
-
-    fn lookup(name: &str) -> Option<(String, CaptureType)> {
-        (name == "ssl_cert").then(|| ("/srv/my cert.pem".to_owned(), CaptureType::Path))
-    }
-
-    #[test]
-    fn values_are_whole_arguments() {
-        let (claim, words) = claim::parts("certificate-untrusted {ssl_cert} {ssl_ca}").expect("a claim");
-        let filled = filled(claim, &words, &lookup);
-        let argument =
-            |name: &str, value: Option<&str>| Argument { name: name.into(), value: value.map(str::to_owned) };
-        assert_eq!(filled.arguments, [argument("ssl_cert", Some("/srv/my cert.pem")), argument("ssl_ca", None)]);
-    }
 }

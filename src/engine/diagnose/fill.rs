@@ -2,7 +2,7 @@
 
 use super::quote::{quoted, shell_word};
 use crate::engine::cluster::identity::id::host_of;
-use crate::rules::placeholder::{Piece, open_quote, pieces};
+use crate::rules::placeholder::{Piece, open_quote, pieces, push_words};
 use crate::rules::schema::CaptureType;
 
 /// Values in sentences are cut here.
@@ -13,20 +13,6 @@ const LONGEST_VALUE: usize = 200;
 pub struct Filled {
     pub text: String,
     pub missing: Vec<String>,
-}
-
-/// Arguments that logs seldom tell, for the server cuts its list of options, and the command that prints them from the
-/// option files.
-const CONFIGURED: &[(&str, &str)] = &[
-    ("ssl_", "my_print_defaults --mysqld sst | grep -iE 'ssl|^--t(ca|cert|key)'"),
-    ("datadir", "my_print_defaults --mysqld | grep datadir"),
-    ("log", "my_print_defaults --mysqld mysqld_safe | grep log.error"),
-];
-
-/// The command that tells one of the arguments which the logs did not.
-pub fn told_by(missing: &[String]) -> &'static str {
-    let is_missing = |name: &str| missing.iter().any(|missing| missing.starts_with(name));
-    CONFIGURED.iter().find(|(name, _)| is_missing(name)).map_or("", |(_, command)| command)
 }
 
 /// Looks a placeholder up.
@@ -40,7 +26,7 @@ pub fn sentence(template: &str, lookup: &Lookup<'_>) -> String {
             Piece::Text(text) => out.push_str(text),
             Piece::Hole { name, part, otherwise } => match value(name, part, lookup) {
                 Some((value, _)) => out.extend(value.trim().chars().take(LONGEST_VALUE)),
-                None => out.push_str(otherwise.unwrap_or(name)),
+                None => push_words(&mut out, otherwise.unwrap_or(name)),
             },
         }
     }
@@ -108,6 +94,7 @@ pub(super) fn value(name: &str, part: Option<&str>, lookup: &Lookup<'_>) -> Opti
     let (value, kind) = lookup(name)?;
     match part {
         Some("host") => Some((host_of(&value).to_owned(), CaptureType::Host)),
+        Some("folder") => Some((value[..=value.rfind('/')?].to_owned(), kind)),
         Some(_) => {
             let rest = value.split_once("://").map_or(value.as_str(), |(_, rest)| rest);
             let port = rest.rsplit_once(':')?.1.split('/').next()?;

@@ -7,13 +7,10 @@ use chrono::{NaiveDateTime, TimeDelta};
 use super::finding::Finding;
 use crate::document::Incident;
 use crate::document::moment::Moment;
+use crate::document::standing::QUIET;
 use crate::engine::cluster::log::Log;
 use crate::rules::schema::{Role, Severity};
 use crate::rules::table::Subject;
-
-/// So much quiet, in seconds, parts two incidents. A server that waits for disk space says so every ten minutes
-/// (`wait_for_free_space` in `mysys/errors.c`).
-const QUIET: i64 = 660;
 
 /// The same thing on several nodes within so many seconds is one incident.
 const AT_ONCE: i64 = 30;
@@ -111,9 +108,8 @@ impl Group {
     }
 
     fn is_near(&self, one: &Occurrence) -> bool {
-        let quiet = TimeDelta::seconds(QUIET);
         match (self.from, self.to, one.from, one.to) {
-            (Some(from), Some(to), Some(one_from), Some(one_to)) => one_from <= to + quiet && one_to >= from - quiet,
+            (Some(from), Some(to), Some(one_from), Some(one_to)) => one_from <= to + QUIET && one_to >= from - QUIET,
             (None, ..) | (_, _, None, _) => self.from.is_none() && one.from.is_none(),
             _ => false,
         }

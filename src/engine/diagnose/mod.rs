@@ -3,23 +3,33 @@
 //! A burst that fulfils its rule's conditions is a [`finding`]; findings that are consequences of others are folded
 //! under them ([`folding`]); what stands alone becomes a diagnosis with its texts filled in ([`assemble`]).
 
+pub mod answers;
 pub mod assemble;
 pub mod blame;
+pub mod commands;
 pub mod coverage;
+pub mod deciding;
 pub mod diagnosis;
 mod dialect;
 pub mod fill;
 pub mod finding;
 pub mod folding;
+pub mod guess;
+mod hearsay;
 pub mod incident;
-mod last_state;
 pub mod missing;
+pub mod now;
+mod once;
+pub mod origin;
 pub mod quote;
+mod recovery;
 mod releases;
+mod sides;
 mod spans;
 pub mod story;
 #[cfg(test)]
 mod tests;
+pub mod title;
 mod values;
 
 use crate::document::{Document, Tool};

@@ -46,6 +46,7 @@ fn log(lines: &[(&str, &str)]) -> String {
 
 const START: &str = "[Note] Starting MariaDB 10.11.6-MariaDB source revision fecd78b8378 as process 1";
 const READY: &str = "[Note] mariadbd: ready for connections.";
+const STOPPED: &str = "[Note] mariadbd: Shutdown complete";
 const INNODB: &str = "[Note] InnoDB: Number of transaction pools: 1";
 
 #[test]
@@ -60,6 +61,7 @@ fn nothing_but_starts_is_no_proof_of_a_kill() {
     assert_eq!(judged(&killed).1, ["node-killed"]);
 }
 
+/// These lines come past `Unwrap`, which would turn them round.
 #[test]
 fn a_log_whose_newest_line_stands_first_is_told_to_be_turned_round() {
     let mut lines = vec![
@@ -69,6 +71,7 @@ fn a_log_whose_newest_line_stands_first_is_told_to_be_turned_round() {
         ("15:09", "[Note] mariadbd: Shutdown complete"),
         ("20:01", START),
         ("20:04", READY),
+        ("25:00", STOPPED),
     ];
     assert_eq!(judged(&log(&lines)), (Verdict::Healthy, Vec::new()));
     lines.reverse();
@@ -97,7 +100,7 @@ fn a_log_that_ends_while_its_node_waits_for_the_state_proves_no_health() {
     assert_eq!(judged_in_pieces([&*waits]).verdict, Verdict::Unknown);
     let connected = "[Note] WSREP: Server db1 connected to cluster at position ab4561a0-e7d9-11f1-b1f2-4f1a549f113b:16 with ID 4ed66eea-89ea-11ef-a72b-9ab93e836ff5";
     assert_eq!(judged(&log(&[("00:01", connected)])).0, Verdict::Unknown);
-    let joined = log(&[("00:09", "[Note] WSREP: Shifting JOINER -> JOINED (TO: 16)")]);
+    let joined = log(&[("00:09", "[Note] WSREP: Shifting JOINED -> SYNCED (TO: 16)"), ("00:10", STOPPED)]);
     assert_eq!(judged_in_pieces([&*waits, &*joined]).verdict, Verdict::Healthy);
 }
 
@@ -119,6 +122,6 @@ fn what_a_start_script_complains_of_is_of_the_start_after_it() {
     assert_eq!(judged(&failed).1, ["start-script-not-permitted"]);
     let again = failed.replace("8:00", "8:01");
     assert_eq!(judged(&format!("{failed}{again}")).1, ["start-script-not-permitted"]);
-    let went_on = format!("{script}{}", log(&[("00:02", START), ("00:03", READY)]));
+    let went_on = format!("{script}{}", log(&[("00:02", START), ("00:03", READY), ("00:04", STOPPED)]));
     assert_eq!(judged(&went_on), (Verdict::Healthy, Vec::new()));
 }

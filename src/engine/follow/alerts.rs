@@ -49,6 +49,9 @@ pub struct Alert {
     pub first_seen: Option<Moment>,
     pub last_seen: Option<Moment>,
     pub count: u64,
+    /// It comes from running nodes, not from their logs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_stall: bool,
 }
 
 /// What happened to an alert.
@@ -149,6 +152,10 @@ impl Alerts {
             return None;
         }
         if let Some(at) = self.open.iter().position(|alert| alert.is_revised_by(diagnosis, situation.document)) {
+            if self.open[at].fades_into(diagnosis) {
+                self.doubted.remove(&self.open[at].number);
+                return None;
+            }
             let why = format!("more is known than '{}'", self.open[at].title);
             return Some(self.revise(at, diagnosis, why));
         }
@@ -183,8 +190,8 @@ impl Alerts {
             return Some(format!("a consequence of '{}'", cause.title));
         }
         let since = *self.doubted.entry(alert.number).or_insert(situation.now);
-        (situation.is_last || situation.now - since >= patience.settled)
-            .then(|| "the logs no longer support it".to_owned())
+        let why = if alert.is_stall { "the nodes no longer show it" } else { "the logs no longer support it" };
+        (situation.is_last || situation.now - since >= patience.settled).then(|| why.to_owned())
     }
 }
 
@@ -202,6 +209,7 @@ impl Alert {
             first_seen: diagnosis.first_seen,
             last_seen: diagnosis.last_seen,
             count: diagnosis.count,
+            is_stall: diagnosis.stall.is_some(),
         }
     }
 
@@ -218,6 +226,13 @@ impl Alert {
         let orphan = || !document.diagnoses.iter().any(|one| explains(one, self));
         let akin = || diagnosis.node == self.node || (diagnosis.category == self.category && self.is_near(diagnosis));
         !self.stands_in(document) && (explains(diagnosis, self) || (orphan() && akin()))
+    }
+
+    /// The first look after a stall still counts its pauses, and no longer sees their cause.
+    fn fades_into(&self, diagnosis: &Diagnosis) -> bool {
+        let passed = self.last_seen.zip(diagnosis.last_seen).map(|(own, other)| other.instant() - own.instant());
+        let is_less = diagnosis.stall.is_some() && diagnosis.severity < self.severity;
+        self.is_stall && is_less && passed.is_some_and(|passed| passed <= TimeDelta::seconds(20))
     }
 
     fn is_near(&self, diagnosis: &Diagnosis) -> bool {
@@ -250,7 +265,11 @@ fn key(rule: &str, node: &str) -> String {
 }
 
 fn explains(diagnosis: &Diagnosis, alert: &Alert) -> bool {
-    diagnosis.explains.iter().any(|one| one.rule == alert.rule && one.node == alert.node)
+    // What was told of one node may turn out to be an event of several.
+    alert.node.split(", ").any(|node| {
+        let is_part = diagnosis.rule == alert.rule && diagnosis.nodes().any(|one| one == node);
+        is_part || diagnosis.explains.iter().any(|one| one.rule == alert.rule && one.node == node)
+    })
 }
 
 /// A rule that rests on something's absence is not believed before that could have come.
@@ -278,10 +297,10 @@ impl End<'_> {
 
 /// How it ended, if it did.
 fn ended<'a>(diagnosis: &'a Diagnosis, situation: &Situation<'_>, patience: Patience) -> Option<End<'a>> {
-    let last = diagnosis.last_seen.map(Moment::instant)?;
-    let struck: BTreeSet<&str> = std::iter::once(diagnosis.node.as_str())
-        .chain(diagnosis.explains.iter().map(|one| one.node.as_str()))
-        .collect();
+    // A stalled node is synced all the while.
+    let last = diagnosis.last_seen.filter(|_| diagnosis.stall.is_none()).map(Moment::instant)?;
+    let struck: BTreeSet<&str> =
+        diagnosis.nodes().chain(diagnosis.explains.iter().map(|one| one.node.as_str())).collect();
     let states: Vec<(&str, &NodeState)> =
         struck.into_iter().filter_map(|node| Some((node, situation.states.get(node)?))).collect();
     if states.is_empty() || !states.iter().all(|(_, state)| state.works()) {
@@ -311,9 +330,5 @@ fn return_of(node: &str, diagnosis: &Diagnosis, logs: &[Log], back: NaiveDateTim
 }
 
 fn duration(span: TimeDelta) -> String {
-    match span.num_seconds() {
-        seconds @ ..120 => format!("{} s", seconds.max(0)),
-        seconds @ 120..7_200 => format!("{} min", seconds / 60),
-        seconds => format!("{} h", seconds / 3_600),
-    }
+    crate::rules::duration::told(span.num_seconds())
 }

@@ -9,6 +9,7 @@ use serde::Serialize;
 use super::alerts::{Alert, Change, Transition};
 use super::state::{NodeState, Presence};
 use crate::document::moment::Moment;
+use crate::document::now::NodeNow;
 use crate::document::{Evidence, Remedy, Verify};
 use crate::rules::schema::Severity;
 
@@ -94,6 +95,8 @@ pub struct Summary {
     pub schema: &'static str,
     pub at: Moment,
     pub nodes: BTreeMap<String, NodeState>,
+    /// As in the diagnosis: the last proven state of each node.
+    pub now: Vec<NodeNow>,
     pub open: Vec<Alert>,
     /// Lines read.
     pub lines: u64,

@@ -13,8 +13,8 @@ use super::scanner::{Scanner, Target};
 use crate::log::parse::event::Event;
 use crate::log::parse::head::{Level, Producer, parse_head};
 use crate::log::parse::stamp::Stamp;
-use crate::log::parse::tls;
 use crate::log::parse::trigger::TRIGGERS;
+use crate::log::parse::{call, exit, tls};
 use crate::log::transport::InnerLine;
 use crate::log::unwrap::Block;
 
@@ -103,6 +103,8 @@ impl Scanner {
                     Target::Signal(index) => add(&mut candidates.signals, index),
                     Target::Trigger(index) => add(&mut candidates.triggers, index),
                     Target::Tls(index) => candidates.frame = Some(index.min(candidates.frame.unwrap_or(index))),
+                    Target::Exit(index) => candidates.exit = Some(index.min(candidates.exit.unwrap_or(index))),
+                    Target::Call => candidates.call = true,
                     Target::Level => candidates.level = true,
                 }
             }
@@ -176,6 +178,10 @@ impl<'a> Found<'a> {
             let known = (explained && !is_tail) || self.events.len() > first_event;
             self.events.extend(tls::failed(line.matched(), frame as usize, known));
         }
+        // Each member prints the error of each voter, whose system is another.
+        if !matches!(self.events.get(first_event), Some(Event::Vote { .. })) {
+            self.add_reasons(candidates, &mut line, explained || self.events.len() > first_event);
+        }
         let events = first_event..self.events.len();
         let must_explain = candidates.level && !explained && events.is_empty() && is_bad(&mut line);
         if signals.is_empty() && events.is_empty() && !must_explain {
@@ -186,6 +192,22 @@ impl<'a> Found<'a> {
         let stamp = own.or_else(|| self.lines.borrowed_stamp(range.start, outer));
         self.lines.known = Some((range.start, stamp));
         self.hits.push(HitLine { number, range, stamp, level: line.level(), signals, events });
+    }
+
+    /// An exit code or an errno can stand in any line. One that no rule asks for explains nothing, and is dropped.
+    fn add_reasons(&mut self, candidates: &Candidates, line: &mut Line<'_>, known: bool) {
+        let text = line.matched();
+        if let Some(event) = candidates.exit.and_then(|frame| exit::exited(text, frame as usize))
+            && self.scanner.is_asked_for(&event, line)
+        {
+            self.events.push(event);
+        }
+        if (candidates.call || (candidates.level && (!known || line.level() == Some(Level::Error))))
+            && let Some(event) = call::failed(text, line.head(), known)
+            && self.scanner.is_asked_for(&event, line)
+        {
+            self.events.push(event);
+        }
     }
 }
 
@@ -271,6 +293,9 @@ struct Candidates {
     triggers: SmallVec<[u32; 8]>,
     /// The first among the frames of TLS failures.
     frame: Option<u32>,
+    /// The same of exit codes.
+    exit: Option<u32>,
+    call: bool,
     level: bool,
     /// The line was counted, so nobody needs to be told of its level.
     explained: bool,
@@ -279,13 +304,18 @@ struct Candidates {
 impl Candidates {
     /// Most lines with literals are only to be counted.
     fn are_worth_a_look(&self) -> bool {
-        !self.signals.is_empty() || !self.triggers.is_empty() || self.frame.is_some() || (self.level && !self.explained)
+        !self.signals.is_empty()
+            || !self.triggers.is_empty()
+            || self.frame.is_some()
+            || self.exit.is_some()
+            || self.call
+            || (self.level && !self.explained)
     }
 
     fn clear(&mut self) {
         self.signals.clear();
         self.triggers.clear();
-        (self.frame, self.level, self.explained) = (None, false, false);
+        (self.frame, self.exit, self.call, self.level, self.explained) = (None, None, false, false, false);
     }
 }
 

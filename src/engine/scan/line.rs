@@ -2,21 +2,25 @@
 
 use std::ops::Range;
 
+use crate::log::parse::errno::{self, AllSaid, Errno};
+use crate::log::parse::event::Event;
 use crate::log::parse::head::{Head, Level, parse_head};
+use crate::rules::table::EventSignal;
 
 /// Expressions see at most this much of a line; a match further right is not found, which the input's notes say.
 pub const MATCHED_BYTES: usize = 64 << 10;
 
-/// A line, and its head once it was asked for.
+/// A line, and its head and errnos once they were asked for.
 #[derive(Debug)]
 pub struct Line<'a> {
     pub text: &'a [u8],
     head: Option<Option<Head<'a>>>,
+    errnos: Option<AllSaid>,
 }
 
 impl<'a> Line<'a> {
     pub fn new(text: &'a [u8]) -> Self {
-        Self { text, head: None }
+        Self { text, head: None, errnos: None }
     }
 
     /// The part that expressions see.
@@ -33,6 +37,19 @@ impl<'a> Line<'a> {
     pub fn level(&mut self) -> Option<Level> {
         self.head().and_then(|head| head.level)
     }
+
+    /// The first errno of the line that is one of `EACCES|EPERM`.
+    pub fn errno_among(&mut self, symbols: &str) -> Option<Errno> {
+        let message = self.head().map(|head| head.message).unwrap_or(self.text);
+        let all = self.errnos.get_or_insert_with(|| errno::all(message));
+        all.iter().map(|said| said.errno).find(|errno| errno.is_among(symbols))
+    }
+}
+
+/// Does the event fulfil the signal's conditions?
+pub fn event_matches(signal: &EventSignal, event: &Event, level: Option<Level>) -> bool {
+    level_is(&signal.levels, level)
+        && signal.fields.iter().all(|(name, wanted)| event.field(name).is_some_and(|value| wanted.fits(&value)))
 }
 
 /// Is the level one of these words? No words mean any level, and none.

@@ -1,9 +1,9 @@
 //! The obvious engine: every line against every signal. Slow, and right by inspection.
 //!
-//! Tests hold the fast engine against it; nothing else uses it.
+//! Tests hold the fast engine against it; besides, only the examples of rules are read with it.
 
 use super::block::is_shell_trace;
-use super::line::{MATCHED_BYTES, level_is};
+use super::line::{Line, MATCHED_BYTES, level_is};
 use crate::log::parse::head::parse_head;
 use crate::rules::table::{Matcher, Signal, Table};
 
@@ -33,5 +33,7 @@ pub fn matches_line(signal: &Signal, line: &[u8]) -> bool {
             regex.get().is_some_and(|regex| regex.is_match(seen))
         }
     };
-    matched && level_is(&signal.levels, parse_head(line).and_then(|head| head.level))
+    matched
+        && signal.errno.as_ref().is_none_or(|symbols| Line::new(line).errno_among(symbols).is_some())
+        && level_is(&signal.levels, parse_head(line).and_then(|head| head.level))
 }

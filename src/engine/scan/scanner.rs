@@ -3,10 +3,13 @@
 use std::collections::HashSet;
 
 use super::expression::{Expression, SharedRoom};
-use super::line::{Line, level_is, line_around};
-use super::literals::{LiteralError, LiteralHit, Literals};
+use super::line::{Line, event_matches, level_is, line_around};
+use super::literals::{LiteralError, LiteralHit, Literals, SHORTEST};
+use crate::log::parse::errno::Errno;
+use crate::log::parse::event::Event;
 use crate::log::parse::tls::FRAMES;
 use crate::log::parse::trigger::{TRIGGERS, Trigger};
+use crate::log::parse::{call, exit};
 use crate::rules::schema::Role;
 use crate::rules::table::{Matcher, Signal, Table};
 
@@ -24,6 +27,10 @@ pub enum Target {
     Trigger(u32),
     /// Index into [`FRAMES`].
     Tls(u32),
+    /// Index into [`exit::FRAMES`].
+    Exit(u32),
+    /// The line may tell an errno.
+    Call,
     /// The line may be an error or a warning.
     Level,
 }
@@ -57,6 +64,8 @@ impl Scanner {
         let wanted = of_signals
             .chain(triggers.map(|(trigger, index)| (trigger.literal, Target::Trigger(index))))
             .chain(FRAMES.iter().zip(0..).map(|((mark, ..), index)| (*mark, Target::Tls(index))))
+            .chain(exit::FRAMES.iter().zip(0..).map(|((mark, _), index)| (*mark, Target::Exit(index))))
+            .chain(marks_of_calls(&table).map(|mark| (mark, Target::Call)))
             .chain(LEVEL_MARKS.map(|mark| (mark, Target::Level)));
         let Wanted { texts, starts, targets } = Wanted::new(wanted.collect());
         let literals = Literals::new(&texts)?;
@@ -78,6 +87,9 @@ impl Scanner {
     /// Does the signal with this index really match the line, which has one of its literals?
     pub fn confirms(&self, index: usize, line: &mut Line<'_>) -> bool {
         let signal = &self.table.signals[index];
+        if signal.errno.as_ref().is_some_and(|symbols| line.errno_among(symbols).is_none()) {
+            return false;
+        }
         let matched = match &signal.matcher {
             Matcher::Regex(regex) if !signal.exact => {
                 self.expressions[index].matches(&regex.source, &signal.literals, line.matched(), &self.room)
@@ -86,6 +98,11 @@ impl Scanner {
         };
         // Only a rule that narrows the level pays for the head.
         matched && (signal.levels.is_empty() || level_is(&signal.levels, line.level()))
+    }
+
+    /// Does a rule ask for this event of the line?
+    pub(super) fn is_asked_for(&self, event: &Event, line: &mut Line<'_>) -> bool {
+        self.table.asking_for(event.kind()).any(|signal| event_matches(signal, event, line.level()))
     }
 
     /// Does the signal only tell that a start or a handshake has failed, and not why?
@@ -118,7 +135,15 @@ impl Scanner {
 
 /// Is a line with one of the signal's literals a match, and nothing more wanted than their number?
 fn is_proven(signal: &Signal) -> bool {
-    signal.quiet && signal.exact && signal.levels.is_empty()
+    signal.quiet && signal.exact && signal.levels.is_empty() && signal.errno.is_none()
+}
+
+/// What shows a failed call in a line that is no error. Of texts only the few English ones that rules ask for.
+fn marks_of_calls(table: &Table) -> impl Iterator<Item = &'static str> {
+    let asked =
+        |errno: &Errno| table.asking_for("call-failed").any(|one| one.takes("errno", errno.as_str()) == Some(true));
+    let marks = call::LABELS.into_iter().chain(call::TOOLS).chain(Errno::all().filter(asked).map(Errno::text));
+    marks.filter(|mark| mark.len() >= SHORTEST).chain([": cannot ", ": can't "])
 }
 
 /// The literals to look for, each once, with what they stand for.

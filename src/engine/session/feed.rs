@@ -1,14 +1,13 @@
 //! The reading half: opens the files of all logs in turn, cuts them into blocks, strips their transport.
 
-use std::collections::VecDeque;
-use std::io::Read;
+use std::io::{self, Cursor, Read};
 use std::path::{Path, PathBuf};
 
-use super::intake::BLOCK;
 use super::reading::Problem;
 use crate::engine::cluster::log::{File, Log};
 use crate::input::{ChunkReader, CutLine, InputProblem, Limits, LogSource, open, rotation};
-use crate::log::unwrap::{Block, LONGEST_LINE, Unwrap};
+use crate::log::transport::store::bytes_that_tell;
+use crate::log::unwrap::{BLOCK, Block, LONGEST_LINE, Manner, Unwrap};
 
 const LIMITS: Limits = Limits { block: BLOCK, search: 64 << 10, line: LONGEST_LINE, read: 128 << 10 };
 
@@ -28,10 +27,17 @@ pub struct FileEnd {
 
 /// A log of which nothing was read yet.
 pub fn empty_log(source: &LogSource) -> Log {
-    let file = |path: &PathBuf| File { path: path.display().to_string(), rotation: rotation(path), ..File::default() };
+    let is_optional = source.is_optional || source.is_braided();
+    let file = |path: &PathBuf| File {
+        path: path.display().to_string(),
+        rotation: rotation(path),
+        is_optional,
+        ..File::default()
+    };
     Log {
         stem: source.stem.clone(),
         nameless: source.nameless,
+        is_collected: source.is_collected,
         given: source.node.clone(),
         files: source.files.iter().map(file).collect(),
         ..Log::default()
@@ -44,23 +50,25 @@ pub fn told(problem: &InputProblem) -> Option<Problem> {
     (!problem.is_note()).then(|| Problem { input, text: problem.to_string(), is_fatal: problem.is_fatal() })
 }
 
-/// All blocks of all logs, in order.
+/// All blocks of some files, in order.
 pub struct Feed<'a> {
     files: std::vec::IntoIter<(usize, usize, &'a PathBuf)>,
     current: Option<Current>,
-    year: i32,
-    read: u64,
-    progress: &'a (dyn Fn(u64) + Sync),
+    manner: Manner,
 }
 
 struct Current {
     log: usize,
     file: usize,
-    reader: Option<ChunkReader<Box<dyn Read + Send>>>,
-    /// Blocks of other servers in the same lines.
-    ready: VecDeque<Block>,
+    reader: Option<Reader>,
     cut: Cut,
     end: FileEnd,
+}
+
+enum Reader {
+    Lines(ChunkReader<Box<dyn Read + Send>>),
+    /// An export may be one line of any length.
+    Bytes(Box<dyn Read + Send>),
 }
 
 /// Lines of which only the head was kept.
@@ -72,18 +80,15 @@ struct Cut {
 }
 
 impl<'a> Feed<'a> {
-    pub fn new(sources: &'a [LogSource], year: i32, progress: &'a (dyn Fn(u64) + Sync)) -> Self {
-        let all = sources.iter().enumerate();
-        let files: Vec<_> = all
-            .flat_map(|(log, source)| source.files.iter().enumerate().map(move |(file, path)| (log, file, path)))
-            .collect();
-        Self { files: files.into_iter(), current: None, year, read: 0, progress }
+    /// Each file comes with the number of its log, and its own in that log.
+    pub fn new(files: Vec<(usize, usize, &'a PathBuf)>, manner: Manner) -> Self {
+        Self { files: files.into_iter(), current: None, manner }
     }
 
     /// Takes back the text of a block, to be used for another one.
     pub fn recycle(&mut self, text: Vec<u8>) {
         if text.capacity() > 0
-            && let Some(reader) = self.current.as_mut().and_then(|current| current.reader.as_mut())
+            && let Some(Reader::Lines(reader)) = self.current.as_mut().and_then(|current| current.reader.as_mut())
         {
             reader.recycle(text);
         }
@@ -98,13 +103,11 @@ impl Iterator for Feed<'_> {
             Some(current) => current,
             None => {
                 let (log, file, path) = self.files.next()?;
-                Current::open(log, file, path, self.year)
+                Current::open(log, file, path, &self.manner)
             }
         };
         match current.next_block() {
             Some(block) => {
-                self.read += block.text.len() as u64;
-                (self.progress)(self.read);
                 let step = Step::Block { log: current.log, file: current.file, block };
                 self.current = Some(current);
                 Some(step)
@@ -115,40 +118,72 @@ impl Iterator for Feed<'_> {
 }
 
 impl Current {
-    fn open(log: usize, file: usize, path: &Path, year: i32) -> Self {
-        let mut end =
-            FileEnd { path: path.to_path_buf(), bytes: 0, unwrap: Box::new(Unwrap::new(year)), problems: Vec::new() };
-        let reader = match open(path) {
-            Ok(opened) => Some(ChunkReader::with_limits(opened.reader, 1, LIMITS)),
-            Err(problem) => {
-                end.problems.push(problem);
-                None
+    fn open(log: usize, file: usize, path: &Path, manner: &Manner) -> Self {
+        let unwrap = Box::new(Unwrap::new(manner, 1));
+        let end = FileEnd { path: path.to_path_buf(), bytes: 0, unwrap, problems: Vec::new() };
+        let mut current = Self { log, file, reader: None, cut: Cut::default(), end };
+        match open(path) {
+            Ok(opened) => current.begin(opened.reader, manner),
+            Err(problem) => current.end.problems.push(problem),
+        }
+        current
+    }
+
+    /// Looks at the first bytes, which tell how the file is read.
+    fn begin(&mut self, mut rest: Box<dyn Read + Send>, manner: &Manner) {
+        let mut head = Vec::new();
+        while let wanted @ 1.. = bytes_that_tell(&head, &manner.by).saturating_sub(head.len()) {
+            let read = (&mut rest).take(wanted as u64).read_to_end(&mut head);
+            if self.noted(read) != Some(wanted) {
+                rest = Box::new(io::empty());
+                break;
             }
-        };
-        Self { log, file, reader, ready: VecDeque::new(), cut: Cut::default(), end }
+        }
+        self.end.unwrap.learn(&head);
+        let whole = Box::new(Cursor::new(head).chain(rest));
+        self.reader = Some(if self.end.unwrap.is_export() {
+            Reader::Bytes(whole)
+        } else {
+            Reader::Lines(ChunkReader::with_limits(whole, 1, LIMITS))
+        });
     }
 
     fn next_block(&mut self) -> Option<Block> {
         loop {
-            if let Some(block) = self.ready.pop_front() {
-                return Some(block);
+            let block = self.end.unwrap.next_block();
+            if block.is_some() || self.reader.is_none() {
+                return block;
             }
-            let chunk = match self.reader.as_mut()?.next_chunk() {
-                Ok(Some(chunk)) => chunk,
-                Ok(None) => {
-                    self.reader = None;
-                    return self.last_block();
-                }
-                Err(error) => {
-                    self.end.problems.push(InputProblem::from_io(&self.end.path, &error));
-                    self.reader = None;
-                    return self.last_block();
-                }
-            };
-            self.end.bytes = chunk.offset + chunk.bytes.len() as u64;
-            self.note_cut_lines(&chunk.cut_lines);
-            self.ready.extend(self.end.unwrap.push(chunk.bytes, chunk.first_line));
+            let read = self.read();
+            if self.noted(read) != Some(true) {
+                self.finish();
+            }
         }
+    }
+
+    /// False at the end.
+    fn read(&mut self) -> io::Result<bool> {
+        match &mut self.reader {
+            None => Ok(false),
+            Some(Reader::Lines(reader)) => {
+                let Some(chunk) = reader.next_chunk()? else { return Ok(false) };
+                self.end.bytes = chunk.offset + chunk.bytes.len() as u64;
+                self.note_cut_lines(&chunk.cut_lines);
+                self.end.unwrap.feed_lines(chunk.bytes, chunk.first_line);
+                Ok(true)
+            }
+            Some(Reader::Bytes(reader)) => {
+                let mut bytes = Vec::with_capacity(BLOCK);
+                let read = reader.take(BLOCK as u64).read_to_end(&mut bytes);
+                self.end.bytes += bytes.len() as u64;
+                self.end.unwrap.feed(&bytes);
+                Ok(read? == BLOCK)
+            }
+        }
+    }
+
+    fn noted<T>(&mut self, read: io::Result<T>) -> Option<T> {
+        read.map_err(|error| self.end.problems.push(InputProblem::from_io(&self.end.path, &error))).ok()
     }
 
     fn note_cut_lines(&mut self, cut_lines: &[CutLine]) {
@@ -159,13 +194,13 @@ impl Current {
         }
     }
 
-    fn last_block(&mut self) -> Option<Block> {
-        self.ready.extend(self.end.unwrap.finish());
+    fn finish(&mut self) {
+        self.reader = None;
+        self.end.unwrap.finish();
         if self.cut.lines > 0 {
             let Cut { lines, first, dropped } = self.cut;
             self.end.problems.push(InputProblem::LongLines { path: self.end.path.clone(), lines, first, dropped });
             self.cut = Cut::default();
         }
-        self.ready.pop_front()
     }
 }

@@ -2,24 +2,28 @@
 
 use std::collections::BTreeMap;
 
+use super::reading::Problem;
 use crate::engine::cluster::collect::{Collector, take_captures};
 use crate::engine::cluster::log::{File, Log};
+use crate::engine::cluster::recent::MOST_LOGS;
 use crate::engine::scan::block::{Scanned, Scratch};
 use crate::engine::scan::scanner::Scanner;
-use crate::log::unwrap::{Block, Records, Server, Unwrap};
-
-/// Bytes that are scanned at once: they stay in the processor's cache, together with the filters of the search.
-pub const BLOCK: usize = 96 << 10;
+use crate::log::transport::Server;
+use crate::log::unwrap::{BLOCK, Manner, Unwrap};
 
 /// What is complete is collected once and for good; the last record may go on, so it waits.
 #[derive(Clone)]
 pub struct Intake<'a> {
     rules: &'a Scanner,
     source: String,
-    year: i32,
-    /// That of the first server, or of the only one.
-    first: Collector<'a>,
-    others: BTreeMap<String, Collector<'a>>,
+    manner: Manner,
+    /// One for each server, and never none.
+    servers: Vec<Collector<'a>>,
+    /// Which of them a server of a file is, by the numbers of both.
+    places: BTreeMap<(usize, usize), usize>,
+    /// A file has told the name of the first.
+    is_named: bool,
+    problems: Vec<Problem>,
     open: Option<Box<OpenFile>>,
 }
 
@@ -27,24 +31,22 @@ pub struct Intake<'a> {
 #[derive(Clone)]
 struct OpenFile {
     number: usize,
-    records: Records,
     unwrap: Unwrap,
     bytes: u64,
 }
 
 impl<'a> Intake<'a> {
-    /// `year` is that of time stamps without one.
-    pub fn new(rules: &'a Scanner, first: Collector<'a>, source: &str, year: i32) -> Self {
-        Self { rules, source: source.to_owned(), year, first, others: BTreeMap::new(), open: None }
+    pub fn new(rules: &'a Scanner, first: Collector<'a>, source: &str, manner: Manner) -> Self {
+        let (places, is_named, problems, open) = Default::default();
+        Self { rules, source: source.to_owned(), manner, servers: vec![first], places, is_named, problems, open }
     }
 
     /// What follows begins at this line of another file.
     pub fn begin_file(&mut self, line: u64) {
         self.close();
-        let (number, file) = (self.first.log.files.len(), File { path: self.source.clone(), ..File::default() });
+        let (number, file) = (self.servers[0].log.files.len(), File { path: self.source.clone(), ..File::default() });
         self.logs().for_each(|log| log.files.push(file.clone()));
-        self.open =
-            Some(Box::new(OpenFile { number, records: Records::new(line), unwrap: Unwrap::new(self.year), bytes: 0 }));
+        self.open = Some(Box::new(OpenFile { number, unwrap: Unwrap::new(&self.manner, line), bytes: 0 }));
     }
 
     /// Takes raw bytes, cut anywhere.
@@ -54,39 +56,63 @@ impl<'a> Intake<'a> {
         }
         let Some(mut open) = self.open.take() else { return };
         open.bytes += bytes.len() as u64;
-        for (records, line) in bytes.chunks(BLOCK).filter_map(|piece| open.records.push(piece)) {
-            self.scan(open.number, open.unwrap.push(records, line));
+        for piece in bytes.chunks(BLOCK) {
+            open.unwrap.feed(piece);
+            self.scan(&mut open);
         }
         self.open = Some(open);
     }
 
     /// Takes in one block of the log's file number `file`.
     pub fn take(&mut self, file: usize, scanned: &mut Scanned) {
-        let collector = match scanned.block.server.take() {
-            None => &mut self.first,
-            Some(Server { index: 0, name }) => {
-                self.first.log.stem = name;
-                self.first.shares_files = true;
-                &mut self.first
+        let server = scanned.block.server.take();
+        let key = (file, server.as_ref().map_or(0, |server| server.index));
+        let known = self.places.get(&key).copied();
+        let place = known.or_else(|| Some(self.place_for(file, server.as_ref()?))).unwrap_or(0);
+        self.places.insert(key, place);
+        let collector = &mut self.servers[place];
+        if let Some(Server { name, cluster, is_certain, .. }) = server {
+            (collector.shares_files, collector.log.cluster_label) = (!is_certain, cluster);
+            if !name.is_empty() {
+                collector.log.stem = name;
+                self.is_named |= place == 0;
             }
-            Some(Server { name, .. }) => {
-                self.others.entry(name).or_insert_with_key(|name| self.first.beside(name.clone()))
-            }
-        };
-        collector.take(file, scanned);
+        }
+        let stretch = collector.log.stretch_of(file);
+        collector.take(stretch, scanned);
+    }
+
+    /// A server that is new in this file may be known from the one before.
+    fn place_for(&mut self, file: usize, server: &Server) -> usize {
+        let is_free = |place: &usize| self.places.range((file, 0)..(file + 1, 0)).all(|(_, taken)| taken != place);
+        let is_same = |log: &Log| log.stem == server.name && log.cluster_label == server.cluster;
+        let same = (0..self.servers.len()).filter(|place| is_same(&self.servers[*place].log));
+        let unnamed = (!self.is_named).then_some(0);
+        same.chain(unnamed).find(is_free).unwrap_or_else(|| {
+            let mut new = self.servers[0].beside(format!("server-{}", self.servers.len() + 1));
+            new.log.recent.is_kept = self.servers[0].log.recent.is_kept && self.servers.len() < MOST_LOGS;
+            self.servers.push(new);
+            self.servers.len() - 1
+        })
     }
 
     /// Notes what is known of a file at its end: its length, its transport, and the host that this names.
     pub fn end_file(&mut self, file: usize, bytes: u64, unwrap: &Unwrap) {
-        let shared = !self.others.is_empty();
+        let shared = self.servers.len() > 1 && !unwrap.is_stack();
         for log in self.logs() {
             if let Some(entry) = log.files.get_mut(file) {
                 (entry.format, entry.host) =
                     (unwrap.format(), if shared { Some(log.stem.clone()) } else { unwrap.host() });
+                let senders = unwrap.senders();
+                entry.is_of_pod = senders.pod.is_some();
+                // Without pods it is the containers that tell the servers of a file apart.
+                let own = (shared && !entry.is_of_pod).then_some(&log.stem);
+                entry.container = senders.container.as_ref().map(|name| own.unwrap_or(&name.last).clone());
             }
         }
-        if let Some(entry) = self.first.log.files.get_mut(file) {
+        if let Some(entry) = self.servers[0].log.files.get_mut(file) {
             entry.bytes = bytes;
+            self.problems.extend(unwrap.troubles().iter().map(|why| Problem::unread(&entry.path, why)));
         }
     }
 
@@ -97,36 +123,32 @@ impl<'a> Intake<'a> {
 
     /// Does once what each look would do anew.
     pub fn prepare(&mut self) {
-        self.collectors().for_each(|one| take_captures(std::slice::from_mut(one)));
+        self.servers.iter_mut().for_each(|one| take_captures(std::slice::from_mut(one)));
     }
 
     /// What is known of each server, now that nothing more comes.
-    pub fn end(mut self) -> impl Iterator<Item = Collector<'a>> {
+    pub fn end(mut self, problems: &mut Vec<Problem>) -> Vec<Collector<'a>> {
         self.close();
-        std::iter::once(self.first).chain(self.others.into_values())
+        problems.append(&mut self.problems);
+        // As their own files would stand, whoever speaks first.
+        self.servers.sort_by(|one, other| one.log.stem.cmp(&other.log.stem));
+        self.servers
     }
 
     fn close(&mut self) {
-        let Some(open) = self.open.take() else { return };
-        let OpenFile { number, records, mut unwrap, bytes } = *open;
-        if let Some((rest, line)) = records.finish() {
-            self.scan(number, unwrap.push(rest, line));
-        }
-        self.scan(number, unwrap.finish());
-        self.end_file(number, bytes, &unwrap);
+        let Some(mut open) = self.open.take() else { return };
+        open.unwrap.finish();
+        self.scan(&mut open);
+        self.end_file(open.number, open.bytes, &open.unwrap);
     }
 
-    fn scan(&mut self, file: usize, blocks: Vec<Block>) {
-        for block in blocks {
-            self.take(file, &mut self.rules.scan(block, &mut Scratch::default()));
+    fn scan(&mut self, open: &mut OpenFile) {
+        while let Some(block) = open.unwrap.next_block() {
+            self.take(open.number, &mut self.rules.scan(block, &mut Scratch::default()));
         }
-    }
-
-    fn collectors(&mut self) -> impl Iterator<Item = &mut Collector<'a>> {
-        std::iter::once(&mut self.first).chain(self.others.values_mut())
     }
 
     fn logs(&mut self) -> impl Iterator<Item = &mut Log> {
-        self.collectors().map(|one| &mut one.log)
+        self.servers.iter_mut().map(|one| &mut one.log)
     }
 }

@@ -13,9 +13,14 @@
 //! ```
 
 #[cfg(feature = "program")]
+mod braid;
+#[cfg(feature = "program")]
 mod feed;
+mod found;
 mod intake;
 mod reading;
+#[cfg(feature = "program")]
+mod steps;
 mod texts;
 #[cfg(feature = "program")]
 mod workers;
@@ -26,19 +31,21 @@ use std::path::Path;
 use super::check::given::Given;
 use super::cluster::collect::{Collector, Window};
 use super::cluster::log::Log;
+use super::cluster::recent::MOST_LOGS;
 use super::cluster::track::{self, Room};
 use super::scan::scanner::Scanner;
 use crate::document::Document;
+use crate::log::unwrap::Manner;
 use crate::node::kind::{HEAD, Kind, kind};
+pub use found::Found;
 use intake::Intake;
 pub use reading::{Problem, Reading};
 use texts::Texts;
 
 /// How logs are read.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Settings {
-    /// The year of time stamps that carry none, until a line of the server tells it.
-    pub year: i32,
+    pub manner: Manner,
     pub window: Window,
     /// What is kept of each log for its story.
     pub room: Room,
@@ -47,7 +54,7 @@ pub struct Settings {
 impl Default for Settings {
     fn default() -> Self {
         // There is no clock here; a leap year has all days.
-        Self { year: 2000, window: Window::default(), room: track::FOR_DIAGNOSIS }
+        Self { manner: Manner::of_year(2000), window: Window::default(), room: track::FOR_DIAGNOSIS }
     }
 }
 
@@ -66,6 +73,8 @@ pub struct Session<'a> {
     problems: Vec<Problem>,
     /// For who has read the files of a node already, and what they are held against.
     pub given: Given,
+    /// What lay beside the logs in folders and archives.
+    pub found: Vec<Found>,
 }
 
 impl<'a> Session<'a> {
@@ -77,7 +86,7 @@ impl<'a> Session<'a> {
     /// The same with other settings.
     pub fn with(rules: &'a Scanner, settings: Settings) -> Self {
         let (logs, by_source, texts, nodes, problems, given) = Default::default();
-        Self { rules, settings, logs, by_source, texts, nodes, problems, given }
+        Self { rules, settings, logs, by_source, texts, nodes, problems, given, found: Vec::new() }
     }
 
     /// Takes the next bytes of a source, cut anywhere: a log in any wrapping, an option file or a file that it names, a
@@ -140,13 +149,14 @@ impl<'a> Session<'a> {
         for source in self.texts.sources() {
             self.take_if_log(&source);
         }
-        let Self { settings, logs, texts, nodes, mut problems, mut given, .. } = self;
+        let Self { settings, logs, texts, nodes, mut problems, mut given, found, .. } = self;
         problems
             .extend(texts.sort_into(&mut given, &nodes).into_iter().map(|(input, why)| Problem::unread(&input, why)));
-        Reading::new(logs.into_iter().flat_map(Intake::end).collect(), settings.window, given, texts, problems)
+        let logs = logs.into_iter().flat_map(|log| log.end(&mut problems)).collect();
+        Reading::new(logs, settings.window, given, texts, problems).with(found)
     }
 
-    /// Reads the logs behind paths to their ends: files, folders or `-`; `named` has the nodes of further ones.
+    /// Reads the logs behind paths to their ends: files, folders, archives or `-`; `named` has the nodes of further ones.
     ///
     /// The outcome is that of [`feed`](Self::feed), whatever the number of threads that scan. `progress` is told the bytes
     /// read so far, and of which logs.
@@ -158,15 +168,45 @@ impl<'a> Session<'a> {
         threads: usize,
         progress: &(dyn Fn(u64, &[crate::input::LogSource]) + Sync),
     ) {
-        let (sources, problems) = crate::input::discover(paths, named, crate::log::unwrap::first_time);
+        let crate::input::Survey { sources, homes, problems } =
+            crate::input::survey(paths, named, &crate::log::unwrap::first_time);
         self.problems.extend(problems.iter().filter_map(feed::told));
+        self.read_beside(&homes);
         let first = self.logs.len();
         self.logs.reserve_exact(sources.len());
         sources.iter().for_each(|source| self.add_log(feed::empty_log(source), ""));
         let progress = |read| progress(read, &sources);
-        let feed = feed::Feed::new(&sources, self.settings.year, &progress);
+        let feed = steps::Steps::new(&sources, self.rules, &self.settings.manner, &progress);
         let gather = workers::Gather { logs: &mut self.logs[first..], problems: &mut self.problems };
         workers::Workers::run(self.rules, feed, gather, threads.max(1));
+    }
+
+    /// Takes the small files of each node.
+    #[cfg(feature = "program")]
+    fn read_beside(&mut self, homes: &[crate::input::Home]) {
+        let mut room: usize = 16 << 20;
+        for home in homes {
+            let log = home.log.as_ref().map(|path| path.display().to_string());
+            let mut found = Found::new(home.root.clone(), home.name.clone(), log);
+            for path in home.judged() {
+                let name = path.display().to_string();
+                match crate::input::small_file(path) {
+                    Ok(bytes) if bytes.len() <= room => {
+                        room -= bytes.len();
+                        found.add(&name, &bytes);
+                    }
+                    Ok(_) => {
+                        let why = "is not read: the files beside the logs have more than 16 MiB; give it to check";
+                        self.problems.push(Problem::unread(&name, why));
+                        break;
+                    }
+                    Err(problem) => self.problems.extend(feed::told(&problem)),
+                }
+            }
+            if found.files().next().is_some() {
+                self.found.push(found);
+            }
+        }
     }
 
     fn log(&mut self, source: &str) -> Option<&mut Intake<'a>> {
@@ -176,7 +216,8 @@ impl<'a> Session<'a> {
     fn add_log(&mut self, log: Log, source: &str) {
         let mut collector = Collector::new(&self.rules.table, self.settings.window, log);
         collector.room = self.settings.room;
-        self.logs.push(Intake::new(self.rules, collector, source, self.settings.year));
+        collector.log.recent.is_kept = self.logs.len() < MOST_LOGS;
+        self.logs.push(Intake::new(self.rules, collector, source, self.settings.manner.clone()));
     }
 
     fn take_if_log(&mut self, source: &str) -> bool {

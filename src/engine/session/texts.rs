@@ -7,42 +7,55 @@ use crate::engine::bootstrap::evidence::Saved;
 use crate::engine::check::Node;
 use crate::engine::check::given::{Given, OptionFiles, Status, Surroundings};
 use crate::engine::check::tls::File;
-use crate::node::configuration::load::{Absent, Files, copy_of, load};
+use crate::node::configuration::load::{Absent, Configuration, Files, copy_of, load};
 use crate::node::kind::{Kind, LONGEST, kind};
 use crate::node::state_file::{self, StateFile};
 
 /// In the order in which they came: of two snapshots of a node the second is the later one.
 #[derive(Clone, Debug, Default)]
-pub struct Texts(Vec<(String, Vec<u8>)>);
+pub struct Texts {
+    files: Vec<(String, Vec<u8>)>,
+    /// The folder that stands for `/` of their machine.
+    root: Option<PathBuf>,
+}
 
 impl Texts {
+    pub fn below(root: PathBuf) -> Self {
+        Self { files: Vec::new(), root: Some(root) }
+    }
+
+    /// The configuration of a server that begins with these option files.
+    pub fn load(&self, start: &[&Path]) -> Option<Configuration> {
+        Some(load(&self.beside(start.first()?), start))
+    }
+
     pub fn sources(&self) -> Vec<String> {
-        self.0.iter().map(|(source, _)| source.clone()).collect()
+        self.files.iter().map(|(source, _)| source.clone()).collect()
     }
 
     /// What came of a source so far.
     pub fn of(&self, source: &str) -> &[u8] {
-        self.index(source).map_or(&[], |index| &self.0[index].1)
+        self.index(source).map_or(&[], |index| &self.files[index].1)
     }
 
     /// One byte more than [`LONGEST`] is kept, which tells that there was more.
     pub fn add(&mut self, source: &str, bytes: &[u8]) {
         let index = self.index(source).unwrap_or_else(|| {
-            self.0.push((source.to_owned(), Vec::new()));
-            self.0.len() - 1
+            self.files.push((source.to_owned(), Vec::new()));
+            self.files.len() - 1
         });
-        let text = &mut self.0[index].1;
+        let text = &mut self.files[index].1;
         text.extend_from_slice(&bytes[..bytes.len().min(LONGEST + 1 - text.len())]);
     }
 
     pub fn take(&mut self, source: &str) -> Vec<u8> {
-        self.index(source).map(|index| self.0.remove(index).1).unwrap_or_default()
+        self.index(source).map(|index| self.files.remove(index).1).unwrap_or_default()
     }
 
     /// Reads each as what it is. Gives those that can't be read, and why.
     pub fn sort_into(&self, given: &mut Given, nodes: &BTreeMap<String, String>) -> Vec<(String, &'static str)> {
         let (mut configurations, mut unread) = (Vec::new(), Vec::new());
-        for (source, bytes) in &self.0 {
+        for (source, bytes) in &self.files {
             let (path, node, text) = (Path::new(source), nodes.get(source).cloned(), String::from_utf8_lossy(bytes));
             if bytes.len() > LONGEST {
                 unread.push((source.clone(), "is no log, and only its first 4 MiB were read; give it in parts"));
@@ -84,7 +97,7 @@ impl Texts {
     }
 
     fn index(&self, source: &str) -> Option<usize> {
-        self.0.iter().rposition(|(known, _)| known == source)
+        self.files.iter().rposition(|(known, _)| known == source)
     }
 
     fn beside<'t>(&'t self, option_file: &'t Path) -> Beside<'t> {
@@ -107,12 +120,13 @@ struct Beside<'t> {
 
 impl Beside<'_> {
     fn paths(&self) -> impl Iterator<Item = &Path> {
-        self.texts.0.iter().map(|(source, _)| Path::new(source))
+        self.texts.files.iter().map(|(source, _)| Path::new(source))
     }
 
     fn place(&self, path: &Path) -> Result<PathBuf, Absent> {
         let is_there = |path: &Path| self.paths().any(|known| known.starts_with(path));
-        copy_of(path, self.folder, is_there).filter(|path| is_there(path)).ok_or(Absent::NotGiven)
+        let mut folders = self.texts.root.as_deref().into_iter().chain([self.folder]);
+        folders.find_map(|folder| copy_of(path, folder, is_there).filter(|path| is_there(path))).ok_or(Absent::NotGiven)
     }
 }
 

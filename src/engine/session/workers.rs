@@ -7,9 +7,10 @@
 use std::collections::BTreeMap;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
-use super::feed::{Feed, FileEnd, Step, told};
+use super::feed::{FileEnd, Step, told};
 use super::intake::Intake;
 use super::reading::Problem;
+use super::steps::Steps;
 use crate::engine::scan::block::{Scanned, Scratch};
 use crate::engine::scan::scanner::Scanner;
 
@@ -47,7 +48,7 @@ pub struct Workers<'a, 'r> {
     scanner: &'a Scanner,
     /// Blocks that may wait for an earlier one.
     most_waiting: usize,
-    feed: Mutex<(u64, Feed<'a>)>,
+    feed: Mutex<(u64, Steps<'a>)>,
     order: Mutex<Order<'a, 'r>>,
     /// Told when blocks were collected.
     collected: Condvar,
@@ -69,7 +70,7 @@ struct Order<'a, 'r> {
 
 impl<'a, 'r> Workers<'a, 'r> {
     /// Runs all steps of the feed, on this thread and `threads - 1` others.
-    pub fn run(scanner: &'a Scanner, feed: Feed<'a>, gather: Gather<'a, 'r>, threads: usize) {
+    pub fn run(scanner: &'a Scanner, feed: Steps<'a>, gather: Gather<'a, 'r>, threads: usize) {
         let order = Order { waiting: BTreeMap::new(), next: 0, gather: Some(gather), broken: false };
         let workers = Self {
             scanner,

@@ -40,7 +40,7 @@ pub fn check(trial: &Trial, ids: &[String]) -> Tested {
 }
 
 impl Tested {
-    fn note(&mut self, failed: Option<Remark>) {
+    pub(super) fn note(&mut self, failed: Option<Remark>) {
         match failed {
             Some(remark) => self.failed.push(remark),
             None => self.passed += 1,

@@ -9,6 +9,7 @@ use crate::engine::Session;
 use crate::engine::cluster::log::Log;
 use crate::engine::diagnose::diagnose;
 use crate::engine::diagnose::finding::{Finding, Nodes, findings};
+use crate::log::block::cited;
 use crate::rules::folder::cases;
 use crate::rules::lint::{Page, Remark};
 use crate::rules::schema::{Maturity, Role, Severity};
@@ -64,7 +65,7 @@ fn stable_cause(
         "fires on the healthy logs {}: {} line {}: {}",
         case.display(),
         logs.get(finding.log)?.name(),
-        hit.line,
+        cited(hit.line),
         String::from_utf8_lossy(&hit.text)
     );
     Some(Page::new(&compiled.file).remark("match", "", &problem))

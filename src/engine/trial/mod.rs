@@ -3,6 +3,7 @@
 mod examples;
 mod healthy;
 mod run;
+mod stalls;
 
 use std::path::Path;
 
@@ -11,6 +12,7 @@ use crate::rules::read::LoadedRule;
 pub use examples::Tested;
 pub use run::LintError;
 use run::Trial;
+pub use stalls::stall_examples;
 
 /// Makes all checks of rules; `healthy` is a folder with one folder of logs per case in which nothing is wrong.
 ///

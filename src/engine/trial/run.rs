@@ -2,14 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::engine::cluster::collect::{Collector, Window, event_captures, event_matches};
+use crate::engine::cluster::collect::{Collector, Window, captures_of, event_captures, event_matches};
 use crate::engine::cluster::compare::compare;
 use crate::engine::cluster::log::{File, Log};
 use crate::engine::scan::literals::LiteralError;
+use crate::engine::scan::naive::matches_line;
 use crate::engine::scan::scanner::Scanner;
 use crate::rules::error::RuleError;
 use crate::rules::read::LoadedRule;
-use crate::rules::table::{Matcher, Subject, Table};
+use crate::rules::table::{Subject, Table};
 
 /// Why the checks could not be made.
 #[derive(Debug, thiserror::Error)]
@@ -66,17 +67,10 @@ impl Trial {
     /// The collector keeps only some hits of a burst, and none of rules that are only counted.
     pub fn lines(&self, rule: Subject, text: &str) -> Vec<Vec<(String, String)>> {
         let signals = self.table().signals.iter().filter(|signal| signal.subject == rule);
-        let regexes = signals.filter_map(|signal| match &signal.matcher {
-            Matcher::Regex(regex) => regex.get(),
-            Matcher::Text => None,
-        });
         let mut all = Vec::new();
-        for regex in regexes {
-            for found in text.lines().filter_map(|line| regex.captures(line.as_bytes())) {
-                let value = |name: &str| Some(String::from_utf8_lossy(found.name(name)?.as_bytes()).into_owned());
-                let names = regex.capture_names().flatten();
-                all.push(names.filter_map(|name| Some((name.to_owned(), value(name)?))).collect());
-            }
+        for signal in signals {
+            let lines = text.lines().map(str::as_bytes).filter(|line| matches_line(signal, line));
+            all.extend(lines.map(|line| captures_of(signal, line)));
         }
         for event in self.scanner.scan_text(text.as_bytes().to_vec()).events {
             let signals = self.table().events.iter().filter(|one| one.subject == rule && one.kind == event.kind());

@@ -10,6 +10,11 @@ const REFUTED: f64 = 0.01;
 pub fn judge(document: &mut Document) {
     for diagnosis in &mut document.diagnoses {
         diagnosis.verified = verdict(&diagnosis.verify);
+        // A claim is true as long as the fault is there, whatever the logs make believe.
+        let mut claims = diagnosis.verify.iter().filter(|one| one.expected.claim.is_some());
+        if claims.any(|one| one.answer.as_ref().is_some_and(|answer| answer.says == Says::Confirmed)) {
+            diagnosis.in_service_since = None;
+        }
         match diagnosis.verified.as_ref().map(|answer| answer.says) {
             Some(Says::Confirmed) => diagnosis.confidence = diagnosis.confidence.max(CONFIRMED),
             Some(Says::Refuted) => diagnosis.confidence = diagnosis.confidence.min(REFUTED),

@@ -97,13 +97,13 @@ fn stages(verify: &Verify) -> Result<Vec<Vec<String>>, String> {
     if !verify.safe {
         return Err("it changes something: run it by hand".to_owned());
     }
-    if !verify.missing.is_empty() {
-        return Err(format!("the logs don't tell {}", verify.missing.join(", ")));
+    if !verify.expected.missing.is_empty() {
+        return Err(format!("the logs don't tell {}", verify.expected.missing.join(", ")));
     }
-    if printable(verify.run.as_bytes()) != verify.run {
+    if printable(verify.expected.run.as_bytes()) != verify.expected.run {
         return Err("it has signs that can't be shown".to_owned());
     }
-    match looking(&verify.run) {
+    match looking(&verify.expected.run) {
         Ok(Looking { stages, by_hand: None }) => Ok(stages),
         Ok(Looking { by_hand: Some(why), .. }) => Err(format!("this is for you to run: {why}")),
         Err(why) => Err(format!("not a command that only looks: {why}")),
@@ -115,7 +115,8 @@ mod tests {
     use super::*;
 
     fn stages_of(run: &str) -> Result<Vec<Vec<String>>, String> {
-        stages(&Verify { run: run.to_owned(), safe: true, ..Verify::default() })
+        let expected = crate::document::check::Expected { run: run.to_owned(), ..Default::default() };
+        stages(&Verify { expected, safe: true, ..Verify::default() })
     }
 
     #[test]

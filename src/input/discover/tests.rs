@@ -176,12 +176,12 @@ fn folders_give_logs_only_and_data_folders_are_not_entered() {
     scratch.file("data/mysql/general.log", line(1));
     scratch.file("far/too/deep.log", line(1));
     let (sources, problems) = find(&scratch, &["."], &[]);
-    let expected = ["db7: data/db7.err", "error: mysql/error.log", "node1: node1.txt"];
+    let expected = ["db7: data/db7.err", "deep: far/too/deep.log", "error: mysql/error.log", "node1: node1.txt"];
     assert_eq!(sources, expected);
     let path = scratch.path(".");
     assert_eq!(
         problems,
-        [InputProblem::Empty { path: scratch.path("empty.log") }, InputProblem::Skipped { path, files: 4, folders: 3 },]
+        [InputProblem::Empty { path: scratch.path("empty.log") }, InputProblem::Skipped { path, files: 3, folders: 2 },]
     );
     assert!(problems.iter().all(|problem| !problem.is_fatal()));
     let (sources, problems) = find(&scratch, &["far/too/deep.log", "shop"], &[]);

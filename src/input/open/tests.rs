@@ -136,7 +136,9 @@ fn each_refusal_has_its_own_problem() {
     assert!(problem(&twice).to_string().contains("gzip data inside compressed data"));
     let wide: Vec<u8> = LINE.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let wide = scratch.file("wide.log", wide);
-    assert!(problem(&wide).to_string().contains("iconv -f UTF-16LE"));
+    assert_eq!(std::io::read_to_string(open(&wide).expect("text").reader).expect("UTF-8"), LINE);
+    let wider = scratch.file("wider.log", b"\xff\xfe\0\0a\0\0\0");
+    assert!(problem(&wider).to_string().contains("iconv -f UTF-32LE"));
 }
 
 #[cfg(unix)]
@@ -206,7 +208,7 @@ fn a_log_is_read_whatever_dictionary_its_packer_took() {
 fn what_takes_too_much_memory_is_not_called_damaged() {
     let plain = Box::new(io::repeat(b'x'));
     let (bytes, problem) =
-        read(Opened { reader: decoder::held_to(plain, 5), content: Content::Xz, bytes_on_disk: None });
+        read(Opened { reader: decoder::held_to(plain, 5), content: Content::Xz, is_wide: false, bytes_on_disk: None });
     assert_eq!(bytes, b"xxxxx");
     let problem = problem.unwrap();
     assert!(matches!(problem, InputProblem::LargeCompressed { after: 5, .. }), "{problem:?}");

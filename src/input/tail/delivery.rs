@@ -39,7 +39,7 @@ impl FileId {
 /// Whole lines that stand one after the other in one file.
 ///
 /// The bytes end with a newline, except those of a line that was cut: by a truncation, at the end
-/// of a rotated file, or by `finish`. At most about 1 MiB.
+/// of a rotated file, by `finish`, or as a part of a long document of JSON. At most about 1 MiB.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Piece {
     /// The lines, never empty, with their newlines.

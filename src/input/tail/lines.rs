@@ -1,6 +1,6 @@
 //! Blocks of bytes to pieces of whole lines.
 //!
-//! It knows newlines and nothing else: no files, no encodings.
+//! It knows newlines, and that a document of JSON may be one line of any length; no files, no encodings.
 
 use std::time::Instant;
 
@@ -27,20 +27,27 @@ pub(super) struct Lines {
     /// Its number.
     number: u64,
     since: Option<Instant>,
+    /// It is a document, of which parts were handed out.
+    is_in_parts: bool,
 }
 
 impl Lines {
     /// Lines from byte `start` on, where line `number` begins.
     pub(super) fn new(file: FileId, start: u64, number: u64) -> Self {
-        Self { file, carry: Vec::new(), dropped: 0, start, number, since: None }
+        Self { file, carry: Vec::new(), dropped: 0, start, number, since: None, is_in_parts: false }
     }
 
     /// Takes a block of at most [`BLOCK`] bytes and hands out the lines that end in it.
     pub(super) fn take(&mut self, block: &[u8], now: Instant, sink: &mut Sink) {
+        if self.carry.len() + block.len() > LINE && (self.is_in_parts || is_document(&self.carry)) {
+            self.hand_out(sink);
+            self.is_in_parts = true;
+        }
         let Some(last) = memrchr(b'\n', block) else {
             self.keep(block, now);
             return;
         };
+        self.is_in_parts = false;
         let (mut whole, rest) = block.split_at(last + 1);
         if let Some(end) = memchr(b'\n', whole)
             && (self.dropped > 0 || self.carry.len() + end > LINE)
@@ -109,6 +116,11 @@ impl Lines {
         self.since = None;
         sink(Delivery::Piece(Piece { bytes, file: self.file, offset, first_line }));
     }
+}
+
+fn is_document(line: &[u8]) -> bool {
+    let mut signs = line.iter().filter(|byte| byte.is_ascii_graphic());
+    matches!((signs.next(), signs.next()), (Some(b'{' | b'['), Some(b'"' | b'{' | b'[')))
 }
 
 #[cfg(test)]

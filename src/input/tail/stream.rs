@@ -13,7 +13,7 @@ use std::time::Instant;
 use super::delivery::{Delivery, FileId, Note, Sink, Waiting};
 use super::lines::{BLOCK, Lines};
 use super::wake::Poke;
-use crate::input::open::refused_kind;
+use crate::input::open::{open_live, refused_kind};
 
 /// Blocks that may wait for the caller.
 const QUEUE: usize = 4;
@@ -124,7 +124,11 @@ impl Read for Later {
 }
 
 /// Reads until the end, an error, or nobody listens.
-fn pump(mut from: impl Read, blocks: &SyncSender<io::Result<Vec<u8>>>, poke: Option<&Poke>) {
+fn pump(from: impl Read + Send + 'static, blocks: &SyncSender<io::Result<Vec<u8>>>, poke: Option<&Poke>) {
+    let mut from = match open_live(Box::new(from)) {
+        Ok(plain) => plain,
+        Err(error) => return drop(blocks.send(Err(error))),
+    };
     let mut buffer = vec![0; BLOCK];
     let mut go_on = true;
     while go_on {

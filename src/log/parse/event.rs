@@ -11,10 +11,11 @@ use std::ops::Deref;
 use arrayvec::ArrayString;
 use compact_str::CompactString;
 
+use super::errno::Errno;
 use super::vocabulary::{
-    ClockDirection, ClusterViewStatus, ComponentStatus, Ending, ExchangeStep, GcacheOutcome, JoinerStep, MemberState,
-    PeerState, ScriptStep, ServerStatus, ServerViewStatus, SstMethod, TlsChannel, TlsReason, TlsSide, TlsStep,
-    TransferKind, TransferOutcome, TransferRole, ViewStatus, VoteStep,
+    Caller, ClockDirection, ClusterViewStatus, ComponentStatus, Ending, ExchangeStep, ExitReason, GcacheOutcome,
+    JoinerStep, MemberState, PeerState, Program, ScriptStep, ServerStatus, ServerViewStatus, SstMethod, TlsChannel,
+    TlsReason, TlsSide, TlsStep, TransferKind, TransferOutcome, TransferRole, ViewStatus, VoteStep,
 };
 
 /// An identity as printed: a full UUID, or the short id that group communication prints of it.
@@ -158,15 +159,19 @@ macro_rules! value_by_word {
 
 value_by_word!(
     CompactString,
+    Caller,
     ClockDirection,
     ClusterViewStatus,
     ComponentStatus,
     Ending,
+    Errno,
     ExchangeStep,
+    ExitReason,
     GcacheOutcome,
     JoinerStep,
     MemberState,
     PeerState,
+    Program,
     ScriptStep,
     ServerStatus,
     ServerViewStatus,
@@ -374,7 +379,7 @@ events! {
     "own-address" => OwnAddress { address: CompactString },
     /// `Failed to establish connection: Connection refused` (`gcomm/src/asio_tcp.cpp`); before 26.4.18 the TLS half
     /// of it is `Handshake failed: …`, before 26.4.7 `handshake with remote endpoint … failed: …`.
-    "connect-failed" => ConnectFailed { reason: CompactString },
+    "connect-failed" => ConnectFailed { reason: CompactString, errno: Option<Errno> },
     /// `read_handler(): tlsv1 alert unknown ca (…)`, `socat[7] E SSL_accept(): error:0A00010B:…`: any failure of TLS.
     "tls-failed" => TlsFailed {
         channel: TlsChannel,
@@ -387,6 +392,8 @@ events! {
         /// What could not be loaded: `certificate`, `private key` or `CA file`.
         file: Option<CompactString>,
         path: Option<CompactString>,
+        /// The provider's option that has `path` as its value.
+        option: Option<CompactString>,
     },
     /// `(…) connection to peer bf24f34d-bcef with addr tcp://10.0.0.2:4567 timed out, no messages seen in PT3S, …`
     /// (`gcomm/src/gmcast.cpp`).
@@ -586,6 +593,8 @@ events! {
     },
     /// `mariadb-backup based on MariaDB server 11.8.9-MariaDB …` (`extra/mariabackup/xtrabackup.cc`).
     "backup-program" => BackupProgram { version: CompactString },
+    /// `Encrypting with cert='/etc/mysql/cert.pem', key='/etc/mysql/key.pem', ca='/etc/mysql/ca.pem'`
+    "sst-tls-files" => SstTlsFiles { cert: CompactString, key: Option<CompactString>, ca: Option<CompactString> },
     /// `Running: 'wsrep_sst_rsync --role 'joiner' --address '10.0.0.2' --datadir '/var/lib/mysql/' …'`
     /// (`sql/wsrep_sst.cc`).
     "sst-run" => SstRun {
@@ -602,6 +611,8 @@ events! {
         role: TransferRole,
         /// Exit code of the script; missing where the server has cut the line.
         code: Option<i32>,
+        /// What the script means by it.
+        reason: Option<ExitReason>,
         /// The exit code read as an errno, which is seldom what happened.
         error: Option<CompactString>,
     },
@@ -647,6 +658,8 @@ events! {
         /// `0000000000000000` is success.
         hash: CompactString,
         error: Option<CompactString>,
+        /// What the error says of the voter's system.
+        errno: Option<Errno>,
         step: VoteStep,
     },
     /// No line says this: two members voted on one write-set with the same error code and different texts.
@@ -667,6 +680,27 @@ events! {
         error: Option<CompactString>,
         code: Option<u32>,
         handler: Option<CompactString>,
+    },
+
+    // The system
+
+    /// `Can't create/write to file '/tmp/x' (Errcode: 28 "No space left on device")`: an errno in any message.
+    "call-failed" => CallFailed {
+        by: Caller,
+        errno: Errno,
+        /// glibc's English text, however the line spells it.
+        reason: CompactString,
+        path: Option<CompactString>,
+    },
+    /// `mariadb.service: Main process exited, code=exited, status=203/EXEC`, `rsync returned code 137`.
+    "exited" => Exited {
+        program: Program,
+        name: CompactString,
+        /// For a signal 128 more than its number.
+        code: i32,
+        reason: ExitReason,
+        /// The English text of the code or signal.
+        how: Option<CompactString>,
     },
 
     // Flow

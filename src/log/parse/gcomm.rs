@@ -11,6 +11,7 @@ use nom::combinator::{map, opt, recognize, value, verify};
 use nom::multi::many0;
 use nom::sequence::{delimited, preceded, separated_pair, terminated};
 
+use super::errno;
 use super::event::{Event, Id, ViewMember};
 use super::fields::{
     Failed, Parsed, address, after, blank, line_text, link, period, quoted, read, short_id, split_first, term, text,
@@ -71,7 +72,8 @@ pub fn own_address(message: &[u8]) -> Option<Event> {
 /// `Handshake failed: …` (26.4.11-26.4.18) and `handshake with remote endpoint A failed: asio.ssl:1: '…' ( 1: '…')`
 /// (25.3 to 26.4.6) (`gcomm/src/asio_tcp.cpp`).
 pub fn connect_failed(message: &[u8]) -> Option<Event> {
-    read(alt((failed_now, failed_before)), message).map(|reason| Event::ConnectFailed { reason })
+    let reason = read(alt((failed_now, failed_before)), message)?;
+    Some(Event::ConnectFailed { errno: errno::of_reason(reason.as_bytes()), reason })
 }
 
 fn failed_now(input: &[u8]) -> Parsed<'_, CompactString> {

@@ -11,6 +11,7 @@ use nom::character::complete::{char, hex_digit1, i32 as signed, u32 as number32}
 use nom::combinator::{eof, map, opt, value};
 use nom::sequence::{delimited, preceded, separated_pair, terminated};
 
+use super::errno;
 use super::event::{Event, Gtid};
 use super::fields::{
     Failed, Parsed, after, arrow, gtid, line_text, member, member_index, name, name_before, number, quoted, read, row,
@@ -205,7 +206,8 @@ fn vote_with<'a>(step: VoteStep, mark: &'static str) -> impl Parser<&'a [u8], Ou
     let vote = (terminated(gtid, char(',')), map(hex_digit1, text), opt(preceded(char(':'), line_text)));
     map((voter, vote), move |((index, name), (gtid, hash, error))| {
         let error = error.filter(|error| !matches!(error.as_str(), "" | "Success" | "(null)"));
-        Event::Vote { index, name, gtid, hash, error, step }
+        let errno = error.as_ref().and_then(|error| errno::certain(error.as_bytes())).map(|said| said.errno);
+        Event::Vote { index, name, gtid, hash, error, errno, step }
     })
 }
 

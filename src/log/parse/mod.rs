@@ -1,10 +1,14 @@
 //! Bytes to meaning: line heads, times, and typed events. Pure and total.
 
+pub mod call;
+pub mod errno;
 pub mod event;
+pub mod exit;
 pub mod fields;
 pub mod gcomm;
 pub mod gcs;
 pub mod head;
+pub(crate) mod own;
 pub mod places;
 pub mod provider;
 pub mod record;

@@ -6,16 +6,17 @@ mod reasons;
 
 use compact_str::CompactString;
 
+use super::errno;
 use super::event::Event;
 use super::fields::{address, read, split_first, text};
 use super::head::{Level, parse_head};
-use super::vocabulary::TlsChannel::{self, Client, Group, Ist, Sst, Unknown};
+use super::vocabulary::TlsChannel::{self, Check, Client, Group, Ist, Sst, Unknown};
 use super::vocabulary::TlsStep::{self, Accept, Connect, Handshake, Load, Read};
 use super::vocabulary::{TlsReason, TlsSide};
-use reasons::List;
 
 /// Words that stand before a reason, with what they tell. Of several in one line the first in this list counts.
 pub const FRAMES: &[(&str, TlsChannel, TlsStep)] = &[
+    ("' for SSL p", Group, Load),
     ("what():  Handshake failed: ", Ist, Accept),
     ("what(): Handshake failed: ", Ist, Accept),
     (": Client handshake failed: ", Ist, Connect),
@@ -42,6 +43,7 @@ pub const FRAMES: &[(&str, TlsChannel, TlsStep)] = &[
     ("[!] SSL_CTX_", Sst, Load),
     ("CERT: Pre-verification error: ", Sst, Handshake),
     ("CERT: Verification error: ", Sst, Handshake),
+    (" depth lookup:", Check, Load),
     // The client libraries of MariaDB and MySQL
     ("TLS/SSL error: ", Client, Connect),
     ("SSL connection error: ", Client, Connect),
@@ -81,10 +83,13 @@ pub fn failed(line: &[u8], frame: usize, known: bool) -> Option<Event> {
         return None;
     }
     let (before, behind) = split_first(line, mark.as_bytes())?;
+    if (channel, step) == (Group, Load) {
+        return bad_value(before, behind.get(..REACH).unwrap_or(behind));
+    }
     let end = before.len() + mark.len() + behind.len().min(REACH);
     let near = line.get(before.len().saturating_sub(REACH)..end)?;
-    let said = reasons::plain(if channel == Unknown { near } else { line.get(before.len()..end)? });
-    let found = reasons::find(&said, step == Load);
+    let said = reasons::plain(if matches!(channel, Unknown | Check) { near } else { line.get(before.len()..end)? });
+    let found = if step == Load { of_file(near, &said) } else { reasons::find(&said, false) };
     let channel = match channel {
         Unknown if is_complaint(line, &said) && is_of_tls(&said, step, found.map(|one| one.reason)) => {
             channel_named(&said)
@@ -105,12 +110,42 @@ pub fn failed(line: &[u8], frame: usize, known: bool) -> Option<Event> {
         peer_address: peer_address(near, channel),
         file: (step == Load).then(|| file_kind(&said)).flatten().map(CompactString::const_new),
         path: (step == Load).then(|| tokens(behind).find(|word| word.starts_with(b"/"))).flatten().map(text),
+        option: None,
     })
 }
 
-/// OpenSSL's texts about connections, each with its reason and who refuses.
+/// `Bad value '/ssl/ca.pem' for SSL parameter 'socket.ssl_ca': 92274824: 'error:05800088:…'`, which pagers cut.
+fn bad_value(before: &[u8], behind: &[u8]) -> Option<Event> {
+    // Behind other words it is repeated by the server, or the answer to a reload, which changes nothing.
+    const LEADS: [&str; 6] = ["WSREP: ", "[Galera] ", "[WSREP] P: ", "ERROR: ", "FATAL: ", "loop: "];
+    let (lead, value) = split_first(before, b"Bad value '")?;
+    LEADS.iter().find(|one| lead.ends_with(one.as_bytes()))?;
+    let named = split_first(behind, b" '").and_then(|(_, rest)| split_first(rest, b"': "));
+    let why = named.map_or(behind, |(_, why)| why);
+    let words =
+        named.and_then(|_| why.split(|byte| *byte == b'\'').find(|part| part.iter().any(u8::is_ascii_alphabetic)));
+    Some(Event::TlsFailed {
+        channel: Group,
+        step: Load,
+        by: TlsSide::Own,
+        reason: of_file(why, &reasons::plain(why)).map_or(TlsReason::Other, |one| one.reason),
+        words: words.map(text),
+        peer_address: None,
+        file: named.and_then(|(option, _)| file_kind(&reasons::plain(option))).map(CompactString::const_new),
+        path: Some(text(value)),
+        option: named.map(|(option, _)| text(option)),
+    })
+}
+
+/// Why a file was not loaded. OpenSSL passes the words of the system on, in their language.
+fn of_file(raw: &[u8], said: &str) -> Option<&'static reasons::Entry> {
+    let in_english = || Some(reasons::plain(errno::certain(raw)?.errno.text().as_bytes()));
+    reasons::find(said, true).or_else(|| reasons::find(&in_english()?, true))
+}
+
+/// OpenSSL's texts, each with its reason and who refuses.
 pub fn texts() -> impl Iterator<Item = (&'static str, TlsReason, TlsSide)> {
-    reasons::ENTRIES.iter().filter(|one| one.list != List::File).map(|one| (one.text, one.reason, one.side()))
+    reasons::ENTRIES.iter().map(|one| (one.text, one.reason, one.side()))
 }
 
 /// A line without a level may be a part of any statement, so it has to show where it comes from.
@@ -201,6 +236,6 @@ fn peer_address(line: &[u8], channel: TlsChannel) -> Option<CompactString> {
         Group => read(address, split_first(line, b"remote endpoint ")?.1),
         Ist => read(address, split_first(line, b"ailed to connect '")?.1),
         Unknown => tokens(line).filter(is_address).last().map(text),
-        Sst | Client => None,
+        Sst | Client | Check => None,
     }
 }

@@ -28,6 +28,61 @@ words! {
 }
 
 words! {
+    /// Whose call to the system has failed, as far as the form of the message tells.
+    pub enum Caller {
+        /// The server, an engine or a backup program: `(Errcode: 28 "…")`, `Operating system error number 28`.
+        Server = "server",
+        /// `System error: 28 (…)`, `failed: 28 (…)`.
+        Provider = "provider",
+        /// `mkdir`, `chown` and their kin.
+        Tool = "tool",
+        /// An error or a warning that nothing else knows.
+        Unknown = "unknown",
+    }
+}
+
+words! {
+    /// What has ended; each kind has exit codes of its own.
+    pub enum Program {
+        /// A process of a unit of systemd.
+        Service = "service",
+        Container = "container",
+        /// A transfer script.
+        Script = "script",
+        Rsync = "rsync",
+        /// Another program that a transfer script has run.
+        Tool = "tool",
+        /// A program of whose signal the shell tells; the name is that of the shell's script.
+        Job = "job",
+    }
+}
+
+words! {
+    /// Why a program has ended; `exit/codes.tsv` has the codes and signals of each.
+    pub enum ExitReason {
+        Failed = "failed",
+        Missing = "missing",
+        NotPermitted = "not-permitted",
+        NotExecuted = "not-executed",
+        Sandbox = "sandbox",
+        UserUnknown = "user-unknown",
+        Busy = "busy",
+        AlreadyRunning = "already-running",
+        Invalid = "invalid",
+        Unsupported = "unsupported",
+        Unusable = "unusable",
+        StreamBroken = "stream-broken",
+        MoverFailed = "mover-failed",
+        TimedOut = "timed-out",
+        Interrupted = "interrupted",
+        Terminated = "terminated",
+        Killed = "killed",
+        Crashed = "crashed",
+        Other = "other",
+    }
+}
+
+words! {
     /// What a TLS connection was for.
     pub enum TlsChannel {
         Group = "group",
@@ -35,6 +90,8 @@ words! {
         Sst = "sst",
         /// A client program, or the server as the client of another service.
         Client = "client",
+        /// None: `openssl verify`, by which a transfer script checks its own certificate.
+        Check = "check",
         /// No known program words it so.
         Unknown = "unknown",
     }

@@ -11,11 +11,12 @@ use nom::multi::count;
 use nom::sequence::{delimited, preceded, separated_pair, terminated};
 
 use super::event::{Event, Gtid, ViewMember};
+use super::exit::{self, code_behind};
 use super::fields::{
     Parsed, address, after, arrow, blank, gtid, line, line_text, number, quoted, read, row, seqno, seqno_range,
     split_first, split_last, term, text, uuid, word,
 };
-use super::vocabulary::{JoinerStep, ScriptStep, SstMethod, TransferKind, TransferOutcome, TransferRole};
+use super::vocabulary::{JoinerStep, Program, ScriptStep, SstMethod, TransferKind, TransferOutcome, TransferRole};
 
 /// Reads the frame of a view: a line of equals signs, `View:`, then `id:`, `status:`, `final:`, `own_index:` and
 /// `members(n):` with n rows (`wsrep-lib/src/server_state.cpp`). A frame with fewer rows than it announces was cut
@@ -112,6 +113,22 @@ pub fn sst_run(message: &[u8]) -> Option<Event> {
     })
 }
 
+/// Reads `Encrypting with cert='…', key='…', ca='…'`, `SSL configuration: CA='…', CAPATH='', CERT='…', KEY='…'` and
+/// `run: "openssl" verify -verbose -CAfile "…" "…"` (`scripts/wsrep_sst_*.sh`).
+pub fn sst_tls_files(message: &[u8]) -> Option<Event> {
+    let first = read(line, message)?;
+    let behind = |key: &&str| {
+        let (_, rest) = split_first(first, key.as_bytes())?;
+        Some(text(read(is_not("'\","), rest.strip_prefix(b"'").unwrap_or(rest))?))
+    };
+    let path = |keys: &[&str]| keys.iter().find_map(behind);
+    Some(Event::SstTlsFiles {
+        cert: path(&[" cert=", " CERT=", "\" \""])?,
+        key: path(&[" key='", " KEY="]),
+        ca: path(&[" ca='", " cafile='", " CA=", " -CAfile \""]),
+    })
+}
+
 /// Reads `mariadb-backup based on MariaDB server 11.8.9-MariaDB …` (`extra/mariabackup/xtrabackup.cc`).
 pub fn backup_program(message: &[u8]) -> Option<Event> {
     let (_, behind) = split_first(read(line, message)?, b" based on MariaDB server ")?;
@@ -127,7 +144,8 @@ pub fn sst_script_failed(message: &[u8]) -> Option<Event> {
     let script = script(command)?;
     let exit = split_last(command, b": ").and_then(|(_, exit)| read(exit_code, exit)).or_else(|| exit_words(command));
     let (code, error) = exit.unzip();
-    Some(Event::SstScriptFailed { method: script.method, role: script.role, code, error })
+    let reason = code.map(|code| exit::reason(Program::Script, code));
+    Some(Event::SstScriptFailed { method: script.method, role: script.role, code, reason, error })
 }
 
 /// `255 (Unknown error 255)`.
@@ -142,24 +160,6 @@ fn exit_words(command: &[u8]) -> Option<(i32, CompactString)> {
     let (_, words) = split_last(command.trim_ascii_end().strip_suffix(b")")?, b" (")?;
     let error = text(words);
     Some((code_behind(&error)?, error))
-}
-
-/// The exit code behind the words that the servers print for it.
-pub fn code_behind(error: &str) -> Option<i32> {
-    const WORDS: &[(&str, i32)] = &[
-        ("Operation not permitted", 1),
-        ("No such file or directory", 2),
-        ("No such process", 3),
-        ("Interrupted system call", 4),
-        ("Permission denied", 13),
-        ("Device or resource busy", 16),
-        ("Invalid argument", 22),
-        ("Broken pipe", 32),
-        ("No message of desired type", 42),
-        ("Operation already in progress", 114),
-        ("Unknown error 255", 255),
-    ];
-    WORDS.iter().find(|(words, _)| error.contains(words)).map(|&(_, code)| code)
 }
 
 struct Script {

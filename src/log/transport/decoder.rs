@@ -5,9 +5,10 @@ use super::container::Exit;
 use super::envelope::{BYTE_ORDER_MARK, Envelope, Stream};
 use super::export::{self, Exported};
 use super::ledger::{Decoded, Ledger};
+use super::mail::{self, Wrapped};
 use super::paste::Paste;
 use super::prefix::Prefix;
-use super::servers::{Senders, Servers, is_of_server, note};
+use super::servers::{Senders, Servers, is_of_server, is_server, note};
 use super::table::{Opening, Transport};
 use super::{colour, escaped, fold, heading, json, syslog};
 use crate::log::parse::head::parse_head;
@@ -63,6 +64,8 @@ pub struct Decoder {
     heading: Option<Vec<u8>>,
     /// Where lines were broken.
     width: Option<usize>,
+    /// Where they were wrapped at words, and the latest row.
+    wrapped: Option<(Wrapped, Vec<u8>)>,
     /// Lines may say by their end that they go on in the next one.
     continued: bool,
     servers: Servers,
@@ -101,6 +104,7 @@ impl Decoder {
             headed: false,
             heading: None,
             width: None,
+            wrapped: None,
             continued: false,
             servers: Servers::default(),
         }
@@ -123,6 +127,8 @@ impl Decoder {
     /// Says whether lines have to be decoded for what was learned, whatever [`needs_decoding`] says.
     pub fn learn(&mut self, first: &[u8], transport: Transport) -> bool {
         let is_plain = transport == Transport::Plain;
+        self.wrapped = Wrapped::of(first).filter(|_| is_plain).map(|wrapped| (wrapped, Vec::new()));
+        let is_plain = is_plain && self.wrapped.is_none();
         self.width = fold::width(first).filter(|_| is_plain);
         self.continued = is_plain && self.width.is_none() && fold::is_continued(first);
         self.prefix = Prefix::shared(first).filter(|_| transport == Transport::Prefixed).unwrap_or_default();
@@ -131,7 +137,14 @@ impl Decoder {
             && lines().any(|line| escaped::open(line).is_some());
         // What stands before the first heading would be of nobody.
         self.headed = lines().take_while(|line| !is_of_server(line)).any(|line| heading::sender(line).is_some());
-        self.width.is_some() || self.continued || self.escaped || self.headed || !self.paste.is_empty()
+        let is_broken = self.width.is_some() || self.wrapped.is_some() || self.continued;
+        is_broken || self.escaped || self.headed || !self.paste.is_empty()
+    }
+
+    /// Whether words of the raw lines are escaped, or torn from their sentence.
+    #[must_use]
+    pub const fn undoes_disguise(&self) -> bool {
+        self.wrapped.is_some() || self.paste.has_escapes
     }
 
     /// Decodes whole raw lines and appends to `out`. `first_line` is the number of the first of them.
@@ -198,6 +211,9 @@ impl Decoder {
     fn line(&mut self, line: &[u8], transport: Transport, out: &mut Decoded) {
         let line = colour::stripped(trim_start(line));
         let line = &*self.paste.off(&line);
+        if self.joins_wrapped(line, out) {
+            return;
+        }
         if self.headed
             && let Some(name) = heading::sender(line)
         {
@@ -213,6 +229,21 @@ impl Decoder {
                 self.accept(Envelope { host, ..envelope }, self.ledger.line, out);
             }
         }
+    }
+
+    /// Adds a row to the line that it was wrapped from; else that line is whole.
+    fn joins_wrapped(&mut self, row: &[u8], out: &mut Decoded) -> bool {
+        let Some((wrapped, above)) = &mut self.wrapped else { return false };
+        let joint = wrapped.joint(above, row).filter(|_| heading::sender(row).is_none());
+        row.clone_into(above);
+        let Some(mut part) = self.part(Stream::Out).take() else { return false };
+        let Some(joint) = joint.filter(|_| part.text.len() < LONGEST_JOINED) else {
+            self.ledger.give_earlier(&part.text, part.raw_line, part.outer, out);
+            return false;
+        };
+        part.text.extend(joint.iter().chain(row));
+        *self.part(Stream::Out) = Some(part);
+        true
     }
 
     /// A line that does not fit the transport.
@@ -238,6 +269,9 @@ impl Decoder {
     fn open<'a>(&mut self, line: &'a [u8], transport: Transport) -> Option<Envelope<'a>> {
         match transport.opening() {
             Opening::Line(open) => open(line).map(open_nested),
+            Opening::Bare if self.wrapped.is_some() => {
+                Some(Envelope { unfinished: mail::may_go_on(line), ..Envelope::of(line) })
+            }
             Opening::Bare if self.continued => Some(fold::continued(line)),
             Opening::Bare => Some(Envelope { unfinished: fold::columns(line) == self.width?, ..Envelope::of(line) }),
             Opening::Head { journal, .. } => self.open_syslog(line, journal),
@@ -328,10 +362,7 @@ impl Decoder {
             }
             return Cow::Borrowed(text);
         }
-        Cow::Owned(match envelope.process.as_deref() {
-            Some(process) if !process.is_empty() => [program, b"[", process, b"]: ", text].concat(),
-            _ => [program, b": ", text].concat(),
-        })
+        envelope.with_program()
     }
 
     fn export(&mut self, raw: &[u8], first_line: u64, last: bool, out: &mut Decoded) {
@@ -351,14 +382,6 @@ impl Decoder {
             self.export(b"", self.ledger.line, true, out);
         }
     }
-}
-
-/// The programs whose lines are the log itself.
-fn is_server(program: &[u8]) -> bool {
-    const NAMES: [&[u8]; 8] =
-        [b"mariadbd", b"mysqld", b"mariadb", b"mysql", b"garbd", b"mysqld-debug", b"(mariadbd)", b"(mysqld)"];
-    let name = program.rsplit(|byte| *byte == b'/').next().unwrap_or(program);
-    NAMES.contains(&name)
 }
 
 /// The start script and the transfer scripts: over syslog their lines have no other mark than this name.

@@ -45,6 +45,16 @@ impl<'a> Envelope<'a> {
     pub(super) fn of(text: &'a [u8]) -> Self {
         Self { text: Cow::Borrowed(text), ..Self::default() }
     }
+
+    /// `systemd[1]: text`.
+    pub(super) fn with_program(&self) -> Cow<'_, [u8]> {
+        let text = &self.text[..];
+        match (self.program.as_deref(), self.process.as_deref()) {
+            (Some(program), Some(process @ [_, ..])) => Cow::Owned([program, b"[", process, b"]: ", text].concat()),
+            (Some(program), _) => Cow::Owned([program, b": ", text].concat()),
+            (None, _) => Cow::Borrowed(text),
+        }
+    }
 }
 
 /// What stands before the server's own line.

@@ -4,16 +4,17 @@ use super::frame::Frame;
 use super::ledger::trim_returns;
 use super::margin::Margin;
 use super::typeset::Typeset;
-use super::{colour, numbers};
+use super::{colour, cut, numbers};
 use std::borrow::Cow;
 
-/// A frame, other characters, line numbers, a margin: they come off in this order.
+/// A frame, other characters, line numbers, a margin, escapes of JSON: they come off in this order.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Paste {
     pub(super) frame: Option<Frame>,
     typeset: Typeset,
     numbered: bool,
     margin: Margin,
+    pub(super) has_escapes: bool,
 }
 
 impl Paste {
@@ -26,22 +27,32 @@ impl Paste {
         let first = paste.typeset.undone(&first);
         paste.numbered = numbers::are_there(&first);
         paste.margin = Margin::of(&paste.without_numbers(&first));
+        paste.has_escapes = cut::has_escapes(&first);
         paste
     }
 
     /// Nothing was done to the lines.
     pub(super) fn is_empty(&self) -> bool {
-        self.frame.is_none() && self.typeset.is_plain() && !self.numbered && self.margin.is_empty()
+        self.frame.is_none() && self.typeset.is_plain() && !self.numbered && self.margin.is_empty() && !self.has_escapes
     }
 
     /// The lines without it, and without colours.
     pub(super) fn removed(&self, lines: &[u8]) -> Vec<u8> {
         let text = colour::stripped(lines);
-        self.margin.removed(&self.without_numbers(&self.typeset.undone(&self.unframed(&text))))
+        let text = self.margin.removed(&self.without_numbers(&self.typeset.undone(&self.unframed(&text))));
+        if !self.has_escapes {
+            return text;
+        }
+        text.split(|byte| *byte == b'\n').map(trim_returns).map(cut::unescaped).collect::<Vec<_>>().join(&b'\n')
     }
 
     /// One line without it; its frame is off already, since lines may be broken there.
     pub(super) fn off<'a>(&self, line: &'a [u8]) -> Cow<'a, [u8]> {
+        let line = self.bare(line);
+        if self.has_escapes { Cow::Owned(cut::unescaped(&line).into_owned()) } else { line }
+    }
+
+    fn bare<'a>(&self, line: &'a [u8]) -> Cow<'a, [u8]> {
         let shorter = |line: &[u8]| {
             let rest = self.margin.off(if self.numbered { numbers::off(line) } else { line });
             line.len() - rest.len()

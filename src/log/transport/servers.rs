@@ -9,6 +9,19 @@ use std::borrow::Cow;
 /// Servers told apart in one stream; a cluster has fewer.
 const MOST_SERVERS: usize = 64;
 
+/// One of the servers in a file.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Server {
+    /// In order of appearance.
+    pub index: usize,
+    /// Name of its pod, container or host; may be empty.
+    pub name: String,
+    /// What the file calls its cluster.
+    pub cluster: Option<String>,
+    /// A store has kept whose each line is. Tools that print several logs at once mix that up.
+    pub is_certain: bool,
+}
+
 /// Their names, in order of appearance.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Servers(Vec<Vec<u8>>);
@@ -25,7 +38,7 @@ impl Servers {
         let Some(name) = name.filter(|name| !name.starts_with(b".")).map(of_task) else { return 0 };
         let known = self.0.iter().position(|known| *known == *name);
         let index = known.unwrap_or_else(|| {
-            if self.0.len() >= MOST_SERVERS || !is_of_server(&envelope.text) {
+            if self.0.len() >= MOST_SERVERS || !shows_server(envelope) {
                 return 0;
             }
             self.0.push(name.into_owned());
@@ -75,6 +88,22 @@ fn machine<'a>(envelope: &'a Envelope<'_>) -> Option<&'a [u8]> {
     let is_address = host.iter().all(|byte| byte.is_ascii_digit() || matches!(byte, b'.' | b':'));
     let name = if is_address { host } else { host.split(|byte| *byte == b'.').next()? };
     (!name.is_empty() && name != b"localhost").then_some(name)
+}
+
+/// The programs whose lines are the log itself.
+pub(super) fn is_server(program: &[u8]) -> bool {
+    const NAMES: [&[u8]; 8] =
+        [b"mariadbd", b"mysqld", b"mariadb", b"mysql", b"garbd", b"mysqld-debug", b"(mariadbd)", b"(mysqld)"];
+    let name = program.rsplit(|byte| *byte == b'/').next().unwrap_or(program);
+    NAMES.contains(&name)
+}
+
+/// In the journal of several machines a row of a record, or what systemd says of the server, may be the first of its host.
+fn shows_server(envelope: &Envelope<'_>) -> bool {
+    const NAMES: [&[u8]; 5] = [b"MariaDB", b"mariadb.service", b"mysql.service", b"(mariadbd)", b"(mysqld)"];
+    let is_named = || NAMES.iter().any(|name| memchr::memmem::find(&envelope.text, name).is_some());
+    let tells = |program: &[u8]| is_server(program) || (matches!(program, b"systemd" | b"kernel") && is_named());
+    is_of_server(&envelope.text) || envelope.program.as_deref().is_some_and(tells)
 }
 
 pub(super) fn is_of_server(text: &[u8]) -> bool {

@@ -41,14 +41,25 @@ fn outermost(line: &[u8]) -> Option<Wrapping> {
     if parse_head(line).is_some_and(|head| head.thread.is_some() && head.producer != Producer::Host) {
         return None;
     }
-    let known = Transport::ALL.into_iter().find_map(|transport| transport.wrapping(line));
-    known.or_else(|| machine_of_heading(line)).or_else(|| unknown(line))
+    let known = || Transport::ALL.into_iter().find_map(|transport| transport.wrapping(line));
+    machine_of_heading(line).or_else(|| file_of_heading(line)).or_else(known).or_else(|| unknown(line))
 }
 
 /// `db1 | CHANGED | rc=0 >>`, `[root@db1 ~]# tail …`.
 fn machine_of_heading(line: &[u8]) -> Option<Wrapping> {
     let name = certain(line, heading::sender(line)?)?;
     Some(Wrapping { length: name.range.end, names: vec![name] })
+}
+
+/// `==> db1/error.log <==`, as `tail` prints it.
+fn file_of_heading(line: &[u8]) -> Option<Wrapping> {
+    line.strip_prefix(b"==> ")?.trim_ascii_end().strip_suffix(b" <==")?;
+    let stem = |word: Range<usize>| {
+        let length = line[word.clone()].iter().take_while(|byte| **byte != b'.').count();
+        line[word.start].is_ascii_alphabetic().then_some(word.start..word.start + length)
+    };
+    let names = words(line).filter_map(stem).map(|range| Name { range, is_certain: false }).collect();
+    Some(Wrapping { length: line.len(), names })
 }
 
 /// A prefix that no known transport explains: `gen 31 10:33:36 db1 mysqld[812]: `, `db-0 mariadb `, `node1.log:`.

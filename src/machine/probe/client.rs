@@ -42,14 +42,11 @@ pub fn launches(site: Option<&Site>, stages: &[Vec<String>], limit: Duration) ->
         let own = [PATIENCE.to_owned(), limited(limit), "--local-infile=0".to_owned(), "--disable-tee".to_owned()];
         with(&[defaults].into_iter().chain(socket).chain(own).collect::<Vec<_>>())
     };
-    let owner = owner(site).filter(|owner| geteuid().is_root() && owner.id != 0);
-    let mut launches = vec![launch(client("--no-defaults".to_owned()), owner)];
+    let mut launches = vec![launch(client(defaults(None)), owner_to_become(site))];
     // Whoever listens at a socket could ask for the caller's password. Without a name for it, the client goes where it
     // always goes.
     if socket.as_deref().is_none_or(|socket| is_server(site, socket)) {
-        let own = own_options()
-            .map_or_else(|| "--no-defaults".to_owned(), |file| format!("--defaults-file={}", file.display()));
-        launches.push(launch(client(own), None));
+        launches.push(launch(client(defaults(own_options().as_deref())), None));
         launches.dedup();
     }
     launches
@@ -63,8 +60,7 @@ pub fn ask(launches: &[Launch], limit: Duration) -> Result<Ran, String> {
     let mut said = Err("there is no command".to_owned());
     for launch in launches {
         said = program::run(launch, limit);
-        let is_let_in = |ran: &Ran| !NOT_LET_IN.iter().any(|error| ran.output.contains(error));
-        if said.as_ref().is_ok_and(is_let_in) {
+        if said.as_ref().is_ok_and(|ran| !is_kept_out(&ran.output)) {
             break;
         }
     }
@@ -81,12 +77,34 @@ fn limited(limit: Duration) -> String {
     )
 }
 
-/// The caller's own option file may hold a password. Nobody else may have a hand in it, nor in what it includes.
-fn own_options() -> Option<PathBuf> {
-    let file = PathBuf::from(env::var_os("HOME")?).join(".my.cnf");
-    let text = ours(&file).ok().and_then(|()| file::read(&file).ok())?;
+/// Does the client say that this user is not let in, or may not see what was asked for?
+pub(super) fn is_kept_out(said: &str) -> bool {
+    NOT_LET_IN.iter().any(|error| said.contains(error))
+}
+
+/// The option by which the client reads this file, and no other.
+pub(super) fn defaults(file: Option<&Path>) -> String {
+    file.map_or_else(|| "--no-defaults".to_owned(), |file| format!("--defaults-file={}", file.display()))
+}
+
+/// The caller's own option file, which may hold a password.
+pub fn own_options() -> Option<PathBuf> {
+    trusted_options(PathBuf::from(env::var_os("HOME")?).join(".my.cnf")).ok()
+}
+
+/// An option file that may be handed to the client.
+///
+/// # Errors
+/// Somebody else may have a hand in it, or in what it includes.
+pub fn trusted_options(file: PathBuf) -> Result<PathBuf, String> {
+    let text = ours(&file).and_then(|()| file::read(&file).map_err(|error| error.to_string()))?;
     let includes = String::from_utf8_lossy(&text).lines().any(|line| line.trim_start().starts_with('!'));
-    Some(file).filter(|_| !includes)
+    if includes { Err("it includes other files; give the one with user and password".to_owned()) } else { Ok(file) }
+}
+
+/// Root asks as the owner of the data.
+pub(super) fn owner_to_become(site: Option<&Site>) -> Option<User> {
+    owner(site).filter(|owner| geteuid().is_root() && owner.id != 0)
 }
 
 /// Who the data belong to.
@@ -96,7 +114,7 @@ fn owner(site: Option<&Site>) -> Option<User> {
 }
 
 /// Is it the socket of the server that a configuration of ours names?
-fn is_server(site: Option<&Site>, socket: &Path) -> bool {
+pub(super) fn is_server(site: Option<&Site>, socket: &Path) -> bool {
     let Some(site) = site.filter(|site| site.is_ours()) else { return false };
     let owner = |path: &Path| path.metadata().ok().map(|about| about.uid());
     let user = owner(socket);

@@ -26,6 +26,12 @@ pub fn servers() -> Vec<Process> {
     processes().filter(|process| SERVERS.contains(&process.program.as_str()) && is_trusted(process)).collect()
 }
 
+/// The one process that is called like a server. Good for reading its figures, and for nothing that needs trust.
+pub fn only_server() -> Option<u32> {
+    let mut all = processes().filter(|process| SERVERS.contains(&process.program.as_str()));
+    all.next().filter(|_| all.next().is_none()).map(|process| process.id)
+}
+
 /// Anybody may call a program mariadbd and start it in a data directory: a server belongs to root or the owner of the
 /// data. All of its user ids count; the owner of its folder in `/proc` may be root for less.
 fn is_trusted(process: &Process) -> bool {

@@ -1,7 +1,7 @@
-//! Runs programs that only look: never through a shell, for a short time, with bounded output, and no input.
+//! Runs programs that only look: never through a shell, for a short time, and with bounded output.
 
 use std::env;
-use std::io::{self, PipeReader, PipeWriter, Read};
+use std::io::{self, PipeReader, PipeWriter, Read, Write};
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -105,11 +105,17 @@ fn folders() -> Vec<PathBuf> {
 /// # Errors
 /// One of them can't be started.
 pub fn run(launch: &Launch, limit: Duration) -> Result<Ran, String> {
+    if let [words] = launch.stages.as_slice()
+        && let [program, _, names @ ..] = words.as_slice()
+        && program == "command"
+    {
+        return Ok(looked_up(names));
+    }
     let end = Instant::now() + limit;
     let (reader, writer) = io::pipe().map_err(|error| error.to_string())?;
     let mut group = Group::default();
-    start(launch, writer, &mut group)?;
-    let (output, cut) = collect(&listen(reader), end, limit);
+    start(launch, Stdio::null(), writer, &mut group)?;
+    let (output, cut) = collect(&listen(reader), end, limit, MOST_OUTPUT, |_| false);
     let mut ran = Ran { output: String::from_utf8_lossy(&output).into_owned(), cut, status: None };
     if ran.cut.is_none() {
         ran.status = group.wait(end);
@@ -120,9 +126,59 @@ pub fn run(launch: &Launch, limit: Duration) -> Result<Ran, String> {
     Ok(ran)
 }
 
-fn start(launch: &Launch, writer: PipeWriter, group: &mut Group) -> Result<(), String> {
+/// Starts one program whose output is too long to keep: the caller reads it.
+///
+/// # Errors
+/// It can't be trusted, or not be started.
+pub fn stream<'a>(name: &str, arguments: impl Iterator<Item = &'a str>) -> io::Result<Child> {
+    let mut command = quiet(&trusted(name).map_err(io::Error::other)?);
+    command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()
+}
+
+/// What `command -v` prints, which is part of the shell and no program.
+fn looked_up(names: &[String]) -> Ran {
+    let output: String = names.iter().filter_map(|name| Some(format!("{}\n", find(name)?.display()))).collect();
+    Ran { status: Some(i32::from(output.is_empty())), output, cut: None }
+}
+
+/// A program that stays, and answers what is written to it.
+pub struct Dialogue {
+    input: Option<PipeWriter>,
+    pieces: Receiver<Vec<u8>>,
+    group: Group,
+}
+
+impl Dialogue {
+    /// # Errors
+    /// It can't be started.
+    pub fn start(launch: &Launch) -> Result<Self, String> {
+        let pipe = || io::pipe().map_err(|error| error.to_string());
+        let ((questions, input), (reader, writer), mut group) = (pipe()?, pipe()?, Group::default());
+        start(launch, questions.into(), writer, &mut group)?;
+        Ok(Self { input: Some(input), pieces: listen(reader), group })
+    }
+
+    /// Writes a short text, and reads until the last lines say that the answer is whole.
+    pub fn ask(&mut self, text: &str, limit: Duration, is_whole: impl Fn(&str) -> bool) -> Ran {
+        const LAST: usize = 256;
+        // One that has ended has printed why.
+        let _ = self.input.as_mut().map(|input| input.write_all(text.as_bytes()));
+        let is_whole = |all: &[u8]| is_whole(&String::from_utf8_lossy(&all[all.len().saturating_sub(LAST)..]));
+        let (output, cut) = collect(&self.pieces, Instant::now() + limit, limit, crate::node::kind::LONGEST, is_whole);
+        Ran { output: String::from_utf8_lossy(&output).into_owned(), cut, status: None }
+    }
+}
+
+/// At the end of its input a client says goodbye; one that is killed leaves a warning in the server's log.
+impl Drop for Dialogue {
+    fn drop(&mut self) {
+        self.input = None;
+        self.group.wait(Instant::now() + Duration::from_millis(500));
+    }
+}
+
+fn start(launch: &Launch, mut input: Stdio, writer: PipeWriter, group: &mut Group) -> Result<(), String> {
     let failed = |name: &str, error: io::Error| format!("{name} can't be run: {error}");
-    let mut input = Stdio::null();
     for (index, words) in launch.stages.iter().enumerate() {
         let Some((name, arguments)) = words.split_first() else { return Err("there is no program".to_owned()) };
         let path = trusted(name)?;
@@ -176,7 +232,13 @@ fn listen(mut reader: PipeReader) -> Receiver<Vec<u8>> {
     pieces
 }
 
-fn collect(pieces: &Receiver<Vec<u8>>, end: Instant, limit: Duration) -> (Vec<u8>, Option<String>) {
+fn collect(
+    pieces: &Receiver<Vec<u8>>,
+    end: Instant,
+    limit: Duration,
+    most: usize,
+    is_whole: impl Fn(&[u8]) -> bool,
+) -> (Vec<u8>, Option<String>) {
     let mut output = Vec::new();
     loop {
         match pieces.recv_timeout(end.saturating_duration_since(Instant::now())) {
@@ -186,9 +248,12 @@ fn collect(pieces: &Receiver<Vec<u8>>, end: Instant, limit: Duration) -> (Vec<u8
                 return (output, Some(format!("it did not end within {} s", limit.as_secs())));
             }
         }
-        if output.len() > MOST_OUTPUT {
-            output.truncate(MOST_OUTPUT);
-            return (output, Some(format!("it printed more than {} KiB", MOST_OUTPUT >> 10)));
+        if is_whole(&output) {
+            return (output, None);
+        }
+        if output.len() > most {
+            output.truncate(most);
+            return (output, Some(format!("it printed more than {} KiB", most >> 10)));
         }
     }
 }

@@ -15,8 +15,10 @@ use crate::node::configuration::load::OPTION_FILES;
 use crate::node::configuration::provider::{Provider, ProviderOption};
 use crate::node::configuration::{Server, load};
 
-/// The data directory of a server that is told none.
-const DATA: &str = "/var/lib/mysql";
+/// The data directory of a server that is told none. New packages have another one than the old ones.
+pub(super) fn default_data() -> &'static str {
+    if Path::new("/var/lib/mariadb").is_dir() { "/var/lib/mariadb" } else { "/var/lib/mysql" }
+}
 
 /// A node of the logs that is this machine.
 #[derive(Clone, Debug, Default)]
@@ -63,6 +65,17 @@ pub fn sites(logs: &[Log], said: &Said) -> Vec<Site> {
     logs.iter().filter_map(site).collect()
 }
 
+/// The servers that run on this machine, as far as this user may see them.
+pub fn running() -> Vec<Site> {
+    let site = |server: Process| {
+        let named = server.arguments.iter().find_map(|word| word.strip_prefix("--defaults-file="));
+        let files = named.map_or_else(|| OPTION_FILES.to_vec(), |file| vec![file]);
+        let files: Vec<&Path> = files.into_iter().map(Path::new).filter(|file| file.is_file()).collect();
+        Site { settings: Some(Settings::read(&files)), ..Site::default() }
+    };
+    process::servers().into_iter().map(site).collect()
+}
+
 /// An address or the host name is that of this machine. Private addresses exist many times, so the data must be here, too.
 fn is_here(log: &Log, settings: Option<&Settings>) -> bool {
     let hosts = log.files.iter().filter_map(|file| file.host.as_deref());
@@ -107,7 +120,7 @@ fn settings(log: &Log, given: Option<&Path>, servers: &[Process]) -> Option<Sett
     }
     let own: Vec<&Path> = OPTION_FILES.iter().map(Path::new).filter(|file| file.is_file()).collect();
     let settings = (!own.is_empty()).then(|| Settings::read(&own))?;
-    let configured = settings.get("datadir").unwrap_or(DATA).trim_end_matches('/');
+    let configured = settings.get("datadir").unwrap_or(default_data()).trim_end_matches('/');
     data.is_none_or(|data| data == Path::new(configured)).then_some(settings)
 }
 
@@ -141,12 +154,12 @@ impl Site {
     }
 
     pub fn data(&self) -> PathBuf {
-        PathBuf::from(self.now("datadir", "datadir").unwrap_or(DATA))
+        PathBuf::from(self.now("datadir", "datadir").unwrap_or(default_data()))
     }
 
     /// The data directory, whatever a log says.
     pub fn configured_data(&self) -> PathBuf {
-        PathBuf::from(self.settings.as_ref().and_then(|settings| settings.get("datadir")).unwrap_or(DATA))
+        PathBuf::from(self.settings.as_ref().and_then(|settings| settings.get("datadir")).unwrap_or(default_data()))
     }
 
     /// Where its server listens on this machine, as far as it is configured.

@@ -2,7 +2,7 @@
 
 use std::path::{Component, Path, PathBuf};
 
-use super::option_file::{Line, lines, normal};
+use super::option_file::{LONGEST_LINE, Line, lines, normal, without_comment};
 
 /// Where a server looks for its option files, in this order.
 pub const OPTION_FILES: [&str; 2] = ["/etc/my.cnf", "/etc/mysql/my.cnf"];
@@ -80,6 +80,8 @@ pub struct OptionLine {
     /// `None` for a bare name.
     pub value: Option<String>,
     pub place: FileLine,
+    /// The whole line with its indent and its end, for a diff; `None` where it holds a secret or is no UTF-8.
+    pub written: Option<String>,
 }
 
 /// A line of a file.
@@ -124,6 +126,7 @@ impl<F: Files> Loader<'_, F> {
         let count = text.iter().filter(|byte| **byte == b'\n').count() + usize::from(!text.ends_with(b"\n"));
         self.found.files.push(ReadFile { path: name.clone(), bytes: text.len() as u64, lines: count as u64 });
         let mut group = String::new();
+        let whole: Vec<&[u8]> = text.split_inclusive(|byte| *byte == b'\n').collect();
         for one in lines(&text) {
             let mut place = FileLine { file: name.clone(), line: one.number, text: one.text };
             match one.line {
@@ -134,7 +137,11 @@ impl<F: Files> Loader<'_, F> {
                     if is_secret(&name) {
                         place.text = format!("{name} = {}", value.as_deref().unwrap_or_default());
                     }
-                    self.found.options.push(OptionLine { group: group.clone(), name, value, place });
+                    let written = whole
+                        .get(one.number as usize - 1)
+                        .filter(|line| !is_secret(&name) && line.len() < LONGEST_LINE);
+                    let written = written.and_then(|line| String::from_utf8(line.to_vec()).ok());
+                    self.found.options.push(OptionLine { group: group.clone(), name, value, place, written });
                 }
                 Line::Include(path) => self.include(&[PathBuf::from(path)], depth, &place),
                 Line::IncludeFolder(folder) => match self.files.list(Path::new(&folder)) {
@@ -185,10 +192,42 @@ impl<F: Files> Loader<'_, F> {
     }
 }
 
+/// An option file that may be handed on, with each line where it was. Comments go: old passwords stand in them.
+pub fn without_secrets(text: &str) -> String {
+    let line = |line: &str| {
+        let kept = String::from_utf8_lossy(without_comment(line.as_bytes())).trim_end().to_owned();
+        let is_named = |text: &str| is_secret(&normal(text).to_lowercase());
+        // Options of the transfer scripts hold whole command lines.
+        let tells = |word: &str| match word.split_once('=') {
+            _ if word.contains("://") && word.contains('@') => true,
+            Some((name, _)) if is_named(name) => true,
+            _ => (word.starts_with("--") && !word.contains('=') && is_named(word)) || is_short_password(word),
+        };
+        let holds = |value: &str| value.split([' ', '\t', ';', ',', '"', '\'']).any(tells);
+        match kept.split_once('=') {
+            _ if kept.trim_start().starts_with(';') => String::new(),
+            Some((name, value)) if is_named(name) && name.contains("sst") => {
+                format!("{name}= {}", hidden(value.trim().trim_matches(['"', '\''])))
+            }
+            Some((name, value)) if is_named(name) || holds(value) => format!("{name}= ***"),
+            _ => kept,
+        }
+    };
+    text.lines().map(|one| line(one) + "\n").collect()
+}
+
+/// `-pSECRET` of a client and `pass:SECRET` of OpenSSL, but not the `-p4` of a compressor.
+fn is_short_password(word: &str) -> bool {
+    word.starts_with("pass:") || word.strip_prefix("-p").is_some_and(|rest| rest.len() > 2)
+}
+
 /// Passwords and keys are nobody's business, so they go no further than this.
 fn is_secret(name: &str) -> bool {
     ["auth", "wsrep_sst_au", "password", "passwd", "encrypt_key", "secret"].iter().any(|word| name.contains(word))
         && !["file", "plugin"].iter().any(|word| name.contains(word))
+        || ["filekey", "_token", "access_key", "_pwd"].iter().any(|word| name.trim_end().ends_with(word))
+        // Clients take any beginning of an option's name.
+        || matches!(name.trim().trim_start_matches('_'), "pass" | "passw" | "passwo" | "passwor")
 }
 
 /// Still tells whether anything is there, and the user before a colon.

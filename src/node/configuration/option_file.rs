@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 /// Bytes of a line that the server reads at once; the rest of a longer line is a line of its own.
-const LONGEST_LINE: usize = 4094;
+pub const LONGEST_LINE: usize = 4094;
 
 /// What one line says.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -80,7 +80,7 @@ fn group(rest: &[u8]) -> Line {
 }
 
 /// A `#` outside of quotes begins a comment.
-fn without_comment(line: &[u8]) -> &[u8] {
+pub(super) fn without_comment(line: &[u8]) -> &[u8] {
     let mut quote = None;
     let mut escaped = false;
     for (index, &byte) in line.iter().enumerate() {

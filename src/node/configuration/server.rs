@@ -106,6 +106,7 @@ mod tests {
             name: (*name).to_owned(),
             value: value.map(str::to_owned),
             place: FileLine::default(),
+            written: None,
         };
         Server::new(&Configuration { options: lines.iter().map(option).collect(), ..Configuration::default() }, None)
     }

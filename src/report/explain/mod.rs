@@ -21,7 +21,7 @@ use crate::log::unwrap::unwrapped;
 use crate::rules::schema::Role;
 use crate::rules::table::{Subject, Table};
 pub use crate::rules::tables::Normal;
-use crate::rules::tables::event_text;
+use crate::rules::tables::{Concept, concept, event_text};
 pub use nearest::Near;
 pub use rule::{Command, Meaning, Neighbour, Step};
 
@@ -38,6 +38,9 @@ const SHOWN: usize = 400;
 #[derive(Clone, Debug, Serialize)]
 pub struct Answer {
     pub schema: &'static str,
+    /// The term of the field that was asked for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub concept: Option<&'static Concept>,
     /// In the order of the text, each kind once.
     pub messages: Vec<Message>,
     /// Further messages that were not looked at.
@@ -67,17 +70,22 @@ pub fn of_text(scanner: &Scanner, text: &[u8], year: i32) -> Answer {
     let all: Vec<Pasted> = records(&text).flat_map(|record| pasted(record.raw, record.head.as_ref())).collect();
     let all: Vec<Pasted> = all.into_iter().filter(|one| seen.insert(one.message.clone())).collect();
     let messages = all.iter().take(MOST).map(|one| explained(scanner, one)).collect();
-    Answer { schema: SCHEMA, messages, left_out: all.len().saturating_sub(MOST) }
+    Answer { schema: SCHEMA, concept: None, messages, left_out: all.len().saturating_sub(MOST) }
 }
 
-/// Explains a rule by its id, or an event by its kind.
+/// Explains a term of the field, a rule by its id, or an event by its kind; one name may be a term and one of the others.
 pub fn of_name(table: &Table, name: &str) -> Option<Answer> {
+    let (concept, messages) = (concept(name), Vec::from_iter(named(table, name)));
+    (concept.is_some() || !messages.is_empty()).then_some(Answer { schema: SCHEMA, concept, messages, left_out: 0 })
+}
+
+fn named(table: &Table, name: &str) -> Option<Message> {
     let subject = table.rules.iter().position(|one| one.rule.id == name);
     let (meaning, subjects) = match subject {
         Some(subject) => (rule::meaning(table, subject, &[])?, BTreeSet::from([subject])),
         None => (of_event(name)?, table.events.iter().filter(|one| one.kind == name).map(|one| one.subject).collect()),
     };
-    let message = Message {
+    Some(Message {
         text: String::new(),
         printed_by: meaning.printed_by.join("; "),
         level: None,
@@ -85,8 +93,7 @@ pub fn of_name(table: &Table, name: &str) -> Option<Answer> {
         used_by: users(table, &subjects, std::slice::from_ref(&meaning)),
         meanings: vec![meaning],
         nearest: Vec::new(),
-    };
-    Some(Answer { schema: SCHEMA, messages: vec![message], left_out: 0 })
+    })
 }
 
 /// One message of the pasted text.
@@ -155,7 +162,11 @@ fn explained(scanner: &Scanner, pasted: &Pasted) -> Message {
         level: printed.and_then(|head| head.level),
         normal: normal(&meanings),
         used_by: users(table, &subjects, &meanings),
-        nearest: if meanings.is_empty() { nearest::nearest(table, &pasted.message) } else { Vec::new() },
+        nearest: if meanings.is_empty() {
+            nearest::nearest(table, &String::from_utf8_lossy(first_line(&pasted.record)))
+        } else {
+            Vec::new()
+        },
         meanings,
     }
 }

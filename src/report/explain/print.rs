@@ -6,6 +6,7 @@ use anstyle::{AnsiColor, Style};
 
 use crate::report::explain::{Answer, Command, Meaning, Message, Near, Neighbour, Normal};
 use crate::report::text::{Options, Page, risk_mark, severity_style, severity_word};
+use crate::rules::tables::Concept;
 
 /// Writes all messages of the answer.
 ///
@@ -13,8 +14,9 @@ use crate::report::text::{Options, Page, risk_mark, severity_style, severity_wor
 /// Writing fails.
 pub fn write(out: &mut impl Write, answer: &Answer, options: Options) -> io::Result<()> {
     let mut page = Page { out, options };
+    answer.concept.map_or(Ok(()), |concept| page.concept(concept))?;
     for (index, message) in answer.messages.iter().enumerate() {
-        if index > 0 {
+        if index > 0 || answer.concept.is_some() {
             page.blank()?;
         }
         page.message(message)?;
@@ -26,6 +28,15 @@ pub fn write(out: &mut impl Write, answer: &Answer, options: Options) -> io::Res
 }
 
 impl<W: Write> Page<'_, W> {
+    fn concept(&mut self, concept: &Concept) -> io::Result<()> {
+        self.section(&concept.names.join(", "))?;
+        self.field("MEANS", &concept.means)?;
+        self.field("MYSQL", &concept.in_mysql)?;
+        self.field("MIND", &concept.mind)?;
+        self.labelled("SEE IT", &self.paint(AnsiColor::Cyan.on_default(), &concept.look))?;
+        self.field("MORE", &format!("galera-rca explain {}", concept.see.join(" · ")))
+    }
+
     fn message(&mut self, message: &Message) -> io::Result<()> {
         self.field("LINE", &message.text)?;
         let level = message.level.map_or_else(String::new, |level| format!(", level {level}"));
@@ -68,8 +79,9 @@ impl<W: Write> Page<'_, W> {
             return self.field("NEAREST", "no known message is like it");
         }
         for (index, near) in nearest.iter().enumerate() {
-            self.field(if index == 0 { "NEAREST" } else { "" }, &near.text)?;
-            self.field("", &format!("  {} ({})", near.title, near.rule))?;
+            let (label, lead) = if index == 0 { ("GUESS", "unknown wording, most likely: ") } else { ("OR", "") };
+            self.field(label, &format!("{lead}{} ({})", near.title, near.rule))?;
+            self.field("  LIKE", &near.text)?;
         }
         Ok(())
     }

@@ -8,6 +8,7 @@ use serde::Serialize;
 use crate::document::place_name;
 use crate::document::printable::printable;
 use crate::engine::diagnose::fill;
+use crate::rules::placeholder::general;
 use crate::rules::schema::{Blame, CaptureType, Relation, Risk, Role, Rule, Severity, When};
 use crate::rules::table::{CompiledCondition, CompiledRule, Subject, Table};
 
@@ -80,20 +81,26 @@ pub fn meaning(table: &Table, subject: Subject, captured: &Captured) -> Option<M
         Some((printable(value.as_bytes()), rule.captures.get(name).copied().unwrap_or(CaptureType::Text)))
     };
     let say = |text: &str| {
-        fill::sentence(text, &|name| lookup(name).or_else(|| Some((words_for(name, rule.blame)?, CaptureType::Text))))
+        fill::sentence(&text.replace(" {node|}", ""), &|name| {
+            lookup(name).or_else(|| Some((words_for(name, rule.blame)?, CaptureType::Text)))
+        })
     };
     let (before, more_before) = before(table, subject, &rule.area);
     let (after, more_after) = after(table, compiled);
     Some(Meaning {
         rule: Some(rule.id.clone()),
         event: None,
-        title: rule.title.clone(),
+        title: general(&rule.title),
         severity: Some(rule.severity),
         normal: normal(rule),
         needs_more: !compiled.require.is_empty() || compiled.threshold.is_some(),
         needs: needs(table, compiled),
         printed_by: printed_by(rule),
-        says: if rule.diagnosis.cause.is_empty() { format!("{}.", rule.title) } else { say(&rule.diagnosis.cause) },
+        says: if rule.diagnosis.cause.is_empty() {
+            format!("{}.", general(&rule.title))
+        } else {
+            say(&rule.diagnosis.cause)
+        },
         why: say(&rule.diagnosis.why),
         impact: say(&rule.diagnosis.impact),
         before,
@@ -126,9 +133,10 @@ pub fn meaning(table: &Table, subject: Subject, captured: &Captured) -> Option<M
 fn needs(table: &Table, compiled: &CompiledRule) -> Vec<String> {
     let rule = &compiled.rule;
     let often = rule.threshold.iter().map(|one| format!("{} such lines within {}", one.count, one.within));
+    let releases = rule.releases.first().map(|_| "the lines that tell the releases of the nodes".to_owned());
     let lines = rule.require.iter().zip(&compiled.require).filter(|(one, _)| !one.absent).map(|(one, compiled)| {
         let only = if let [only] = table.group(compiled.group) { table.rule(*only) } else { None };
-        let name = only.map(|only| &only.rule.title).or(one.rule.as_ref()).or(one.event.as_ref());
+        let name = only.map(|only| general(&only.rule.title)).or(one.rule.clone()).or(one.event.clone());
         let fields: Vec<String> = one.fields.iter().map(|(field, value)| format!(" ({field} {value})")).collect();
         let when = match one.when {
             When::Previous => "in the server process before",
@@ -137,9 +145,9 @@ fn needs(table: &Table, compiled: &CompiledRule) -> Vec<String> {
             When::Around => "near",
         };
         let place = if one.node == Relation::Peer { " on a peer" } else { "" };
-        format!("'{}'{} {when} it{place}", name.map_or("", String::as_str), fields.concat())
+        format!("'{}'{} {when} it{place}", name.unwrap_or_default(), fields.concat())
     });
-    often.chain(lines).collect()
+    often.chain(lines).chain(releases).collect()
 }
 
 fn normal(rule: &Rule) -> Normal {
@@ -200,7 +208,7 @@ fn named(table: &Table, subjects: impl Iterator<Item = Subject>) -> (Vec<Neighbo
     let mut seen = BTreeSet::new();
     let rules = subjects.filter(|subject| seen.insert(*subject)).filter_map(|subject| table.rule(subject));
     let mut all: Vec<Neighbour> =
-        rules.map(|one| Neighbour { rule: one.rule.id.clone(), title: one.rule.title.clone() }).collect();
+        rules.map(|one| Neighbour { rule: one.rule.id.clone(), title: general(&one.rule.title) }).collect();
     let more = all.len().saturating_sub(MOST);
     all.truncate(MOST);
     (all, more)

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use super::anchors::Anchors;
 use super::first::{answers, command};
 use super::words::{counted, cut, node, risk, role, severity, span, stage};
-use crate::document::{Alternative, Diagnosis, Evidence, EvidenceRole, Explained, Remedy, Verify};
+use crate::document::{Alternative, Answer, Diagnosis, Evidence, EvidenceRole, Explained, Remedy, Verify};
 use crate::report::runbook::Runbook;
 use crate::report::runbook::print::place;
 use crate::report::ticket::Ticket;
@@ -38,6 +38,7 @@ pub fn diagnosis(ticket: &Ticket, one: &Diagnosis, anchors: &Anchors<'_>) -> Mar
             @if !one.impact.is_empty() { p { b { "Impact. " } (one.impact) } }
             (evidence(ticket, one, anchors))
             (explained(&one.explains))
+            @for settled in &one.settled { p.hint { (settled.sentence()) } }
             (alternatives(&one.alternatives))
             @match runbook {
                 _ if one.rank > MOST_WHOLE => p.hint { "The JSON report has its checks and its way out." },
@@ -83,13 +84,17 @@ fn evidence(ticket: &Ticket, one: &Diagnosis, anchors: &Anchors<'_>) -> Markup {
                             Some(link) => a href=(link) { (source) },
                             None => span.place { (source) },
                         }
-                        " " span.role { (role(proof.role)) }
+                        " " span.role { (meaning(proof)) }
                         code { (cut(&proof.text, CITED)) }
                     }
                 }
             }
         }
     }
+}
+
+fn meaning(proof: &Evidence) -> &str {
+    if proof.note.is_empty() { role(proof.role) } else { &proof.note }
 }
 
 fn has(excerpt: &Excerpt, proof: &Evidence) -> bool {
@@ -122,7 +127,7 @@ fn marks(excerpt: &Excerpt, line: &ExcerptLine, one: &Diagnosis) -> Markup {
     html! {
         @if !line.proves.is_empty() {
             span.role {
-                @if let Some(proof) = own { (role(proof.role)) }
+                @if let Some(proof) = own { (meaning(proof)) }
                 @for other in line.proves.iter().filter(|rank| **rank != one.rank) {
                     " " a href=(format!("#diagnosis-{other}")) { "also " (other) }
                 }
@@ -153,9 +158,18 @@ fn alternatives(list: &[Alternative]) -> Markup {
                     li {
                         p { (one.cause) }
                         @if !one.check.is_empty() { p.hint { "Tell it apart on " (place(&one.on)) ":" } (command(&one.check)) }
+                        (found(one.answer.as_ref()))
                     }
                 }
             }
+        }
+    }
+}
+
+fn found(answer: Option<&Answer>) -> Markup {
+    html! {
+        @if let Some(answer) = answer {
+            p.hint { (answer.says.word()) ": " (answer.why) @for line in &answer.output { br; code { (line) } } }
         }
     }
 }
@@ -164,7 +178,11 @@ fn checks(list: &[Verify]) -> Markup {
     html! {
         @if !list.is_empty() {
             h4 { "Checks" }
-            @for verify in list { p { "On " b { (place(&verify.on)) } ":" } (command(&verify.run)) (answers(verify)) }
+            @for verify in list {
+                p { "On " b { (place(&verify.on)) } ":" } (command(&verify.run))
+                @for other in &verify.others { p.hint { "On " (other.on) ":" } (command(&other.run)) }
+                (found(verify.answer.as_ref())) (answers(verify))
+            }
         }
     }
 }

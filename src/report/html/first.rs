@@ -3,8 +3,9 @@
 use maud::{Markup, html};
 
 use super::words::{node, nothing_found, span, verdict};
-use crate::document::{Diagnosis, Verify};
+use crate::document::{Diagnosis, Document, Verify};
 use crate::report::runbook::print::place;
+use crate::report::summary;
 use crate::report::ticket::{Redaction, Ticket};
 
 pub fn first_screen(ticket: &Ticket) -> Markup {
@@ -14,7 +15,7 @@ pub fn first_screen(ticket: &Ticket) -> Markup {
     html! {
         header.first.(word) {
             p.status {
-                strong.verdict { (word) }
+                strong.verdict { (word) @if document.recovered { ", recovered" } }
                 span {
                     "Galera diagnosis"
                     @if let Some(name) = &document.cluster.name { " of cluster " b { (name) } }
@@ -24,12 +25,14 @@ pub fn first_screen(ticket: &Ticket) -> Markup {
             @match first {
                 Some(first) => {
                     h1 { (first.title) }
+                    (now(document))
                     p.cause { (first.cause) }
                     (facts(first))
                     @if let Some(verify) = first.verify.first() { (next(verify)) }
                 }
                 None => {
-                    h1 { (nothing_found(document)) }
+                    h1 { (summary::answer(document).as_deref().unwrap_or(nothing_found(document))) }
+                    (now(document))
                     p.cause {
                         (document.inputs.iter().map(|input| input.lines).sum::<u64>()) " lines read"
                         @if !document.all_read() { "; not all could be read: see the notes on the logs" }
@@ -38,6 +41,15 @@ pub fn first_screen(ticket: &Ticket) -> Markup {
                 }
             }
             (parts(ticket))
+        }
+    }
+}
+
+fn now(document: &Document) -> Markup {
+    let each: Vec<String> = summary::each_node(document).collect();
+    html! {
+        @if !each.is_empty() {
+            p.now title=(each.join("; ")) { b { "Now: " } (summary::now(&document.now, document.ends())) }
         }
     }
 }
@@ -90,7 +102,7 @@ pub fn answers(verify: &Verify) -> Markup {
             @if !verify.refutes.is_empty() { li.no { b { "No, if " } (verify.refutes) } }
             @if !verify.missing.is_empty() { li {
                     b { "Put in by hand: " } (verify.missing.join(", "))
-                    @if !verify.told_by.is_empty() { "; the option files tell it: " code { (verify.told_by) } }
+                    @if !verify.told_by.is_empty() { "; this tells it: " code { (verify.told_by) } }
                 } }
         }
     }

@@ -69,6 +69,7 @@ fn body(ticket: &Ticket) -> Markup {
             h2 #diagnoses { "Diagnoses" }
             @for one in &document.diagnoses { (diagnosis::diagnosis(ticket, one, &anchors)) }
         }
+        @if let Some(bootstrap) = &document.bootstrap { h2 #bootstrap { "Bootstrap" } p { (bootstrap.sentence()) } }
         (tables::incidents(document))
         (tables::missing(document))
         (tables::unexplained(document))

@@ -179,7 +179,10 @@ pub fn unexplained(document: &Document) -> Markup {
                             td.count { (one.count) }
                             td { (one.level) }
                             td.place { (one.input) ":" (one.line) }
-                            td { code { (cut(&one.template, MESSAGE)) } }
+                            td {
+                                code { (cut(&one.template, MESSAGE)) }
+                                @if let Some(guess) = one.guessed() { p.hint { (guess) } }
+                            }
                         }
                     }
                 }

@@ -64,14 +64,7 @@ pub fn nothing_found(document: &Document) -> &'static str {
 
 /// The node at fault, or what is known of it.
 pub fn node(diagnosis: &Diagnosis) -> String {
-    let seen = diagnosis.observed_by.join(", ");
-    if !diagnosis.node_known {
-        format!("a peer of {seen} that these logs do not name")
-    } else if seen == diagnosis.node {
-        seen
-    } else {
-        format!("{} (seen by {seen})", diagnosis.node)
-    }
+    crate::report::text::node_line(diagnosis)
 }
 
 /// A time of the document without its fraction.

@@ -95,6 +95,15 @@ impl Book {
         self.by_value.insert(key, subject);
     }
 
+    /// Takes note of another name of a node, unless that name is known.
+    pub fn add_alias(&mut self, alias: &str, node: &str) {
+        let alias = secret(Kind::Node, alias)
+            .filter(|(kind, alias)| *kind == Kind::Node && Kind::of_pseudonym(alias).is_none());
+        if let Some(((_, alias), subject)) = alias.zip(self.subject(node)) {
+            self.by_value.entry(alias.to_lowercase()).or_insert(subject);
+        }
+    }
+
     /// Takes note of a statement, a value or a password; true if it was new.
     pub fn add_whole(&mut self, whole: Whole, text: &str) -> bool {
         let text = text.trim();

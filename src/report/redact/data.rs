@@ -22,6 +22,7 @@ const FIXED: &[&str] = &[
     "role",
     "kind",
     "risk",
+    "says",
     "format",
     "level",
     "ending",
@@ -31,6 +32,9 @@ const FIXED: &[&str] = &[
     "side",
     "winner",
     "state",
+    "last_state",
+    "stopped_by",
+    "alive",
     "type",
     "sha256",
     "tool",
@@ -38,6 +42,7 @@ const FIXED: &[&str] = &[
     "area",
     "method",
     "hash",
+    "undecided",
 ];
 
 /// Fields that hold lines of logs, or parts of such.
@@ -47,7 +52,7 @@ const LINES: &[&str] = &["text", "template", "error", "detail", "output"];
 const COMMANDS: &[&str] = &["run", "told_by"];
 
 /// Fields that hold lines for an option file.
-const SETTINGS: &[&str] = &["paste"];
+const SETTINGS: &[&str] = &["paste", "diff"];
 
 impl Secrets {
     /// The same data with every text redacted, whatever field it is in.

@@ -1,5 +1,6 @@
 //! What the logs know of nodes, addresses and groups, as typed facts.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path};
 
 use super::Secrets;
@@ -8,12 +9,15 @@ use super::ordinary::is_plain;
 use crate::engine::cluster::log::Log;
 use crate::log::parse::places::common::is_system_schema;
 use crate::log::parse::places::of_field;
+use crate::node::layout::is_usual;
 
 impl Secrets {
     /// What the logs know of nodes, addresses and groups, and what the lines say that are kept of them. With `uuids`,
     /// UUIDs are secret, too.
-    pub fn of_logs(logs: &[Log], uuids: bool) -> Self {
+    pub fn of_logs<'a>(logs: impl IntoIterator<Item = &'a Log>, uuids: bool) -> Self {
+        let logs: Vec<&Log> = logs.into_iter().collect();
         let mut secrets = Self::new(uuids);
+        secrets.add_own_names(&logs);
         logs.iter().for_each(|log| secrets.add_names(log));
         logs.iter().for_each(|log| secrets.add_places(log));
         logs.iter().for_each(|log| secrets.add_lines(log));
@@ -21,7 +25,22 @@ impl Secrets {
         secrets
     }
 
-    /// Nodes first, in the order of the logs: their pseudonyms are read most.
+    /// Nodes first, in the order of the logs: their pseudonyms are read most. A node that the user or its platform calls
+    /// otherwise than it calls itself has one pseudonym for both, or a reader would count two nodes.
+    fn add_own_names(&mut self, logs: &[&Log]) {
+        let mut called: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+        for log in logs {
+            let Some(own) = log.identity.own_name() else { continue };
+            self.add(Kind::Node, own.as_bytes());
+            called.entry(own).or_default().insert(log.name());
+        }
+        // Nodes that have one name by mistake stay apart.
+        for (own, names) in called.iter().filter(|(_, names)| names.len() == 1) {
+            names.iter().for_each(|name| self.book.add_alias(name, own));
+        }
+        self.finder.take();
+    }
+
     fn add_names(&mut self, log: &Log) {
         let name = log.identity.own_name().or(log.given.as_deref()).unwrap_or(&log.stem);
         if !is_plain(name) || log.identity.own_name().is_some() {
@@ -32,6 +51,9 @@ impl Secrets {
         }
         for fact in log.identity.own_names().chain(log.identity.names.iter().map(|(_, fact)| fact)) {
             self.add(Kind::Node, fact.value.as_bytes());
+        }
+        if let Some(label) = &log.cluster_label {
+            self.add(Kind::Cluster, label.as_bytes());
         }
         for fact in log.identity.groups() {
             self.add(Kind::Cluster, fact.value.as_bytes());
@@ -49,6 +71,13 @@ impl Secrets {
             if let Some(host) = &file.host {
                 self.add(Kind::Host, host.as_bytes());
             }
+            // Commands name these.
+            let of_path = file.pod_of_path().into_iter().flat_map(<[&str; 2]>::from);
+            for name in
+                of_path.chain(file.container.as_deref().filter(|_| !file.is_of_pod)).filter(|name| !is_plain(name))
+            {
+                self.add(Kind::Host, name.as_bytes());
+            }
             self.add_path(&file.path);
         }
     }
@@ -62,14 +91,19 @@ impl Secrets {
             Component::Normal(name) => name.to_str(),
             _ => None,
         }) {
-            if !is_plain(folder) {
+            if !is_plain(folder) && !is_usual(folder) {
                 self.add(Kind::Folder, folder.as_bytes());
             }
         }
         let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
-        let stem = name.split('.').next().unwrap_or_default();
-        if !is_plain(stem) {
-            self.add(Kind::File, stem.as_bytes());
+        // `error.log.db1`; neither a number of rotation nor `gz` tells anything.
+        let behind = name.split('.').skip_while(|part| !matches!(*part, "log" | "err")).skip(1);
+        let tells =
+            |part: &&str| part.starts_with(char::is_alphabetic) && (part.len() > 4 || part.contains(char::is_numeric));
+        for part in name.split('.').take(1).chain(behind.filter(tells)) {
+            if !is_plain(part) && !is_usual(part.trim_start_matches(|c: char| c.is_ascii_digit())) {
+                self.add(Kind::File, part.as_bytes());
+            }
         }
     }
 

@@ -9,6 +9,7 @@
 
 mod book;
 mod data;
+mod files;
 mod finder;
 mod kind;
 mod leaks;

@@ -10,6 +10,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::document::{Diagnosis, Document, Verify};
+use crate::engine::diagnose::fill;
 use crate::rules::schema::{Risk, Severity};
 use crate::rules::tables::{CommonStep, Path, Procedure, Stage, Step, path_of, procedures};
 
@@ -50,7 +51,7 @@ fn common(step: &CommonStep, stage: Stage, diagnosis: &Diagnosis, size: usize) -
         stage,
         text: fill(&step.text),
         on: if step.on.is_empty() { diagnosis.node.clone() } else { step.on.clone() },
-        run: step.run.clone(),
+        run: step.run.iter().map(|run| fill::command(&diagnosis.platform.fit(run).run, &|_| None).text).collect(),
         check: fill(&step.check),
         risk: step.risk,
     }
@@ -63,7 +64,7 @@ fn confirm(verify: &Verify) -> Step {
         stage: Stage::Confirm,
         text: "Confirm the cause.".to_owned(),
         on: verify.on.clone(),
-        run: vec![verify.run.clone()],
+        run: [&verify.told_by, &verify.run].into_iter().filter(|run| !run.is_empty()).cloned().collect(),
         check: format!("{}{otherwise}", verify.confirms),
         risk: if verify.safe { Risk::None } else { Risk::Low },
     }

@@ -8,8 +8,8 @@ use std::io::{self, Write};
 use crate::document::Diagnosis;
 use crate::document::moment::Moment;
 use crate::report::markdown::{
-    escaped, fenced, nothing_found, risk, severity, verdict, write_diagnosis, write_incidents, write_missing,
-    write_story, write_unexplained,
+    escaped, fenced, nothing_found, risk, severity, write_bootstrap, write_diagnosis, write_head, write_incidents,
+    write_missing, write_story, write_unexplained,
 };
 use crate::report::runbook::Runbook;
 use crate::report::ticket::Ticket;
@@ -52,7 +52,7 @@ pub fn write(out: &mut impl Write, ticket: &Ticket) -> io::Result<()> {
 
 fn page(out: &mut Vec<u8>, ticket: &Ticket, extent: Extent) -> io::Result<()> {
     let document = &ticket.document;
-    writeln!(out, "# Galera diagnosis: {}\n", verdict(document.verdict))?;
+    write_head(out, document)?;
     match document.diagnoses.split_first() {
         None => writeln!(out, "{}\n", nothing_found(document))?,
         Some((first, _)) => summary(out, first)?,
@@ -70,6 +70,7 @@ fn page(out: &mut Vec<u8>, ticket: &Ticket, extent: Extent) -> io::Result<()> {
         folded(out, "Lines around the evidence", |out| write_excerpts(out, ticket, extent.excerpts))?;
     }
     write_unexplained(out, document)?;
+    write_bootstrap(out, document)?;
     write_missing(out, document)?;
     folded(out, "Nodes and inputs", |out| write_inputs(out, ticket))?;
     write_left_out(out, ticket, extent)?;

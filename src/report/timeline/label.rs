@@ -194,7 +194,7 @@ fn other(event: &Event) -> Option<(RowKind, String)> {
 fn link(event: &Event, names: &Names<'_>) -> Option<(RowKind, String)> {
     let text = match event {
         Event::ConnectionEstablished { peer, address } => format!("connected to {} at {address}", names.of(peer)),
-        Event::ConnectFailed { reason } => format!("cannot connect: {reason}"),
+        Event::ConnectFailed { reason, .. } => format!("cannot connect: {reason}"),
         Event::PeerTimeout { peer, address, period } => {
             format!("no sign of {} at {address} for {period}", names.of(peer))
         }

@@ -18,6 +18,7 @@ use crate::document::printable::printable;
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::track::Tracked;
 use crate::engine::cluster::whose::NamesById;
+use crate::log::block::cited;
 use crate::log::parse::event::{Event, ViewMember};
 use crate::log::parse::vocabulary::{MemberState, ViewStatus};
 use label::{Names, Telling};
@@ -150,7 +151,7 @@ fn row(
         count: tracked.count,
         last: log.moment(tracked.last).filter(|_| repeated).map(Moment::from),
         input: log.files.get(tracked.file).map_or_else(String::new, |file| printable(file.path.as_bytes())),
-        line: tracked.line,
+        line: cited(tracked.line),
     }
 }
 

@@ -108,7 +108,7 @@ fn card(logs: &[Log], found: &Meant<'_>) -> Card {
     facts.dedup_by(|later, first| same_fact(first, later));
     facts.sort_by(|left, right| (left.what, &left.from).cmp(&(right.what, &right.from)));
     let mut files: Vec<String> =
-        found.logs.iter().flat_map(|&log| &logs[log].files).map(|file| clean(&file.path)).collect();
+        found.logs.iter().flat_map(|&log| logs[log].whole_files()).map(|file| clean(&file.path)).collect();
     files.sort();
     let mut hosts = found.logs.iter().flat_map(|&log| &logs[log].files).filter_map(|file| file.host.as_deref());
     Card { name: found.name.as_deref().map(clean), logs: files, host: hosts.next().map(clean), facts }

@@ -51,7 +51,9 @@ pub fn check(words: &[String]) -> Result<Option<String>, String> {
                 connection(way, &given)?;
                 values(name, &given)?;
                 let by_hand = (!way.by_hand.is_empty()).then(|| way.by_hand.to_owned());
-                return if name == "mariadb" { statements(&given) } else { Ok(by_hand) };
+                let of_statements =
+                    if matches!(name.as_str(), "mariadb" | "mysql") { statements(&given)? } else { None };
+                return Ok(by_hand.or(of_statements));
             }
             Err(why) => problem = problem.or(Some(why)),
         }

@@ -4,7 +4,9 @@
 //! here is an objection. `docs/rules.md` says it in words.
 
 mod grammar;
+pub mod platform;
 mod programs;
+pub mod search;
 mod secrets;
 mod sql;
 mod words;
@@ -38,6 +40,14 @@ pub fn looking(command: &str) -> Result<Looking, String> {
         by_hand = Some("it needs a shell to find the files".to_owned());
     }
     Ok(Looking { stages, by_hand })
+}
+
+/// The same for the words of one program whose output nobody is shown as it is, so that it may have secrets.
+///
+/// # Errors
+/// It may do more than look, and this is why.
+pub fn only_looks(words: &[&str]) -> Result<(), String> {
+    grammar::check(&words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>()).map(drop)
 }
 
 #[cfg(test)]

@@ -37,6 +37,7 @@ const ANOTHER_SYSTEM: &str = "it asks another system";
 pub const PROGRAMS: &[Program] = &[
     looks("cat", "-A -n -s", "FILE..."),
     looks("chronyc", "-n -h:", "tracking|sources|sourcestats"),
+    looks("command -v", "", "NAME..."),
     looks("date", "-u -R -I[=] --utc", "|+FORMAT"),
     looks("debsums", "-a -c -s", "PACKAGE..."),
     looks("df", "-a -h -i -k -l -m -P -T -t: -x: --total", "FILE..."),
@@ -81,6 +82,9 @@ pub const PROGRAMS: &[Program] = &[
     by_hand("mariadbd --help", "--verbose", "", "it loads the server's plugins"),
     looks("mariadbd --version", "", ""),
     looks("my_print_defaults", "--mariadbd --mysqld", "GROUP..."),
+    by_hand("mysql", "!-e:", "", "its time can't be limited as that of MariaDB"),
+    by_hand("mysqld --help", "--verbose", "", "it loads the server's plugins"),
+    looks("mysqld --version", "", ""),
     looks("namei", "-l -m -o -v -x", "FILE..."),
     looks("nc", "!-z -4 -6 -n -v -w:", "HOST PORT"),
     looks("nft", "-a -n", "list ruleset|list tables"),
@@ -136,6 +140,6 @@ pub const PROGRAMS: &[Program] = &[
     looks("uptime", "-p -s", ""),
     looks("vmstat", "-S: -t -w", "|SECONDS COUNT"),
     looks("wc", "-c -l -L -m -w", "FILE..."),
-    looks("which", "-a", "NAME..."),
+    looks("xtrabackup --version", "", ""),
     by_hand("zgrep", GREP, "WORD...", "it is a shell script"),
 ];

@@ -1,9 +1,7 @@
 //! Nobody's password belongs on a screen, or in a ticket: what shows configurations names the option it asks for, or has
 //! a filter behind it.
 
-use regex::{Regex, RegexBuilder};
-
-use super::grammar;
+use super::{grammar, search};
 
 /// Lines of option files and environments that must not be shown.
 const SAMPLES: [&str; 4] = [
@@ -17,8 +15,14 @@ const SAMPLES: [&str; 4] = [
 const SECRET: &str = "geheim";
 
 /// Files below `/etc` that hold no password.
-const HARMLESS: [&str; 5] =
-    ["/etc/apparmor.d", "/etc/hostname", "/etc/hosts", "/etc/resolv.conf", "/etc/ssl/openssl.cnf"];
+const HARMLESS: [&str; 6] = [
+    "/etc/apparmor.d",
+    "/etc/crypto-policies",
+    "/etc/hostname",
+    "/etc/hosts",
+    "/etc/resolv.conf",
+    "/etc/ssl/openssl.cnf",
+];
 
 /// # Errors
 /// A password could be seen.
@@ -67,45 +71,19 @@ fn through(words: &[String], line: String) -> Option<String> {
 /// Where it can't be told, all of the line is shown.
 fn grep(words: &[String], line: String) -> Option<String> {
     let Some(given) = grammar::read(words) else { return Some(line) };
-    let has = |name: &str| given.options.iter().any(|(option, _)| *option == name);
+    let has = |name: &str| search::has(&given, name);
     if ["-c", "-l", "-L", "-q"].iter().any(|name| has(name)) {
         return None;
     }
-    let named: Vec<&str> =
-        given.options.iter().filter(|(name, _)| *name == "-e").filter_map(|(_, value)| *value).collect();
-    let patterns = if named.is_empty() { given.operands.iter().copied().take(1).collect() } else { named };
-    let expressions: Option<Vec<Regex>> = patterns.iter().map(|pattern| expression(pattern, &has)).collect();
     // Lines around a hit are lines that nobody asked for.
-    let Some(expressions) = expressions.filter(|_| !["-A", "-B", "-C"].iter().any(|name| has(name))) else {
+    let Some(expression) = search::expression(&given).filter(|_| !["-A", "-B", "-C"].iter().any(|name| has(name)))
+    else {
         return Some(line);
     };
-    let hits: Vec<&str> = expressions.iter().flat_map(|one| one.find_iter(&line)).map(|hit| hit.as_str()).collect();
+    let hits: Vec<&str> = expression.find_iter(&line).map(|hit| hit.as_str()).collect();
     match (has("-v"), has("-o")) {
         (true, _) => Some(line.clone()).filter(|_| hits.is_empty()),
         (false, true) => Some(hits.concat()),
         (false, false) => Some(line.clone()).filter(|_| !hits.is_empty()),
     }
-}
-
-fn expression(pattern: &str, has: &impl Fn(&str) -> bool) -> Option<Regex> {
-    let text = match () {
-        () if has("-F") => regex::escape(pattern),
-        () if has("-E") || has("-P") => pattern.to_owned(),
-        () => extended(pattern),
-    };
-    RegexBuilder::new(&text).case_insensitive(has("-i")).build().ok()
-}
-
-/// In a basic expression these signs mean something only behind a backslash.
-fn extended(pattern: &str) -> String {
-    let mut out = String::new();
-    let mut chars = pattern.chars();
-    while let Some(c) = chars.next() {
-        let (c, is_escaped) = if c == '\\' { (chars.next().unwrap_or(c), true) } else { (c, false) };
-        if is_escaped != "|+?(){}".contains(c) {
-            out.push('\\');
-        }
-        out.push(c);
-    }
-    out
 }

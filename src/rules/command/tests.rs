@@ -85,7 +85,9 @@ timedatectl
 uptime
 vmstat 1 5
 wc -l x
-which -a mariadb
+command -v mariadb
+mysqld --version
+xtrabackup --version
 "#;
 
 /// Only looks, but a person has to run it.
@@ -112,6 +114,8 @@ podman inspect x | grep -viE 'auth|pass'
 podman logs x
 podman ps
 tcpdump -c 20 -ni any port 4567
+mysql -e 'SHOW STATUS'
+mysqld --help --verbose
 zgrep -n x y
 "#;
 
@@ -279,6 +283,9 @@ uptime x
 vmstat 1
 wc --files0-from=x
 which --x
+which mariadb
+command reboot
+mysql -e 'DROP TABLE t'
 "#;
 
 fn commands(table: &str) -> impl Iterator<Item = &str> {

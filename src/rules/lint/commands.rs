@@ -6,7 +6,7 @@ use crate::rules::claim::{CLAIMS, named};
 use crate::rules::command::looking;
 use crate::rules::nearest::hint;
 use crate::rules::placeholder::{Piece, pieces};
-use crate::rules::schema::{CommandClass, Verify};
+use crate::rules::schema::{CommandClass, SettledBy, Verify};
 
 pub(super) fn check(checked: &mut Checked<'_>) {
     let rule = checked.rule;
@@ -16,6 +16,10 @@ pub(super) fn check(checked: &mut Checked<'_>) {
     for (index, alternative) in rule.alternatives.iter().enumerate() {
         if let Some(check) = &alternative.check {
             look(&mut checked.notes, &format!("alternative.{index}.check"), check);
+        }
+        let searches = alternative.check.as_ref().is_some_and(|run| run.starts_with("grep") && run.ends_with("{log}"));
+        if matches!(alternative.settled_by, Some(SettledBy::Lines | SettledBy::Absence)) && !searches {
+            checked.say(&format!("alternative.{index}.settled_by"), "", "this needs a check that is a grep in {log}");
         }
     }
 }
@@ -37,6 +41,9 @@ pub fn look(notes: &mut Notes, place: &str, template: &str) {
     let problem = [true, false].into_iter().find_map(|known| looking(&filled(template, known)).err());
     if let Some(problem) = problem {
         notes.say(place, "", &format!("not a command that only looks: {problem}"));
+    }
+    if template.contains("/var/lib/mysql") {
+        notes.say(place, "/var/lib/mysql", "the data may be elsewhere, as in /var/lib/mariadb: write {datadir}");
     }
     // Debian has its option files here, others elsewhere.
     let mut places = template.split([' ', '|', '}']);

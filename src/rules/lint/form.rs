@@ -1,17 +1,21 @@
 //! The shape of a rule: its name and place, its matches, its captures.
 
 use std::path::Path;
+use std::sync::LazyLock;
 
 use super::page::Checked;
+use crate::log::parse::errno::Errno;
 use crate::log::parse::event::Event;
 use crate::log::parse::head::Level;
-use crate::log::parse::vocabulary::{TlsChannel, TlsReason, TlsSide, TlsStep};
+use crate::log::parse::vocabulary::{Caller, ExitReason, Program, TlsChannel, TlsReason, TlsSide, TlsStep};
 use crate::rules::nearest::hint;
 use crate::rules::pattern::{Wanted, compile};
 use crate::rules::schema::{Match, Rule};
 
 /// Levels that a match may ask for.
 const LEVELS: [Level; 5] = [Level::Error, Level::Warning, Level::Note, Level::System, Level::Debug];
+
+static SYMBOLS: LazyLock<Vec<&str>> = LazyLock::new(|| Errno::all().map(Errno::as_str).collect());
 
 pub fn check(checked: &mut Checked<'_>) {
     identity(checked);
@@ -22,6 +26,7 @@ pub fn check(checked: &mut Checked<'_>) {
     for (index, one) in rule.matches.iter().enumerate() {
         subject(checked, index, one);
         level(checked, index, one);
+        errno(checked, index, one);
     }
     captures(checked);
 }
@@ -82,6 +87,10 @@ fn closed_set(kind: &str, field: &str) -> Option<&'static [&'static str]> {
         ("tls-failed", "step") => Some(TlsStep::WORDS),
         ("tls-failed", "by") => Some(TlsSide::WORDS),
         ("tls-failed", "reason") => Some(TlsReason::WORDS),
+        ("call-failed", "by") => Some(Caller::WORDS),
+        ("exited", "program") => Some(Program::WORDS),
+        ("exited" | "sst-script-failed", "reason") => Some(ExitReason::WORDS),
+        (_, "errno") => Some(&SYMBOLS),
         _ => None,
     }
 }
@@ -124,6 +133,17 @@ pub fn event<'a>(
     }
 }
 
+fn errno(checked: &mut Checked<'_>, index: usize, one: &Match) {
+    let Some(symbols) = one.errno.as_deref() else { return };
+    let place = format!("match.{index}.errno");
+    if one.event.is_some() {
+        checked.say(&place, "", "an event is asked for its errno with 'where.errno'");
+    }
+    for word in symbols.split('|').filter(|word| symbols != "*" && !SYMBOLS.contains(word)) {
+        checked.say(&place, word, &format!("there is no errno '{word}'{}", hint(word, SYMBOLS.iter().copied())));
+    }
+}
+
 fn level(checked: &mut Checked<'_>, index: usize, one: &Match) {
     for word in &one.level {
         if !LEVELS.iter().any(|level| level.as_str().eq_ignore_ascii_case(word)) {
@@ -148,6 +168,7 @@ pub fn captured(rule: &Rule) -> Vec<String> {
     let mut names = Vec::new();
     for one in &rule.matches {
         let in_fields = one.fields.values().filter_map(|wanted| wanted.strip_prefix('~'));
+        names.extend(one.errno.iter().map(|_| "reason".to_owned()));
         let before = names.len();
         for regex in in_fields.chain(one.regex.as_deref()).filter_map(|regex| compile(regex).ok()) {
             names.extend(regex.capture_names().flatten().map(str::to_owned));

@@ -10,7 +10,9 @@ mod placeholders;
 mod references;
 mod roles;
 mod shared;
+mod stalls;
 mod tables;
+mod titles;
 
 use super::error::RuleError;
 use super::load::shared_files;
@@ -19,6 +21,7 @@ use super::shared::Pieces;
 pub use conditions::durations_are_right;
 use page::Checked;
 pub use page::{Page, Remark};
+pub use stalls::of_stalls;
 pub use tables::of_tables;
 
 /// Checks the text of each rule, and the names by which they refer to each other.
@@ -34,6 +37,7 @@ pub fn of_rules(rules: &[LoadedRule]) -> Result<Vec<Remark>, RuleError> {
         form::check(&mut checked);
         conditions::check(&mut checked);
         roles::check(&mut checked);
+        titles::check(&mut checked);
         placeholders::check(&mut checked);
         commands::check(&mut checked);
         shared::check(&mut checked, &pieces);

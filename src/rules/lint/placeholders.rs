@@ -53,6 +53,9 @@ impl Known {
         match part {
             Some("host") if matches!(kind, CaptureType::Address | CaptureType::Host) => None,
             Some("port") if *kind == CaptureType::Address => None,
+            Some("folder") => {
+                (*kind != CaptureType::Path).then(|| format!("{{{name}.folder}} needs {name} to be a path"))
+            }
             Some(part) => Some(format!("{{{name}.{part}}} needs {name} to be an address, say so under [captures]")),
             None if in_quotes && !is_word_like(*kind) => Some(format!(
                 "{{{name}}} stands in quotes, but its value may need quotes of its own; values are quoted when filled in"

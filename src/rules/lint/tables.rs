@@ -7,14 +7,16 @@ use serde::de::DeserializeOwned;
 use super::commands;
 use super::page::{Notes, Page, Remark};
 use super::roles::names_a_place;
+use super::stalls::of_stalls;
 use crate::log::parse::event::Event;
 use crate::rules::command::looking;
 use crate::rules::nearest::hint;
 use crate::rules::read::LoadedRule;
 use crate::rules::schema::Risk;
 use crate::rules::tables::read::{
-    EVENTS, PATHS, PRACTICES, PROCEDURES, PROVIDER_OPTIONS, RELEASES, TableFile, VARIABLES,
+    EVENTS, PATHS, PRACTICES, PROCEDURES, PROVIDER_OPTIONS, RELEASES, STALLS, TableFile, VARIABLES,
 };
+use crate::rules::tables::stall::Stalls;
 use crate::rules::tables::{EventText, KnownOption, Path, Practice, Procedure, Release, Stage};
 
 /// What tables may name.
@@ -35,6 +37,14 @@ pub fn of_tables(rules: &[LoadedRule]) -> Vec<Remark> {
     }
     remarks.extend(check(&PROCEDURES, |notes, all| procedures(notes, &all.procedure, &names)));
     remarks.extend(RELEASES.iter().flat_map(|file| check(file, |notes, one| release(notes, one, &names))));
+    let mut known = Stalls::default();
+    for file in &STALLS {
+        remarks.extend(check(file, |notes, own| {
+            known.extend(own.clone());
+            notes.remarks.extend(of_stalls(Page::with_text(file.path, file.text), own, &known));
+            stalls(notes, own, &names);
+        }));
+    }
     remarks.extend(check(&PATHS, |notes, all| paths(notes, &all.path, &names)));
     remarks.extend(check(&EVENTS, events));
     remarks.extend(check(&PROVIDER_OPTIONS, options));
@@ -75,6 +85,18 @@ fn practices<'a>(notes: &mut Notes, all: &'a [Practice], names: &mut Names<'a>) 
         }
         for (index, verify) in one.verify.iter().enumerate() {
             commands::verify(notes, &at(&format!("verify.{index}")), verify);
+        }
+    }
+}
+
+fn stalls(notes: &mut Notes, all: &Stalls, names: &Names<'_>) {
+    let known = &names.rules | &names.practices;
+    for (index, one) in all.stall.iter().enumerate() {
+        let at = |key: &str| format!("stall.{index}.{key}");
+        exists(notes, &at("category"), "area", &one.category, &names.areas);
+        one.explains.iter().for_each(|rule| exists(notes, &at("explains"), "rule or practice", rule, &known));
+        if !one.source.iter().any(names_a_place) {
+            notes.say(&at("source"), "", "a rule names its source: a page, or a repo with a path");
         }
     }
 }

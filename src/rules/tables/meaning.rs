@@ -27,6 +27,9 @@ pub struct Practice {
     /// The line to paste into an option file.
     #[serde(default)]
     pub fix: String,
+    /// Where `fix` is right as it stands and for this node alone: how it goes into the diff of all corrections.
+    #[serde(default)]
+    pub applies: Option<Application>,
     /// The line to paste into a shell, where that is what mends it. Values stand in it as quoted words.
     #[serde(default)]
     pub command: String,
@@ -40,6 +43,18 @@ pub struct Practice {
     /// Rules whose diagnosis from a log this finding explains.
     #[serde(default)]
     pub explains: Vec<String>,
+}
+
+/// How a correction goes into the option files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Application {
+    /// It sets an option of the server.
+    Server,
+    /// The same, and the lines that prove the finding go.
+    InsteadOfProof,
+    /// It sets an option in `[sst]`.
+    Sst,
 }
 
 fn nearly_certain() -> f64 {
@@ -60,6 +75,23 @@ pub struct EventText {
     /// What to look for below it.
     #[serde(default)]
     pub after: String,
+}
+
+/// A term of the field, for people who know MySQL and not Galera.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct Concept {
+    /// The usual one first.
+    pub names: Vec<String>,
+    pub means: String,
+    /// The nearest thing in ordinary replication.
+    pub in_mysql: String,
+    /// What goes wrong with it.
+    pub mind: String,
+    /// A command that shows it, and only reads.
+    pub look: String,
+    /// Other concepts and rules.
+    pub see: Vec<String>,
 }
 
 /// Is a message a sign of trouble?

@@ -6,9 +6,10 @@ use std::sync::OnceLock;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use super::meaning::{EventText, Practice};
+use super::meaning::{Concept, EventText, Practice};
 use super::option::KnownOption;
 use super::release::Release;
+use super::stall::Stalls;
 use super::step::{Path, Procedure};
 
 /// A file that holds a `T`.
@@ -54,7 +55,9 @@ pub static PRACTICES: [TableFile<Practices>; 9] = [
     table!("practices/certificates.toml"),
     table!("practices/upgrade.toml"),
 ];
+pub static STALLS: [TableFile<Stalls>; 2] = [table!("stalls/signs.toml"), table!("stalls/rules.toml")];
 pub static PROCEDURES: TableFile<Procedures> = table!("procedures.toml");
+pub static CONCEPTS: TableFile<Concepts> = table!("concepts.toml");
 pub static PATHS: TableFile<Paths> = table!("paths.toml");
 pub static EVENTS: TableFile<BTreeMap<String, EventText>> = table!("events.toml");
 pub static PROVIDER_OPTIONS: TableFile<BTreeMap<String, KnownOption>> = table!("provider_options.toml");
@@ -75,6 +78,13 @@ pub struct Practices {
 #[serde(deny_unknown_fields)]
 pub struct Procedures {
     pub procedure: Vec<Procedure>,
+}
+
+/// A file of concepts.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Concepts {
+    pub concept: Vec<Concept>,
 }
 
 /// A file of paths.
@@ -99,6 +109,16 @@ pub fn practices() -> Vec<&'static Practice> {
 /// The practice with this id.
 pub fn practice(id: &str) -> Option<&'static Practice> {
     PRACTICES.iter().flat_map(|file| &file.built_in().practice).find(|practice| practice.id == id)
+}
+
+/// The rules for stalls.
+pub fn stalls() -> &'static Stalls {
+    static ALL: OnceLock<Stalls> = OnceLock::new();
+    ALL.get_or_init(|| {
+        let mut all = Stalls::default();
+        STALLS.iter().for_each(|file| all.extend(file.built_in().clone()));
+        all
+    })
 }
 
 /// All planned work.
@@ -126,6 +146,18 @@ pub fn path_of(area: &str) -> Path {
     let paths = &PATHS.built_in().path;
     let own = paths.iter().find(|path| path.areas.iter().any(|one| one == area));
     own.or_else(|| paths.iter().find(|path| path.areas.is_empty())).cloned().unwrap_or_default()
+}
+
+/// All terms of the field.
+pub fn concepts() -> &'static [Concept] {
+    &CONCEPTS.built_in().concept
+}
+
+/// The term with this name, in any case, with blanks or hyphens.
+pub fn concept(name: &str) -> Option<&'static Concept> {
+    let letters = |name: &str| name.replace([' ', '-', '_', '?'], "").to_lowercase();
+    let wanted = letters(name);
+    concepts().iter().find(|concept| concept.names.iter().any(|one| letters(one) == wanted))
 }
 
 /// What the events of a kind mean.

@@ -23,10 +23,25 @@ pub const ROTATION: &str = "/etc/logrotate.d/mariadb";
 
 const PROGRAMS: [&str; 7] = ["mariadbd", "mariadb-install-db", "mariadb", "rsync", "openssl", "nft", "logrotate"];
 
+const FOR_CHECKS: [&str; 8] = ["nc", "ping", "iptables", "iostat", "tcpdump", "fuser", "last", "journalctl"];
+
 /// Can this machine run servers?
 pub fn are_there() -> bool {
     static MISSING: OnceLock<Option<String>> = OnceLock::new();
     MISSING.get_or_init(|| missing().inspect(|missing| skip(missing))).is_none()
+}
+
+/// Can it run the commands of the rules, too?
+pub fn are_there_for_checks() -> bool {
+    let missing: Vec<&str> = FOR_CHECKS.into_iter().filter(|program| !is_there(program)).collect();
+    if !missing.is_empty() {
+        skip(&format!("there is no {}", missing.join(", no ")));
+    }
+    missing.is_empty()
+}
+
+fn is_there(program: &str) -> bool {
+    env::split_paths(&env::var_os("PATH").unwrap_or_default()).any(|folder| folder.join(program).exists())
 }
 
 /// Says why tests don't run, past the test harness, which hides what passing tests print.
@@ -36,8 +51,6 @@ pub fn skip(why: &str) {
 }
 
 fn missing() -> Option<String> {
-    let folders: Vec<_> = env::split_paths(&env::var_os("PATH").unwrap_or_default()).collect();
-    let is_there = |program: &&str| folders.iter().any(|folder| folder.join(program).exists());
     let mut missing: Vec<&str> = PROGRAMS.into_iter().filter(|program| !is_there(program)).collect();
     missing.extend([PROVIDER, ROTATION].into_iter().filter(|file| !Path::new(file).exists()));
     if !missing.is_empty() {

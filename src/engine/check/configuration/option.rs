@@ -61,12 +61,11 @@ fn lost_line(node: &Node) -> Option<Finding> {
     let lines = node.server.replaced.iter().filter(|one| one.name == "wsrep_provider_options");
     let lost = |text: &str| {
         let earlier = crate::node::configuration::Provider::parse(text);
-        let missing = earlier.options.into_iter().find(|option| node.provider.get(&option.key).is_none());
-        missing.map(|option| (option.key, option.value))
+        Vec::from_iter(earlier.options.into_iter().filter(|option| node.provider.get(&option.key).is_none()))
     };
-    let (line, (key, value)) = lines.filter_map(|line| Some((line, lost(&line.value)?))).next_back()?;
-    let finding = finding(node, "provider-options-replaced").of([line]).text("option", &key);
-    Some(finding.example(&key, &value))
+    let (line, lost) = lines.map(|line| (line, lost(&line.value))).rfind(|(_, lost)| !lost.is_empty())?;
+    let finding = finding(node, "provider-options-replaced").of([line]).text("option", &lost.first()?.key);
+    Some(lost.iter().fold(finding, |finding, option| finding.example(&option.key, &option.value)))
 }
 
 fn unknown(node: &Node, option: &ProviderOption) -> Finding {

@@ -2,19 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::node::{percent, proven};
 use crate::engine::check::Finding;
 use crate::node::status::Snapshot;
 use crate::rules::schema::CaptureType;
-
-/// What else is known when snapshots are judged.
-#[derive(Clone, Debug, Default)]
-pub struct Circumstances {
-    /// Seconds between two snapshots of one node, where they don't tell themselves.
-    pub interval: Option<f64>,
-    /// Where nodes stopped that have no snapshot, from their saved state or their logs.
-    pub stopped: Vec<Position>,
-}
 
 /// How far a node has come in a history.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,12 +16,12 @@ pub struct Position {
 }
 
 /// What only the snapshots of all nodes together tell.
-pub fn findings(nodes: &[&Snapshot], circumstances: &Circumstances) -> Vec<Finding> {
+pub fn findings(nodes: &[&Snapshot], stopped: &[Position]) -> Vec<Finding> {
     let members: Vec<&Snapshot> = nodes.iter().copied().filter(|one| is_member(one)).collect();
     let mut found: Vec<Finding> =
-        [histories(&members), views(&members), size(&members), slow(&members)].into_iter().flatten().collect();
+        [histories(&members), views(&members), size(&members)].into_iter().flatten().collect();
     let behind = nodes.iter().filter(|one| !is_member(one)).filter_map(|one| position(one));
-    let behind: Vec<Position> = behind.chain(circumstances.stopped.iter().cloned()).collect();
+    let behind: Vec<Position> = behind.chain(stopped.iter().cloned()).collect();
     found.extend(behind.iter().filter_map(|stopped| too_far(stopped, &members)));
     found
 }
@@ -80,18 +70,6 @@ fn size(members: &[&Snapshot]) -> Option<Finding> {
     (one_history && counted > 0.0 && counted < members.len() as f64).then(|| {
         together("status-too-small", members, "wsrep_cluster_size").text("size", counted).text("nodes", members.len())
     })
-}
-
-/// All nodes receive each pause; the one that sent them could not keep up.
-fn slow(members: &[&Snapshot]) -> Option<Finding> {
-    let name = "wsrep_flow_control_sent";
-    let sent = |one: &&Snapshot| one.number(name).unwrap_or(0.0);
-    let total: f64 = members.iter().map(sent).sum();
-    let paused = members.iter().filter_map(|one| one.number("wsrep_flow_control_paused")).fold(0.0, f64::max);
-    let slowest = members.iter().max_by(|left, right| sent(left).total_cmp(&sent(right)))?;
-    let names = [name, "wsrep_flow_control_paused", "wsrep_local_recv_queue", "wsrep_local_recv_queue_avg"];
-    (members.len() > 1 && paused >= super::node::PAUSED && sent(slowest) > total / 2.0)
-        .then(|| proven("status-slow-node", slowest, &names).text("share", percent(paused)))
 }
 
 /// IST begins right after the joiner's last write-set; a donor that has dropped that one can only copy everything.

@@ -1,53 +1,38 @@
 //! Status snapshots: what `SHOW GLOBAL STATUS` and `SHOW VARIABLES` of each node say, judged without a log.
 //!
-//! Flow control, growing queues and refused write-sets print no line in any log; these counters are all there is.
+//! Here it is asked who is a member of what; why commits wait, in [`crate::engine::stall`].
 
 pub mod change;
 pub mod cluster;
 pub mod names;
 pub mod node;
+pub mod owners;
 
 use std::collections::BTreeMap;
 
 use super::Finding;
 use crate::node::status::Snapshot;
-pub use cluster::{Circumstances, Position};
+pub use cluster::Position;
 
 /// The format of an input that is a status snapshot.
 pub const STATUS: &str = "status snapshot";
 
-/// All findings of all snapshots. Of several ones of a node the last is judged, and the change since the first.
-pub fn findings(all: &[Snapshot], circumstances: &Circumstances) -> Vec<Finding> {
+/// The findings of the last snapshot of each node; `stopped` are nodes that have none.
+pub fn findings(all: &[Snapshot], stopped: &[Position]) -> Vec<Finding> {
     let mut of_nodes: BTreeMap<&str, Vec<&Snapshot>> = BTreeMap::new();
     for snapshot in all {
         of_nodes.entry(&snapshot.node).or_default().push(snapshot);
     }
-    let mut found = Vec::new();
+    let (mut found, mut last) = (Vec::new(), Vec::new());
     for snapshots in of_nodes.values() {
-        let [first, .., last] = snapshots.as_slice() else { continue };
-        found.extend(change::findings(first, last, circumstances.interval));
+        let status = change::looks(snapshots).1;
+        let settings = snapshots.iter().copied().rfind(|one| one.has_settings());
+        let off = settings.filter(|one| one.is_on("wsrep_on") == Some(false));
+        found.extend(off.or(status).into_iter().flat_map(node::findings));
+        last.extend(status);
     }
-    let last: Vec<&Snapshot> = of_nodes.values().filter_map(|all| all.last().copied()).collect();
-    let told = |practice: &str, node: &str| found.iter().any(|one| one.practice == practice && one.node == node);
-    // What changed lately says more than the sum since the start.
-    let single: Vec<Finding> =
-        last.iter().flat_map(|one| node::findings(one)).filter(|one| !told(one.practice, &one.node)).collect();
-    found.extend(single);
-    let together = cluster::findings(&last, circumstances);
-    fold(&mut found, &together);
-    found.extend(together);
+    found.extend(cluster::findings(&last, stopped));
     found
-}
-
-/// The slow node is the cause of all pauses, and its queue is how it shows.
-fn fold(found: &mut Vec<Finding>, together: &[Finding]) {
-    let Some(slow) = together.iter().find(|one| one.practice == "status-slow-node") else { return };
-    let follows = |one: &Finding| match one.practice {
-        "status-flow-control" => true,
-        "status-receive-queue" | "status-queue-grows" => one.node == slow.node,
-        _ => false,
-    };
-    found.retain(|one| !follows(one));
 }
 
 /// Bytes that the whole cluster replicates per second, as its busiest witness counts them: between two snapshots of a

@@ -22,7 +22,7 @@ pub fn name(snapshots: &mut [Snapshot], given: Option<&str>, stem: &str, known: 
         let name = snapshot
             .text("wsrep_node_name")
             .or(if many { None } else { given })
-            .or_else(|| known.iter().find(|one| is_of(one, snapshot)).map(|one| one.name.as_str()))
+            .or_else(|| told_name(snapshot, known))
             .or(from_input)
             .unwrap_or(stem);
         snapshot.node = name.to_owned();
@@ -36,11 +36,16 @@ fn own_key(snapshot: &Snapshot) -> Option<String> {
 }
 
 /// `wsrep_incoming_addresses` lists the members in the order of `wsrep_local_index`.
-fn own_address(snapshot: &Snapshot) -> Option<String> {
+pub fn own_address(snapshot: &Snapshot) -> Option<String> {
     let index = snapshot.seqno("wsrep_local_index")?;
     let all = snapshot.text("wsrep_incoming_addresses")?;
     let address = all.split(',').nth(usize::try_from(index).ok()?)?.trim();
-    (!address.is_empty() && address != "AUTO" && address != "unspecified").then(|| address.to_owned())
+    snapshot.members().find(|member| *member == address).map(str::to_owned)
+}
+
+/// The name of the known node whose snapshot it is.
+pub fn told_name<'a>(snapshot: &Snapshot, known: &'a [Known]) -> Option<&'a str> {
+    known.iter().find(|one| is_of(one, snapshot)).map(|one| one.name.as_str())
 }
 
 fn is_of(known: &Known, snapshot: &Snapshot) -> bool {

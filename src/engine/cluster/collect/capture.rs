@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::engine::cluster::log::Log;
 use crate::engine::scan::expression::Reader;
-use crate::engine::scan::line::MATCHED_BYTES;
+use crate::engine::scan::line::Line;
 use crate::rules::pattern::read_at_once;
 use crate::rules::table::{Matcher, Signal, Subject, Table};
 
@@ -22,13 +22,13 @@ pub fn finish(table: &Table, mut all: Vec<&mut Log>) {
         let mut readers = BTreeMap::new();
         for log in logs {
             let Some(bursts) = all[log].bursts.get_mut(&subject) else { continue };
-            Arc::make_mut(bursts).finish(|signal, text| {
-                let reader =
-                    readers.entry(signal).or_insert_with(|| match &table.signals.get(signal as usize)?.matcher {
-                        Matcher::Regex(regex) => Reader::new(&regex.source),
-                        Matcher::Text => None,
-                    });
-                reader.as_ref().map(|reader| reader.read(text)).unwrap_or_default()
+            Arc::make_mut(bursts).finish(|index, text| {
+                let Some(signal) = table.signals.get(index as usize) else { return Vec::new() };
+                let reader = readers.entry(index).or_insert_with(|| match &signal.matcher {
+                    Matcher::Regex(regex) => Reader::new(&regex.source),
+                    Matcher::Text => None,
+                });
+                with_reason(reader.as_ref().map(|reader| reader.read(text)).unwrap_or_default(), signal, text)
             });
         }
     }
@@ -42,15 +42,24 @@ pub fn tells(signal: &Signal, text: &[u8]) -> bool {
     }
 }
 
-/// What the signal's expression reads out of a line.
-pub fn captures_of(signal: &Signal, line: &[u8]) -> Vec<(String, String)> {
-    match &signal.matcher {
-        Matcher::Regex(regex) => captures(regex.get(), line),
-        Matcher::Text => Vec::new(),
-    }
+/// Is there anything that the signal reads out of a line?
+pub fn has_captures(signal: &Signal) -> bool {
+    signal.errno.is_some()
+        || matches!(&signal.matcher, Matcher::Regex(regex) if regex.source.contains("(?<") || regex.source.contains("(?P<"))
 }
 
-/// The same for an expression.
-pub fn captures(regex: Option<&regex::bytes::Regex>, text: &[u8]) -> Vec<(String, String)> {
-    read_at_once(regex, &text[..text.len().min(MATCHED_BYTES)])
+/// What the signal reads out of a line.
+pub fn captures_of(signal: &Signal, line: &[u8]) -> Vec<(String, String)> {
+    let groups = match &signal.matcher {
+        Matcher::Regex(regex) => read_at_once(regex.get(), Line::new(line).matched()),
+        Matcher::Text => Vec::new(),
+    };
+    with_reason(groups, signal, line)
+}
+
+/// Adds the English words for the errno that the signal asks for.
+fn with_reason(mut groups: Vec<(String, String)>, signal: &Signal, line: &[u8]) -> Vec<(String, String)> {
+    let errno = signal.errno.as_ref().and_then(|symbols| Line::new(line).errno_among(symbols));
+    groups.extend(errno.map(|errno| ("reason".to_owned(), errno.text().to_owned())));
+    groups
 }

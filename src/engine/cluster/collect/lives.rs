@@ -3,10 +3,11 @@
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::process::{Process, Quote, Spot};
 use crate::log::parse::event::Event;
-use crate::log::parse::head::{Producer, parse_head};
+use crate::log::parse::head::{Level, Producer, parse_head};
 use crate::log::parse::server;
 use crate::log::parse::stamp::Stamp;
 use crate::log::parse::vocabulary::Ending;
+use crate::log::transport::InnerLine;
 
 /// Lines at ERROR kept per log: the latest ones.
 const MOST_ERRORS: usize = 200;
@@ -26,6 +27,12 @@ pub fn end_at_start(log: &mut Log, start: Spot, last_sign: Option<Stamp>, is_nex
         };
         if last.ending == Ending::Killed {
             last.ended = last.ended.or(Some(Spot { time: last_sign, ..start }));
+        }
+        if last.ending == Ending::Killed {
+            // A server may print warnings just before its start line.
+            last.last_warning.take_if(|said| said.spot.time >= start.time);
+        } else {
+            (last.last_warning, last.last_other) = (None, None);
         }
         last.ending
     });
@@ -61,10 +68,35 @@ pub fn hear_first_word(log: &mut Log, text: &[u8]) {
     let Some(process) = log.processes.last_mut().filter(|last| last.start_seen && last.spoke.is_none()) else {
         return;
     };
-    let around = |producer| matches!(producer, Producer::Host | Producer::Entrypoint | Producer::Safe);
     let mut heads = text.split(|byte| *byte == b'\n').filter_map(parse_head);
-    let first = heads.find(|head| !around(head.producer)).filter(|head| server::start(head.message).is_none());
+    let first = heads.find(|head| !is_around(head.producer)).filter(|head| server::start(head.message).is_none());
     process.spoke = first.and_then(|head| head.stamp.or(process.started?.time));
+}
+
+/// Notes the last line that the server at hand has in `text`, which ends above the line number `below`.
+pub fn hear_last_word(log: &mut Log, file: usize, text: &[u8], inner: &[InnerLine], below: u64) {
+    /// Lines of scripts and of the host between two servers.
+    const BETWEEN: usize = 200;
+    let Some(process) = log.processes.last_mut().filter(|last| last.runs()) else { return };
+    let lines = text.strip_suffix(b"\n").unwrap_or(text).rsplit(|byte| *byte == b'\n');
+    let mut warning = None;
+    for (back, line) in lines.take(BETWEEN).enumerate() {
+        let head = parse_head(line).filter(|head| head.thread.is_some() && !is_around(head.producer));
+        let Some((time, level)) = head.and_then(|head| head.stamp.zip(head.level)) else { continue };
+        let number = inner.iter().nth_back(back).map_or(below.saturating_sub(back as u64 + 1), |one| one.raw_line);
+        let quote = || Box::new(Quote::new(Spot { file, line: number, time: Some(time) }, line.trim_ascii_end()));
+        if level != Level::Warning {
+            (process.last_other, process.last_warning) = (Some(quote()), None);
+            break;
+        }
+        warning.get_or_insert_with(quote);
+    }
+    process.last_warning = warning.or(process.last_warning.take());
+}
+
+/// Who speaks around a server.
+fn is_around(producer: Producer) -> bool {
+    matches!(producer, Producer::Host | Producer::Entrypoint | Producer::Safe)
 }
 
 /// Keeps a line at ERROR, for the log and for its process.

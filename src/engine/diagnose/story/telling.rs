@@ -7,6 +7,7 @@ use crate::engine::cluster::log::Log;
 use crate::engine::cluster::process::{Quote, Spot};
 use crate::engine::cluster::track::Tracked;
 use crate::engine::cluster::whose::NamesById;
+use crate::log::block::cited;
 use crate::log::parse::event::{Event, ViewMember};
 
 /// A text of a log, fit to be shown.
@@ -23,7 +24,7 @@ pub fn node_name(log: &Log) -> String {
 pub fn place(log: &Log, spot: Spot) -> LogPosition {
     LogPosition {
         input: log.files.get(spot.file).map_or_else(String::new, |file| clean(&file.path)),
-        line: spot.line,
+        line: cited(spot.line),
         time: spot.time.map(Moment::from),
         at: log.moment(spot.time).map(Moment::from),
     }

@@ -13,8 +13,8 @@ use crate::document::story::{Confirmation, Failure, Transfer, TransferStep};
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::track::Tracked;
 use crate::log::parse::event::{Event, Gtid};
-use crate::log::parse::vocabulary::{ScriptStep, SstMethod, TransferKind, TransferOutcome, TransferRole};
-use crate::log::parse::wsrep::code_behind;
+use crate::log::parse::exit::{self, code_behind};
+use crate::log::parse::vocabulary::{Program, ScriptStep, SstMethod, TransferKind, TransferOutcome, TransferRole};
 
 /// Transfers told: the latest ones.
 const MOST_TRANSFERS: usize = 300;
@@ -344,24 +344,8 @@ impl<'a> Facts<'a> {
     }
 }
 
-/// What the scripts of MariaDB mean by their exit codes (`scripts/wsrep_sst_*.sh`), and what the server makes of the
-/// codes of the shell (`sql/wsrep_utils.cc`).
 fn meaning(code: i32) -> &'static str {
-    match code {
-        1 => "it failed, and did not say how",
-        2 => "a program or file that it needs is missing",
-        3 => "it was interrupted, or its server ended",
-        4 => "it was killed",
-        13 => "a program that it needs may not be run",
-        16 => "the port or lock that it needs is in use",
-        22 => "an option, its settings or its certificates are wrong",
-        32 => "sending or receiving the data broke off; this is not an error of a pipe",
-        42 => "the received data could not be used, or the port is in use",
-        93 => "the encryption that it was told to use is not supported",
-        114 => "another transfer already runs on that node",
-        255 => "the program that moves the data failed",
-        _ => "see the lines of WSREP_SST before it",
-    }
+    exit::meaning(Program::Script, code).map_or("see the lines of WSREP_SST before it", |one| one.text)
 }
 
 const NO_HISTORY: &str = "00000000-0000-0000-0000-000000000000";

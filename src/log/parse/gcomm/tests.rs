@@ -109,7 +109,7 @@ fn relay_with_and_without_peers() {
 
 #[test]
 fn a_failed_connection_in_three_generations() {
-    let reason = |reason: &str| Some(Event::ConnectFailed { reason: reason.into() });
+    let reason = |reason: &str| Some(Event::ConnectFailed { reason: reason.into(), errno: None });
     let expired = "certificate verify failed: certificate has expired";
     assert_eq!(connect_failed(format!("Failed to establish connection: {expired}").as_bytes()), reason(expired));
     assert_eq!(connect_failed(b"Handshake failed: tlsv1 alert decrypt error"), reason("tlsv1 alert decrypt error"));

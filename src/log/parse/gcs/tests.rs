@@ -183,6 +183,7 @@ fn votes() {
     assert_eq!(
         vote(line.as_bytes()),
         Some(Event::Vote {
+            errno: None,
             index: 2,
             name: "node3".into(),
             gtid: at(23),
@@ -195,6 +196,7 @@ fn votes() {
     assert_eq!(
         vote(line.as_bytes()),
         Some(Event::Vote {
+            errno: None,
             index: 0,
             name: "node1".into(),
             gtid: at(23),

@@ -94,7 +94,8 @@ fn numbered(text: &str) -> impl Iterator<Item = &'static Entry> {
     };
     let packed = behind("error:", 16).or_else(|| behind("asio.ssl:", 10)).and_then(unpacked);
     let of_ssl = packed.or_else(|| behind("alert number ", 10)?.checked_add(FIRST_ALERT));
-    let numbers = [of_ssl.zip(Some(false)), behind("verify error:num=", 10).zip(Some(true))];
+    let at_depth = || behind("error ", 10).filter(|_| text.contains(" depth lookup"));
+    let numbers = [of_ssl.zip(Some(false)), behind("verify error:num=", 10).or_else(at_depth).zip(Some(true))];
     numbers.into_iter().flatten().filter_map(|(number, verdict)| {
         ENTRIES.iter().find(|one| one.number == Some(number) && (one.list == List::Verify) == verdict)
     })

@@ -117,7 +117,7 @@ fn scripts_of_each_generation() {
 
 fn failure(line: &str) -> Option<(SstMethod, TransferRole, Option<i32>, Option<CompactString>)> {
     match sst_script_failed(line.as_bytes())? {
-        Event::SstScriptFailed { method, role, code, error } => Some((method, role, code, error)),
+        Event::SstScriptFailed { method, role, code, error, .. } => Some((method, role, code, error)),
         _ => None,
     }
 }

@@ -35,8 +35,8 @@ pub fn lanes(document: &Document) -> Vec<Lane<'_>> {
     let mut all: Vec<(&str, Option<&NodeLife>)> =
         document.story.nodes.iter().map(|life| (life.node.as_str(), Some(life))).collect();
     let transfers = document.story.transfers.iter().flat_map(|one| [Some(&one.joiner), one.donor.as_ref()]);
-    let blamed = document.diagnoses.iter().filter(|one| one.node_known).map(|one| Some(&one.node));
-    let mut others: Vec<&str> = transfers.chain(blamed).flatten().map(String::as_str).collect();
+    let blamed = document.diagnoses.iter().filter(|one| one.node_known).flat_map(|one| one.nodes());
+    let mut others: Vec<&str> = transfers.flatten().map(String::as_str).chain(blamed).collect();
     others.sort_unstable();
     others.dedup();
     others.retain(|name| !name.is_empty() && !all.iter().any(|(known, _)| known == name));

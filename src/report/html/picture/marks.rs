@@ -61,7 +61,7 @@ pub fn diagnoses<'a>(
 ) -> Vec<Group<&'a Diagnosis>> {
     let place = |one: &Diagnosis, at: i64| {
         let observers = || one.observed_by.iter().find_map(|name| lane_of(lanes, name, at));
-        lane_of(lanes, &one.node, at).or_else(observers).unwrap_or(0)
+        one.nodes().find_map(|node| lane_of(lanes, node, at)).or_else(observers).unwrap_or(0)
     };
     let all = document.diagnoses.iter().filter_map(|one| Some((first_seen(one, clocks)?, one)));
     let placed = all.filter(|(at, one)| place(one, *at) == lane).map(|(at, one)| (axis.x(at), one)).collect();

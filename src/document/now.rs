@@ -1,0 +1,207 @@
+//! Where each node stands when the logs end, and how that reads.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::moment::Moment;
+use super::story::Said;
+use crate::log::words::words;
+
+words! {
+    /// What a node does.
+    pub enum State {
+        /// Its process ended without a word.
+        Killed = "killed",
+        Crashed = "crashed",
+        /// The server ended itself after an error.
+        GaveUp = "gave-up",
+        /// It fell silent and its peers dropped it: dead, frozen or cut off.
+        Lost = "lost",
+        NoQuorum = "no-quorum",
+        /// It holds up the commits of the cluster.
+        Blocking = "blocking",
+        /// Its commits stand.
+        Stalled = "stalled",
+        /// Its commits wait for another node.
+        Waiting = "waiting",
+        /// It left the group; its process may still run.
+        Left = "left",
+        /// It runs without Galera.
+        Standalone = "standalone",
+        /// It starts, or waits for its data.
+        Joining = "joining",
+        Stopping = "stopping",
+        Unknown = "unknown",
+        Stopped = "stopped",
+        /// It gives its data to a joiner, or was desynced.
+        Donor = "donor",
+        /// It lives; no line tells more.
+        Running = "running",
+        Serving = "serving",
+    }
+}
+
+words! {
+    /// Who asked a server to stop.
+    pub enum Stopper {
+        /// SIGTERM, of which the server can't tell the sender.
+        Signal = "signal",
+        /// A user, by the statement SHUTDOWN.
+        Operator = "operator",
+        Systemd = "systemd",
+        /// A health check of the platform.
+        Probe = "probe",
+    }
+}
+
+words! {
+    /// What shows that a server lives, which its own log never can.
+    pub enum Life {
+        /// Its process runs on this machine.
+        Process = "process",
+        GrowingLog = "growing-log",
+        /// The log of another member would tell its loss, and does not.
+        Peer = "peer",
+        /// It answered with its status.
+        Status = "status",
+    }
+}
+
+/// The last proven state of one node.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct NodeNow {
+    pub node: String,
+    pub state: State,
+    /// As the log prints it; for `unknown`, when the log stops.
+    pub since: Option<Moment>,
+    /// The line that proves `state`, or `last_state`, with what it says in short.
+    pub proof: Option<Said>,
+    /// False where only the logs of others tell of it.
+    pub own_log: bool,
+    /// For `unknown`: what it did when it was last heard of.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_state: Option<State>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stopped_by: Option<Stopper>,
+    /// The account that asked for the stop.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub alive: Option<Life>,
+    /// The command that tells what the log does not: whether the server runs, or who stopped it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub run: String,
+}
+
+impl State {
+    /// It has the data of the cluster and is part of it.
+    pub fn serves(self) -> bool {
+        matches!(self, Self::Serving | Self::Donor | Self::Running)
+    }
+
+    /// It does not serve, and nobody wanted that.
+    pub fn is_broken(self) -> bool {
+        matches!(self, Self::Killed | Self::Crashed | Self::GaveUp | Self::Lost | Self::NoQuorum)
+    }
+
+    fn has_ended(self) -> bool {
+        matches!(self, Self::Killed | Self::Crashed | Self::GaveUp | Self::Lost | Self::Stopped)
+    }
+
+    /// What stands before "since", and what in brackets behind it.
+    fn words(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Killed => ("down", "killed"),
+            Self::Crashed => ("down", "crashed"),
+            Self::GaveUp => ("down", "gave up"),
+            Self::Lost => ("gone", "no answer to the peers"),
+            Self::NoQuorum => ("without quorum", ""),
+            Self::Blocking => ("holding up commits", ""),
+            Self::Waiting => ("only waiting", ""),
+            Self::Left => ("out of the cluster", ""),
+            Self::Standalone => ("running without Galera", ""),
+            Self::Stopped => ("stopped in order", ""),
+            Self::Donor => ("donor or desynced", ""),
+            other => (other.as_str(), ""),
+        }
+    }
+}
+
+impl NodeNow {
+    /// A node with a log of its own, in the state that this line proves.
+    pub fn new(node: String, state: State, proof: Option<Said>) -> Self {
+        let since = proof.as_ref().and_then(|line| line.place.time);
+        let (last_state, stopped_by, detail, alive, run) = Default::default();
+        Self { node, state, since, proof, own_log: true, last_state, stopped_by, detail, alive, run }
+    }
+
+    /// Its log ends without an end of the process, and nothing shows that it lives.
+    pub fn may_be_dead(&self) -> bool {
+        self.own_log && self.alive.is_none() && !self.state.has_ended()
+    }
+
+    /// Nothing about it stands against the word "healthy".
+    pub fn is_in_order(&self) -> bool {
+        let wanted = matches!(self.state, State::Stopped | State::Left | State::Standalone) && !self.may_be_dead();
+        !self.own_log || self.state.serves() || wanted
+    }
+
+    /// Takes in that the server lives: what its log said last still holds.
+    pub fn lives(&mut self, sign: Life) {
+        if self.state.has_ended() {
+            return;
+        }
+        self.alive = Some(sign);
+        if self.state == State::Unknown {
+            self.state = self.last_state.take().unwrap_or(State::Running);
+            self.since = self.proof.as_ref().and_then(|line| line.place.time);
+        }
+        self.run.clear();
+    }
+
+    /// `by systemd`, where it is known who stopped it.
+    pub fn stopper(&self) -> Option<String> {
+        let who = match self.stopped_by? {
+            Stopper::Signal => "a signal",
+            Stopper::Operator => self.detail.as_deref().unwrap_or("an operator"),
+            Stopper::Systemd => "systemd",
+            Stopper::Probe => "a failed probe",
+        };
+        Some(format!("by {who}"))
+    }
+
+    /// `down since 07:49:14 (gave up)`; the day is named where it is not that of `end`.
+    pub fn told(&self, end: Option<Moment>) -> String {
+        if !self.own_log && self.state == State::Unknown {
+            return self.told_briefly();
+        }
+        let word = if self.state == State::Stopped { "at" } else { "since" };
+        let time = self.since.map(|since| end.map_or_else(|| since.short(), |end| since.short_after(end)));
+        let since = time.map_or_else(String::new, |time| format!(" {word} {time}"));
+        format!("{}{since}{}", self.state.words().0, bracketed(&self.remark()))
+    }
+
+    /// The same without the time.
+    pub fn told_briefly(&self) -> String {
+        match self.state.words() {
+            _ if !self.own_log && self.state == State::Unknown => "unknown (no log)".to_owned(),
+            (state, how) => format!("{state}{}", bracketed(how)),
+        }
+    }
+
+    fn remark(&self) -> String {
+        match (self.stopper(), self.last_state, self.alive) {
+            (Some(by), ..) => by,
+            (_, Some(last), _) => format!("{} when the log stops", last.words().0),
+            (.., Some(Life::Process)) => "its process runs here".to_owned(),
+            (.., Some(Life::GrowingLog)) => "its log grows".to_owned(),
+            (.., Some(Life::Peer)) if self.state.serves() => "as far as the logs go".to_owned(),
+            _ if self.may_be_dead() && self.state != State::Unknown => "if still running".to_owned(),
+            _ => self.state.words().1.to_owned(),
+        }
+    }
+}
+
+fn bracketed(words: &str) -> String {
+    if words.is_empty() { String::new() } else { format!(" ({words})") }
+}

@@ -1,0 +1,52 @@
+//! The words of a line for which its rule took it.
+
+use crate::document::printable::printable;
+use crate::document::{Diagnosis, EvidenceRole};
+use crate::engine::cluster::burst::Hit;
+use crate::engine::scan::expression::Reader;
+use crate::rules::table::{Matcher, Signal, Table};
+
+/// Fields in which events quote why something failed.
+const REASONS: [&str; 3] = ["words", "reason", "error"];
+
+/// Each expression has to be compiled for it, and nobody reads the proof of later diagnoses.
+const MARKED: usize = 20;
+
+/// Of a line that was taken as an event; nothing where the whole message decides.
+pub fn of_event(hit: &Hit, text: &str) -> String {
+    let values = REASONS.iter().filter_map(|reason| hit.captures.iter().find(|(name, _)| name == reason));
+    values.map(|(_, value)| printable(value.as_bytes())).find(|value| text.contains(value)).unwrap_or_default()
+}
+
+/// Marks the decisive lines that a text or an expression of their rule has taken.
+pub fn mark(table: &Table, diagnoses: &mut [Diagnosis]) {
+    for diagnosis in diagnoses.iter_mut().take(MARKED) {
+        let subject = table.rules.iter().position(|one| one.rule.id == diagnosis.rule);
+        // The first match of a rule has the last word.
+        for signal in table.signals.iter().rev().filter(|signal| Some(signal.subject) == subject) {
+            let mut reader = None;
+            for line in diagnosis.evidence.iter_mut().filter(|line| line.role == EvidenceRole::Decisive) {
+                if let Some(words) = matched(signal, &mut reader, &line.text) {
+                    // The reason stands behind what has failed.
+                    let goes_on = signal.errno.is_some() || words.trim_end().ends_with(':');
+                    line.deciding = if goes_on { up_to(&line.text, &words, &line.deciding).to_owned() } else { words };
+                }
+            }
+        }
+    }
+}
+
+/// From these words to the end of the reason, or of the line where that is told in other words.
+fn up_to<'a>(text: &'a str, words: &str, reason: &str) -> &'a str {
+    let rest = &text[text.find(words).unwrap_or_default()..];
+    let end = rest.find(reason).filter(|_| !reason.is_empty()).map(|at| (at + reason.len()).max(words.len()));
+    end.and_then(|end| rest.get(..end)).unwrap_or(rest)
+}
+
+fn matched(signal: &Signal, reader: &mut Option<Option<Reader>>, text: &str) -> Option<String> {
+    const WHOLE: &str = "deciding_words";
+    let literal = signal.literals.iter().find(|literal| text.contains(*literal))?;
+    let Matcher::Regex(regex) = &signal.matcher else { return Some(literal.clone()) };
+    let reader = reader.get_or_insert_with(|| Reader::new(&format!("(?<{WHOLE}>{})", regex.source))).as_ref()?;
+    reader.read(text.as_bytes()).into_iter().find(|(name, _)| name == WHOLE).map(|(_, words)| words)
+}

@@ -1,0 +1,123 @@
+//! What one value of an export can be: lines of a server, a time, a text in quotes, pairs of names and values.
+
+use std::borrow::Cow;
+use std::fmt;
+
+use chrono::NaiveDateTime;
+use serde::de::{Deserialize, Deserializer, Visitor};
+
+use crate::log::parse::head::parse_head;
+use crate::log::parse::stamp::{self, Stamp};
+use crate::log::transport::envelope::Envelope;
+use crate::log::transport::servers::{is_of_server, is_server};
+use crate::log::transport::{container, syslog};
+
+/// An entry of many lines may begin within a record.
+const FIRST_LINES: usize = 40;
+
+/// Whether it holds lines of a server.
+pub(super) fn holds_head(value: &[u8]) -> bool {
+    value.split(|byte| *byte == b'\n').take(FIRST_LINES).any(is_of_server)
+}
+
+/// Whether it can be the name of a column.
+pub(super) fn is_title(value: &[u8]) -> bool {
+    value.len() < 100
+        && value.trim_ascii().first().is_none_or(|first| first.is_ascii_alphabetic() || b"_@#".contains(first))
+}
+
+/// A line that an agent took from syslog or from a container engine as it stood.
+pub(super) fn unwrapped(value: &[u8]) -> Option<Envelope<'_>> {
+    container::cri(value).or_else(|| container::prefixed(value)).or_else(|| {
+        let (_, mut envelope) = syslog::open(value, syslog::LEAP_YEAR)?;
+        envelope.text = syslog::unescaped(envelope.text);
+        if !envelope.program.as_deref().is_some_and(is_server) && parse_head(&envelope.text).is_none() {
+            envelope.text = Cow::Owned(envelope.with_program().into_owned());
+        }
+        Some(envelope)
+    })
+}
+
+/// A time as programs write it, or as web consoles do in English.
+pub(super) fn time(value: &[u8]) -> Option<Stamp> {
+    const CONSOLES: [&str; 2] = ["%b %d, %Y @ %H:%M:%S%.f", "%m/%d/%Y, %I:%M:%S%.f %p"];
+    if let Ok((rest, stamp)) = stamp::iso(value) {
+        return (rest.len() <= " +0000 UTC".len()).then_some(stamp);
+    }
+    since_1970(value).or_else(|| {
+        let text = std::str::from_utf8(value).ok()?;
+        CONSOLES.iter().find_map(|form| NaiveDateTime::parse_from_str(text, form).ok()).map(Stamp::local)
+    })
+}
+
+/// Seconds have ten digits from 2001 to 2286; what follows them is a fraction, with a point or without.
+fn since_1970(value: &[u8]) -> Option<Stamp> {
+    let (seconds, rest) = value.split_at_checked(10)?;
+    let fraction = rest.strip_prefix(b".").or((rest.len() % 3 == 0).then_some(rest))?;
+    let scale = 10_i64.pow(9_u32.checked_sub(u32::try_from(fraction.len()).ok()?)?);
+    let digit = |sum: i64, byte: &u8| byte.is_ascii_digit().then(|| sum * 10 + i64::from(byte - b'0'));
+    let number = |digits: &[u8]| digits.iter().try_fold(0, digit);
+    Stamp::from_unix(number(seconds)?, u32::try_from(number(fraction)? * scale).ok()?)
+}
+
+/// The string of JSON at the beginning, which need not be UTF-8, and its raw length.
+#[inline]
+pub(super) fn string(input: &[u8]) -> serde_json::Result<(Cow<'_, [u8]>, usize)> {
+    // Most have no escape.
+    let inner = input.get(1..).unwrap_or_default();
+    match memchr::memchr2(b'"', b'\\', inner) {
+        Some(end) if inner[end] == b'"' => Ok((Cow::Borrowed(&inner[..end]), end + 2)),
+        _ => escaped_string(input),
+    }
+}
+
+fn escaped_string(input: &[u8]) -> serde_json::Result<(Cow<'_, [u8]>, usize)> {
+    let mut reader = serde_json::Deserializer::from_slice(input);
+    let Text(text) = Text::deserialize(&mut reader)?;
+    Ok((text, reader.into_iter::<Text<'_>>().byte_offset()))
+}
+
+/// `host=db1 msg="a b"`, also with commas between them.
+pub(super) fn pairs(mut rest: &[u8]) -> impl Iterator<Item = (&[u8], Cow<'_, [u8]>)> {
+    let is_gap = |byte: &u8| matches!(byte, b' ' | b',');
+    std::iter::from_fn(move || {
+        rest = &rest[rest.iter().position(|byte| !is_gap(byte))?..];
+        let (name, after) = rest.split_at(rest.iter().position(|byte| *byte == b'=' || is_gap(byte))?);
+        let after = after.strip_prefix(b"=")?;
+        let (value, length) = if after.starts_with(b"\"") {
+            string(after).ok()?
+        } else {
+            let word = after.split(|byte| *byte == b' ').next()?;
+            (Cow::Borrowed(word.strip_suffix(b",").unwrap_or(word)), word.len())
+        };
+        rest = &after[length..];
+        Some((name, value))
+    })
+}
+
+struct Text<'a>(Cow<'a, [u8]>);
+
+impl<'a> Deserialize<'a> for Text<'a> {
+    #[inline]
+    fn deserialize<D: Deserializer<'a>>(from: D) -> Result<Self, D::Error> {
+        from.deserialize_bytes(TextVisitor)
+    }
+}
+
+struct TextVisitor;
+
+impl<'a> Visitor<'a> for TextVisitor {
+    type Value = Text<'a>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a string")
+    }
+
+    fn visit_borrowed_bytes<E>(self, bytes: &'a [u8]) -> Result<Text<'a>, E> {
+        Ok(Text(Cow::Borrowed(bytes)))
+    }
+
+    fn visit_bytes<E>(self, bytes: &[u8]) -> Result<Text<'a>, E> {
+        Ok(Text(Cow::Owned(bytes.to_vec())))
+    }
+}

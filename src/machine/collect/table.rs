@@ -1,0 +1,64 @@
+//! What is asked of each node beside the server's own files: one row for each command. `docs/sources.md` lists them.
+
+/// How the output of a command is kept.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kept {
+    /// As a file of its own.
+    Journal,
+    /// Under a heading, with whatever it could tell; a machine need not have it.
+    Figures,
+    /// An answer of the server.
+    Status,
+    /// The same some seconds later, of a server that has answered: only the growth of its counters tells of now.
+    LaterStatus,
+}
+
+/// One command.
+pub(super) struct Asked {
+    /// The file in the node's folder.
+    pub(super) into: &'static str,
+    pub(super) kept: Kept,
+    /// Its words as a shell would part them, with `{since}` in seconds, `{datadir}` and `{cgroup}`.
+    pub(super) command: &'static str,
+}
+
+const fn row(into: &'static str, kept: Kept, command: &'static str) -> Asked {
+    Asked { into, kept, command }
+}
+
+/// The file with the server's answers.
+pub(super) const STATUS: &str = "status-1.txt";
+
+/// In this order. The server comes last: it may hang, and it writes a refused login into its log. Of a container only
+/// the figures are asked, since it has no journal and its server wants a password.
+pub(super) const ASKED: [Asked; 16] = [
+    row(
+        "journal.log",
+        Kept::Journal,
+        "journalctl --no-pager -o short-iso --since=@{since} -u 'maria*' -u 'mysql*' -u 'garb*'",
+    ),
+    row("kernel.log", Kept::Journal, "journalctl --no-pager -o short-iso --since=@{since} _TRANSPORT=kernel"),
+    row("versions.txt", Kept::Figures, "mariadbd --version"),
+    row("versions.txt", Kept::Figures, "mariadb-backup --version"),
+    row("versions.txt", Kept::Figures, "grep -h -e ^PRETTY_NAME -e ^[0-9] /etc/os-release /proc/sys/kernel/osrelease"),
+    row("clock.txt", Kept::Figures, "date +%Y-%m-%dT%H:%M:%S%z"),
+    row("clock.txt", Kept::Figures, "timedatectl show"),
+    row("disk.txt", Kept::Figures, "df -P -k {datadir} /tmp"),
+    row("disk.txt", Kept::Figures, "df -P -i {datadir} /tmp"),
+    row("host.txt", Kept::Figures, "head -n 60 /proc/loadavg /proc/meminfo /proc/diskstats"),
+    row("host.txt", Kept::Figures, "head /proc/pressure/cpu /proc/pressure/io /proc/pressure/memory"),
+    row(
+        "host.txt",
+        Kept::Figures,
+        "head {cgroup}/cpu.pressure {cgroup}/io.pressure {cgroup}/memory.pressure {cgroup}/cpu.stat {cgroup}/memory.events",
+    ),
+    row("host.txt", Kept::Figures, "ss -tin state established '( sport = :4567 or dport = :4567 )'"),
+    row(
+        STATUS,
+        Kept::Status,
+        "mariadb -B -e \"SHOW GLOBAL VARIABLES WHERE Variable_name LIKE 'wsrep%' \
+         OR Variable_name IN ('version', 'datadir', 'max_connections')\"",
+    ),
+    row(STATUS, Kept::Status, "mariadb -B -e 'SHOW GLOBAL STATUS'"),
+    row("status-2.txt", Kept::LaterStatus, "mariadb -B -e 'SHOW GLOBAL STATUS'"),
+];

@@ -1,0 +1,66 @@
+//! Signs on this machine that the server of a log lives.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::slice::from_ref;
+use std::time::{Duration, SystemTime};
+
+use super::process::{self, Process};
+use super::site::{Said, sites};
+use crate::document::Document;
+use crate::document::now::Life;
+use crate::engine::cluster::log::Log;
+use crate::engine::diagnose::now::server_logs;
+use crate::engine::diagnose::story::node_name;
+
+/// A file whose last line is of this very moment is watched for so long, in so many steps.
+const WATCH: Duration = Duration::from_millis(500);
+const STEPS: u32 = 10;
+
+/// Tells the document which of its servers live; reading the logs `began` then.
+pub fn look(document: &mut Document, logs: &[Log], began: SystemTime) {
+    let mut servers = None;
+    let mut steps = STEPS;
+    for log in server_logs(logs).into_values() {
+        let name = node_name(log);
+        let Some(node) = document.now.iter_mut().find(|one| one.node == name && one.may_be_dead()) else { continue };
+        if servers.get_or_insert_with(process::servers).iter().any(|server| writes(server, log)) {
+            node.lives(Life::Process);
+        } else if grows(log, began, &mut steps) {
+            node.lives(Life::GrowingLog);
+        }
+    }
+    document.settle();
+}
+
+/// The log is the server's standard error, or names its process. That number alone proves nothing: in containers it is 1.
+fn writes(server: &Process, log: &Log) -> bool {
+    let id = |path: &str| fs::metadata(path).ok().filter(fs::Metadata::is_file).map(|file| (file.dev(), file.ino()));
+    let output = id(&format!("/proc/{}/fd/2", server.id));
+    let is_named = log.processes.last().and_then(|last| last.pid) == Some(server.id.into());
+    (output.is_some() && log.files.iter().any(|file| id(&file.path) == output))
+        || (is_named && !sites(from_ref(log), &Said::default()).is_empty())
+}
+
+/// Was it written to since? A young file may be a fresh copy, and one with a transport has other writers, too.
+fn grows(log: &Log, began: SystemTime, steps: &mut u32) -> bool {
+    let Some(file) = log.files.last().filter(|file| file.format == "plain") else { return false };
+    let changed = || fs::metadata(&file.path).ok().filter(fs::Metadata::is_file)?.modified().ok();
+    let has_grown = || changed().is_some_and(|at| at > began && at <= SystemTime::now());
+    while *steps > 0 && changed().is_some() && !has_grown() && is_fresh(log) {
+        *steps -= 1;
+        std::thread::sleep(WATCH / STEPS);
+    }
+    has_grown()
+}
+
+fn is_fresh(log: &Log) -> bool {
+    const SECONDS: i64 = 2;
+    let now = chrono::Local::now();
+    let is_now = |at| {
+        [now.naive_local(), now.naive_utc()]
+            .iter()
+            .any(|now| now.signed_duration_since(at).num_seconds().abs() <= SECONDS)
+    };
+    log.last_time.is_some_and(|last| is_now(last.instant()))
+}

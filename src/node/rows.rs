@@ -1,0 +1,181 @@
+//! The rows of results as clients print them: in boxes, with tabs, by `\G`, as XML or JSON.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+/// Those of `SHOW PROCESSLIST`, which is known without its head, too.
+const PROCESS_COLUMNS: [&str; 9] = ["id", "user", "host", "db", "command", "time", "state", "info", "progress"];
+
+/// No table of a server has more; each row keeps the names of its own.
+const MOST_COLUMNS: usize = 64;
+
+/// One row.
+#[derive(Clone, Debug, Default)]
+pub struct Row {
+    /// Where it begins, counted from 1.
+    pub line: u64,
+    /// It begins a result.
+    pub is_first: bool,
+    cells: BTreeMap<String, String>,
+}
+
+impl Row {
+    /// Are all these columns there? Their names are in lower case.
+    pub fn has(&self, columns: &[&str]) -> bool {
+        columns.iter().all(|column| self.cells.contains_key(*column))
+    }
+
+    /// Empty for NULL, and for a column that is not there.
+    pub fn text(&self, column: &str) -> &str {
+        self.cells.get(column).map(|cell| cell.trim()).filter(|cell| *cell != "NULL").unwrap_or_default()
+    }
+
+    /// A count or a time, which is never negative.
+    pub fn number(&self, column: &str) -> Option<f64> {
+        self.text(column).parse().ok().filter(|number| (0.0..1e19).contains(number))
+    }
+
+    /// The number of a connection.
+    pub fn id(&self, column: &str) -> Option<u64> {
+        self.text(column).parse().ok()
+    }
+
+    fn set(&mut self, column: &str, value: &str) {
+        self.cells.entry(column.to_ascii_lowercase()).or_insert_with(|| value.to_owned());
+    }
+}
+
+/// Gives all rows of the results that have one of the `known` columns; of some forms those of other results, too.
+pub fn rows(text: &str, known: &[&str], take: &mut dyn FnMut(Row)) {
+    if let Ok(value) = serde_json::from_str(text) {
+        return json(&value, true, take);
+    }
+    let mut lines = (1..).zip(text.lines()).peekable();
+    let mut head = Head::default();
+    while let Some((number, line)) = lines.next() {
+        if let Some(count) = row_number(line) {
+            let more = std::iter::from_fn(|| lines.next_if(|(_, line)| !ends_row(line)).map(|(_, line)| line));
+            take(vertical(Row { line: number + 1, is_first: count == 1, ..Row::default() }, more));
+        } else if line.trim() == "<row>" {
+            let inside: Vec<_> =
+                lines.by_ref().map(|(_, line)| line).take_while(|line| line.trim() != "</row>").collect();
+            take(xml(head.begin(number), &inside.join(" ")));
+        } else if line.starts_with("<resultset") {
+            head = Head::default();
+        } else if let Some(start) = line.trim_start().strip_prefix("| ") {
+            let (mut whole, mut bars) = (start.to_owned(), start.matches('|').count());
+            // A statement keeps its line breaks.
+            while (bars < head.columns.len() || !whole.trim_end().ends_with('|'))
+                && let Some((_, more)) = lines.next_if(|(_, line)| !line.starts_with("+-") && !line.starts_with("| "))
+            {
+                bars += more.matches('|').count();
+                whole.extend([" ", more]);
+            }
+            let cells = whole.trim_end().strip_suffix('|').unwrap_or(&whole).split('|').map(str::to_owned).collect();
+            head.row(number, head.joined(cells), known).into_iter().for_each(&mut *take);
+        } else if line.contains('\t') {
+            let cells = line.split('\t').map(|cell| cell.replace("\\n", " ").replace("\\t", " ")).collect();
+            head.row(number, cells, known).into_iter().for_each(&mut *take);
+        }
+    }
+}
+
+/// The result that is being read.
+#[derive(Default)]
+struct Head {
+    columns: Vec<String>,
+    has_rows: bool,
+}
+
+impl Head {
+    fn begin(&mut self, line: u64) -> Row {
+        Row { line, is_first: !std::mem::replace(&mut self.has_rows, true), ..Row::default() }
+    }
+
+    /// None for the head itself, and for what does not fit under it.
+    fn row(&mut self, line: u64, cells: Vec<String>, known: &[&str]) -> Option<Row> {
+        let is_known = |cell: &String| known.iter().any(|name| cell.trim().eq_ignore_ascii_case(name));
+        let is_number = |cell: &String| cell.trim().parse::<f64>().is_ok();
+        if cells.len() <= MOST_COLUMNS && cells.iter().any(is_known) && !cells.iter().any(is_number) {
+            let name = |cell: &String| cell.trim().chars().take(MOST_COLUMNS).collect::<String>().to_ascii_lowercase();
+            *self = Self { columns: cells.iter().map(name).collect(), has_rows: false };
+            return None;
+        }
+        if cells.len() != self.columns.len() {
+            let is_process = matches!(&cells[..], [id, _, _, _, command, time, _, _, ..]
+                if is_number(id) && is_number(time) && ["Sleep", "Query", "Daemon"].contains(&command.trim()));
+            let columns = PROCESS_COLUMNS.get(..cells.len()).filter(|_| is_process)?;
+            *self = Self { columns: columns.iter().map(|name| (*name).to_owned()).collect(), has_rows: false };
+        }
+        let mut row = self.begin(line);
+        self.columns.iter().zip(&cells).for_each(|(column, cell)| row.set(column, cell));
+        Some(row)
+    }
+
+    /// Bars that are too many stand in the statement, which some tables have twice.
+    fn joined(&self, mut cells: Vec<String>) -> Vec<String> {
+        let is_statement = |at: &usize| ["info", "info_binary", "trx_query"].contains(&&*self.columns[*at]);
+        let places: Vec<usize> = (0..self.columns.len()).filter(is_statement).collect();
+        let more = cells.len().saturating_sub(self.columns.len()) / places.len().max(1);
+        if more > 0 && cells[0].trim().parse::<u64>().is_ok() {
+            for at in places {
+                let statement = cells[at..=at + more].join("|");
+                cells.splice(at..=at + more, [statement]);
+            }
+        }
+        cells
+    }
+}
+
+/// `*** 2. row ***`
+fn row_number(line: &str) -> Option<u64> {
+    line.trim_start().strip_prefix("***")?.trim_matches(['*', ' ']).strip_suffix(". row")?.parse().ok()
+}
+
+fn ends_row(line: &str) -> bool {
+    let is_head = line.split_once('\t').is_some_and(|(first, _)| is_name(first));
+    let is_other = ["+-", "TS ", "-----", "MariaDB [", "mysql>"].iter().any(|start| line.starts_with(start));
+    row_number(line).is_some() || is_head || is_other || line.contains(" in set (")
+}
+
+fn is_name(word: &str) -> bool {
+    !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+}
+
+fn vertical<'a>(mut row: Row, lines: impl Iterator<Item = &'a str>) -> Row {
+    let mut last = String::new();
+    for line in lines {
+        if let Some((name, value)) = line.trim_start().split_once(':').filter(|(name, _)| is_name(name)) {
+            row.set(name, value);
+            last = name.to_ascii_lowercase();
+        } else if let Some(cell) = row.cells.get_mut(&last).filter(|_| last == "info" || last.ends_with("query")) {
+            cell.extend([" ", line]);
+        }
+    }
+    row
+}
+
+fn xml(mut row: Row, fields: &str) -> Row {
+    const ESCAPES: [(&str, &str); 4] = [("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&amp;", "&")];
+    for (name, rest) in fields.split("<field name=\"").filter_map(|field| field.split_once('"')) {
+        let value = rest.strip_prefix('>').and_then(|rest| rest.split('<').next()).unwrap_or_default();
+        row.set(name, &ESCAPES.iter().fold(value.to_owned(), |value, (escape, sign)| value.replace(escape, sign)));
+    }
+    row
+}
+
+fn json(value: &Value, is_first: bool, take: &mut dyn FnMut(Row)) {
+    let mut row = Row { line: 1, is_first, ..Row::default() };
+    for (index, item) in value.as_array().into_iter().flatten().enumerate() {
+        json(item, index == 0, take);
+    }
+    for (name, field) in value.as_object().into_iter().flatten() {
+        match field {
+            Value::Array(_) | Value::Object(_) => json(field, true, take),
+            Value::Number(number) => row.set(name, &number.to_string()),
+            other => row.set(name, other.as_str().unwrap_or_default()),
+        }
+    }
+    take(row);
+}

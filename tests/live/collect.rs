@@ -1,0 +1,229 @@
+//! `collect` through a real `sshd` from real servers, and through a real `kubectl` from a stand-in of the API server.
+
+use std::io::{BufRead, BufReader};
+use std::net::TcpStream;
+use std::os::unix::fs::symlink;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+use std::{env, fs};
+
+use serde_json::{Value, json};
+
+use crate::support::cluster::tools::{run, skip};
+use crate::support::cluster::{Cluster, Node};
+use crate::support::collected::Collected;
+use crate::support::{Ran, Sandbox, ran, root, sample};
+
+const PORT: u16 = 2222;
+
+/// A process that ends with the test.
+struct Daemon(Child);
+
+impl Drop for Daemon {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+fn path() -> String {
+    env::var("PATH").expect("a PATH")
+}
+
+fn has(program: &str) -> bool {
+    let is_there = env::split_paths(&path()).any(|folder| folder.join(program).exists());
+    if !is_there {
+        skip(&format!("there is no {program}"));
+    }
+    is_there
+}
+
+/// The machine of a node: a mount namespace with its option file, no journal, and two more users, of which `admin` may
+/// use sudo. Nothing of this machine is changed.
+fn machine(sandbox: &Sandbox, node: &Node) -> Daemon {
+    let script = format!(
+        "set -e; mount -t tmpfs -o mode=755 none /run; mkdir /run/sshd; cp key.pub /run/keys; chmod 644 /run/keys
+        for folder in /etc/mysql /etc/sudoers.d /var/log; do mount -t tmpfs -o mode=755 none $folder; done
+        ln -s {} /etc/mysql/my.cnf
+        {{ cat /etc/passwd; echo 'rca-admin:*:61001:65534::/:/bin/sh'; echo 'rca-guest:*:61002:65534::/:/bin/sh'; }} >/run/passwd
+        mount --bind /run/passwd /etc/passwd
+        printf 'Defaults !fqdn, !pam_acct_mgmt\\nrca-admin ALL=(root) NOPASSWD: ALL\\n' >/etc/sudoers.d/admin
+        exec $(command -v sshd) -D -f /dev/null -h $PWD/key -o ListenAddress={}:{PORT} -o AuthorizedKeysFile=/run/keys",
+        node.configuration().display(),
+        node.address
+    );
+    let sshd = Command::new("unshare").args(["--mount", "sh", "-c", &script]).current_dir(sandbox.path("")).spawn();
+    let (sshd, began) = (Daemon(sshd.expect("unshare")), Instant::now());
+    while TcpStream::connect((node.address, PORT)).is_err() {
+        assert!(began.elapsed() < Duration::from_secs(60), "sshd does not listen");
+        std::thread::sleep(Duration::from_millis(50));
+    }
+    sshd
+}
+
+fn collect(sandbox: &Sandbox, line: &str) -> (Ran, Collected) {
+    let line = format!("collect -F ssh_config -o all.tar.gz --format json {line}");
+    let ran = ran(sandbox.command().env("PATH", path()).args(line.split(' ')));
+    assert!(ran.code < 2, "{line}: {}", ran.err);
+    (ran, Collected::open(&sandbox.path("all.tar.gz")))
+}
+
+fn found(ran: &Ran, rule: &str) -> Value {
+    let all = ran.json()["diagnoses"].as_array().expect("diagnoses").clone();
+    all.into_iter().find(|one| one["rule"] == rule).unwrap_or_else(|| panic!("no {rule}: {}{}", ran.err, ran.text()))
+}
+
+#[test]
+fn three_servers_are_collected_through_sshd() {
+    let Some(mut cluster) = Cluster::new(3).filter(|_| has("sshd") && has("sudo")) else { return };
+    cluster.use_tls();
+    cluster.nodes.iter_mut().for_each(|node| node.set("wsrep_sst_auth", "sst:hunter22"));
+    cluster.start();
+    let sandbox = Sandbox::new();
+    let key = sandbox.path("key").display().to_string();
+    run("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", &key]);
+    let known = sandbox.write("known", format!("* {}", fs::read_to_string(format!("{key}.pub")).expect("a key")));
+    let mut configuration =
+        format!("Port {PORT}\nUser rca-admin\nIdentityFile {key}\nUserKnownHostsFile {}\n", known.display());
+    for (node, number) in cluster.nodes.iter().zip(1..) {
+        configuration += &format!("Host db{number}\nHostName {}\n", node.address);
+        run("chmod", ["755", &node.folder.join("..").display().to_string()]);
+        run("chmod", ["600", &node.log().display().to_string()]);
+    }
+    sandbox.write("ssh_config", configuration + "Host db2\nProxyJump db1\n");
+    let mut machines: Vec<Daemon> = cluster.nodes.iter().map(|node| machine(&sandbox, node)).collect();
+
+    // One node names the others.
+    let (ran, archive) = collect(&sandbox, "db1 --yes");
+    assert_eq!(ran.json()["cluster"]["nodes"].as_array().map(Vec::len), Some(3), "{}", ran.err);
+    assert!(ran.err.contains(&format!("db1$ sudo -n cat {}", cluster.nodes[0].log().display())), "{}", ran.err);
+    assert_eq!(archive.file("db1", "not-collected.txt"), "");
+    for (file, text) in [
+        ("status-1.txt", "wsrep_cluster_status\tPrimary"),
+        ("grastate.dat", "seqno"),
+        ("my.cnf", "wsrep_node_name = node3"),
+        ("cert.pem", "BEGIN CERTIFICATE"),
+        ("versions.txt", "MariaDB"),
+        ("clock.txt", "\n20"),
+        ("disk.txt", "Available"),
+        ("host.txt", "MemTotal"),
+    ] {
+        assert!(archive.file(&cluster.nodes[2].address.to_string(), file).contains(text), "{file}: {}", ran.err);
+    }
+    archive.assert_without(&["hunter22", "PRIVATE KEY"]);
+    collect(&sandbox, "db1 --redact").1.assert_without(&["node1", "db1", "hunter22"]);
+
+    // All are down, and the first one was the last to write.
+    cluster.nodes[2].stop();
+    cluster.nodes[1].stop();
+    cluster.nodes[0].sql("CREATE DATABASE last");
+    cluster.nodes[0].stop();
+    cluster.nodes[2].set_provider("evs.no_such_key", "1");
+    cluster.nodes[2].start();
+    cluster.nodes[2].wait_for_end();
+    let (ran, _) = collect(&sandbox, "db1 db2 db3");
+    let (document, logs) = (ran.json(), cluster.nodes.iter().map(Node::log));
+    let plain = crate::support::ran(sandbox.command().args(["--format", "json"]).args(logs));
+    assert_eq!((ran.first_rule(), &document["diagnoses"][0]["node"]), (plain.first_rule(), &json!("node3")));
+    assert!(document["diagnoses"].to_string().contains("db3.node/etc/mysql/my.cnf"));
+    assert_eq!(document["bootstrap"]["node"], "node1", "{}", document["bootstrap"]);
+
+    machines.pop();
+    let (ran, _) = collect(&sandbox, "db1 rca-guest@db2 db3");
+    assert_eq!(found(&ran, "node-not-reached")["node"], "db3");
+    let cause = found(&ran, "log-not-collected")["cause"].to_string();
+    assert!(cause.contains("error.log: Permission denied") && cause.contains("sudo without a password"), "{cause}");
+    assert_eq!(ran.json()["bootstrap"]["node"], Value::Null);
+}
+
+/// Three pods of four, of which the last was killed for its memory, and one of something else.
+fn write_pods(sandbox: &Sandbox, labels: &Value, container: &str) {
+    let pod = |set: &str, number: u8, labels: &Value| {
+        let killed =
+            json!({"terminated": {"exitCode": 137, "reason": "OOMKilled", "finishedAt": "2026-11-24T08:03:45Z"}});
+        let (last, owner) = (
+            if number == 2 { killed } else { json!({}) },
+            json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "name": set, "uid": "1"}),
+        );
+        let probe = json!({"exec": {"command": ["mariadb", "-phunter22"]}, "failureThreshold": 3});
+        let server =
+            json!({"name": container, "env": [{"name": "PASSWORD", "value": "hunter22"}], "livenessProbe": probe});
+        json!({
+            "metadata": {"name": format!("{set}-{number}"), "namespace": "prod", "labels": labels, "ownerReferences": [owner]},
+            "spec": {"containers": [{"name": "agent"}, server]},
+            "status": {"phase": "Running", "containerStatuses": [{"name": container, "state": {"running": {}}, "lastState": last}]},
+        })
+    };
+    let pods: Vec<Value> =
+        (0..3).map(|number| pod("db", number, labels)).chain([pod("cache", 0, &json!({}))]).collect();
+    sandbox.write("pods.json", json!(pods).to_string());
+    sandbox.write("statefulsets.json", json!([{"metadata": {"name": "db"}, "spec": {"replicas": 4}}]).to_string());
+    let event =
+        json!({"metadata": {"name": "e"}, "involvedObject": {"kind": "Pod", "name": "db-2"}, "reason": "Pulled"});
+    sandbox.write("events.json", json!([event]).to_string());
+    for number in 0..3 {
+        let log = String::from_utf8(sample(&format!("kill9-one-restart/node{}.log", number + 1))).expect("text");
+        let start = log.find("2026-11-24  8:03:56 0 [Note] Starting").unwrap_or(0);
+        sandbox.write(&format!("db-{number}/{container}-previous.log"), &log[..start]);
+        sandbox.write(&format!("db-{number}/{container}.log"), &log[start..]);
+    }
+    sandbox.write("db-0/my.cnf", "[mariadbd]\ndatadir=".to_owned() + &sandbox.path("db-0").to_string_lossy());
+    sandbox.write("db-0/grastate.dat", "# GALERA saved state\nuuid: ab4561a0-e7d9-11f1-b1f2-4f1a549f113b\nseqno: -1\n");
+}
+
+#[test]
+fn pods_are_collected_as_a_plugin_of_kubectl() {
+    if !has("kubectl") {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    let mut server = Command::new("python3");
+    server.arg(root().join("tests/support/api_server.py")).arg(sandbox.path(""));
+    let mut server = Daemon(server.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("python3"));
+    let port = BufReader::new(server.0.stdout.take().expect("a pipe")).lines().next().expect("a port").expect("text");
+    let clusters = json!([{"name": "c", "cluster": {"server": format!("http://127.0.0.1:{port}")}}]);
+    let contexts = json!([{"name": "shop", "context": {"cluster": "c"}}]);
+    sandbox.write(
+        "config",
+        json!({"apiVersion": "v1", "kind": "Config", "clusters": clusters, "contexts": contexts}).to_string(),
+    );
+    symlink(env!("CARGO_BIN_EXE_galera-rca"), sandbox.path("kubectl-galera_rca")).expect("a link");
+    let kubectl = |more: &str| {
+        let line = format!("galera-rca --kubeconfig config --context shop -o all.tar.gz --format json {more}");
+        let (mut command, here) = (assert_cmd::Command::new("kubectl"), sandbox.path(""));
+        command.env_clear().env("HOME", &here).env("PATH", format!("{}:{}", here.display(), path())).current_dir(&here);
+        ran(command.args(line.split(' ')).arg("--defaults-file").arg(sandbox.path("db-0/my.cnf")))
+    };
+    for (labels, container, line) in [
+        (json!({"app.kubernetes.io/name": "mariadb"}), "mariadb", "-n prod"),
+        (
+            json!({"app.kubernetes.io/name": "percona-xtradb-cluster", "app.kubernetes.io/component": "pxc"}),
+            "pxc",
+            "-n prod",
+        ),
+        (json!({"app.kubernetes.io/name": "mariadb-galera"}), "mariadb-galera", "-n prod"),
+        (json!({}), "galera", "--namespace prod db"),
+    ] {
+        write_pods(&sandbox, &labels, container);
+        let ran = kubectl(line);
+        let first = found(&ran, "oom-killed");
+        assert_eq!(json!([first["rank"], first["node"]]), json!([1, "node3"]), "{container}");
+        assert_eq!(found(&ran, "node-not-reached")["node"], "db-3");
+        let archive = Collected::open(&sandbox.path("all.tar.gz"));
+        for (pod, file, text) in [
+            ("db-0", "grastate.dat", "seqno"),
+            ("db-1", "not-collected.txt", "pods/exec"),
+            ("db-2", "previous.log", "WSREP"),
+            ("db-2", "pod.json", "failureThreshold"),
+            ("db-2", "events.json", "Pulled"),
+        ] {
+            assert!(archive.file(pod, file).contains(text), "{file}: {}", ran.err);
+        }
+        archive.assert_without(&["hunter22", "cache-0"]);
+    }
+    assert_eq!(kubectl("-n prod db --redact").first_rule().as_deref(), Some("oom-killed"));
+    let unclear = kubectl("-n prod");
+    assert!(unclear.code == 2 && unclear.err.contains("has pods of: cache, db"), "{}", unclear.err);
+    let requests = fs::read_to_string(sandbox.path("requests")).expect("noted");
+    assert_eq!(requests.lines().find(|line| !line.starts_with("GET ") && !line.contains("/exec?")), None);
+}

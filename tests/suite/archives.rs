@@ -1,0 +1,398 @@
+//! Folders and archives as collectors make them: the answer is that of the plain logs, and nothing in them is trusted.
+
+use std::io::Write;
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use crate::support::authority::{Authorities, Wish};
+use crate::support::{Sandbox, assert_harmless, sample};
+
+type Files = Vec<(String, String)>;
+
+const TLS: &str = "tls-untrusted-ca";
+const KILLED: &str = "kill9-one-restart";
+
+fn log(incident: &str, node: u8) -> String {
+    String::from_utf8(sample(&format!("{incident}/node{node}.log"))).expect("text")
+}
+
+/// A log before and from its last start.
+fn runs(log: &str) -> (&str, &str) {
+    let start = log.rfind("Starting MariaDB").expect("a start");
+    log.split_at(log[..start].rfind('\n').map_or(0, |end| end + 1))
+}
+
+fn prefixed(prefix: &str, log: &str) -> String {
+    log.lines().map(|line| format!("{prefix}{line}\n")).collect()
+}
+
+/// The files of three nodes; `#` in names and `{#}` in texts is their number.
+fn nodes(incident: &str, of_node: impl Fn(&str) -> Vec<(&'static str, String)>) -> Files {
+    let numbered = |node: u8| {
+        let (files, number) = (of_node(&log(incident, node)), node.to_string());
+        files.into_iter().map(move |(name, text)| (name.replace('#', &number), text.replace("{#}", &number)))
+    };
+    (1..=3).flat_map(numbered).filter(|(_, text)| !text.is_empty()).collect()
+}
+
+fn layouts(incident: &str) -> Vec<(&'static str, Files)> {
+    let foreign = || "2026-11-24 07:48:40 ERROR cannot write: No space left on device\n".to_owned();
+    let nginx = "Nov 24 07:48:40 db{#} nginx[7]: write failed: No space left on device\n";
+    let sos = |log: &str| {
+        let journal = nginx.to_owned() + &prefixed("Nov 24 07:48:40 db{#} mariadbd[9]: ", runs(log).1);
+        vec![
+            ("sosreport-db#-2026-11-24-abc/sos_strings/mysql/var.log.mariadb.mariadb.log.tailed", log.into()),
+            ("sosreport-db#-2026-11-24-abc/sos_commands/logs/journalctl_--no-pager", journal),
+            ("sosreport-db#-2026-11-24-abc/var/log/nginx/error.log", foreign()),
+            ("sosreport-db#-2026-11-24-abc/sos.log", foreign()),
+        ]
+    };
+    let gather = |log: &str| {
+        let stamped = |text| prefixed("2026-11-24T07:48:40.123456789Z ", text);
+        vec![
+            ("image/namespaces/shop/pods/galera-#/galera/galera/logs/previous.log", stamped(runs(log).0)),
+            ("image/namespaces/shop/pods/galera-#/galera/galera/logs/current.log", stamped(runs(log).1)),
+            ("image/namespaces/shop/pods/web-#/web/web/logs/current.log", foreign()),
+        ]
+    };
+    let bundle = |log: &str| {
+        vec![
+            ("cluster-resources/pods/logs/shop/db-#/mariadb-previous.log", runs(log).0.into()),
+            ("cluster-resources/pods/logs/shop/db-#/mariadb.log", runs(log).1.into()),
+        ]
+    };
+    let dump = |log: &str| {
+        vec![
+            ("shop/db-pxc-#/logs.txt", runs(log).1.into()),
+            ("shop/db-pxc-#/var/lib/mysql/mysqld-error.log", log.into()),
+        ]
+    };
+    // Two samples of each host that overlap, all in one folder.
+    let stalk = |log: &str| {
+        let starts: Vec<usize> = log.match_indices("\n2026").map(|(at, _)| at + 1).collect();
+        vec![
+            ("2026_11_24_07_49_0#-log_error", log[..starts[starts.len() * 3 / 4]].into()),
+            ("2026_11_24_07_49_0#-hostname", "db{#}\n".into()),
+            ("2026_11_24_07_50_0#-log_error", log[starts[starts.len() / 4]..].into()),
+            ("2026_11_24_07_50_0#-hostname", "db{#}\n".into()),
+        ]
+    };
+    vec![
+        ("sos", nodes(incident, sos)),
+        ("gather", nodes(incident, gather)),
+        ("bundle", nodes(incident, bundle)),
+        ("dump", nodes(incident, dump)),
+        ("stalk", nodes(incident, stalk)),
+        (
+            "journal",
+            nodes(incident, |log| vec![("db#/var/log/messages", prefixed("Nov 24 07:48:40 db{#} mariadbd[9]: ", log))]),
+        ),
+        ("one-machine", nodes(incident, |log| vec![("var/log/mysql/error-#.log", log.into())])),
+        ("unnamed", nodes(incident, |log| vec![("case 7/a/b/c/host#/output", log.into())])),
+    ]
+}
+
+fn write(sandbox: &Sandbox, folder: &str, files: &Files) {
+    files.iter().for_each(|(name, text)| drop(sandbox.write(&format!("{folder}/{name}"), text)));
+}
+
+fn tar(files: &Files) -> Vec<u8> {
+    let mut archive = tar::Builder::new(Vec::new());
+    for (name, text) in files {
+        archive.append_data(&mut header(b"", text.len() as u64, b'0'), name, text.as_bytes()).expect("packed");
+    }
+    archive.into_inner().expect("packed")
+}
+
+fn header(name: &[u8], size: u64, kind: u8) -> tar::Header {
+    let mut header = tar::Header::new_gnu();
+    header.as_old_mut().name[..name.len()].copy_from_slice(name);
+    header.set_size(size);
+    header.set_entry_type(tar::EntryType::new(kind));
+    header.set_cksum();
+    header
+}
+
+fn zst(bytes: &[u8]) -> Vec<u8> {
+    zstd::encode_all(bytes, 1).expect("packed")
+}
+
+fn zip(sandbox: &Sandbox, name: &str, folder: &str) {
+    let made =
+        Command::new("python3").args(["-m", "zipfile", "-c", name, folder]).current_dir(sandbox.path("")).status();
+    assert!(made.expect("python3").success());
+}
+
+fn judged(sandbox: &Sandbox, input: &str) -> Value {
+    let ran = sandbox.run(&["--format", "json", "--year", "2026", input]);
+    assert!(ran.code < 2 && ran.err.is_empty(), "{input}: {}", ran.err);
+    ran.json()
+}
+
+fn of_files(files: &Files) -> Value {
+    let sandbox = Sandbox::new();
+    sandbox.write("all.tar.zst", zst(&tar(files)));
+    judged(&sandbox, "all.tar.zst")
+}
+
+fn gist(document: &Value) -> Value {
+    let (first, length) = (&document["diagnoses"][0], |list: &Value| list.as_array().map(Vec::len));
+    let node = first["node"].as_str().map(|node| node.replace('-', ""));
+    let counts = [length(&document["diagnoses"]), length(&document["cluster"]["nodes"])];
+    json!([first["rule"], node, first["confidence"], first["count"], counts])
+}
+
+fn plain(incident: &str) -> Value {
+    gist(&Sandbox::new().run_at_root(&["--format", "json", &format!("samples/{incident}")]).json())
+}
+
+#[test]
+fn each_layout_says_what_the_plain_logs_say() {
+    let (sandbox, expected) = (Sandbox::new(), plain(TLS));
+    for (name, files) in layouts(TLS) {
+        write(&sandbox, name, &files);
+        sandbox.write("packed", zst(&tar(&files)));
+        let redacted = format!("{name}-redacted");
+        assert_eq!(sandbox.run(&["redact", "packed", "--into", &redacted]).code, 0, "{name}");
+        for input in [name, "packed", &redacted] {
+            assert_eq!(gist(&judged(&sandbox, input)), expected, "{name}: {input}");
+        }
+    }
+}
+
+#[test]
+fn each_kind_of_archive_is_read_and_archives_in_it() {
+    let (sandbox, expected, files) = (Sandbox::new(), plain(KILLED), layouts(KILLED).remove(2).1);
+    let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    gzip.write_all(&tar(&files)).expect("packed");
+    sandbox.write("all.tgz", gzip.finish().expect("packed"));
+    sandbox.write("all.tar", tar(&files));
+    sandbox.write("ticket/all.tar.xz", liblzma::encode_all(&tar(&files)[..], 1).expect("packed"));
+    write(&sandbox, "folder", &files);
+    zip(&sandbox, "all.zip", "folder");
+    zip(&sandbox, "ticket.zip", "ticket");
+    for input in ["all.tar", "all.tgz", "all.zip", "ticket", "ticket.zip"] {
+        assert_eq!(gist(&judged(&sandbox, input)), expected, "{input}");
+    }
+    let stream = sandbox.run(&["redact", "all.zip"]).out;
+    assert_eq!(gist(&sandbox.run_with_input(&["--format", "json", "-"], &stream).json()), expected);
+}
+
+#[test]
+fn an_archive_beside_logs_is_not_left_out_in_silence() {
+    let sandbox = Sandbox::new();
+    sandbox.write("case/db3.log", log(TLS, 3));
+    sandbox.write("case/others.tar", tar(&vec![("db1.log".into(), log(TLS, 1))]));
+    let ran = sandbox.run(&["case"]);
+    assert!(ran.code == 1 && ran.err.contains("others.tar: archives beside logs are not opened"), "{}", ran.err);
+}
+
+#[test]
+fn names_of_files_are_secret_even_where_they_are_not_read() {
+    let sandbox = Sandbox::new();
+    sandbox.write("error.log.acmeoslo", log(TLS, 3));
+    sandbox.write("acmecase.tar", [&header(b"/acmeparis/error.log", 0, b'0').as_bytes()[..], &[0; 1024]].concat());
+    let ran = sandbox.run(&["--redact", "--format", "json", "error.log.acmeoslo", "acmecase.tar"]);
+    assert!(ran.text().contains("is refused") && !ran.text().contains("acme"), "{}", ran.text());
+}
+
+#[test]
+fn passwords_in_the_command_lines_of_an_option_file_stay_on_the_node() {
+    use galera_rca::node::configuration::load::without_secrets;
+    for line in [
+        "inno-backup-opts='--user sst --password hunter2'",
+        "inno-backup-opts=\"-phunter2\"",
+        "compressor=openssl enc -pass pass:hunter2",
+        "wsrep_notify_cmd=/bin/tell https://bot:hunter2@chat.example",
+        "pass = hunter2",
+    ] {
+        assert!(!without_secrets(line).contains("hunter2"), "{line}");
+    }
+    assert_eq!(without_secrets("compressor='pigz -p16'"), "compressor='pigz -p16'\n");
+}
+
+#[test]
+fn the_tail_of_a_log_may_begin_anywhere() {
+    let expected = plain(KILLED);
+    for skipped in [1, 20, 35, 60, 150] {
+        let tail = |log: &str| log.split_inclusive('\n').skip(skipped).collect();
+        let files = nodes(KILLED, |log| vec![("db#/logs.txt", tail(log)), ("db#/var/log/mysqld.log", log.into())]);
+        assert_eq!(gist(&of_files(&files)), expected, "{skipped}");
+    }
+}
+
+#[test]
+fn the_order_of_lines_is_not_that_of_their_files() {
+    const REFUSED: &str = "join-4567-rejected";
+    let files = nodes(REFUSED, |log| {
+        let starts: Vec<usize> = log.match_indices("\n2026").map(|(at, _)| at + 1).collect();
+        let (late, early) = (&log[starts[1]..], &log[..starts[starts.len() * 2 / 3]]);
+        vec![("node#/logs.txt", late.into()), ("node#/var/log/mysqld.log", early.into())]
+    });
+    assert_eq!(gist(&of_files(&files)), plain(REFUSED));
+}
+
+#[test]
+fn two_clusters_of_one_archive_get_a_document_each_and_commands_for_their_pods() {
+    let (sandbox, other) = (Sandbox::new(), layouts(TLS).remove(2).1.into_iter());
+    let files = other
+        .map(|(name, text)| {
+            (name.replace("shop/db", "mail/sql"), text.replace("10.77.", "10.78.").replace("group '", "group 'mail-"))
+        })
+        .chain(layouts(KILLED).remove(2).1);
+    sandbox.write("all.tar", tar(&files.collect()));
+    let ran = sandbox.run(&["--format", "json", "all.tar"]);
+    let documents = serde_json::Deserializer::from_slice(&ran.out).into_iter();
+    assert_eq!(Vec::from_iter(documents.map(|one| gist(&one.expect("JSON")))), [plain(KILLED), plain(TLS)]);
+    assert!(ran.text().contains("db-3 -n shop"));
+}
+
+#[test]
+fn an_export_is_read_in_an_archive() {
+    let rows =
+        |node| Vec::from_iter(log(TLS, node).lines().map(|line| json!({"pod": format!("db-{node}"), "line": line})));
+    let export = json!(Vec::from_iter((1..=3).flat_map(rows))).to_string();
+    assert_eq!(gist(&of_files(&vec![("ticket/export.json".into(), export)])), plain(TLS));
+}
+
+#[test]
+fn entries_that_memory_does_not_hold_are_read_in_any_order() {
+    let filler = format!("\t{}\n", "-".repeat(5000)).repeat(900);
+    let files = nodes(KILLED, |log| {
+        let (older, newer) = log.split_at(log.match_indices("\n2026").nth(30).expect("lines").0 + 1);
+        vec![("db#/error.log", newer.into()), ("db#/error.log.1", older.to_owned() + &filler)]
+    });
+    assert_eq!(gist(&of_files(&files.into_iter().rev().collect())), plain(KILLED));
+}
+
+#[test]
+fn cause_bootstrap_and_configuration_come_together_and_no_secret_goes_out() {
+    let (sandbox, made) = (Sandbox::new(), Authorities::new());
+    made.root("ca", &Wish::authority());
+    made.issue("ca", "db1", &Wish::node());
+    let pem = |name| String::from_utf8_lossy(made.read(name).as_ref()).into_owned();
+    let options = "[galera]\nwsrep_on=ON\nwsrep_provider=/usr/lib/galera/libgalera_smm.so\nbinlog_format=STATEMENT\n\
+        wsrep_sst_auth=sst:hunter22\n# once hunter21\nwsrep_cluster_address=gcomm://zaphod,trillian\n\
+        wsrep_provider_options='socket.ssl_cert=/etc/pki/cert.pem;socket.ssl_key=/etc/pki/key.pem'\n";
+    let files = nodes(TLS, |log| {
+        let history = &log.split_once("group UUID = ").expect("a quorum").1[..36];
+        vec![
+            ("host#/var/log/mysql/error.log", log.into()),
+            ("host#/var/lib/mysql/grastate.dat", format!("# GALERA saved state\nuuid: {history}\nseqno: 90{{#}}\n")),
+            ("host#/etc/mysql/mariadb.cnf", "!includedir /etc/mysql/mariadb.conf.d/\n".into()),
+            ("host#/etc/mysql/mariadb.conf.d/60-galera.cnf", options.into()),
+            ("host#/etc/pki/cert.pem", pem("db1.pem")),
+            ("host#/etc/pki/key.pem", pem("db1.key")),
+        ]
+    });
+    // Its log tells where it stopped.
+    let mut files: Files = files.into_iter().filter(|(name, _)| !name.starts_with("host3/var/lib")).collect();
+    sandbox.write("all.tar", tar(&files));
+    let document = judged(&sandbox, "all.tar");
+    assert_eq!(document["diagnoses"][0]["rule"], plain(TLS)[0]);
+    assert_eq!(document["bootstrap"]["node"], "node2", "{}", document["bootstrap"]);
+    assert!(document["bootstrap"].to_string().contains("all.tar/host2/var/lib/mysql/grastate.dat"));
+    assert!(document["diagnoses"].to_string().contains("all.tar/host1/etc/mysql/mariadb.conf.d/60-galera.cnf"));
+    assert!(document["inputs"].to_string().contains("all.tar/host1/etc/pki/cert.pem"));
+    for extent in ["--brief", "--full"] {
+        assert!(sandbox.run(&["all.tar", extent]).text().contains("Bootstrap node2"), "{extent}");
+    }
+
+    assert_eq!(sandbox.run(&["report", "all.tar", "--bundle", "out", "--with-logs"]).code, 0);
+    assert_eq!(sandbox.run(&["redact", "all.tar", "--into", "clean"]).code, 0);
+    let bundle = zstd::decode_all(&std::fs::read(sandbox.path("out")).expect("a bundle")[..]).expect("whole");
+    let clean = Command::new("grep").args(["-r", ""]).current_dir(sandbox.path("clean")).output().expect("grep").stdout;
+    for text in [bundle, clean].map(|bytes| String::from_utf8_lossy(&bytes).into_owned()) {
+        assert!(text.contains("binlog_format=STATEMENT") && text.contains("Starting MariaDB"));
+        for secret in ["hunter2", "zaphod", "node3", "BEGIN PRIVATE KEY"] {
+            assert_eq!(text.lines().find(|line| line.contains(secret)), None);
+        }
+    }
+
+    files.push(("host1/status".into(), "wsrep_ready\tON\nwsrep_cluster_status\tPrimary\n".into()));
+    assert_eq!(of_files(&files)["bootstrap"]["node"], Value::Null, "a server runs");
+}
+
+#[test]
+fn the_kernel_and_the_platform_tell_why_a_server_was_killed() {
+    let kernel = "Nov 24 08:03:45 db3 kernel: Out of memory: Killed process 812 (mariadbd) total-vm:9kB\n";
+    let ended = json!({"terminated": {"exitCode": 137, "reason": "OOMKilled", "finishedAt": "2026-11-24T08:03:45Z"}});
+    let pods = |victim: &str, other: &str| {
+        let containers = json!([{"name": other}, {"name": victim, "lastState": ended}]);
+        let pod =
+            json!({"metadata": {"name": "db-3", "namespace": "shop"}, "status": {"containerStatuses": containers}});
+        format!("{:#}", json!({"items": [pod]}))
+    };
+    let events = "items:\n- involvedObject:\n    kind: Pod\n    name: db-3\n    namespace: shop\n  \
+        lastTimestamp: \"2026-11-24T08:03:45Z\"\n  message: Container mariadb failed liveness probe,\n    will be restarted\n";
+    let described = "Name:  db-3\nNamespace:  shop\nContainers:\n  mariadb:\n    Last State:  Terminated\n      \
+        Reason:  OOMKilled\n      Exit Code:  137\n      Finished:  Tue, 24 Nov 2026 09:03:45 +0100\n";
+    for (layout, name, text, rule) in [
+        (0, "sosreport-db3-2026-11-24-abc/var/log/messages", kernel.to_owned(), "oom-killed"),
+        (0, "sosreport-db3-2026-11-24-abc/var/log/messages", kernel.replace("Nov", "Mar"), "node-killed"),
+        (2, "cluster-resources/pods/shop.json", pods("mariadb", "agent"), "oom-killed"),
+        (2, "cluster-resources/pods/shop.json", pods("agent", "mariadb"), "node-killed"),
+        (2, "cluster-resources/pods/test.json", pods("mariadb", "agent").replace("shop", "test"), "node-killed"),
+        (2, "shop/events.yaml", events.to_owned(), "probe-killed-server"),
+        (2, "described.txt", described.to_owned(), "oom-killed"),
+    ] {
+        let mut files = layouts(KILLED).remove(layout).1;
+        files.push((name.to_owned(), text.clone()));
+        let document = of_files(&files);
+        let first = &document["diagnoses"][0];
+        assert_eq!(json!([first["rule"], first["node"]]), json!([rule, "node3"]), "{text}");
+        assert_eq!(first["evidence"].to_string().contains(name), rule != "node-killed", "{text}");
+    }
+}
+
+#[test]
+fn logs_of_the_backup_program_and_of_maxscale_are_read() {
+    let mut files = layouts(TLS).remove(3).1;
+    let backup = "[00] 2026-11-24 07:48:33 completed OK!\n";
+    files.push(("shop/db-pxc-1/var/lib/mysql/mariabackup.backup.log".into(), backup.into()));
+    let document = of_files(&files);
+    let mut inputs = document["inputs"].as_array().expect("inputs").iter();
+    assert_eq!(inputs.find(|input| input["name"].to_string().contains("backup")).expect("read")["node"], "node1");
+
+    let lost =
+        "2026-11-24 07:48:40   notice : Server changed state: db3[10.0.0.3:3306]: slave_down. [Running] -> [Down]\n";
+    let report =
+        [("report/var/log/maxscale/maxscale.log", lost), ("report/etc/maxscale.cnf", "[maxscale]\nthreads=1\n")];
+    let document = of_files(&report.map(|(name, text)| (name.into(), text.into())).into());
+    assert_eq!(document["diagnoses"][0]["rule"], "proxy-lost-node");
+}
+
+#[test]
+fn hostile_entries_are_refused_and_cost_no_good_one() {
+    let sandbox = Sandbox::new();
+    let mut good = tar(&layouts(TLS).remove(2).1);
+    good.truncate(good.len() - 1024);
+    for (entry, says) in [
+        (header(b"../../error.log", 0, b'0'), "leads out of the archive"),
+        (header(b"/var/log/error.log", 0, b'0'), "leads out of the archive"),
+        (header(b"a\x1b[2J\n.log", 0, b'0'), "hides something"),
+        (header(b"huge.log", 1 << 50, b'0'), "beyond what an archive of its size holds"),
+        (header(b"././@LongLink", 1 << 30, b'L'), "more than 1 MiB"),
+        (header(b"cut.log", 1 << 30, b'0'), "cannot be read"),
+    ] {
+        sandbox.write("bad.tar.zst", zst(&[&good, &entry.as_bytes()[..], &vec![0; 3 << 20]].concat()));
+        let ran = sandbox.run(&["--format", "json", "bad.tar.zst"]);
+        assert!(ran.code == 2 && ran.err.contains(says), "{says}: {}", ran.err);
+        assert_harmless(ran.err.as_bytes(), says);
+        assert_eq!(ran.json()["diagnoses"][0]["node"], "node3", "{says}");
+    }
+
+    let mut links = tar::Builder::new(Vec::new());
+    links
+        .append_link(&mut header(b"", 0, b'2'), "error.log", sandbox.write("in/own.log", log(TLS, 1)))
+        .expect("packed");
+    sandbox.write("links.tar", links.into_inner().expect("packed"));
+    assert!(sandbox.run(&["links.tar"]).err.contains("no log file in this archive"));
+
+    zip(&sandbox, "bad.zip", "in");
+    let mut bytes = std::fs::read(sandbox.path("bad.zip")).expect("written");
+    bytes[1500] ^= 1;
+    sandbox.write("bad.zip", bytes);
+    assert_eq!(sandbox.run(&["bad.zip"]).code, 2);
+}
