@@ -43,6 +43,8 @@ struct Stretch {
     /// The latest ones, and since when they hold.
     name: Option<Said>,
     address: Option<Said>,
+    /// It tells whose the lines below a seam are, also if a later log follows them without one.
+    first_name: Option<Said>,
     /// A start makes a new UUID, so only those count that stand next to a seam.
     first_uuid: Option<Said>,
     last_uuid: Option<Said>,
@@ -149,7 +151,10 @@ impl Stretch {
         };
         match Own::of(message) {
             Some(Own::Start) => (self.has_started, self.last_uuid) = (true, None),
-            Some(Own::Name(name)) => note(&mut self.name, name),
+            Some(Own::Name(name)) => {
+                note(&mut self.name, name);
+                self.first_name.get_or_insert_with(|| (name.to_vec(), time));
+            }
             Some(Own::Address(address)) => note(&mut self.address, address),
             Some(Own::Uuid(uuid)) => {
                 note(&mut self.last_uuid, uuid);
@@ -170,7 +175,7 @@ impl Stretch {
         // In an older file of its own a server has another UUID, and a pod another address.
         let by_others = || differs(&self.address, &above.address).or(differs(&self.first_uuid, &above.last_uuid));
         let is_beside = || self.fails_within(above) || above.fails_within(self);
-        differs(&self.name, &above.name)
+        differs(&self.first_name, &above.name)
             .unwrap_or_else(|| self.last > above.first && by_others().unwrap_or_else(is_beside))
     }
 
@@ -181,11 +186,16 @@ impl Stretch {
     }
 
     fn go_on(&mut self, next: Self) {
-        *self = Self { name: next.name.or(self.name.take()), address: next.address.or(self.address.take()), ..next };
+        *self = Self {
+            first_name: self.first_name.take().or(next.first_name),
+            name: next.name.or(self.name.take()),
+            address: next.address.or(self.address.take()),
+            ..next
+        };
     }
 
     fn called(&self) -> String {
-        self.name.as_ref().map(|(name, _)| String::from_utf8_lossy(name).into_owned()).unwrap_or_default()
+        self.first_name.as_ref().map(|(name, _)| String::from_utf8_lossy(name).into_owned()).unwrap_or_default()
     }
 }
 

@@ -264,6 +264,13 @@ fn logs_one_below_the_other_are_parted() {
 }
 
 #[test]
+fn a_later_log_below_a_stack_does_not_hide_its_last_server() {
+    let stack = NODES.map(|node| log(CERTIFICATE, node)).concat() + &log(KILLED, "node1");
+    let ran = analysed(stack, &[]);
+    assert!(!ran.err.contains("can't be told apart"), "{}", ran.err);
+}
+
+#[test]
 fn a_start_that_fails_without_a_name_is_not_that_of_the_log_beside_it() {
     let member = log(CERTIFICATE, "node1");
     let failed = "2026-11-24  7:48:50 0 [Note] Starting MariaDB 10.11.19-MariaDB source revision 1 as process 7\n\
