@@ -98,10 +98,11 @@ fn logs_come_from_files_and_the_journal_and_nothing_else_does() {
 fn containers_of_compose_are_collected_running_or_not() {
     let sandbox = machines("kill9-one-restart");
     let killed = json!({"Running": false, "OOMKilled": true, "ExitCode": 137, "FinishedAt": "2026-11-24T08:03:45.5Z"});
+    let running = json!({"Running": true, "Health": {"Log": [{"Output": "+ mariadb-admin -phunter22 ping"}]}});
     let container = |(name, image): (&str, &str)| {
         let config =
             json!({"Image": image, "Env": ["PASSWORD=hunter22"], "Labels": {"com.docker.compose.service": name}});
-        json!({"Name": format!("/{name}"), "Config": config, "State": if name == "db3" { killed.clone() } else { json!({"Running": true}) }})
+        json!({"Name": format!("/{name}"), "Config": config, "State": if name == "db3" { killed.clone() } else { running.clone() }})
     };
     let all = [("db1", "mariadb:11"), ("db2", "mariadb:11"), ("db3", "mariadb:11"), ("front", "mariadb/maxscale")];
     sandbox.write("inspected", json!(all.map(container)).to_string());

@@ -60,7 +60,7 @@ impl Container<'_> {
     pub fn fetch(&self, job: Job<'_>) -> io::Result<Haul> {
         let (mut haul, Self { engine, name, state }) = (Haul::new(&self.name), self);
         haul.above = "containers/".to_owned();
-        haul.write("container.json", &format!("{:#}\n", json!({"Name": name, "State": state})))?;
+        haul.describe("container.json", json!({"Name": name, "State": state}))?;
         let since = format!("--since={}", job.since.timestamp());
         haul.add_output("current.log", shell::output(&[engine, "logs", &since, name], Messages::InOutput, job.watch));
         match (state["Running"] == true).then(|| Shell::open(name, &[engine, "exec", "-i", name, "sh"], job.watch)) {

@@ -6,8 +6,10 @@ use std::io::{self, Write as _};
 use std::path::{Component, Path, PathBuf};
 
 use chrono::{DateTime, Utc};
+use serde_json::Value;
 
 use crate::engine::check::gaps::{NO_LOG, UNREACHABLE};
+use crate::node::configuration::load::before_secret;
 use crate::node::layout::GAPS;
 
 /// Is told what goes on, by several threads.
@@ -70,6 +72,12 @@ impl Haul {
         Ok(())
     }
 
+    /// Adds what an engine tells of a container. Of a failed probe it quotes the command, with its password.
+    pub(super) fn describe(&mut self, path: &str, mut description: Value) -> io::Result<()> {
+        cut_secrets(&mut description);
+        self.write(path, &format!("{description:#}\n"))
+    }
+
     /// Takes what a container has printed.
     pub(super) fn add_output(&mut self, name: &str, output: Result<File, String>) {
         match output {
@@ -97,5 +105,14 @@ impl Haul {
         self.gaps.dedup();
         self.gaps.clone().iter().try_for_each(|gap| self.write(GAPS, &format!("{gap}\n")))?;
         Ok(self)
+    }
+}
+
+fn cut_secrets(value: &mut Value) {
+    match value {
+        Value::String(text) if let Some(kept) = before_secret(text) => *text = format!("{kept}***"),
+        Value::Array(all) => all.iter_mut().for_each(cut_secrets),
+        Value::Object(all) => all.values_mut().for_each(cut_secrets),
+        _ => {}
     }
 }

@@ -80,12 +80,12 @@ impl<'a> Pods<'a> {
         let mut haul = Haul::new(called);
         let namespace = pod["metadata"]["namespace"].as_str().filter(|name| is_host(name));
         haul.above = format!("namespaces/{}/pods/", namespace.unwrap_or("default"));
-        haul.write("pod.json", &format!("{:#}\n", without_secrets(pod)))?;
+        haul.describe("pod.json", without_secrets(pod))?;
         match &self.events {
             Ok(all) => {
                 let own: Vec<_> =
                     list(&all["items"]).filter(|event| name(&event["involvedObject"]) == called).collect();
-                haul.write("events.json", &format!("{:#}\n", json!({"items": own})))?;
+                haul.describe("events.json", json!({"items": own}))?;
             }
             Err(why) => haul.gaps.push(why.clone()),
         }

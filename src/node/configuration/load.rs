@@ -196,24 +196,32 @@ impl<F: Files> Loader<'_, F> {
 pub fn without_secrets(text: &str) -> String {
     let line = |line: &str| {
         let kept = String::from_utf8_lossy(without_comment(line.as_bytes())).trim_end().to_owned();
-        let is_named = |text: &str| is_secret(&normal(text).to_lowercase());
-        // Options of the transfer scripts hold whole command lines.
-        let tells = |word: &str| match word.split_once('=') {
-            _ if word.contains("://") && word.contains('@') => true,
-            Some((name, _)) if is_named(name) => true,
-            _ => (word.starts_with("--") && !word.contains('=') && is_named(word)) || is_short_password(word),
-        };
-        let holds = |value: &str| value.split([' ', '\t', ';', ',', '"', '\'']).any(tells);
         match kept.split_once('=') {
             _ if kept.trim_start().starts_with(';') => String::new(),
             Some((name, value)) if is_named(name) && name.contains("sst") => {
                 format!("{name}= {}", hidden(value.trim().trim_matches(['"', '\''])))
             }
-            Some((name, value)) if is_named(name) || holds(value) => format!("{name}= ***"),
+            // Options of the transfer scripts hold whole command lines.
+            Some((name, value)) if is_named(name) || before_secret(value).is_some() => format!("{name}= ***"),
             _ => kept,
         }
     };
     text.lines().map(|one| line(one) + "\n").collect()
+}
+
+/// What stands before the first password in a text that may quote a command line; nothing if it has none.
+pub fn before_secret(text: &str) -> Option<&str> {
+    let tells = |word: &str| match word.split_once('=') {
+        _ if word.contains("://") && word.contains('@') => true,
+        Some((name, _)) if is_named(name) => true,
+        _ => (word.starts_with("--") && !word.contains('=') && is_named(word)) || is_short_password(word),
+    };
+    let words = text.split([' ', '\t', '\n', ';', ',', '"', '\'']);
+    text.get(..words.take_while(|word| !tells(word)).map(|word| word.len() + 1).sum())
+}
+
+fn is_named(text: &str) -> bool {
+    is_secret(&normal(text).to_lowercase())
 }
 
 /// `-pSECRET` of a client and `pass:SECRET` of OpenSSL, but not the `-p4` of a compressor.
