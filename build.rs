@@ -1,15 +1,16 @@
-//! Checks the rule files of `rules/` and packs them into one file that the library embeds.
+//! Checks the rule files of `rules/` and packs them into what the library embeds.
 //!
 //! A rule that can't be read, or whose regex has no required literal, fails the build with file, line and caret.
 
 #![allow(clippy::disallowed_methods, reason = "the build reads files so that the library needs none")]
 
-use std::io::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 #[allow(dead_code, reason = "the build uses only the reading half of these modules")]
 mod rules {
+    #[path = "../src/rules/deflated.rs"]
+    pub mod deflated;
     #[path = "../src/rules/duration.rs"]
     pub mod duration;
     #[path = "../src/rules/error.rs"]
@@ -18,12 +19,18 @@ mod rules {
     pub mod folder;
     #[path = "../src/rules/frequency.rs"]
     pub mod frequency;
+    #[path = "../src/rules/grams.rs"]
+    pub mod grams;
     #[path = "../src/rules/likeness.rs"]
     pub mod likeness;
     #[path = "../src/rules/literal.rs"]
     pub mod literal;
     #[path = "../src/rules/nearest.rs"]
     pub mod nearest;
+    #[path = "../src/rules/needs.rs"]
+    pub mod needs;
+    #[path = "../src/rules/packed.rs"]
+    pub mod packed;
     #[path = "../src/rules/pattern.rs"]
     pub mod pattern;
     #[path = "../src/rules/read.rs"]
@@ -38,14 +45,23 @@ mod rules {
     pub mod terms;
 }
 
+#[allow(dead_code, reason = "the build uses only the writing half")]
+#[path = "src/log/parse/errno/index.rs"]
+mod errno_index;
+
+use rules::deflated::Deflated;
+use rules::packed::Slices;
+use rules::read::LoadedRule;
+
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed=rules");
     println!("cargo::rerun-if-changed=samples/healthy");
     println!("cargo::rerun-if-changed=build.rs");
     let shared = rules::folder::shared_in(Path::new("rules"))?;
     let pieces = rules::shared::Pieces::new(&shared)?;
-    let mut healthy = Vec::new();
-    add_logs(Path::new("samples/healthy"), &mut healthy)?;
+    // Ordinary logs tell which literals are rare.
+    let logs = files_below(Path::new("samples/healthy"), "log")?;
+    let mut healthy = logs.iter().map(fs::read).collect::<Result<_, _>>()?;
     add_harmless(Path::new("rules"), &pieces, &mut healthy);
     let mut known = rules::frequency::Frequencies::default();
     for text in &healthy {
@@ -68,26 +84,42 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         return Err(format!("{wrong} rule files are wrong").into());
     }
     packed.sort_by(|one, other| one.rule.id.cmp(&other.rule.id));
-    let out = env::var("OUT_DIR")?;
-    fs::write(Path::new(&out).join("releases.rs"), releases()?)?;
-    fs::write(Path::new(&out).join("grams.bin"), rules::frequency::slot_counts(&healthy))?;
-    fs::write(Path::new(&out).join("likeness.bin"), rules::likeness::index(packed.iter().map(|one| &one.rule))?)?;
-    let examples: Vec<_> = packed.iter_mut().map(rules::read::take_examples).collect();
-    let mut prose = Vec::new();
-    for one in &mut packed {
-        let start = prose.len();
-        serde_json::to_writer(&mut prose, &rules::read::take_prose(&mut one.rule))?;
-        one.prose_left = Some(start..prose.len());
-        prose.push(b'\n');
+    write("releases.rs", releases()?.as_bytes())?;
+    write("errno.bin", errno_index::index(include_str!("src/log/parse/errno/texts.tsv")).as_flattened())?;
+    pack(packed, &rules::frequency::slot_counts(&healthy))
+}
+
+/// Writes what `rules::load` embeds. Each part of a rule is in one of the files.
+fn pack(mut all: Vec<LoadedRule>, common: &[u8]) -> Result<(), Box<dyn std::error::Error>> {
+    write("grams.bin", common)?;
+    write("likeness.bin", &rules::likeness::index(all.iter().map(|one| &one.rule))?)?;
+
+    let examples: Vec<_> = all.iter_mut().map(rules::read::take_examples).collect();
+    let written: Vec<_> = all.iter().map(|one| rules::read::written(&one.rule)).collect();
+    let mut names = vec!["examples.json".to_owned(), "written.json".to_owned()];
+    let mut texts = vec![serde_json::to_vec(&examples)?, serde_json::to_vec(&written)?];
+    for folder in ["rules/shared", "rules/tables", "rules/releases"] {
+        for path in files_below(Path::new(folder), "toml")? {
+            names.push(path.display().to_string());
+            texts.push(fs::read(path)?);
+        }
     }
-    fs::write(Path::new(&out).join("prose.json"), prose)?;
-    // Packed, it costs no memory once it was read.
-    let mut rules = flate2::write::ZlibEncoder::new(Vec::new(), flate2::Compression::best());
-    rules.write_all(&serde_json::to_vec(&packed)?)?;
-    fs::write(Path::new(&out).join("rules.json.zlib"), rules.finish()?)?;
-    fs::write(Path::new(&out).join("examples.json"), serde_json::to_vec(&examples)?)?;
-    fs::write(Path::new(&out).join("table.bin"), postcard::to_allocvec(&rules::table::Table::new(packed)?)?)?;
-    Ok(())
+    write("files.bin", &postcard::to_allocvec(&(Slices::from_iter(names), Deflated::new(&texts)?))?)?;
+
+    let mut prose = Vec::new();
+    for one in &mut all {
+        one.prose_left = Some(prose.len());
+        prose.push(serde_json::to_vec(&rules::read::take_prose(&mut one.rule))?);
+    }
+    write("prose.bin", &postcard::to_allocvec(&Deflated::new(&prose)?)?)?;
+
+    let mut table = rules::table::Table::new(all)?;
+    table.literals = Some(table.index_literals(common)?);
+    write("table.bin", &postcard::to_allocvec(&table)?)
+}
+
+fn write(name: &str, bytes: &[u8]) -> Result<(), Box<dyn std::error::Error>> {
+    Ok(fs::write(Path::new(&env::var("OUT_DIR")?).join(name), bytes)?)
 }
 
 /// Harmless messages fill logs in the field far more than those of a lab, so each counts as many.
@@ -102,23 +134,24 @@ fn add_harmless(folder: &Path, pieces: &rules::shared::Pieces<'_>, texts: &mut V
     }
 }
 
-/// Ordinary logs tell which literals are rare.
-fn add_logs(folder: &Path, texts: &mut Vec<Vec<u8>>) -> std::io::Result<()> {
+/// In order of their paths.
+fn files_below(folder: &Path, extension: &str) -> std::io::Result<Vec<PathBuf>> {
+    let mut files = Vec::new();
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
         if path.is_dir() {
-            add_logs(&path, texts)?;
-        } else if path.extension().is_some_and(|extension| extension == "log") {
-            texts.push(fs::read(&path)?);
+            files.extend(files_below(&path, extension)?);
+        } else if path.extension().is_some_and(|own| own == extension) {
+            files.push(path);
         }
     }
-    Ok(())
+    files.sort();
+    Ok(files)
 }
 
 /// The files of `rules/releases`, as a list for `rules::tables`.
 fn releases() -> Result<String, Box<dyn std::error::Error>> {
-    let file = |path: &std::path::PathBuf| Ok(format!("TableFile::new({path:?}, {:?})", fs::read_to_string(path)?));
-    let paths = rules::folder::rule_files(Path::new("rules/releases"))?;
-    let files = paths.iter().map(file).collect::<std::io::Result<Vec<_>>>()?;
+    let paths = files_below(Path::new("rules/releases"), "toml")?;
+    let files: Vec<_> = paths.iter().map(|path| format!("TableFile::new({path:?})")).collect();
     Ok(format!("pub static RELEASES: [TableFile<Release>; {}] = [{}];", files.len(), files.join(", ")))
 }

@@ -199,7 +199,7 @@ impl Judging {
         logs.read(&mut session);
         let reading = session.end();
         let mut table = scanner.into_table();
-        load::add_prose(&mut table, &reading.subjects())?;
+        load::add_prose(&mut table, &reading.subjects());
         reading.problems.iter().for_each(|problem| terminal::complain(&problem.text));
         // The process ends soon; giving back thousands of small texts takes longer than a small log.
         Ok((reading, ManuallyDrop::new(table)))

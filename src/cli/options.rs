@@ -193,10 +193,7 @@ pub fn table(folders: &RulesFolders) -> Result<Table> {
 
 /// The same with the prose of all rules, for who judges again and again.
 pub fn whole_table(folders: &RulesFolders) -> Result<Table> {
-    let mut table = table(folders)?;
-    let all = (0..table.rules.len()).collect();
-    load::add_prose(&mut table, &all)?;
-    Ok(table)
+    table(folders).map(load::with_prose)
 }
 
 /// The same with the examples, which only people want.

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::packed::Slices;
 use super::schema::{Role, Rule};
 use super::terms::{Span, Term, area_of, is_named, terms};
 
@@ -37,16 +38,20 @@ const UNTOLD_AREA: f64 = 0.6;
 /// Where the wordings of a rule have this share of the known terms of a message, it gets at least this place.
 const REWORDED: [(f64, usize); 2] = [(0.95, 0), (0.55, 2)];
 
-/// Bytes of a posting: the hash of a term (4), a rule (2), the parts of it that have the term (1).
-const POSTING: usize = 7;
+/// A term is filed under the remainder of its hash by this, and known there by the quotient.
+const BUCKETS: u32 = 1 << 11;
+
+/// A posting is a number. So many low bits are the parts of a rule that have the term; the others say how far that rule
+/// is from the one before.
+const PARTS: u32 = 5;
 
 /// The terms of all causes and symptoms.
-#[derive(Deserialize, Serialize)]
-pub struct Index<'a> {
+#[derive(Deserialize)]
+pub struct Index {
     #[serde(borrow)]
-    rules: Vec<Entry<'a>>,
-    /// Sorted.
-    postings: &'a [u8],
+    rules: Vec<Entry<'static>>,
+    /// Pairs of a term and its postings.
+    buckets: Slices,
 }
 
 #[derive(Deserialize, Serialize)]
@@ -70,17 +75,32 @@ struct Common {
 /// # Errors
 /// There is no memory.
 pub fn index<'a>(all: impl Iterator<Item = &'a Rule>) -> postcard::Result<Vec<u8>> {
-    let (mut rules, mut postings) = (Vec::new(), Vec::new());
-    for (rule, place) in all.filter(|rule| matches!(rule.role, Role::Cause | Role::Symptom)).zip(0u64..) {
+    let (mut rules, mut postings) = (Vec::new(), BTreeMap::<u32, (u32, Vec<u8>)>::new());
+    for (rule, place) in all.filter(|rule| matches!(rule.role, Role::Cause | Role::Symptom)).zip(0..) {
         let parts = parts(rule);
         let length = parts.values().filter(|parts| **parts != WORDING).count().max(1) as f64;
         let weight = if rule.role == Role::Cause { 1.0 } else { SYMPTOM } * (100.0 / length).sqrt().sqrt();
         rules.push(Entry { id: &rule.id, area: &rule.area, weight });
-        postings.extend(parts.into_iter().map(|(hash, parts)| u64::from(hash) << 24 | place << 8 | u64::from(parts)));
+        for (hash, parts) in parts {
+            let (last, bytes) = postings.entry(hash).or_default();
+            *bytes = postcard::to_extend(&((place - *last) << PARTS | u32::from(parts)), std::mem::take(bytes))?;
+            *last = place;
+        }
     }
-    postings.sort_unstable();
-    let postings: Vec<u8> = postings.iter().flat_map(|one| one.to_be_bytes().into_iter().skip(8 - POSTING)).collect();
-    postcard::to_allocvec(&Index { rules, postings: &postings })
+    let mut terms = Vec::new();
+    for (hash, (_, bytes)) in postings {
+        terms.push(((hash % BUCKETS) as usize, postcard::to_allocvec(&(hash / BUCKETS, bytes))?));
+    }
+    postcard::to_allocvec(&(rules, Slices::grouped(BUCKETS as usize, &terms)))
+}
+
+/// Values that were encoded one behind the other.
+fn each<'a, T: Deserialize<'a>>(mut bytes: &'a [u8]) -> impl Iterator<Item = T> {
+    std::iter::from_fn(move || {
+        let (value, rest) = postcard::take_from_bytes(bytes).ok()?;
+        bytes = rest;
+        Some(value)
+    })
 }
 
 /// For each term of a rule, where it stands.
@@ -111,11 +131,11 @@ pub fn wordings(rule: &Rule) -> impl Iterator<Item = &str> {
     rule.examples.iter().flat_map(|example| example.log.lines()).chain(texts)
 }
 
-impl<'a> Index<'a> {
+impl Index {
     /// The ids of the rules that a message is like, the most alike first; none for a message of another field.
     ///
     /// The wordings of the `forgotten` rules do not count, so that a known line can be asked for as if it were new.
-    pub fn alike(&self, message: &str, forgotten: &[&str]) -> Vec<&'a str> {
+    pub fn alike(&self, message: &str, forgotten: &[&str]) -> Vec<&'static str> {
         let terms = terms(message);
         if self.is_foreign(&terms) {
             return Vec::new();
@@ -187,10 +207,12 @@ impl<'a> Index<'a> {
 
     /// The rules that have a term, and where.
     fn postings(&self, term: &Term) -> impl Iterator<Item = (usize, u8)> {
-        let (all, hash) = (self.postings.as_chunks::<POSTING>().0, term.hash.to_be_bytes());
-        let from = all.partition_point(|one| one[..4] < hash[..]);
-        let own = all[from..].iter().take_while(move |one| one.starts_with(&hash));
-        own.map(|&[.., high, low, parts]| (u16::from_be_bytes([high, low]).into(), parts))
+        let mut bucket = each::<(u32, &[u8])>(self.buckets.get((term.hash % BUCKETS) as usize));
+        let (_, own) = bucket.find(|(known, _)| *known == term.hash / BUCKETS).unwrap_or_default();
+        each::<u32>(own).scan(0, |rule, posting| {
+            *rule += (posting >> PARTS) as usize;
+            Some((*rule, (posting % (1 << PARTS)) as u8))
+        })
     }
 }
 

@@ -1,52 +1,53 @@
 //! Where rules come from: the embedded table, a user's folders, and a user's overrides of built-in rules.
 
 use std::collections::BTreeSet;
-use std::io::Read as _;
-use std::ops::Range;
 #[cfg(feature = "program")]
 use std::path::PathBuf;
 
 use serde::de::DeserializeOwned;
 
+use super::deflated::Deflated;
 use super::error::RuleError;
 #[cfg(feature = "program")]
 use super::folder::extend;
 use super::likeness::Index;
+use super::packed::{DAMAGED, Slices};
 use super::read::{Examples, LoadedRule, put_examples, put_prose};
-use super::schema::Rule;
+use super::schema::{Role, Rule};
 use super::shared::SharedFile;
 use super::table::{Subject, Table};
 
-/// The rule files of `rules/`, checked and packed by `build.rs`, without their prose and examples.
-static EMBEDDED: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/rules.json.zlib"));
-
-/// The same rules compiled: what nearly every run starts with.
+/// The rule files of `rules/`, checked and compiled by `build.rs`: what nearly every run starts with.
 static TABLE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/table.bin"));
 
-/// The prose of the embedded rules, a line of JSON each.
-pub static PROSE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/prose.json"));
+/// Their prose, a [`Deflated`] text of JSON each.
+static PROSE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/prose.bin"));
 
-/// The examples of the embedded rules, in the same order.
-static EXAMPLES: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/examples.json"));
+/// Names and [`Deflated`] texts: the rest of the rules, and the files of shared pieces and tables.
+static FILES: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/files.bin"));
 
 /// What the embedded rules are about, for lines that none of them knows.
 static LIKENESS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/likeness.bin"));
 
-/// The text that the built-in rules share; a user's rules may use it, too.
-static SHARED: &[(&str, &str)] = &[
-    ("rules/shared/checks.toml", include_str!("../../rules/shared/checks.toml")),
-    ("rules/shared/consequences.toml", include_str!("../../rules/shared/consequences.toml")),
-    ("rules/shared/examples.toml", include_str!("../../rules/shared/examples.toml")),
-    ("rules/shared/expressions.toml", include_str!("../../rules/shared/expressions.toml")),
-    ("rules/shared/families.toml", include_str!("../../rules/shared/families.toml")),
-    ("rules/shared/remedies.toml", include_str!("../../rules/shared/remedies.toml")),
-    ("rules/shared/sources.toml", include_str!("../../rules/shared/sources.toml")),
-    ("rules/shared/texts.toml", include_str!("../../rules/shared/texts.toml")),
-];
+/// How often each four bytes stand in ordinary logs: [`super::frequency::slot_counts`].
+pub static COMMON: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/grams.bin"));
 
-/// The files of built-in shared pieces.
+fn files() -> (Slices, Deflated) {
+    postcard::from_bytes(FILES).expect(DAMAGED)
+}
+
+/// The text of a built-in file, such as `rules/tables/events.toml`.
+pub(super) fn file(path: &str) -> String {
+    let (paths, texts) = files();
+    texts.get(paths.position(path).expect(DAMAGED))
+}
+
+/// The files of built-in shared pieces; a user's rules may use them, too.
 pub fn shared_files() -> Vec<SharedFile> {
-    SHARED.iter().map(|(path, text)| SharedFile { path: path.into(), text: (*text).into() }).collect()
+    let (paths, _) = files();
+    let paths = (0..paths.len()).filter_map(|index| str::from_utf8(paths.get(index)).ok());
+    let shared = paths.filter(|path| path.starts_with("rules/shared/"));
+    shared.map(|path| SharedFile { path: path.into(), text: file(path).into() }).collect()
 }
 
 /// The embedded rules, then the user's folders in order: a rule with a known id replaces it,
@@ -69,7 +70,7 @@ pub fn table_for_search(folders: &[PathBuf]) -> Result<Table, RuleError> {
     if folders.is_empty() {
         return compiled();
     }
-    Table::new(extend(unpack(&unzipped(EMBEDDED)?)?, shared_files(), folders)?)
+    Table::new(extend(without_prose()?, shared_files(), folders)?)
 }
 
 /// The built-in rules with all their prose, for who judges again and again.
@@ -77,22 +78,24 @@ pub fn table_for_search(folders: &[PathBuf]) -> Result<Table, RuleError> {
 /// # Errors
 /// The build was damaged.
 pub fn whole_table() -> Result<Table, RuleError> {
-    let mut table = compiled()?;
-    let all = (0..table.rules.len()).collect();
-    add_prose(&mut table, &all)?;
-    Ok(table)
+    compiled().map(with_prose)
 }
 
-/// Reads the prose of these rules, where it was left out.
-///
-/// # Errors
-/// The build was damaged.
-pub fn add_prose(table: &mut Table, subjects: &BTreeSet<Subject>) -> Result<(), RuleError> {
+/// A table in which each rule has its prose when it is looked at.
+pub fn with_prose(mut table: Table) -> Table {
+    table.rules.complete_with(|one| read_prose(&mut one.rule, one.prose_left.take()));
+    table
+}
+
+/// Reads the prose of those of these rules that can become a diagnosis.
+pub fn add_prose(table: &mut Table, subjects: &BTreeSet<Subject>) {
     for subject in subjects {
-        let Some(compiled) = table.rules.get_mut(*subject) else { continue };
-        read_prose(&mut compiled.rule, compiled.prose_left.take())?;
+        if let Some(one) =
+            table.rules.get_mut(*subject).filter(|one| matches!(one.rule.role, Role::Cause | Role::Symptom))
+        {
+            read_prose(&mut one.rule, one.prose_left.take());
+        }
     }
-    Ok(())
 }
 
 /// The rules that are built in.
@@ -100,17 +103,17 @@ pub fn add_prose(table: &mut Table, subjects: &BTreeSet<Subject>) -> Result<(), 
 /// # Errors
 /// The build was damaged.
 pub fn embedded() -> Result<Vec<LoadedRule>, RuleError> {
-    let mut rules: Vec<LoadedRule> = unpack(&unzipped(EMBEDDED)?)?;
-    let examples: Vec<Examples> = unpack(EXAMPLES)?;
+    let mut rules = without_prose()?;
+    let examples: Vec<Examples> = unpack(&file("examples.json"));
     for (rule, examples) in rules.iter_mut().zip(examples) {
-        read_prose(&mut rule.rule, rule.prose_left.take())?;
+        read_prose(&mut rule.rule, rule.prose_left.take());
         put_examples(&mut rule.rule, examples);
     }
     Ok(rules)
 }
 
 /// The terms of the built-in rules; `None` where the build was damaged.
-pub fn likeness() -> Option<Index<'static>> {
+pub fn likeness() -> Option<Index> {
     postcard::from_bytes(LIKENESS).ok()
 }
 
@@ -118,21 +121,18 @@ fn compiled() -> Result<Table, RuleError> {
     postcard::from_bytes(TABLE).map_err(|error| RuleError::Embedded(error.to_string()))
 }
 
-fn read_prose(rule: &mut Rule, place: Option<Range<usize>>) -> Result<(), RuleError> {
-    if let Some(line) = place.and_then(|place| PROSE.get(place)) {
-        put_prose(rule, unpack(line)?);
+fn without_prose() -> Result<Vec<LoadedRule>, RuleError> {
+    Ok(compiled()?.into_rules(unpack(&file("written.json"))))
+}
+
+fn read_prose(rule: &mut Rule, number: Option<usize>) {
+    if let Some(number) = number {
+        put_prose(rule, unpack(&postcard::from_bytes::<Deflated>(PROSE).expect(DAMAGED).get(number)));
     }
-    Ok(())
 }
 
-fn unzipped(packed: &[u8]) -> Result<Vec<u8>, RuleError> {
-    let mut text = Vec::new();
-    let unzip = flate2::read::ZlibDecoder::new(packed).read_to_end(&mut text);
-    unzip.map(|_| text).map_err(|error| RuleError::Embedded(error.to_string()))
-}
-
-fn unpack<T: DeserializeOwned>(packed: &[u8]) -> Result<T, RuleError> {
-    serde_json::from_slice(packed).map_err(|error| RuleError::Embedded(error.to_string()))
+fn unpack<T: DeserializeOwned>(json: &str) -> T {
+    serde_json::from_slice(json.as_bytes()).expect(DAMAGED)
 }
 
 #[cfg(test)]
@@ -143,7 +143,18 @@ mod tests {
     fn the_compiled_table_is_that_of_the_rules() {
         let none = tempfile::tempdir().expect("a folder");
         let compiled = table_for_search(&[]).expect("built in");
-        let anew = table_for_search(&[none.path().to_path_buf()]).expect("built in");
+        let mut anew = table_for_search(&[none.path().to_path_buf()]).expect("built in");
+        anew.literals = anew.index_literals(COMMON).ok();
         assert_eq!(format!("{compiled:?}"), format!("{anew:?}"));
+    }
+
+    #[test]
+    fn the_parts_of_each_rule_make_its_file_again() {
+        let shared = shared_files();
+        let pieces = crate::rules::shared::Pieces::new(&shared).expect("built in");
+        for one in embedded().expect("built in") {
+            let read = crate::rules::folder::read(one.file.as_ref(), &Default::default(), &pieces).expect("a rule");
+            assert_eq!(format!("{:?}", one.rule), format!("{:?}", read.rule));
+        }
     }
 }

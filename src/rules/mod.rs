@@ -4,17 +4,21 @@
 
 pub mod claim;
 pub mod command;
+pub mod deflated;
 pub mod duration;
 pub mod error;
 #[cfg(feature = "program")]
 pub mod folder;
 pub mod frequency;
+pub mod grams;
 pub mod likeness;
 #[cfg(feature = "program")]
 pub mod lint;
 pub mod literal;
 pub mod load;
 pub mod nearest;
+pub mod needs;
+pub mod packed;
 pub mod pattern;
 pub mod placeholder;
 pub mod read;

@@ -138,6 +138,24 @@ impl Wanted {
         }
     }
 
+    /// Few that together want the same words as these many.
+    pub fn any_of<'a>(all: impl Iterator<Item = &'a Self>) -> Vec<Self> {
+        let (mut words, mut few) = (Vec::new(), Vec::new());
+        for one in all {
+            match one {
+                Self::OneOf(own) => words.extend_from_slice(own),
+                Self::Present => few.push(Self::Present),
+                Self::Not(other) => few.push(Self::Not(other.clone())),
+                Self::Found { regex, .. } => few.push(Self::new(&format!("~{}", regex.source))),
+                Self::AtLeast(_) | Self::Below(_) => {}
+            }
+        }
+        words.sort();
+        words.dedup();
+        few.push(Self::OneOf(words));
+        few
+    }
+
     /// Is the value one that is wanted?
     pub fn fits(&self, value: &str) -> bool {
         let number = || value.parse::<f64>().ok();

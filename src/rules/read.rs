@@ -2,7 +2,6 @@
 //!
 //! Shared with `build.rs`, so it knows nothing of the embedded rules.
 
-use std::ops::Range;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
@@ -11,19 +10,21 @@ use toml::de::DeTable;
 use super::error::{RuleError, excerpt, excerpt_at};
 use super::frequency::Frequencies;
 use super::literal::{self, Sought};
-use super::schema::{Alternative, Applies, CounterExample, Example, Match, Remedy, Rule, Source, Texts, Verify};
+use super::schema::{
+    Alternative, Applies, Condition, CounterExample, Example, Explains, Match, Remedy, Rule, Source, Texts, Verify,
+};
 use super::shared::Pieces;
 
 /// A rule with what the loader found out about it.
-#[derive(Clone, Debug, Deserialize, Serialize)]
+#[derive(Clone, Debug)]
 pub struct LoadedRule {
     pub rule: Rule,
     /// The rule's file, for messages.
     pub file: String,
     /// For each match, what the scanner looks for; nothing for events, and texts are looked for as they are.
     pub sought: Vec<Sought>,
-    /// Where the prose of a built-in rule stands, as long as it is not read.
-    pub prose_left: Option<Range<usize>>,
+    /// The number of the prose of a built-in rule, as long as it is not read.
+    pub prose_left: Option<usize>,
 }
 
 /// The part of a rule that only its report needs.
@@ -54,6 +55,16 @@ pub fn put_prose(rule: &mut Rule, prose: Prose) {
     let Prose { diagnosis, alternatives, verify, remedy, sources, applies } = prose;
     (rule.diagnosis, rule.alternatives, rule.verify) = (diagnosis, alternatives, verify);
     (rule.remedy, rule.sources, rule.applies) = (remedy, sources, applies);
+}
+
+/// What a table of built-in rules has in compiled form only, as it is written: tags, `explains`, matches, requirements
+/// and evidence. It is needed to show a rule, and to compile it together with a user's.
+pub type Written = (Vec<String>, Vec<Explains>, Vec<Match>, Vec<Condition>, Vec<Condition>);
+
+/// A copy of these parts, without the expressions and lists of texts, which the table has as they are.
+pub fn written(rule: &Rule) -> Written {
+    let matches = rule.matches.iter().map(|one| Match { regex: None, texts: Vec::new(), ..one.clone() }).collect();
+    (rule.tags.clone(), rule.explains.clone(), matches, rule.require.clone(), rule.evidence.clone())
 }
 
 /// A rule's examples, its counter examples, and the rules whose examples are more of them.
@@ -120,7 +131,7 @@ fn match_literals(one: &Match, known: &Frequencies) -> Result<Sought, String> {
     match (texts.peek().is_none(), &one.regex, &one.event) {
         (false, None, None) => match texts.find(|text| text.len() < literal::SHORTEST) {
             Some(short) => Err(format!("the text '{short}' is shorter than {} bytes", literal::SHORTEST)),
-            None => Ok(Sought { literals: Vec::new(), exact: true }),
+            None => Ok(Sought { exact: true, ..Sought::default() }),
         },
         (true, Some(regex), None) => literal::required(regex, known).map_err(|error| error.to_string()),
         (true, None, Some(_)) => Ok(Sought::default()),

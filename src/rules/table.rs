@@ -10,9 +10,12 @@ use serde::{Deserialize, Serialize};
 
 use super::duration;
 use super::error::RuleError;
+use super::grams::{Filters, Grams, LiteralError};
 use super::literal::Sought;
+use super::needs::Need;
+use super::packed::{Records, Slices};
 use super::pattern::{LazyRegex, Wanted};
-use super::read::LoadedRule;
+use super::read::{LoadedRule, Written};
 use super::schema::{Condition, Explains, Match, Relation, Role, Rule, Threshold, When};
 
 /// Index of a subject: rules first (same index as in [`Table::rules`]), then hidden event conditions.
@@ -21,18 +24,27 @@ pub type Subject = usize;
 /// Index of a group: the subjects that a rule's id, a tag or an event condition stands for.
 pub type Group = usize;
 
-/// All rules, compiled.
+/// Added to the index of a signal that is only counted, and needs no other proof than its literal.
+pub const COUNTED: u32 = 1 << 31;
+
+/// All rules, compiled. Those that are built in are decoded one by one, so only what lists rules goes through all.
 #[derive(Debug, Deserialize, Serialize)]
+#[serde(bound(deserialize = "'de: 'static"))]
 pub struct Table {
-    pub rules: Vec<CompiledRule>,
-    groups: Vec<Vec<Subject>>,
+    pub rules: Records<CompiledRule>,
+    ids: Slices,
+    groups: Records<Vec<Subject>>,
     /// All rules, each behind those that its conditions ask for.
     pub conditions_first: Vec<Subject>,
-    pub signals: Vec<Signal>,
-    pub events: Vec<EventSignal>,
+    pub signals: Records<Signal>,
+    pub events: Records<EventSignal>,
     /// Event signals by the event kind they look at.
     pub events_by_kind: BTreeMap<String, Vec<usize>>,
     pub subjects: usize,
+    /// The errnos of failed calls that any rule asks for.
+    pub errnos: Vec<Wanted>,
+    /// [`Self::index_literals`], where the build has done that.
+    pub literals: Option<(Grams, Filters)>,
 }
 
 /// A rule with its references resolved to subjects.
@@ -48,7 +60,9 @@ pub struct CompiledRule {
     /// Seconds for which the hits must go on.
     pub lasting: Option<i64>,
     /// As in [`LoadedRule`].
-    pub prose_left: Option<Range<usize>>,
+    pub prose_left: Option<usize>,
+    /// Its part of [`Table::signals`].
+    signals: Range<usize>,
 }
 
 impl CompiledRule {
@@ -93,6 +107,8 @@ pub struct Signal {
     pub literals: Vec<String>,
     /// A line that has one of the literals matches, whatever else it says.
     pub exact: bool,
+    /// What else every line has that matches.
+    pub needs: Vec<Need>,
     pub matcher: Matcher,
     /// The line must tell one of these, too: `EACCES|EPERM`.
     pub errno: Option<Box<str>>,
@@ -142,13 +158,16 @@ impl Table {
             rules.push(compiled);
         }
         let mut table = Self {
-            rules,
-            groups: hidden.groups,
+            ids: rules.iter().map(|one| &one.rule.id).collect(),
+            rules: rules.into(),
+            groups: hidden.groups.into(),
             conditions_first: Vec::new(),
-            signals: Vec::new(),
-            events: hidden.events,
+            signals: Records::default(),
+            events: hidden.events.into(),
             events_by_kind: BTreeMap::new(),
             subjects: hidden.next,
+            errnos: Vec::new(),
+            literals: None,
         };
         table.conditions_first = table.in_order();
         let asked_for = table.asked_for();
@@ -156,22 +175,60 @@ impl Table {
             let Rule { role, ends, .. } = table.rules[subject].rule;
             let quiet = matches!(role, Role::Benign | Role::Context) && ends.is_none() && !asked_for.contains(&subject);
             table.add_signals(subject, sought, quiet);
-            table.rules[subject].drop_sources();
         }
         for (index, event) in table.events.iter().enumerate() {
             table.events_by_kind.entry(event.kind.clone()).or_default().push(index);
         }
+        let fields = table.asking_for("call-failed").flat_map(|one| &one.fields);
+        table.errnos = Wanted::any_of(fields.filter(|(name, _)| name == "errno").map(|(_, wanted)| wanted));
         Ok(table)
     }
 
+    /// The built-in rules from which it was compiled, given what it lacks of each.
+    pub fn into_rules(self, written: Vec<Written>) -> Vec<LoadedRule> {
+        let mut signals = self.signals.into_values();
+        let mut restore = |one: &mut Match| {
+            let Signal { literals, exact, needs, matcher, .. } = one.event.is_none().then(|| signals.next())??;
+            let mut sought = Sought { literals: Vec::new(), exact, needs };
+            match matcher {
+                Matcher::Regex(regex) => (one.regex, sought.literals) = (Some(regex.source), literals),
+                Matcher::Text if one.text.is_none() => one.texts = literals,
+                Matcher::Text => {}
+            }
+            Some(sought)
+        };
+        let loaded = |(CompiledRule { mut rule, file, prose_left, .. }, written)| {
+            (rule.tags, rule.explains, rule.matches, rule.require, rule.evidence) = written;
+            let sought = rule.matches.iter_mut().map(|one| restore(one).unwrap_or_default()).collect();
+            LoadedRule { rule, file, sought, prose_left }
+        };
+        self.rules.into_values().zip(written).map(loaded).collect()
+    }
+
+    /// The literals of all signals. Each stands for the index of its signal, perhaps with [`COUNTED`].
+    ///
+    /// # Errors
+    /// As [`Grams::new`].
+    pub fn index_literals(&self, common: &[u8]) -> Result<(Grams, Filters), LiteralError> {
+        let (mut all, mut filters) = (Vec::new(), Filters::default());
+        for (signal, index) in self.signals.iter().zip(0..) {
+            let is_proven = signal.quiet && signal.exact && signal.levels.is_empty() && signal.errno.is_none();
+            // No line has a line end; a literal that has one would be found across lines.
+            let literals = signal.literals.iter().filter(|literal| !literal.contains('\n'));
+            all.extend(literals.map(|literal| (literal.as_str(), if is_proven { index + COUNTED } else { index })));
+        }
+        Ok((Grams::new(all, common, &mut filters)?, filters))
+    }
+
     fn add_signals(&mut self, subject: Subject, sought: Vec<Sought>, quiet: bool) {
-        let rule = &mut self.rules[subject];
+        let Some(rule) = self.rules.get_mut(subject) else { return };
+        let first = self.signals.len();
         // A rule that is there for a search only does not need them any more.
         let matches = match rule.prose_left {
             Some(_) => std::mem::take(&mut rule.rule.matches),
             None => rule.rule.matches.clone(),
         };
-        for (one, Sought { mut literals, exact }) in matches.into_iter().zip(sought) {
+        for (one, Sought { mut literals, exact, needs }) in matches.into_iter().zip(sought) {
             let Match { text, texts, regex, event, fields, errno, level: levels } = one;
             let matcher = match (regex, event) {
                 (Some(regex), _) => Matcher::Regex(LazyRegex::new(&regex)),
@@ -188,12 +245,30 @@ impl Table {
                 subject,
                 literals,
                 exact,
+                needs,
                 matcher,
                 errno: errno.map(Into::into),
                 levels,
                 quiet,
             });
         }
+        rule.signals = first..self.signals.len();
+        rule.drop_sources();
+    }
+
+    /// The subject of the rule with this id.
+    pub fn subject(&self, id: &str) -> Option<Subject> {
+        self.ids.position(id)
+    }
+
+    /// The rule with this id.
+    pub fn named(&self, id: &str) -> Option<&CompiledRule> {
+        self.rule(self.subject(id)?)
+    }
+
+    /// The texts and expressions of a rule, in the order of its file.
+    pub fn signals_of(&self, rule: &CompiledRule) -> impl DoubleEndedIterator<Item = &Signal> {
+        rule.signals.clone().map(|index| &self.signals[index])
     }
 
     /// The rule of a subject; hidden event conditions have none.
@@ -315,7 +390,7 @@ fn compile_rule(rule: Rule, file: String, names: &Names, hidden: &mut Hidden) ->
     };
     let lasting = rule.threshold.as_ref().and_then(|threshold| threshold.lasting.as_deref());
     let lasting = lasting.map(duration::seconds).transpose().map_err(wrong)?;
-    Ok(CompiledRule { rule, file, require, evidence, explains, threshold, lasting, prose_left: None })
+    Ok(CompiledRule { rule, file, require, evidence, explains, threshold, lasting, prose_left: None, signals: 0..0 })
 }
 
 fn compile_condition(one: &Condition, names: &Names, hidden: &mut Hidden) -> Result<CompiledCondition, String> {

@@ -116,7 +116,7 @@ fn the_fast_engine_finds_what_the_naive_loop_finds_whatever_the_block_size() {
 
 #[test]
 fn literals_are_long_enough() {
-    for signal in &scanner().table.signals {
+    for signal in scanner().table.signals.iter() {
         assert!(!signal.literals.is_empty(), "{signal:?}");
         assert!(signal.literals.iter().all(|literal| literal.len() >= literal::SHORTEST), "{signal:?}");
     }

@@ -280,7 +280,7 @@ impl<'a> Watch<'a> {
 fn hold(table: &Table, rule: &str) -> i64 {
     /// Longer waits help nobody.
     const MOST: i64 = 10;
-    let Some(found) = table.rules.iter().find(|one| one.rule.id == rule) else { return 0 };
+    let Some(found) = table.named(rule) else { return 0 };
     let absent = found.require.iter().filter(|one| one.absent && one.when != crate::rules::schema::When::Before);
     absent.map(|one| one.within.unwrap_or(MOST).min(MOST)).max().unwrap_or(0)
 }

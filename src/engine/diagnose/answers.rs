@@ -15,7 +15,7 @@ use crate::engine::cluster::log::Log;
 use crate::engine::cluster::recent::MOST_LOGS;
 use crate::log::block::cited;
 use crate::log::parse::head::{Level, parse_head};
-use crate::log::parse::places::{self, Part};
+use crate::log::parse::places::has_password;
 use crate::rules::command::search::Search;
 use crate::rules::schema::SettledBy;
 
@@ -199,9 +199,4 @@ impl<'t, 'a> Fault<'t, 'a> {
         let only = ran.first().filter(|_| all_tell && ran.len() == 1)?;
         Some((false, format!("all nodes run Galera {}", clean(only))))
     }
-}
-
-/// Any statement may hold one.
-fn has_password(line: &str) -> bool {
-    places::parts(line.as_bytes()).iter().any(|found| matches!(found.part, Part::Password | Part::Sql))
 }

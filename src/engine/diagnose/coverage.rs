@@ -74,7 +74,7 @@ fn rotation_gaps(log: &Log) -> Vec<MissingEvidence> {
 /// Lowers the confidence of claims that a missing peer's log could change. Ranks stay: all such claims lose the same.
 pub fn lower_confidence(table: &Table, diagnoses: &mut [Diagnosis]) {
     for diagnosis in diagnoses {
-        let rule = table.rules.iter().find(|rule| rule.rule.id == diagnosis.rule);
+        let rule = table.named(&diagnosis.rule);
         if rule.is_some_and(asks_peers) {
             diagnosis.confidence = (diagnosis.confidence * WITHOUT_A_PEER * 100.0).round() / 100.0;
         }

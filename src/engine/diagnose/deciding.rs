@@ -21,9 +21,9 @@ pub fn of_event(hit: &Hit, text: &str) -> String {
 /// Marks the decisive lines that a text or an expression of their rule has taken.
 pub fn mark(table: &Table, diagnoses: &mut [Diagnosis]) {
     for diagnosis in diagnoses.iter_mut().take(MARKED) {
-        let subject = table.rules.iter().position(|one| one.rule.id == diagnosis.rule);
+        let Some(rule) = table.named(&diagnosis.rule) else { continue };
         // The first match of a rule has the last word.
-        for signal in table.signals.iter().rev().filter(|signal| Some(signal.subject) == subject) {
+        for signal in table.signals_of(rule).rev() {
             let mut reader = None;
             for line in diagnosis.evidence.iter_mut().filter(|line| line.role == EvidenceRole::Decisive) {
                 if let Some(words) = matched(signal, &mut reader, &line.text) {

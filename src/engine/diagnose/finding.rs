@@ -65,7 +65,9 @@ pub fn findings(table: &Table, logs: &[Log], nodes: &Nodes) -> Vec<Finding> {
     }
     let mut judged = Judged { table, logs, nodes, logs_of, elsewhere: BTreeMap::new(), findings: BTreeMap::new() };
     for &rule in &table.conditions_first {
-        if table.rule(rule).is_some_and(|one| matches!(one.rule.role, Role::Cause | Role::Symptom)) {
+        if judged.logs_of.contains_key(&rule)
+            && table.rule(rule).is_some_and(|one| matches!(one.rule.role, Role::Cause | Role::Symptom))
+        {
             let found = judged.findings_of(rule);
             judged.findings.insert(rule, found);
         }

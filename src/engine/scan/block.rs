@@ -94,7 +94,7 @@ impl Scanner {
                 found.finish_line(&mut candidates, end);
                 end = line_end(&block.text, literal.at());
             }
-            for &target in self.targets(literal) {
+            for target in self.targets(literal) {
                 match target {
                     Target::Counted(index) => {
                         found.quiet[index as usize].count(end);

@@ -17,6 +17,7 @@ use regex_automata::{Input, MatchKind};
 
 use super::shortcuts::{Lead, Needs, trimmed};
 use crate::rules::literal;
+use crate::rules::needs::Need;
 use crate::rules::pattern::{Stepwise, compile, nfa, read_at_once};
 
 /// Text that is looked at before an automaton is worth its memory: some sixty lines.
@@ -79,11 +80,11 @@ impl SharedRoom {
 
 impl Expression {
     /// Does the expression with this source match the line? One that can't be compiled matches nothing; `rules lint`
-    /// reports it. The scanner found one of the literals in each line that it asks about.
-    pub fn matches(&self, source: &str, found: &[String], line: &[u8], room: &SharedRoom) -> bool {
+    /// reports it. It is not compiled for a line that lacks what it needs.
+    pub fn matches(&self, source: &str, needs: &[Need], line: &[u8], room: &SharedRoom) -> bool {
         let compile = || Compiled::new(source).map(Box::new);
         let matches = |compiled: &Compiled| compiled.matches(source, line, room);
-        self.needs.get_or_init(|| Needs::new(source, found)).are_met(line)
+        self.needs.get_or_init(|| Needs::new(needs)).are_met(line)
             && self.compiled.get_or_init(compile).as_deref().is_some_and(matches)
     }
 }
@@ -231,9 +232,10 @@ mod tests {
         for regex in regexes {
             let whole = crate::rules::pattern::compile(regex).expect("the expressions are right");
             let (expression, room) = (Expression::default(), SharedRoom::default());
+            let needs = crate::rules::needs::needs(&literal::parse(regex).expect("right"), &[]);
             for line in lines.iter().cycle().take(lines.len() * FIRST_BYTES / 40) {
                 assert_eq!(
-                    expression.matches(regex, &[], line.as_bytes(), &room),
+                    expression.matches(regex, &needs, line.as_bytes(), &room),
                     whole.is_match(line.as_bytes()),
                     "{regex} {line}"
                 );
@@ -262,8 +264,9 @@ mod tests {
         ) {
             let (expression, room) = (Expression::default(), SharedRoom::default());
             let (reader, whole) = (Reader::new(&regex).expect("right"), compile(&regex).expect("right"));
+            let needs = crate::rules::needs::needs(&literal::parse(&regex).expect("right"), &[]);
             for line in lines.iter().map(String::as_bytes) {
-                assert_eq!(expression.matches(&regex, &[], line, &room), whole.is_match(line));
+                assert_eq!(expression.matches(&regex, &needs, line, &room), whole.is_match(line));
                 assert_eq!(reader.read(line), read_at_once(Some(&whole), line));
             }
         }

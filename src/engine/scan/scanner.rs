@@ -1,17 +1,20 @@
 //! What a scanner looks for: the table's signals, the triggers of typed events, and the marks of bad levels.
 
 use std::collections::HashSet;
+use std::sync::OnceLock;
 
 use super::expression::{Expression, SharedRoom};
 use super::line::{Line, event_matches, level_is, line_around};
-use super::literals::{LiteralError, LiteralHit, Literals, SHORTEST};
+use super::literals::{LiteralHit, Literals};
 use crate::log::parse::errno::Errno;
 use crate::log::parse::event::Event;
 use crate::log::parse::tls::FRAMES;
 use crate::log::parse::trigger::{TRIGGERS, Trigger};
 use crate::log::parse::{call, exit};
+use crate::rules::grams::{LiteralError, SHORTEST};
+use crate::rules::load::COMMON;
 use crate::rules::schema::Role;
-use crate::rules::table::{Matcher, Signal, Table};
+use crate::rules::table::{COUNTED, Matcher, Table};
 
 /// Marks of lines that must be explained: the level words of server and garbd.
 const LEVEL_MARKS: [&str; 6] = ["[ERROR]", "[Warning]", "[FATAL]", " WARN: ", "ERROR: ", "FATAL: "];
@@ -40,11 +43,10 @@ pub enum Target {
 pub struct Scanner {
     pub table: Table,
     pub literals: Literals,
-    /// For each literal where its targets begin; one more at the end.
-    starts: Vec<u32>,
-    targets: Vec<Target>,
+    /// What the literals stand for that are not those of rules.
+    marks: Vec<Target>,
     /// For each signal what was made of its expression.
-    expressions: Vec<Expression>,
+    expressions: Vec<OnceLock<Box<Expression>>>,
     room: SharedRoom,
 }
 
@@ -53,24 +55,21 @@ impl Scanner {
     ///
     /// # Errors
     /// A literal is too short.
-    pub fn new(table: Table) -> Result<Self, LiteralError> {
+    pub fn new(mut table: Table) -> Result<Self, LiteralError> {
         let asked_for =
             |trigger: &Trigger| trigger.only_for_rules.is_none_or(|kind| table.events_by_kind.contains_key(kind));
         let triggers = TRIGGERS.iter().zip(0..).filter(|(trigger, _)| asked_for(trigger));
-        let of_signals = table.signals.iter().zip(0..).flat_map(|(signal, index)| {
-            let target = if is_proven(signal) { Target::Counted(index) } else { Target::Signal(index) };
-            signal.literals.iter().map(move |literal| (literal.as_str(), target))
-        });
-        let wanted = of_signals
-            .chain(triggers.map(|(trigger, index)| (trigger.literal, Target::Trigger(index))))
+        let (texts, marks): (Vec<_>, _) = triggers
+            .map(|(trigger, index)| (trigger.literal, Target::Trigger(index)))
             .chain(FRAMES.iter().zip(0..).map(|((mark, ..), index)| (*mark, Target::Tls(index))))
             .chain(exit::FRAMES.iter().zip(0..).map(|((mark, _), index)| (*mark, Target::Exit(index))))
             .chain(marks_of_calls(&table).map(|mark| (mark, Target::Call)))
-            .chain(LEVEL_MARKS.map(|mark| (mark, Target::Level)));
-        let Wanted { texts, starts, targets } = Wanted::new(wanted.collect());
-        let literals = Literals::new(&texts)?;
-        let expressions = table.signals.iter().map(|_| Expression::default()).collect();
-        Ok(Self { table, literals, starts, targets, expressions, room: SharedRoom::default() })
+            .chain(LEVEL_MARKS.map(|mark| (mark, Target::Level)))
+            .unzip();
+        let of_rules = table.literals.take().map_or_else(|| table.index_literals(COMMON), Ok)?;
+        let literals = Literals::new(of_rules, texts.into_iter().zip(0..).collect())?;
+        let expressions = (0..table.signals.len()).map(|_| OnceLock::new()).collect();
+        Ok(Self { table, literals, marks, expressions, room: SharedRoom::default() })
     }
 
     /// The table alone: frees all that was prepared for the search.
@@ -79,9 +78,14 @@ impl Scanner {
     }
 
     /// What the literal of a hit stands for.
-    pub fn targets(&self, hit: LiteralHit) -> &[Target] {
-        let range = self.starts.get(hit.literal()).zip(self.starts.get(hit.literal() + 1));
-        range.and_then(|(start, end)| self.targets.get(*start as usize..*end as usize)).unwrap_or_default()
+    #[inline(always)]
+    pub fn targets(&self, hit: LiteralHit) -> impl Iterator<Item = Target> {
+        let (is_of_rules, numbers) = self.literals.numbers(hit);
+        numbers.map(move |number| match number {
+            _ if !is_of_rules => self.marks[number as usize],
+            COUNTED.. => Target::Counted(number - COUNTED),
+            _ => Target::Signal(number),
+        })
     }
 
     /// Does the signal with this index really match the line, which has one of its literals?
@@ -91,9 +95,12 @@ impl Scanner {
             return false;
         }
         let matched = match &signal.matcher {
-            Matcher::Regex(regex) if !signal.exact => {
-                self.expressions[index].matches(&regex.source, &signal.literals, line.matched(), &self.room)
-            }
+            Matcher::Regex(regex) if !signal.exact => self.expressions[index].get_or_init(Box::default).matches(
+                &regex.source,
+                &signal.needs,
+                line.matched(),
+                &self.room,
+            ),
             Matcher::Regex(_) | Matcher::Text => true,
         };
         // Only a rule that narrows the level pays for the head.
@@ -120,7 +127,7 @@ impl Scanner {
         for hit in hits {
             let range = line_around(text, hit.at());
             for target in self.targets(hit) {
-                if let Target::Signal(index) | Target::Counted(index) = *target
+                if let Target::Signal(index) | Target::Counted(index) = target
                     && seen.insert((range.start, index))
                 {
                     let index = index as usize;
@@ -133,41 +140,9 @@ impl Scanner {
     }
 }
 
-/// Is a line with one of the signal's literals a match, and nothing more wanted than their number?
-fn is_proven(signal: &Signal) -> bool {
-    signal.quiet && signal.exact && signal.levels.is_empty() && signal.errno.is_none()
-}
-
 /// What shows a failed call in a line that is no error. Of texts only the few English ones that rules ask for.
 fn marks_of_calls(table: &Table) -> impl Iterator<Item = &'static str> {
-    let asked =
-        |errno: &Errno| table.asking_for("call-failed").any(|one| one.takes("errno", errno.as_str()) == Some(true));
-    let marks = call::LABELS.into_iter().chain(call::TOOLS).chain(Errno::all().filter(asked).map(Errno::text));
+    let asked = Errno::all().filter(|errno| table.errnos.iter().any(|wanted| wanted.fits(errno.as_str())));
+    let marks = call::LABELS.into_iter().chain(call::TOOLS).chain(asked.map(Errno::text));
     marks.filter(|mark| mark.len() >= SHORTEST).chain([": cannot ", ": can't "])
-}
-
-/// The literals to look for, each once, with what they stand for.
-struct Wanted<'a> {
-    texts: Vec<&'a str>,
-    /// For each text where its targets begin; one more at the end.
-    starts: Vec<u32>,
-    targets: Vec<Target>,
-}
-
-impl<'a> Wanted<'a> {
-    fn new(mut all: Vec<(&'a str, Target)>) -> Self {
-        // No line has a line end; a literal that has one would be found across lines.
-        all.retain(|(text, _)| !text.contains('\n'));
-        all.sort_by_key(|(text, _)| *text);
-        all.dedup();
-        let number = |length: usize| u32::try_from(length).unwrap_or(u32::MAX);
-        let mut wanted = Self { texts: Vec::new(), starts: Vec::new(), targets: Vec::with_capacity(all.len()) };
-        for same in all.chunk_by(|(one, _), (other, _)| one == other) {
-            wanted.texts.extend(same.first().map(|(text, _)| *text));
-            wanted.starts.push(number(wanted.targets.len()));
-            wanted.targets.extend(same.iter().map(|(_, target)| *target));
-        }
-        wanted.starts.push(number(wanted.targets.len()));
-        wanted
-    }
 }

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::engine::cluster::collect::{Collector, Window, captures_of, event_captures, event_matches};
 use crate::engine::cluster::compare::compare;
 use crate::engine::cluster::log::{File, Log};
-use crate::engine::scan::literals::LiteralError;
 use crate::engine::scan::naive::matches_line;
 use crate::engine::scan::scanner::Scanner;
 use crate::rules::error::RuleError;
+use crate::rules::grams::LiteralError;
 use crate::rules::read::LoadedRule;
 use crate::rules::table::{Subject, Table};
 

@@ -2,6 +2,7 @@
 //!
 //! The words are not searched for. They are looked up where a clause begins, in lines that something else has found.
 
+mod index;
 mod texts;
 
 use smallvec::SmallVec;

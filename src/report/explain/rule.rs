@@ -182,7 +182,7 @@ fn words_for(name: &str, blame: Blame) -> Option<String> {
 /// alone or are of its area first.
 fn before(table: &Table, subject: Subject, area: &str) -> (Vec<Neighbour>, usize) {
     let mut causes: Vec<(usize, bool, Subject)> = Vec::new();
-    for (cause, one) in (0..).zip(&table.rules) {
+    for (cause, one) in (0..).zip(table.rules.iter()) {
         let groups = one.explains.iter().map(|entry| table.group(entry.group)).filter(|group| group.contains(&subject));
         causes.extend(groups.map(<[_]>::len).min().map(|size| (size, one.rule.area != area, cause)));
     }

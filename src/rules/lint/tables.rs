@@ -41,7 +41,7 @@ pub fn of_tables(rules: &[LoadedRule]) -> Vec<Remark> {
     for file in &STALLS {
         remarks.extend(check(file, |notes, own| {
             known.extend(own.clone());
-            notes.remarks.extend(of_stalls(Page::with_text(file.path, file.text), own, &known));
+            notes.remarks.extend(of_stalls(Page::with_text(file.path, file.text()), own, &known));
             stalls(notes, own, &names);
         }));
     }
@@ -53,7 +53,7 @@ pub fn of_tables(rules: &[LoadedRule]) -> Vec<Remark> {
 }
 
 fn check<'a, T: DeserializeOwned>(file: &'a TableFile<T>, look: impl FnOnce(&mut Notes, &'a T)) -> Vec<Remark> {
-    let mut notes = Notes::on(Page::with_text(file.path, file.text));
+    let mut notes = Notes::on(Page::with_text(file.path, file.text()));
     match file.read() {
         Ok(table) => look(&mut notes, table),
         Err(error) => notes.say("", "", &error.to_string()),
@@ -220,8 +220,8 @@ mod tests {
 
     /// The file with one mistake.
     fn with<T: DeserializeOwned>(file: &TableFile<T>, right: &str, wrong: &str) -> TableFile<T> {
-        assert!(file.text.contains(right), "{right}");
-        TableFile::new(file.path, file.text.replace(right, wrong).leak())
+        assert!(file.text().contains(right), "{right}");
+        file.with_text(file.text().replace(right, wrong))
     }
 
     fn told(remarks: &[Remark], says: &str) {

@@ -16,18 +16,28 @@ use super::step::{Path, Procedure};
 pub struct TableFile<T> {
     /// In the source tree.
     pub path: &'static str,
-    pub text: &'static str,
+    text: OnceLock<String>,
     read: OnceLock<Result<T, toml::de::Error>>,
 }
 
 impl<T: DeserializeOwned> TableFile<T> {
-    pub const fn new(path: &'static str, text: &'static str) -> Self {
-        Self { path, text, read: OnceLock::new() }
+    const fn new(path: &'static str) -> Self {
+        Self { path, text: OnceLock::new(), read: OnceLock::new() }
+    }
+
+    /// The same file with another text.
+    #[cfg(test)]
+    pub fn with_text(&self, text: String) -> Self {
+        Self { text: text.into(), ..Self::new(self.path) }
+    }
+
+    pub fn text(&self) -> &str {
+        self.text.get_or_init(|| crate::rules::load::file(self.path))
     }
 
     /// What it holds, or what is wrong with it, with line and column.
     pub fn read(&self) -> Result<&T, &toml::de::Error> {
-        self.read.get_or_init(|| toml::from_str(self.text)).as_ref()
+        self.read.get_or_init(|| toml::from_str(self.text())).as_ref()
     }
 
     /// The file is part of the program, not an input, and lint has read it. To go on with an empty table would call a
@@ -39,7 +49,7 @@ impl<T: DeserializeOwned> TableFile<T> {
 
 macro_rules! table {
     ($name:literal) => {
-        TableFile::new(concat!("rules/tables/", $name), include_str!(concat!("../../../rules/tables/", $name)))
+        TableFile::new(concat!("rules/tables/", $name))
     };
 }
 

@@ -2,11 +2,13 @@
 
 use std::sync::LazyLock;
 
+use super::index::{Place, behind, key};
+
 /// An error of the system, as Linux numbers it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Errno(u8);
 
-const TABLE: &str = include_str!("texts.tsv");
+static TABLE: &str = include_str!("texts.tsv");
 
 /// Symbol and glibc's text, by number. These rows come first, so the others are not read for them.
 static NAMES: LazyLock<Vec<Option<(&str, &str)>>> = LazyLock::new(|| {
@@ -18,12 +20,7 @@ static NAMES: LazyLock<Vec<Option<(&str, &str)>>> = LazyLock::new(|| {
     names
 });
 
-/// Where each text stands in the table, in the order of their keys; of equal keys the longest first.
-static TEXTS: LazyLock<Vec<Place>> = LazyLock::new(|| {
-    let mut places: Vec<Place> = rows().filter_map(Place::new).collect();
-    places.sort_unstable_by_key(|place| (place.key, std::cmp::Reverse(place.length)));
-    places
-});
+static TEXTS: &[Place] = include_bytes!(concat!(env!("OUT_DIR"), "/errno.bin")).as_chunks().0;
 
 /// One way to say an error in words.
 #[derive(Clone, Copy, Debug)]
@@ -42,32 +39,6 @@ pub fn rows() -> impl Iterator<Item = Row> {
         let errno = Errno(cells.next()?.parse().ok()?);
         Some(Row { errno, source: cells.next()?, text: cells.next()?, symbol: cells.next() })
     })
-}
-
-struct Place {
-    key: u64,
-    start: u32,
-    length: u8,
-    errno: Errno,
-}
-
-impl Place {
-    fn new(Row { errno, text, .. }: Row) -> Option<Self> {
-        let start = (text.as_ptr().addr() - TABLE.as_ptr().addr()).try_into().ok()?;
-        Some(Self { key: key(text.as_bytes())?, start, length: text.len().try_into().ok()?, errno })
-    }
-
-    /// What is left of a text that begins with this one.
-    fn behind<'a>(&self, text: &'a [u8]) -> Option<&'a [u8]> {
-        let (words, rest) = text.split_at_checked(self.length.into())?;
-        let own = TABLE.as_bytes().get(self.start as usize..)?.get(..words.len())?;
-        own.eq_ignore_ascii_case(words).then_some(rest)
-    }
-}
-
-/// The first bytes, whatever their case: Go prints the texts in small letters.
-fn key(text: &[u8]) -> Option<u64> {
-    Some(u64::from_be_bytes(*text.first_chunk()?) | u64::from_be_bytes([b'a' - b'A'; 8]))
 }
 
 impl Errno {
@@ -89,9 +60,10 @@ impl Errno {
 
     /// The error with whose words the text begins, and what stands behind them.
     pub(super) fn worded(text: &[u8]) -> Option<(Self, &[u8])> {
-        let key = key(text)?;
-        let from = TEXTS.get(TEXTS.partition_point(|place| place.key < key)..)?;
-        from.iter().take_while(|place| place.key == key).find_map(|place| Some((place.errno, place.behind(text)?)))
+        let wanted = Some(key(text)?);
+        let from = TEXTS.get(TEXTS.partition_point(|place| key(place) < wanted)..)?;
+        let found = from.iter().take_while(|place| key(*place) == wanted).find_map(|place| behind(TABLE, place, text));
+        found.map(|(errno, rest)| (Self(errno), rest))
     }
 
     /// Its number.

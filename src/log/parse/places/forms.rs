@@ -1,6 +1,6 @@
 //! Known forms of messages, and which of their parts are names, statements or values.
 
-use std::sync::LazyLock;
+use std::sync::{LazyLock, OnceLock};
 
 use aho_corasick::AhoCorasick;
 use regex::bytes::Regex;
@@ -181,7 +181,6 @@ struct Forms {
     triggers: AhoCorasick,
     /// The form of each trigger.
     of_trigger: Vec<usize>,
-    forms: Vec<Form>,
 }
 
 /// A form that can't be used must stop the program: without it names would go out as they are.
@@ -195,9 +194,23 @@ static KNOWN: LazyLock<Forms> = LazyLock::new(|| {
             .build(texts)
             .expect("triggers are a few short texts"),
         of_trigger,
-        forms: FORMS.iter().map(|(_, expression)| form(expression)).collect(),
     }
 });
+
+/// Each is compiled when the first line has its trigger.
+fn compiled(index: usize) -> &'static Form {
+    static ALL: [OnceLock<Form>; FORMS.len()] = [const { OnceLock::new() }; FORMS.len()];
+    ALL[index].get_or_init(|| form(FORMS[index].1))
+}
+
+/// Is the line, which is `lower` in small letters, of a form with a password or a statement?
+pub(super) fn may_have_secret(line: &str, lower: &str) -> bool {
+    FORMS.iter().enumerate().any(|(index, (triggers, expression))| {
+        (expression.contains("<password") || expression.contains("<sql"))
+            && triggers.split('|').any(|trigger| lower.contains(trigger))
+            && compiled(index).expression.is_match(line.as_bytes())
+    })
+}
 
 fn form(expression: &str) -> Form {
     let expression = Regex::new(&format!("(?-u){expression}")).expect("a form of the table is an expression");
@@ -231,7 +244,7 @@ pub(super) fn parts(line: &[u8]) -> (Vec<Found>, Vec<Found>) {
     for hit in KNOWN.triggers.find_overlapping_iter(line) {
         seen[KNOWN.of_trigger[hit.pattern().as_usize()]] = true;
     }
-    for (form, _) in KNOWN.forms.iter().zip(seen).filter(|(_, seen)| *seen) {
+    for form in (0..FORMS.len()).filter(|&index| seen[index]).map(compiled) {
         for captures in form.expression.captures_iter(line) {
             let parts = form.parts.iter().filter_map(|(group, part)| Some((captures.get(*group)?, *part)));
             let parts = parts.map(|(text, part)| Found { start: text.start(), end: text.end(), part });

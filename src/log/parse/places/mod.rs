@@ -13,6 +13,16 @@ pub mod statement;
 
 pub use part::{Found, Kind, Part, of_field};
 
+/// Is one of the [`parts`] a password, or a statement, which may hold one? For a few lines: nearly all are answered
+/// without what [`parts`] prepares.
+pub fn has_password(line: &str) -> bool {
+    let lower = line.to_ascii_lowercase();
+    let may = secrets::KEYS.iter().any(|key| lower.contains(key))
+        || forms::may_have_secret(line, &lower)
+        || statement::has_verb(&lower) && statement::by_shape(line.as_bytes()).is_some();
+    may && parts(line.as_bytes()).iter().any(|found| matches!(found.part, Part::Password | Part::Sql))
+}
+
 /// All parts of a line that have a name, in no order; they may overlap.
 pub fn parts(line: &[u8]) -> Vec<Found> {
     let (mut found, of_every_server) = forms::parts(line);

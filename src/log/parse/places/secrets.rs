@@ -11,7 +11,7 @@ use aho_corasick::AhoCorasick;
 use super::part::{Found, Kind, Part};
 
 /// What a key has that holds a secret.
-const KEYS: &[&str] = &[
+pub(super) const KEYS: &[&str] = &[
     "passw",
     "passphrase",
     "pswd",

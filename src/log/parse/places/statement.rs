@@ -31,13 +31,14 @@ static SHAPE: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(&format!(r"(?i-u)(?:^|[^\w.-])(?P<sql>{})", shapes.join("|"))).expect("shapes are an expression")
 });
 
+const ALL_VERBS: [&str; 13] = [
+    "select", "insert", "replace", "update", "delete", "create", "alter", "drop", "grant", "change", "set", "call",
+    "load",
+];
+
 /// Most lines have none of them, and the shapes take time.
 static VERBS: LazyLock<AhoCorasick> = LazyLock::new(|| {
-    const ALL: [&str; 13] = [
-        "select", "insert", "replace", "update", "delete", "create", "alter", "drop", "grant", "change", "set", "call",
-        "load",
-    ];
-    AhoCorasick::builder().ascii_case_insensitive(true).build(ALL).expect("verbs are a few short texts")
+    AhoCorasick::builder().ascii_case_insensitive(true).build(ALL_VERBS).expect("verbs are a few short texts")
 });
 
 /// What the server prints behind a statement.
@@ -55,6 +56,11 @@ static DEED: LazyLock<Regex> = LazyLock::new(|| {
 /// The length of the words that tell what a statement does. They are no secret, and rules ask for them.
 pub fn deed(sql: &[u8]) -> usize {
     DEED.find(sql).map_or(0, |found| found.end())
+}
+
+/// Does a verb stand as a word in this line of small letters? Each shape begins so.
+pub(super) fn has_verb(lower: &str) -> bool {
+    lower.split(|letter: char| !letter.is_ascii_alphanumeric()).any(|word| ALL_VERBS.contains(&word))
 }
 
 /// The first statement of a line, by its shape alone. It goes to the end of the line, but for what is known to follow.

@@ -2,8 +2,6 @@
 
 use std::sync::LazyLock;
 
-use aho_corasick::{AhoCorasick, MatchKind};
-
 use crate::log::parse::vocabulary::{TlsReason, TlsSide};
 
 /// Which of OpenSSL's lists has a reason; of two in one line, that of the earlier list says more.
@@ -40,11 +38,36 @@ const TABLE: &str = include_str!("reasons.tsv");
 
 pub(super) static ENTRIES: LazyLock<Vec<Entry>> = LazyLock::new(|| TABLE.lines().filter_map(entry).collect());
 
-/// Two patterns for each entry: its text and its other spelling.
-static SEARCH: LazyLock<Option<AhoCorasick>> = LazyLock::new(|| {
-    let patterns = ENTRIES.iter().flat_map(|one| [one.text, one.spelling]).map(|text| plain(text.as_bytes()));
-    AhoCorasick::builder().match_kind(MatchKind::LeftmostLongest).build(patterns).ok()
+/// The [`plain`] text and the other spelling of each entry, by their [`slot`]. An automaton of them would take longer to
+/// build than a small log to judge.
+static SPELLINGS: LazyLock<Vec<Vec<(String, &Entry)>>> = LazyLock::new(|| {
+    let mut slots = vec![Vec::new(); 1 << SLOT_BITS];
+    for one in ENTRIES.iter() {
+        for text in &[one.text, one.spelling][..1 + usize::from(one.text != one.spelling)] {
+            let text = plain(text.as_bytes());
+            if let Some(&first) = text.as_bytes().first_chunk() {
+                slots[slot(first)].push((text, one));
+            }
+        }
+    }
+    slots
 });
+
+const SLOT_BITS: u32 = 9;
+
+fn slot(first: [u8; 4]) -> usize {
+    (u32::from_le_bytes(first).wrapping_mul(0x9e37_79b1) >> (32 - SLOT_BITS)) as usize
+}
+
+/// The entry with the longest of the spellings that begin first in a text, and what stands behind it.
+fn first_spelt(text: &[u8]) -> Option<(&'static Entry, &[u8])> {
+    let slots = SPELLINGS.as_slice();
+    text.array_windows().enumerate().find_map(|(at, first)| {
+        let near = slots[slot(*first)].iter().filter(|(own, _)| own.as_bytes().first_chunk() == Some(first));
+        let found = near.filter_map(|(own, one)| Some((*one, text[at..].strip_prefix(own.as_bytes())?)));
+        found.min_by_key(|(_, rest)| rest.len())
+    })
+}
 
 fn entry(row: &'static str) -> Option<Entry> {
     let mut cells = row.split('\t');
@@ -61,25 +84,26 @@ fn entry(row: &'static str) -> Option<Entry> {
 
 /// Small letters and one blank between words, so that a symbol reads like its text. Paths go: a name is no reason.
 pub(super) fn plain(text: &[u8]) -> String {
-    let mut plain = String::with_capacity(text.len());
-    for word in text.split(|byte| b" \t'\"".contains(byte)).filter(|word| word.first().is_some_and(|one| *one != b'/'))
+    let mut plain = Vec::with_capacity(text.len());
+    for word in text
+        .split(|byte| matches!(byte, b' ' | b'\t' | b'\'' | b'"'))
+        .filter(|word| word.first().is_some_and(|one| *one != b'/'))
     {
         if !plain.is_empty() {
-            plain.push(' ');
+            plain.push(b' ');
         }
         plain.extend(word.iter().map(|byte| match byte {
-            b'-' | b'_' | 128.. => ' ',
-            _ => char::from(byte.to_ascii_lowercase()),
+            b'-' | b'_' | 128.. => b' ',
+            _ => byte.to_ascii_lowercase(),
         }));
     }
-    plain
+    String::from_utf8(plain).unwrap_or_default()
 }
 
 /// The reason in a [`plain`] text that says most. What a file can lack counts only where one is loaded.
 pub(super) fn find(text: &str, loading: bool) -> Option<&'static Entry> {
-    let goes_on = |at: usize| text.as_bytes().get(at).is_some_and(u8::is_ascii_alphabetic);
-    let whole = SEARCH.as_ref()?.find_iter(text).filter(|found| !goes_on(found.end()));
-    let spelt = whole.filter_map(|found| ENTRIES.get(found.pattern().as_usize() / 2));
+    let found = std::iter::successors(first_spelt(text.as_bytes()), |(_, rest)| first_spelt(rest));
+    let spelt = found.filter(|(_, rest)| !rest.first().is_some_and(u8::is_ascii_alphabetic)).map(|(one, _)| one);
     let is_vague = |reason| matches!(reason, TlsReason::Unverified | TlsReason::NoAgreement);
     let all = spelt.chain(numbered(text)).filter(|one| loading || one.list != List::File);
     all.min_by_key(|one| (is_vague(one.reason), one.list))

@@ -1,0 +1,197 @@
+//! Lists that the build writes and the program uses in place: a start reads only the items that its logs touch.
+//!
+//! Shared with `build.rs`. Numbers are little-endian and 32 bits wide, whatever the machine.
+
+use std::borrow::Cow;
+use std::fmt;
+use std::sync::OnceLock;
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+/// What the build has written is part of the program and no input. To go on without it would call a broken node healthy.
+pub const DAMAGED: &str = "the program's own data is damaged; build or fetch it again";
+
+/// Offsets and counts are far below 4 G.
+pub fn number(value: usize) -> u32 {
+    u32::try_from(value).unwrap_or(u32::MAX)
+}
+
+/// Strings of bytes, known by their index.
+#[derive(Debug, Default, Deserialize, Serialize)]
+pub struct Slices {
+    /// Where each begins, and where the last one ends.
+    #[serde(borrow)]
+    starts: Cow<'static, [u8]>,
+    #[serde(borrow)]
+    bytes: Cow<'static, [u8]>,
+}
+
+impl Slices {
+    /// Puts each item into the slice with its index, which is below `count`; the items of a slice keep their order.
+    pub fn grouped<T: AsRef<[u8]>>(count: usize, items: &[(usize, T)]) -> Self {
+        let mut starts = vec![0; count + 1];
+        items.iter().for_each(|(index, item)| starts[*index] += item.as_ref().len());
+        (0..count).for_each(|index| starts[index + 1] += starts[index]);
+        let mut bytes = vec![0; starts[count]];
+        for (index, item) in items.iter().rev() {
+            let end = starts[*index];
+            starts[*index] -= item.as_ref().len();
+            bytes[starts[*index]..end].copy_from_slice(item.as_ref());
+        }
+        let starts: Vec<_> = starts.into_iter().map(|start| number(start).to_le_bytes()).collect();
+        Self { starts: starts.into_flattened().into(), bytes: bytes.into() }
+    }
+
+    pub fn len(&self) -> usize {
+        (self.starts.len() / 4).saturating_sub(1)
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// Empty where there is no such slice.
+    #[inline(always)]
+    pub fn get(&self, index: usize) -> &[u8] {
+        let Some([from, to, ..]) = self.starts.as_chunks().0.get(index..) else { return &[] };
+        self.bytes.get(u32::from_le_bytes(*from) as usize..u32::from_le_bytes(*to) as usize).unwrap_or(&[])
+    }
+
+    /// The index of the first that is equal to this one.
+    pub fn position(&self, wanted: &str) -> Option<usize> {
+        (0..self.len()).find(|&index| self.get(index) == wanted.as_bytes())
+    }
+}
+
+impl<T: AsRef<[u8]>> FromIterator<T> for Slices {
+    fn from_iter<I: IntoIterator<Item = T>>(items: I) -> Self {
+        let (mut starts, mut bytes) = (vec![0; 4], Vec::new());
+        for item in items {
+            bytes.extend_from_slice(item.as_ref());
+            starts.extend(number(bytes.len()).to_le_bytes());
+        }
+        Self { starts: starts.into(), bytes: bytes.into() }
+    }
+}
+
+/// Values known by their index, each decoded when it is first asked for.
+pub struct Records<T> {
+    /// Empty where all came as values.
+    encoded: Slices,
+    decoded: Vec<OnceLock<Box<T>>>,
+    complete: fn(&mut T),
+}
+
+impl<T: DeserializeOwned> Records<T> {
+    pub fn len(&self) -> usize {
+        self.decoded.len()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.decoded.is_empty()
+    }
+
+    #[inline(always)]
+    pub fn get(&self, index: usize) -> Option<&T> {
+        (index < self.decoded.len()).then(|| &self[index])
+    }
+
+    pub fn get_mut(&mut self, index: usize) -> Option<&mut T> {
+        self.get(index)?;
+        Some(self.decoded[index].get_mut()?)
+    }
+
+    /// Decodes all that it passes.
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = &T> + ExactSizeIterator + Clone {
+        (0..self.len()).map(|index| &self[index])
+    }
+
+    pub fn push(&mut self, value: T) {
+        self.decoded.push(Box::new(value).into());
+    }
+
+    /// Has each value completed before it is seen again. For those not yet decoded it replaces an earlier call.
+    pub fn complete_with(&mut self, complete: fn(&mut T)) {
+        self.decoded.iter_mut().filter_map(OnceLock::get_mut).for_each(|value| complete(value));
+        self.complete = complete;
+    }
+
+    /// All values, to be kept.
+    pub fn into_values(mut self) -> impl Iterator<Item = T> {
+        (0..self.len()).map(move |index| *self.decoded[index].take().unwrap_or_else(|| self.decode(index)))
+    }
+
+    #[cold]
+    fn decode(&self, index: usize) -> Box<T> {
+        let mut value = postcard::from_bytes(self.encoded.get(index)).expect(DAMAGED);
+        (self.complete)(&mut value);
+        Box::new(value)
+    }
+}
+
+impl<T: DeserializeOwned> std::ops::Index<usize> for Records<T> {
+    type Output = T;
+
+    #[inline(always)]
+    fn index(&self, index: usize) -> &T {
+        self.decoded[index].get_or_init(|| self.decode(index))
+    }
+}
+
+impl<T> Default for Records<T> {
+    fn default() -> Self {
+        Self { encoded: Slices::default(), decoded: Vec::new(), complete: |_| () }
+    }
+}
+
+impl<T> From<Vec<T>> for Records<T> {
+    fn from(values: Vec<T>) -> Self {
+        Self { decoded: values.into_iter().map(|value| Box::new(value).into()).collect(), ..Self::default() }
+    }
+}
+
+impl<T: DeserializeOwned + fmt::Debug> fmt::Debug for Records<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(self.iter()).finish()
+    }
+}
+
+impl<T: DeserializeOwned + Serialize> Serialize for Records<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let encoded: postcard::Result<Slices> = self.iter().map(postcard::to_allocvec).collect();
+        encoded.map_err(serde::ser::Error::custom)?.serialize(serializer)
+    }
+}
+
+impl<'de: 'static, T> Deserialize<'de> for Records<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let encoded = Slices::deserialize(deserializer)?;
+        Ok(Self { decoded: (0..encoded.len()).map(|_| OnceLock::new()).collect(), encoded, complete: |_| () })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn items_of_a_slice_keep_their_order() {
+        let slices = Slices::grouped(4, &[(2, "c"), (0, "ab"), (2, "de")]);
+        assert_eq!(
+            [0, 1, 2, 3, 4, usize::MAX].map(|index| slices.get(index)),
+            ["ab", "", "cde", "", "", ""].map(str::as_bytes)
+        );
+        assert_eq!((slices.position("cde"), slices.position("c")), (Some(2), None));
+    }
+
+    #[test]
+    fn only_what_is_asked_for_is_decoded_and_each_is_completed_once() {
+        let bytes = postcard::to_allocvec(&Records::from(vec![1, 2, 3_u32])).expect("numbers");
+        let mut records: Records<u32> = postcard::from_bytes(bytes.leak()).expect("the same");
+        assert_eq!((records.get(1), records.get(3)), (Some(&2), None));
+        records.complete_with(|value| *value *= 10);
+        assert_eq!(records.decoded.iter().filter_map(OnceLock::get).count(), 1);
+        assert_eq!(records.into_values().collect::<Vec<_>>(), [10, 20, 30]);
+    }
+}
