@@ -27,8 +27,8 @@ mod rules {
     pub mod literal;
     #[path = "../src/rules/nearest.rs"]
     pub mod nearest;
-    #[path = "../src/rules/needs.rs"]
-    pub mod needs;
+    #[path = "../src/rules/outline.rs"]
+    pub mod outline;
     #[path = "../src/rules/packed.rs"]
     pub mod packed;
     #[path = "../src/rules/pattern.rs"]

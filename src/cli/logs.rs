@@ -29,6 +29,9 @@ use crate::rules::table::Table;
 /// More threads than this wait for the reader.
 const MOST_THREADS: usize = 4;
 
+/// Files of so many bytes are read before a second thread has paid for its start.
+const FOR_ONE_THREAD: u64 = 256 << 10;
+
 /// A progress bar is shown only for work that takes longer.
 const PROGRESS_AFTER: Duration = Duration::from_secs(1);
 
@@ -144,8 +147,21 @@ impl Logs {
         Judging { logs: self, since: None, until: None, rules: RulesFolders::default(), min_severity: Level::Info }
     }
 
+    fn are_small(&self) -> bool {
+        let mut paths = self.inputs.iter().chain(self.nodes.iter().map(|(_, path)| path));
+        let left =
+            |room: u64, path: &PathBuf| room.checked_sub(path.metadata().ok().filter(|one| one.is_file())?.len());
+        paths.try_fold(FOR_ONE_THREAD, left).is_some()
+    }
+
     fn read(&self, session: &mut Session<'_>) {
-        let available = || std::thread::available_parallelism().map_or(1, usize::from).min(MOST_THREADS);
+        let available = || {
+            if self.are_small() {
+                1
+            } else {
+                std::thread::available_parallelism().map_or(1, usize::from).min(MOST_THREADS)
+            }
+        };
         let (started, is_seen) = (Instant::now(), io::stderr().is_terminal());
         let bar = OnceLock::new();
         session.read(&self.inputs, &self.nodes, self.threads.map_or_else(available, usize::from), &|read, sources| {

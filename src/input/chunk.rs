@@ -7,6 +7,9 @@ use std::io::{self, Read};
 
 use memchr::{memchr_iter, memrchr, memrchr_iter};
 
+/// Bytes asked from the reader as long as little has come.
+const FIRST_READ: usize = 16 << 10;
+
 /// Sizes in bytes; [`Limits::default`] is what the program uses, tests use small ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
@@ -141,6 +144,8 @@ impl<R: Read> ChunkReader<R> {
         let missing = self.limits.block.saturating_sub(old);
         let want = if missing == 0 { self.limits.read } else { missing.min(self.limits.read) };
         self.reserve(old + want);
+        // Room is filled with zeros before it is read into, and a small log would pay for pages that it does not need.
+        let want = if self.offset == 0 { want.min(FIRST_READ.max(old / 4)) } else { want };
         self.buffer.resize(old + want, 0);
         let got = loop {
             match self.reader.read(&mut self.buffer[old..]) {

@@ -7,6 +7,7 @@ mod order;
 pub mod parse;
 mod seams;
 pub mod shelf;
+pub mod sort;
 pub mod transport;
 pub mod unwrap;
 pub(crate) mod words;

@@ -60,13 +60,15 @@ pub fn kind(head: &[u8]) -> Kind {
 /// Is it surely what a client printed of a running server, or a host of itself? This costs a log next to nothing.
 pub fn is_snapshot(head: &[u8]) -> bool {
     const OF_LOGS: [&str; 7] = ["[Note]", "[Warning]", "[ERROR]", "[System]", "[INFO]", "[00] ", " kernel: "];
-    let text = String::from_utf8_lossy(head);
     let is_logged = |line: &str| OF_LOGS.iter().any(|word| line.contains(word)) && !line.contains("Using a password");
+    if head.split(|byte| *byte == b'\n').any(|line| is_logged(&String::from_utf8_lossy(line))) {
+        return false;
+    }
+    let text = String::from_utf8_lossy(head);
     // In a wide box the first variable of Galera comes long after the head.
     let has_variables = || ["Variable_name", "VARIABLE_NAME", "wsrep_ready\t"].iter().any(|word| text.contains(word));
     // Our own documents quote snapshots, and an archive may begin with one.
-    let is_other =
-        text.lines().any(is_logged) || ["\"galera-rca/", "[mysqld]", "\0\0\0\0"].iter().any(|mark| text.contains(mark));
+    let is_other = ["\"galera-rca/", "[mysqld]", "\0\0\0\0"].iter().any(|mark| text.contains(mark));
     !is_other && (has_variables() || shows_host(&text) || shows_sessions(&text))
 }
 

@@ -7,7 +7,7 @@ use regex_syntax::hir::{Hir, HirKind, Literal};
 use serde::{Deserialize, Serialize};
 
 use super::frequency::Frequencies;
-use super::needs::{Need, needs};
+use super::outline::Outline;
 
 /// Shorter literals make candidates of lines that don't match.
 pub const SHORTEST: usize = 6;
@@ -22,8 +22,8 @@ pub struct Sought {
     pub literals: Vec<String>,
     /// And it matches every line that has one of them: nothing is left for the expression to decide.
     pub exact: bool,
-    /// What else every line has that it matches.
-    pub needs: Vec<Need>,
+    /// Decides for the first lines that have one.
+    pub outline: Option<Outline>,
 }
 
 /// Why an expression has no usable literals.
@@ -71,7 +71,10 @@ pub fn required(regex: &str, known: &Frequencies) -> Result<Sought, LiteralError
     let literals = best(&hir, known).ok_or(LiteralError::Unanchored)?;
     match literals.iter().min_by_key(|literal| literal.len()) {
         Some(shortest) if shortest.len() < SHORTEST => Err(LiteralError::TooShort(shortest.clone())),
-        Some(_) => Ok(Sought { exact: is_exact(&hir, &literals), needs: needs(&hir, &literals), literals }),
+        Some(_) => {
+            let exact = is_exact(&hir, &literals);
+            Ok(Sought { literals, exact, outline: Outline::new(&hir).filter(|_| !exact) })
+        }
         None => Err(LiteralError::Unanchored),
     }
 }

@@ -17,7 +17,7 @@ pub mod lint;
 pub mod literal;
 pub mod load;
 pub mod nearest;
-pub mod needs;
+pub mod outline;
 pub mod packed;
 pub mod pattern;
 pub mod placeholder;

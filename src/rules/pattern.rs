@@ -27,6 +27,11 @@ impl LazyRegex {
         Self { source: source.to_owned(), compiled: OnceLock::new() }
     }
 
+    /// Has it named groups?
+    pub fn has_names(&self) -> bool {
+        self.source.contains("(?<") || self.source.contains("(?P<")
+    }
+
     /// The compiled expression; `None` when it is over the size limit, which `rules lint` reports.
     pub fn get(&self) -> Option<&Regex> {
         self.compiled.get_or_init(|| compile(&self.source).ok()).as_ref()
@@ -180,7 +185,7 @@ impl Wanted {
 
     /// Has it an expression with named groups?
     pub fn captures(&self) -> bool {
-        matches!(self, Self::Found { regex, .. } if regex.source.contains("(?<") || regex.source.contains("(?P<"))
+        matches!(self, Self::Found { regex, .. } if regex.has_names())
     }
 
     /// What these groups read out of a value, if its expression matches.

@@ -12,7 +12,7 @@ use super::duration;
 use super::error::RuleError;
 use super::grams::{Filters, Grams, LiteralError};
 use super::literal::Sought;
-use super::needs::Need;
+use super::outline::Outline;
 use super::packed::{Records, Slices};
 use super::pattern::{LazyRegex, Wanted};
 use super::read::{LoadedRule, Written};
@@ -107,8 +107,8 @@ pub struct Signal {
     pub literals: Vec<String>,
     /// A line that has one of the literals matches, whatever else it says.
     pub exact: bool,
-    /// What else every line has that matches.
-    pub needs: Vec<Need>,
+    /// Answers as the expression of the matcher, which then need not be compiled.
+    pub outline: Option<Outline>,
     pub matcher: Matcher,
     /// The line must tell one of these, too: `EACCES|EPERM`.
     pub errno: Option<Box<str>>,
@@ -188,8 +188,8 @@ impl Table {
     pub fn into_rules(self, written: Vec<Written>) -> Vec<LoadedRule> {
         let mut signals = self.signals.into_values();
         let mut restore = |one: &mut Match| {
-            let Signal { literals, exact, needs, matcher, .. } = one.event.is_none().then(|| signals.next())??;
-            let mut sought = Sought { literals: Vec::new(), exact, needs };
+            let Signal { literals, exact, outline, matcher, .. } = one.event.is_none().then(|| signals.next())??;
+            let mut sought = Sought { literals: Vec::new(), exact, outline };
             match matcher {
                 Matcher::Regex(regex) => (one.regex, sought.literals) = (Some(regex.source), literals),
                 Matcher::Text if one.text.is_none() => one.texts = literals,
@@ -228,7 +228,7 @@ impl Table {
             Some(_) => std::mem::take(&mut rule.rule.matches),
             None => rule.rule.matches.clone(),
         };
-        for (one, Sought { mut literals, exact, needs }) in matches.into_iter().zip(sought) {
+        for (one, Sought { mut literals, exact, outline }) in matches.into_iter().zip(sought) {
             let Match { text, texts, regex, event, fields, errno, level: levels } = one;
             let matcher = match (regex, event) {
                 (Some(regex), _) => Matcher::Regex(LazyRegex::new(&regex)),
@@ -245,7 +245,7 @@ impl Table {
                 subject,
                 literals,
                 exact,
-                needs,
+                outline,
                 matcher,
                 errno: errno.map(Into::into),
                 levels,

@@ -17,8 +17,10 @@ use regex_automata::{Input, MatchKind};
 
 use super::shortcuts::{Lead, Needs, trimmed};
 use crate::rules::literal;
-use crate::rules::needs::Need;
 use crate::rules::pattern::{Stepwise, compile, nfa, read_at_once};
+
+/// Text that the outline of an expression gets through in the time that it takes to compile it.
+const SELDOM_BYTES: usize = 32 << 10;
 
 /// Text that is looked at before an automaton is worth its memory: some sixty lines.
 const FIRST_BYTES: usize = 10 << 10;
@@ -46,6 +48,8 @@ const STEPS_BYTES: usize = 1 << 20;
 /// An expression, compiled when the first line comes that may match it.
 #[derive(Debug, Default)]
 pub struct Expression {
+    /// Bytes of the lines that it was asked about, until they are [`SELDOM_BYTES`].
+    asked: AtomicUsize,
     needs: OnceLock<Needs>,
     compiled: OnceLock<Option<Box<Compiled>>>,
 }
@@ -79,12 +83,18 @@ impl SharedRoom {
 }
 
 impl Expression {
+    /// Counts a line. Are they still too few to pay for the compilation?
+    pub fn is_seldom_asked(&self, line: &[u8]) -> bool {
+        self.asked.load(Ordering::Relaxed) < SELDOM_BYTES
+            && self.asked.fetch_add(line.len(), Ordering::Relaxed) + line.len() < SELDOM_BYTES
+    }
+
     /// Does the expression with this source match the line? One that can't be compiled matches nothing; `rules lint`
-    /// reports it. It is not compiled for a line that lacks what it needs.
-    pub fn matches(&self, source: &str, needs: &[Need], line: &[u8], room: &SharedRoom) -> bool {
+    /// reports it. The scanner found one of the literals in each line that it asks about.
+    pub fn matches(&self, source: &str, found: &[String], line: &[u8], room: &SharedRoom) -> bool {
         let compile = || Compiled::new(source).map(Box::new);
         let matches = |compiled: &Compiled| compiled.matches(source, line, room);
-        self.needs.get_or_init(|| Needs::new(needs)).are_met(line)
+        self.needs.get_or_init(|| Needs::new(source, found)).are_met(line)
             && self.compiled.get_or_init(compile).as_deref().is_some_and(matches)
     }
 }
@@ -232,10 +242,9 @@ mod tests {
         for regex in regexes {
             let whole = crate::rules::pattern::compile(regex).expect("the expressions are right");
             let (expression, room) = (Expression::default(), SharedRoom::default());
-            let needs = crate::rules::needs::needs(&literal::parse(regex).expect("right"), &[]);
             for line in lines.iter().cycle().take(lines.len() * FIRST_BYTES / 40) {
                 assert_eq!(
-                    expression.matches(regex, &needs, line.as_bytes(), &room),
+                    expression.matches(regex, &[], line.as_bytes(), &room),
                     whole.is_match(line.as_bytes()),
                     "{regex} {line}"
                 );
@@ -264,9 +273,8 @@ mod tests {
         ) {
             let (expression, room) = (Expression::default(), SharedRoom::default());
             let (reader, whole) = (Reader::new(&regex).expect("right"), compile(&regex).expect("right"));
-            let needs = crate::rules::needs::needs(&literal::parse(&regex).expect("right"), &[]);
             for line in lines.iter().map(String::as_bytes) {
-                assert_eq!(expression.matches(&regex, &needs, line, &room), whole.is_match(line));
+                assert_eq!(expression.matches(&regex, &[], line, &room), whole.is_match(line));
                 assert_eq!(reader.read(line), read_at_once(Some(&whole), line));
             }
         }

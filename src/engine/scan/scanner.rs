@@ -95,12 +95,13 @@ impl Scanner {
             return false;
         }
         let matched = match &signal.matcher {
-            Matcher::Regex(regex) if !signal.exact => self.expressions[index].get_or_init(Box::default).matches(
-                &regex.source,
-                &signal.needs,
-                line.matched(),
-                &self.room,
-            ),
+            Matcher::Regex(regex) if !signal.exact => {
+                let (expression, text) = (self.expressions[index].get_or_init(Box::default), line.matched());
+                match &signal.outline {
+                    Some(outline) if expression.is_seldom_asked(text) => outline.matches(text),
+                    _ => expression.matches(&regex.source, &signal.literals, text, &self.room),
+                }
+            }
             Matcher::Regex(_) | Matcher::Text => true,
         };
         // Only a rule that narrows the level pays for the head.

@@ -4,14 +4,33 @@
 use memchr::memmem::Finder;
 use regex_syntax::hir::{Hir, HirKind, Literal, Repetition};
 
-use crate::rules::needs::{MOST_TEXTS, Need, SHORTEST, shortest};
+use crate::rules::literal;
+
+/// Shorter texts stand in too many lines.
+const SHORTEST: usize = 4;
+
+/// Most texts of which one is needed.
+const MOST_TEXTS: usize = 64;
+
+/// Most needs that are checked, the longest texts first.
+const MOST_NEEDS: usize = 3;
 
 /// Plain texts that a line must have: of each group one.
+///
+/// The scanner looks for one required literal. Before an expression is compiled and run, its other required literals
+/// are looked for, too: this spares most candidates the expression, and most expressions their compilation.
 #[derive(Debug)]
 pub struct Needs(Vec<Vec<Finder<'static>>>);
 
 impl Needs {
-    pub fn new(groups: &[Need]) -> Self {
+    /// The needs of an expression; none for one that can't be read, which matches nothing anyway.
+    pub fn new(regex: &str, found: &[String]) -> Self {
+        let mut groups = literal::parse(regex).map(|hir| groups(&hir)).unwrap_or_default();
+        let has = |literal: &String, text: &Vec<u8>| memchr::memmem::find(literal.as_bytes(), text).is_some();
+        let is_met = |group: &[Vec<u8>]| found.iter().all(|literal| group.iter().any(|text| has(literal, text)));
+        groups.retain(|group| found.is_empty() || !is_met(group));
+        groups.sort_by_key(|group| std::cmp::Reverse(shortest(group)));
+        groups.truncate(MOST_NEEDS);
         Self(groups.iter().map(|group| group.iter().map(|text| Finder::new(text).into_owned()).collect()).collect())
     }
 
@@ -19,6 +38,26 @@ impl Needs {
     pub fn are_met(&self, line: &[u8]) -> bool {
         self.0.iter().all(|group| group.iter().any(|text| text.find(line).is_some()))
     }
+}
+
+/// Groups of texts of which one each stands in every text that the expression matches.
+fn groups(hir: &Hir) -> Vec<Vec<Vec<u8>>> {
+    match hir.kind() {
+        HirKind::Literal(Literal(bytes)) if bytes.len() >= SHORTEST => vec![vec![bytes.to_vec()]],
+        HirKind::Capture(capture) => groups(&capture.sub),
+        HirKind::Repetition(repetition) if repetition.min > 0 => groups(&repetition.sub),
+        HirKind::Concat(parts) => parts.iter().flat_map(groups).collect(),
+        HirKind::Alternation(branches) => {
+            let each = branches.iter().map(|branch| groups(branch).into_iter().max_by_key(|group| shortest(group)));
+            let joined: Option<Vec<_>> = each.collect();
+            joined.map(|groups| groups.concat()).filter(|texts| texts.len() <= MOST_TEXTS).into_iter().collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn shortest(group: &[Vec<u8>]) -> usize {
+    group.iter().map(Vec::len).min().unwrap_or(0)
 }
 
 /// Texts of which one stands near the beginning of each match.
@@ -113,14 +152,9 @@ fn trim(hir: Hir, end: End) -> Hir {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rules::{literal, needs};
-
-    fn of(regex: &str, found: &[String]) -> Needs {
-        Needs::new(&literal::parse(regex).map(|hir| needs::needs(&hir, found)).unwrap_or_default())
-    }
 
     fn met(regex: &str, line: &str) -> bool {
-        of(regex, &[]).are_met(line.as_bytes())
+        Needs::new(regex, &[]).are_met(line.as_bytes())
     }
 
     #[test]
@@ -142,7 +176,7 @@ mod tests {
     fn what_the_scanner_found_is_not_looked_for_again() {
         let needs = |found: &[&str]| {
             let found: Vec<String> = found.iter().map(|&literal| literal.to_owned()).collect();
-            of(r"(?:Created|Deleted) page \S+ of size", &found).0.len()
+            Needs::new(r"(?:Created|Deleted) page \S+ of size", &found).0.len()
         };
         assert_eq!(needs(&[]), 3);
         assert_eq!(needs(&[" of size"]), 2);

@@ -11,7 +11,8 @@ pub(super) const ARROW: &[u8] = "←[".as_bytes();
 
 /// Whether there is anything to remove.
 pub(super) fn is_coloured(text: &[u8]) -> bool {
-    memchr(ESCAPE, text).is_some() || memmem::find(text, ARROW).is_some()
+    let Some(first) = memchr2(ESCAPE, ARROW[0], text) else { return false };
+    memchr(ESCAPE, &text[first..]).is_some() || memmem::find(&text[first..], ARROW).is_some()
 }
 
 /// The text without colour codes; borrowed when there were none, as in nearly every line.

@@ -2,12 +2,12 @@
 
 use std::borrow::Cow;
 
-use super::ledger::trim_returns;
+use super::ledger::{lines_of, trim_returns};
 use super::python;
 
 /// Most lines end in `\n`; or, where the store keeps no line ends, rows begin with `\t` and none with a tab.
 pub(super) fn has_escapes(text: &[u8]) -> bool {
-    let lines = || text.split(|byte| *byte == b'\n').map(trim_returns).filter(|line| !line.is_empty());
+    let lines = || lines_of(text).map(trim_returns).filter(|line| !line.is_empty());
     2 * lines().filter(|line| line.ends_with(br"\n")).count() > lines().count()
         || (lines().any(|line| line.starts_with(br"\t")) && !text.contains(&b'\t'))
 }

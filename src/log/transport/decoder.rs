@@ -4,7 +4,7 @@ use super::calendar::Calendar;
 use super::container::Exit;
 use super::envelope::{BYTE_ORDER_MARK, Envelope, Stream};
 use super::export::{self, Exported};
-use super::ledger::{Decoded, Ledger};
+use super::ledger::{Decoded, Ledger, lines_of};
 use super::mail::{self, Wrapped};
 use super::paste::Paste;
 use super::prefix::Prefix;
@@ -132,7 +132,7 @@ impl Decoder {
         self.width = fold::width(first).filter(|_| is_plain);
         self.continued = is_plain && self.width.is_none() && fold::is_continued(first);
         self.prefix = Prefix::shared(first).filter(|_| transport == Transport::Prefixed).unwrap_or_default();
-        let lines = || first.split(|byte| *byte == b'\n');
+        let lines = || lines_of(first);
         self.escaped = matches!(transport, Transport::Plain | Transport::Prefixed)
             && lines().any(|line| escaped::open(line).is_some());
         // What stands before the first heading would be of nobody.

@@ -2,7 +2,7 @@
 
 use super::colour;
 use super::envelope::Envelope;
-use super::ledger::trim_returns;
+use super::ledger::{lines_of, trim_returns};
 use crate::log::parse::head::parse_head;
 use std::borrow::Cow;
 
@@ -14,7 +14,7 @@ const PROOF: usize = 3;
 
 /// The width at which lines were broken: nothing is longer, and lines with a head that are as long go on without one.
 pub(super) fn width(text: &[u8]) -> Option<usize> {
-    let lines = || text.split(|byte| *byte == b'\n');
+    let lines = || lines_of(text);
     let longest = lines().map(columns).max().filter(|longest| *longest >= NARROWEST)?;
     let full = lines().zip(lines().skip(1)).filter(|(line, _)| columns(line) == longest && parse_head(line).is_some());
     let (mut broken, mut whole) = (0, 0);
@@ -50,7 +50,7 @@ pub(super) fn goes_on(line: &[u8]) -> bool {
 
 /// Whether lines that say so by their end go on in the next one.
 pub(super) fn is_continued(text: &[u8]) -> bool {
-    let lines = || text.split(|byte| *byte == b'\n').map(trim_returns);
+    let lines = || lines_of(text).map(trim_returns);
     let goes_on = |next: &[u8]| !next.is_empty() && parse_head(next).is_none();
     lines().zip(lines().skip(1)).any(|(line, next)| beginning(line).is_some() && goes_on(next))
 }
@@ -82,8 +82,9 @@ fn before_backslash(line: &[u8]) -> Option<&[u8]> {
 
 /// Characters, without those that are not shown.
 pub(super) fn columns(line: &[u8]) -> usize {
-    let shown = |byte: &&u8| **byte & 0xc0 != 0x80;
-    trim_returns(&colour::stripped(line)).iter().filter(shown).count()
+    let line = colour::stripped(line);
+    let line = trim_returns(&line);
+    if line.is_ascii() { line.len() } else { line.iter().filter(|byte| **byte & 0xc0 != 0x80).count() }
 }
 
 #[cfg(test)]

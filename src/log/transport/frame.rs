@@ -6,6 +6,7 @@
 //! ```
 
 use super::fold::{self, columns};
+use super::ledger::lines_of;
 use super::margin::begins_behind;
 use super::{colour, ledger::trim_returns};
 use crate::log::parse::head::parse_head;
@@ -34,7 +35,7 @@ pub(super) struct Row {
 impl Frame {
     /// Tables have bars, too, but no heads behind them.
     pub(super) fn of(text: &[u8]) -> Option<Self> {
-        let lines = || text.split(|byte| *byte == b'\n').filter(|line| !line.trim_ascii().is_empty());
+        let lines = || lines_of(text).filter(|line| !line.trim_ascii().is_empty());
         let width = columns(lines().find_map(between_bars)?);
         let inside = || lines().filter_map(between_bars).filter(|inside| columns(inside) == width);
         let begins = |inside: &[u8]| begins(inside.strip_prefix(b" ").unwrap_or(inside));

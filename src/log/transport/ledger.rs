@@ -113,3 +113,14 @@ pub(super) fn trim_returns(mut text: &[u8]) -> &[u8] {
     }
     text
 }
+
+/// As `split` at line feeds, many bytes at a time: each file's first lines are gone through some twenty times.
+pub(super) fn lines_of(text: &[u8]) -> impl Iterator<Item = &[u8]> + Clone {
+    let mut rest = Some(text);
+    std::iter::from_fn(move || {
+        let text = rest?;
+        let end = memchr::memchr(b'\n', text).unwrap_or(text.len());
+        rest = text.get(end + 1..);
+        Some(&text[..end])
+    })
+}

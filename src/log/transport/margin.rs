@@ -1,5 +1,6 @@
 //! The margin of a quoted or indented text: `    `, `> `, `### ` before nearly all lines, whatever their transport.
 
+use super::ledger::lines_of;
 use super::prefix::inner_head;
 use super::table::{Transport, vote};
 
@@ -11,14 +12,14 @@ impl Margin {
     /// Only lines that begin a record prove a margin, since the server indents what belongs to one.
     pub(super) fn of(text: &[u8]) -> Self {
         let is_empty = |line: &[u8]| line.len() == width(line) || line.trim_ascii().is_empty();
-        let lines = || text.split(|byte| *byte == b'\n').filter(|line| !is_empty(line));
+        let lines = || lines_of(text).filter(|line| !is_empty(line));
         if !lines().any(|line| width(line) > 0) {
             return Self::default();
         }
         let (mut margin, mut inside) = (None::<&[u8]>, 0);
-        for line in lines().filter(|line| !begins(line)) {
+        for line in lines() {
             let (before, rest) = line.split_at(width(line));
-            if !before.is_empty() && begins_behind(rest) {
+            if !before.is_empty() && begins_behind(rest) && !begins(line) {
                 margin = margin.filter(|known| known.len() <= before.len()).or(Some(before));
                 inside += 1;
             }

@@ -1,6 +1,7 @@
 //! Undoes the markdown that people put into a pasted log: `_**'/data/galera.cache'**_`, `[file](http://…)`, and a pair
 //! of backticks around a line.
 
+use super::ledger::lines_of;
 use crate::log::parse::head::parse_head;
 use memchr::memmem::find;
 use std::borrow::Cow;
@@ -10,7 +11,7 @@ const MARKS: [(&str, &str); 3] = [("_**'", "'**_"), ("**_'", "'_**"), ("**'", "'
 
 /// Whether a line has markdown where the server prints none. Between quotes there may be any data.
 pub(super) fn is_used(text: &[u8]) -> bool {
-    text.split(|byte| *byte == b'\n').any(|line| {
+    lines_of(text).any(|line| {
         let marked = |at: usize| line.get(..at).is_some_and(|before| quotes(before).is_multiple_of(2));
         let bold = MARKS.iter().filter_map(|(start, _)| find(line, start.as_bytes())).any(marked);
         bold || next_link(line).is_some_and(|link| marked(link.start)) || in_backticks(line).is_some()
@@ -19,7 +20,7 @@ pub(super) fn is_used(text: &[u8]) -> bool {
 
 /// The lines as the server printed them.
 pub(super) fn undone(text: &[u8]) -> Vec<u8> {
-    let lines = text.split(|byte| *byte == b'\n').map(|line| {
+    let lines = lines_of(text).map(|line| {
         let line = in_backticks(line).unwrap_or(line);
         MARKS.iter().fold(without_links(line), |line, (start, end)| unmarked(line, start.as_bytes(), end.as_bytes()))
     });

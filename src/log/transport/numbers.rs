@@ -1,11 +1,13 @@
 //! Line numbers as `cat -n`, `nl`, `less -N` and editors print them: `    12\t2026-11-24  7:43:17 0 [Note] …`.
 
+use super::ledger::lines_of;
+
 /// Lines that prove it: numbers that rise by one are seldom an accident, ten of them never.
 const PROOF: usize = 10;
 
 /// Do nearly all lines begin with a number that is one more than that of the line before?
 pub(super) fn are_there(text: &[u8]) -> bool {
-    let numbers = || text.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()).map(numbered);
+    let numbers = || lines_of(text).filter(|line| !line.is_empty()).map(numbered);
     let rising = numbers().zip(numbers().skip(1)).filter(|pair| match pair {
         (Some((one, _)), Some((next, _))) => one.checked_add(1) == Some(*next),
         _ => false,

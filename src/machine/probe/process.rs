@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::io::Read as _;
 use std::net::IpAddr;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -23,12 +24,12 @@ pub struct Process {
 
 /// All database servers of this machine.
 pub fn servers() -> Vec<Process> {
-    processes().filter(|process| SERVERS.contains(&process.program.as_str()) && is_trusted(process)).collect()
+    called_like_servers().filter(is_trusted).collect()
 }
 
 /// The one process that is called like a server. Good for reading its figures, and for nothing that needs trust.
 pub fn only_server() -> Option<u32> {
-    let mut all = processes().filter(|process| SERVERS.contains(&process.program.as_str()));
+    let mut all = called_like_servers();
     all.next().filter(|_| all.next().is_none()).map(|process| process.id)
 }
 
@@ -46,9 +47,19 @@ fn is_of(status: &str, owner: u32) -> bool {
     line.split_whitespace().all(|id| id.parse::<u32>().is_ok_and(|id| id == 0 || id == owner))
 }
 
-fn processes() -> impl Iterator<Item = Process> {
+fn ids() -> impl Iterator<Item = u32> {
     let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-    entries.filter_map(|entry| process(entry.file_name().to_str()?.parse().ok()?))
+    entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok())
+}
+
+/// Of the others only the name is read, in one call: a machine has hundreds, and most analyses ask.
+fn called_like_servers() -> impl Iterator<Item = Process> {
+    let is_called_so = |id: &u32| {
+        let mut name = [0; 16];
+        let length = fs::File::open(format!("/proc/{id}/comm")).and_then(|mut file| file.read(&mut name));
+        length.is_ok_and(|length| SERVERS.iter().any(|server| server.as_bytes() == name[..length].trim_ascii_end()))
+    };
+    ids().filter(is_called_so).filter_map(process)
 }
 
 fn process(id: u32) -> Option<Process> {
@@ -76,7 +87,7 @@ pub fn listeners(port: u16, address: Option<IpAddr>) -> Vec<Listener> {
     let sockets: BTreeSet<String> = tables.flat_map(|table| listening(&table, port, address)).collect();
     let owner = |socket: &String| {
         let name = format!("socket:[{socket}]");
-        processes().find(|process| has_open(process.id, &name))
+        ids().filter(|&id| has_open(id, &name)).find_map(process)
     };
     sockets.iter().map(|socket| Listener { process: owner(socket) }).collect()
 }

@@ -25,8 +25,8 @@ pub fn finish(table: &Table, mut all: Vec<&mut Log>) {
             Arc::make_mut(bursts).finish(|index, text| {
                 let Some(signal) = table.signals.get(index as usize) else { return Vec::new() };
                 let reader = readers.entry(index).or_insert_with(|| match &signal.matcher {
-                    Matcher::Regex(regex) => Reader::new(&regex.source),
-                    Matcher::Text => None,
+                    Matcher::Regex(regex) if regex.has_names() => Reader::new(&regex.source),
+                    Matcher::Regex(_) | Matcher::Text => None,
                 });
                 with_reason(reader.as_ref().map(|reader| reader.read(text)).unwrap_or_default(), signal, text)
             });
@@ -44,8 +44,7 @@ pub fn tells(signal: &Signal, text: &[u8]) -> bool {
 
 /// Is there anything that the signal reads out of a line?
 pub fn has_captures(signal: &Signal) -> bool {
-    signal.errno.is_some()
-        || matches!(&signal.matcher, Matcher::Regex(regex) if regex.source.contains("(?<") || regex.source.contains("(?P<"))
+    signal.errno.is_some() || matches!(&signal.matcher, Matcher::Regex(regex) if regex.has_names())
 }
 
 /// What the signal reads out of a line.
