@@ -23,7 +23,6 @@ use crate::machine::host::Host;
 use crate::machine::probe::file;
 use crate::machine::probe::life;
 use crate::node::kind::{HEAD, is_snapshot};
-use crate::rules::load;
 use crate::rules::table::Table;
 
 /// More threads than this wait for the reader.
@@ -214,8 +213,7 @@ impl Judging {
         logs.feed_if(&mut session, |path| is_snapshot(&file::head(path)));
         logs.read(&mut session);
         let reading = session.end();
-        let mut table = scanner.into_table();
-        load::add_prose(&mut table, &reading.subjects());
+        let table = scanner.into_table();
         reading.problems.iter().for_each(|problem| terminal::complain(&problem.text));
         // The process ends soon; giving back thousands of small texts takes longer than a small log.
         Ok((reading, ManuallyDrop::new(table)))

@@ -1,6 +1,5 @@
 //! Where rules come from: the embedded table, a user's folders, and a user's overrides of built-in rules.
 
-use std::collections::BTreeSet;
 #[cfg(feature = "program")]
 use std::path::PathBuf;
 
@@ -13,9 +12,9 @@ use super::folder::extend;
 use super::likeness::Index;
 use super::packed::{DAMAGED, Slices};
 use super::read::{Examples, LoadedRule, put_examples, put_prose};
-use super::schema::{Role, Rule};
+use super::schema::Rule;
 use super::shared::SharedFile;
-use super::table::{Subject, Table};
+use super::table::{CompiledRule, Table};
 
 /// The rule files of `rules/`, checked and compiled by `build.rs`: what nearly every run starts with.
 static TABLE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/table.bin"));
@@ -61,7 +60,7 @@ pub fn load(folders: &[PathBuf]) -> Result<Vec<LoadedRule>, RuleError> {
 }
 
 /// The table of these rules without examples, and without the prose of the embedded ones: what a search needs.
-/// [`add_prose`] brings the prose of those that are reported.
+/// [`told`] brings the prose of those that are reported.
 ///
 /// # Errors
 /// As [`load`].
@@ -73,7 +72,7 @@ pub fn table_for_search(folders: &[PathBuf]) -> Result<Table, RuleError> {
     Table::new(extend(without_prose()?, shared_files(), folders)?)
 }
 
-/// The built-in rules with all their prose, for who judges again and again.
+/// The built-in rules with all their prose, for who shows rules.
 ///
 /// # Errors
 /// The build was damaged.
@@ -87,15 +86,16 @@ pub fn with_prose(mut table: Table) -> Table {
     table
 }
 
-/// Reads the prose of those of these rules that can become a diagnosis.
-pub fn add_prose(table: &mut Table, subjects: &BTreeSet<Subject>) {
-    for subject in subjects {
-        if let Some(one) =
-            table.rules.get_mut(*subject).filter(|one| matches!(one.rule.role, Role::Cause | Role::Symptom))
-        {
-            read_prose(&mut one.rule, one.prose_left.take());
-        }
+/// A rule with its prose, which is unpacked when the first diagnosis needs it.
+pub fn told(compiled: &CompiledRule) -> &Rule {
+    if compiled.prose_left.is_none() {
+        return &compiled.rule;
     }
+    compiled.told.get_or_init(|| {
+        let mut rule = compiled.rule.clone();
+        read_prose(&mut rule, compiled.prose_left);
+        Box::new(rule)
+    })
 }
 
 /// The rules that are built in.

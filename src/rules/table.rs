@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ops::Range;
+use std::sync::OnceLock;
 
 use serde::{Deserialize, Serialize};
 
@@ -61,6 +62,9 @@ pub struct CompiledRule {
     pub lasting: Option<i64>,
     /// As in [`LoadedRule`].
     pub prose_left: Option<usize>,
+    /// The rule with that prose, for `load::told`.
+    #[serde(skip)]
+    pub(super) told: OnceLock<Box<Rule>>,
     /// Its part of [`Table::signals`].
     signals: Range<usize>,
 }
@@ -390,7 +394,18 @@ fn compile_rule(rule: Rule, file: String, names: &Names, hidden: &mut Hidden) ->
     };
     let lasting = rule.threshold.as_ref().and_then(|threshold| threshold.lasting.as_deref());
     let lasting = lasting.map(duration::seconds).transpose().map_err(wrong)?;
-    Ok(CompiledRule { rule, file, require, evidence, explains, threshold, lasting, prose_left: None, signals: 0..0 })
+    Ok(CompiledRule {
+        rule,
+        file,
+        require,
+        evidence,
+        explains,
+        threshold,
+        lasting,
+        prose_left: None,
+        told: OnceLock::new(),
+        signals: 0..0,
+    })
 }
 
 fn compile_condition(one: &Condition, names: &Names, hidden: &mut Hidden) -> Result<CompiledCondition, String> {

@@ -17,7 +17,7 @@ use crate::engine::cluster::together::{name_apart, share_a_file};
 use crate::engine::cluster::whose::NamesById;
 use crate::engine::diagnose::{self, story::story};
 use crate::log::block::cited;
-use crate::rules::table::{Subject, Table};
+use crate::rules::table::Table;
 
 /// Something that is wrong with an input.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -99,11 +99,6 @@ impl Reading {
             self.given = Found::given(&self.found, &self.logs);
         }
         others
-    }
-
-    /// The rules whose prose the document may show.
-    pub fn subjects(&self) -> BTreeSet<Subject> {
-        self.logs.iter().flat_map(|log| log.bursts.keys().copied()).collect()
     }
 
     /// May more of this input be shown than its evidence? Other files have passwords and keys beside that.
