@@ -9,6 +9,8 @@ use chrono::{DateTime, NaiveDateTime};
 use memchr::memmem;
 use saphyr_parser::{Event, Parser};
 
+use crate::log::sort::Sort as _;
+
 /// What operators and charts call the container of the server. Those beside it may end without harm.
 pub const SERVER_CONTAINERS: [&str; 7] = ["mariadb", "pxc", "mariadb-galera", "galera", "mysql", "database", "db"];
 
@@ -52,7 +54,7 @@ pub fn happenings(text: &str) -> Vec<Happening> {
     let ended = all.iter().filter(|one| one.text.contains("probe, will be restarted"));
     let ended: Vec<String> = ended.map(|one| one.pod.clone()).collect();
     all.retain(|one| !one.text.contains("probe failed") || ended.contains(&one.pod));
-    all.sort();
+    all.order();
     all
 }
 

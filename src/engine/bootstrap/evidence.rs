@@ -13,6 +13,7 @@ use crate::document::moment::Moment;
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::whose::NamesById;
 use crate::engine::diagnose::story::node_name;
+use crate::log::sort::Sort as _;
 use crate::node::state_file::{NO_HISTORY, SavedState};
 
 /// The name that an arbitrator has unless it is given another one.
@@ -77,7 +78,7 @@ pub fn evidence(given: &Given<'_>) -> Evidence {
         by_name.entry(node_name(log)).or_default().push(log);
     }
     drop_copies(&mut by_name, given, &mut copies);
-    by_name.values_mut().for_each(|logs| logs.sort_by_key(|log| log.ends()));
+    by_name.values_mut().for_each(|logs| logs.order_by_key(|log| log.ends()));
 
     let all: Vec<&Log> = by_name.values().flatten().copied().collect();
     let seen = sightings(&all, &names, &called);
@@ -104,7 +105,7 @@ pub fn evidence(given: &Given<'_>) -> Evidence {
     });
     let mut proofs: Vec<Proof> = files.chain(recovered).collect();
     proofs
-        .sort_by(|left, right| (&left.node.name, left.at, &left.path).cmp(&(&right.node.name, right.at, &right.path)));
+        .order_by(|left, right| (&left.node.name, left.at, &left.path).cmp(&(&right.node.name, right.at, &right.path)));
     drop_equal(&mut proofs, &lives, given, &mut copies);
     for proof in proofs {
         let life = lives.entry(proof.node.name.clone()).or_insert_with(|| unseen(seen.get(&proof.node.name)));
@@ -174,7 +175,7 @@ fn tell_one_birth(one: &Log, other: &Log) -> bool {
 fn drop_equal(proofs: &mut Vec<Proof>, lives: &BTreeMap<String, Life>, given: &Given<'_>, copies: &mut Vec<Copy>) {
     let has_log = |proof: &Proof| lives.contains_key(&proof.node.name);
     // Who has a log of its own is somebody.
-    proofs.sort_by_key(|proof| !has_log(proof));
+    proofs.order_by_key(|proof| !has_log(proof));
     let mut kept: Vec<Proof> = Vec::new();
     for proof in std::mem::take(proofs) {
         let id = |proof: &Proof| given.files.get(&proof.path).copied();

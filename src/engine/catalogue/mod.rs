@@ -12,6 +12,7 @@ use serde::Serialize;
 
 use crate::engine::scan::scanner::Scanner;
 use crate::log::parse::head::Level;
+use crate::log::sort::Sort as _;
 use crate::rules::schema::Role;
 use crate::rules::table::{Matcher, Signal, Table};
 use recognise::Known;
@@ -225,7 +226,7 @@ fn counts(messages: &[Judged]) -> Vec<Count> {
             None => {}
         }
     }
-    counts.sort_by_key(|count| (count.component.clone(), rank(&count.severity), count.severity.clone()));
+    counts.order_by_key(|count| (count.component.clone(), rank(&count.severity), count.severity.clone()));
     counts
 }
 

@@ -22,6 +22,7 @@ use crate::engine::bootstrap::life::life;
 use crate::engine::cluster::identity::id::host_of;
 use crate::engine::cluster::log::Log;
 use crate::engine::stall::{self, seen::Seen};
+use crate::log::sort::Sort as _;
 use crate::node::configuration::Configuration;
 use crate::node::state_file::NO_HISTORY;
 use crate::node::status::{Snapshot, snapshots};
@@ -145,7 +146,7 @@ impl Given {
         }
         document.inputs.extend(self.statuses.iter().map(|status| status.input(&owned)));
         document.grounds.readable |= !snapshots.is_empty();
-        document.inputs.sort_by(|left, right| left.name.cmp(&right.name));
+        document.inputs.order_by(|left, right| left.name.cmp(&right.name));
         add(document, &findings);
         if !running.is_empty() {
             stall::judge(document, &running, self.stalls.as_deref().unwrap_or_else(|| stalls()));

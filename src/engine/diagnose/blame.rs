@@ -5,6 +5,7 @@ use super::sides::Sides;
 use crate::engine::cluster::identity::id::host_of;
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::whose::{NamesById, name_of_host};
+use crate::log::sort::Sort as _;
 use crate::rules::schema::{Blame, CaptureType, Rule};
 use crate::rules::table::Table;
 
@@ -28,7 +29,7 @@ pub fn blamed(names: &NamesById<'_>, table: &Table, logs: &[Log], finding: &Find
 
 fn peer(ids: &NamesById<'_>, table: &Table, logs: &[Log], finding: &Finding) -> Blamed {
     let mut names: Vec<&str> = finding.named.iter().map(|&log| logs[log].name()).collect();
-    names.sort_unstable();
+    names.order();
     names.dedup();
     if !names.is_empty() {
         let log = if finding.named.len() == 1 { finding.named.first().copied() } else { None };

@@ -8,6 +8,7 @@ use super::releases::Running;
 use super::spans::{Spans, Visit};
 use crate::engine::cluster::burst::Burst;
 use crate::engine::cluster::log::Log;
+use crate::log::sort::Sort as _;
 use crate::rules::schema::{Relation, Role, When};
 use crate::rules::table::{CompiledCondition, Group, Subject, Table};
 
@@ -146,7 +147,7 @@ impl Judged<'_> {
         if condition.when != When::Previous {
             self.look_elsewhere(own, finding, condition, &mut met);
         }
-        met.bursts.sort_unstable();
+        met.bursts.order();
         Met {
             holds: met.fulfils(condition),
             bursts: met.bursts.iter().map(|one| (one.log, subjects[one.order], one.burst)).collect(),
@@ -249,7 +250,7 @@ impl Finding {
                     self.named.push(*log);
                 }
             }
-            self.named.sort_unstable();
+            self.named.order();
         }
     }
 }

@@ -9,6 +9,7 @@ use crate::document::Incident;
 use crate::document::moment::Moment;
 use crate::document::standing::QUIET;
 use crate::engine::cluster::log::Log;
+use crate::log::sort::Sort as _;
 use crate::rules::schema::{Role, Severity};
 use crate::rules::table::Subject;
 
@@ -46,7 +47,7 @@ impl Occurrence {
         let below = || folded.iter().map(|&index| &findings[index]);
         let all = || std::iter::once(finding).chain(below()).filter_map(|one| one.burst(logs));
         let mut printed: Vec<usize> = below().map(|one| one.log).chain(blamed).chain([finding.log]).collect();
-        printed.sort_unstable();
+        printed.order();
         printed.dedup();
         Self {
             diagnosis,
@@ -64,7 +65,7 @@ impl Occurrence {
 /// Divides occurrences into incidents; `titles` are those of the diagnoses.
 pub fn incidents(logs: &[Log], mut all: Vec<Occurrence>, titles: &[String]) -> Vec<Incident> {
     all.retain(|one| one.severity >= Severity::Warning);
-    all.sort_by_key(|one| (one.from, one.to, one.diagnosis));
+    all.order_by_key(|one| (one.from, one.to, one.diagnosis));
     let mut groups: Vec<Group> = Vec::new();
     let (causes, symptoms): (Vec<Occurrence>, Vec<Occurrence>) =
         all.into_iter().partition(|one| one.role == Role::Cause);
@@ -85,7 +86,7 @@ pub fn incidents(logs: &[Log], mut all: Vec<Occurrence>, titles: &[String]) -> V
             None => groups.push(Group::new(symptom)),
         }
     }
-    groups.sort_by_key(|group| (group.from, group.to, group.members.iter().map(|one| one.diagnosis).min()));
+    groups.order_by_key(|group| (group.from, group.to, group.members.iter().map(|one| one.diagnosis).min()));
     groups.drain(..groups.len().saturating_sub(MOST_INCIDENTS));
     (1..).zip(&groups).map(|(number, group)| group.incident(number, logs, titles)).collect()
 }
@@ -137,11 +138,11 @@ impl Group {
 
     fn incident(&self, number: usize, logs: &[Log], titles: &[String]) -> Incident {
         let mut diagnoses: Vec<usize> = self.members.iter().map(|one| one.diagnosis).collect();
-        diagnoses.sort_unstable();
+        diagnoses.order();
         diagnoses.dedup();
         let root = diagnoses.first().copied().unwrap_or(0);
         let mut nodes: Vec<String> = self.logs.iter().map(|&log| super::story::node_name(&logs[log])).collect();
-        nodes.sort();
+        nodes.order();
         nodes.dedup();
         Incident {
             number,

@@ -11,6 +11,7 @@ use crate::engine::check::given::{Given, OptionFiles, Surroundings};
 use crate::engine::check::tls::File;
 use crate::engine::cluster::log::Log;
 use crate::log::parse::event::Event;
+use crate::log::sort::Sort as _;
 use crate::node::layout::GAPS;
 
 /// The small files in the folder of a node.
@@ -78,7 +79,7 @@ impl Found {
     fn as_one(&self, tops: &[OptionFiles]) -> Option<OptionFiles> {
         let mut start: Vec<&Path> =
             tops.iter().filter_map(|top| Some(Path::new(&top.configuration.files.first()?.path))).collect();
-        start.sort_by_key(|path| (path.components().count(), *path));
+        start.order_by_key(|path| (path.components().count(), *path));
         if let Some(main) = ["my.cnf", "mariadb.cnf"].iter().find(|main| start.iter().any(|path| path.ends_with(main)))
         {
             start.retain(|path| path.ends_with(main));

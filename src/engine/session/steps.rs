@@ -8,6 +8,7 @@ use super::braid::{self, Braid, Of};
 use super::feed::{Feed, Step};
 use crate::engine::scan::scanner::Scanner;
 use crate::input::{LogSource, Strand, place};
+use crate::log::sort::Sort as _;
 use crate::log::unwrap::Manner;
 
 /// The number of a log, that of a file in it, and its path.
@@ -69,7 +70,7 @@ fn in_rounds(logs: Vec<(usize, &LogSource)>) -> Vec<Numbered<'_>> {
             all.push((round, here, file));
         }
     }
-    all.sort();
+    all.order();
     all.into_iter().map(|(.., file)| file).collect()
 }
 

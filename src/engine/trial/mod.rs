@@ -7,6 +7,7 @@ mod stalls;
 
 use std::path::Path;
 
+use crate::log::sort::Sort as _;
 use crate::rules::lint::{Remark, durations_are_right, of_rules};
 use crate::rules::read::LoadedRule;
 pub use examples::Tested;
@@ -28,7 +29,7 @@ pub fn lint(rules: Vec<LoadedRule>, healthy: Option<&Path>) -> Result<Vec<Remark
     if let Some(folder) = healthy {
         remarks.extend(healthy::check(&trial, folder)?);
     }
-    remarks.sort();
+    remarks.order();
     remarks.dedup();
     Ok(remarks)
 }

@@ -11,6 +11,7 @@ use super::option::KnownOption;
 use super::release::Release;
 use super::stall::Stalls;
 use super::step::{Path, Procedure};
+use crate::log::sort::Sort as _;
 
 /// A file that holds a `T`.
 pub struct TableFile<T> {
@@ -138,7 +139,7 @@ pub fn procedures() -> &'static [Procedure] {
         let mut all = PROCEDURES.built_in().procedure.clone();
         for upgrade in all.iter_mut().filter(|one| one.id == "rolling-upgrade") {
             upgrade.steps.extend(releases().iter().flat_map(|release| release.steps.clone()));
-            upgrade.steps.sort_by_key(|step| step.stage);
+            upgrade.steps.order_by_key(|step| step.stage);
         }
         all
     })
@@ -147,7 +148,7 @@ pub fn procedures() -> &'static [Procedure] {
 /// All series of which changes are known, the oldest first.
 pub fn releases() -> Vec<&'static Release> {
     let mut all: Vec<_> = RELEASES.iter().map(TableFile::built_in).collect();
-    all.sort_by_key(|release| release.series);
+    all.order_by_key(|release| release.series);
     all
 }
 

@@ -6,6 +6,7 @@ use crate::engine::cluster::log::Log;
 use crate::engine::cluster::process::Process;
 use crate::log::parse::event::Event;
 use crate::log::parse::vocabulary::Ending;
+use crate::log::sort::Sort as _;
 
 /// Processes told per node: the latest ones.
 const MOST_LIVES: usize = 50;
@@ -16,7 +17,7 @@ const MOST_STATES: usize = 50;
 /// The lives on all nodes.
 pub fn nodes(logs: &[Log]) -> Vec<NodeLife> {
     let mut nodes: Vec<NodeLife> = logs.iter().filter(|log| is_server(log)).map(node).collect();
-    nodes.sort_by_cached_key(|one| {
+    nodes.order_by_cached_key(|one| {
         let first = one.lifetimes.first().and_then(|life| life.started.clone());
         (one.node.clone(), first.map(|place| (place.at, place.input, place.line)))
     });

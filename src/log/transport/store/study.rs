@@ -10,6 +10,7 @@ use super::fields::{Field, Fields};
 use super::label::{Hint, Label, Number};
 use crate::log::parse::head::parse_head;
 use crate::log::parse::own::Own;
+use crate::log::sort::Sort as _;
 
 /// Labels that are tried at all, and in pairs.
 const MOST_TRIED: usize = 48;
@@ -106,7 +107,7 @@ pub(super) struct Study<'a> {
 impl<'a> Study<'a> {
     pub(super) fn new(sightings: &'a [Sighting], labels: &'a [Label], fields: &Fields) -> Self {
         let mut sightings: Vec<&Sighting> = sightings.iter().collect();
-        sightings.sort_by_key(|one| (one.time, one.says != Says::Start));
+        sightings.order_by_key(|one| (one.time, one.says != Says::Start));
         let mut parts = Vec::new();
         for (field, label) in labels.iter().enumerate().filter(|(_, one)| !one.is_closed && !one.values.is_empty()) {
             let hint = Hint::of(&fields.path(field));
@@ -117,7 +118,7 @@ impl<'a> Study<'a> {
                 parts.push((Part::whole(field), hint));
             }
         }
-        parts.sort_by_key(|(part, hint)| {
+        parts.order_by_key(|(part, hint)| {
             let label = &labels[part.field];
             (*hint, label.is_numeric(), label.has_ids(), label.values[0].len())
         });
