@@ -1,0 +1,44 @@
+#!/usr/bin/env python3
+"""Renews scripts/layout.ld from the functions that a release build runs: scripts/layout.py [PROGRAM]. Needs valgrind."""
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent
+HEAD = """\
+/* Made by scripts/layout.py. The functions of an analysis stand together, those of each start first: the kernel maps
+ * 64 KiB or more around each page that is touched. A name that is stale costs memory and nothing else. */
+SECTIONS { .text.analysis : {
+*(.text.unlikely.*)
+"""
+
+
+def functions(program, runs, folder):
+    """The symbols of Rust that these command lines run, without their hashes."""
+    found = set()
+    for words in runs:
+        tool = ["valgrind", "--tool=callgrind", "--demangle=no", f"--callgrind-out-file={folder}/calls"]
+        subprocess.run([*tool, program, *words], capture_output=True, check=False)
+        calls = (folder / "calls").read_text()
+        found.update(re.findall(r"fn=\(\d+\) (_ZN\S+17h)[0-9a-f]{16}E", calls))
+        found.update(re.sub(r"Cs\w+?_", "Cs*_", name) for name in re.findall(r"fn=\(\d+\) (_R\w+)", calls))
+    return found
+
+
+def main():
+    program = sys.argv[1] if len(sys.argv) > 1 else ROOT / "target/release/galera-rca"
+    logs = sorted(ROOT.glob("samples/*/node?.log"))
+    with tempfile.TemporaryDirectory() as name:
+        folder = pathlib.Path(name)
+        lines = (ROOT / "samples/tls-untrusted-ca/node3.log").read_bytes().splitlines(True)
+        (folder / "few.log").write_bytes(b"".join([line for line in lines if b"[ERROR]" in line][:3]))
+        first = functions(program, [[folder / "few.log"], ["--format=json", folder / "few.log"]], folder)
+        later = functions(program, [logs[:3], ["--format=json", *logs]], folder) - first
+    groups = ("*(\n" + "".join(f".text.{name}*\n" for name in sorted(names)) + ")\n" for names in (first, later))
+    (ROOT / "scripts/layout.ld").write_text(HEAD + "".join(groups) + "} } INSERT BEFORE .text;\n")
+
+
+if __name__ == "__main__":
+    main()
