@@ -2,6 +2,7 @@
 //! records.
 
 pub mod block;
+pub mod index;
 mod lines;
 mod order;
 pub mod parse;

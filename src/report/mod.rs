@@ -6,6 +6,7 @@ pub mod explain;
 pub mod follow;
 pub mod html;
 pub mod json;
+pub mod lines;
 pub mod markdown;
 mod proof;
 pub mod redact;

@@ -22,7 +22,7 @@ impl Proof {
         let message = parse_head(line.as_bytes()).and_then(|head| str::from_utf8(head.message).ok());
         let message = without_speaker(message.filter(|message| !message.is_empty()).unwrap_or(line));
         let begin = line.rfind(message).unwrap_or_default();
-        let marked = find(line, without_script_time(deciding.trim())).unwrap_or(0..line.len());
+        let marked = marked(line, deciding);
         let begin = if marked.end <= begin { marked.start } else { begin };
         let (mut words, mut deciding, mut at) = (Vec::new(), 0..0, begin);
         for word in line[begin..].split(' ') {
@@ -61,6 +61,12 @@ impl Proof {
         let dots = |is_cut| if is_cut { "…" } else { "" };
         format!("{}{}{}", dots(kept.start > 0), all.concat().join(" "), dots(kept.end < self.words.len()))
     }
+}
+
+/// The bytes of a line that decide; all of them where `deciding` is empty or not found.
+pub fn marked(line: &str, deciding: &str) -> Range<usize> {
+    let line = without_script_time(line);
+    find(line, without_script_time(deciding.trim())).unwrap_or(0..line.len())
 }
 
 /// With colour, what stands between the marks of these wrapped lines is bold.

@@ -12,6 +12,7 @@ use super::identity::Identity;
 use super::process::{Process, Quote};
 use super::recent::Recent;
 use super::track::{Track, Tracked};
+use crate::log::index::Index;
 use crate::log::parse::event::{Event, Id};
 use crate::log::parse::head::{Level, Producer, parse_head};
 use crate::log::parse::stamp::Stamp;
@@ -103,6 +104,8 @@ pub struct Log {
     pub facts: Facts,
     /// Its last lines.
     pub recent: Recent,
+    /// Where all its lines are found again, for who has asked for that.
+    pub index: Index,
     /// What it knows of its own node and of others, over time.
     pub identity: Identity,
     /// Hosts that the node told the others to send state transfers to, and the line that says so.

@@ -49,6 +49,14 @@ impl<'a> Intake<'a> {
         self.open = Some(Box::new(OpenFile { number, unwrap: Unwrap::new(&self.manner, line), bytes: 0 }));
     }
 
+    /// The newest file of a log that was read to its end; what is fed from now on is cited by its name.
+    pub fn resume(&mut self) -> Option<&File> {
+        let files = self.servers[0].log.files.iter().filter(|file| file.bytes > 0 || !file.is_optional);
+        // Of a braid, which has only optional files, it is the one that tells the most.
+        let newest = files.max_by_key(|file| (file.rotation == 0, file.is_optional.then_some(file.lines)))?;
+        self.source.is_empty().then(|| self.source.clone_from(&newest.path)).map(|()| newest)
+    }
+
     /// Takes raw bytes, cut anywhere.
     pub fn feed(&mut self, bytes: &[u8]) {
         if self.open.is_none() {
@@ -79,6 +87,9 @@ impl<'a> Intake<'a> {
             }
         }
         let stretch = collector.log.stretch_of(file);
+        if let Some(entry) = collector.log.files.get(stretch) {
+            collector.log.index.take(stretch, &entry.path, &scanned.block, scanned.last_stamp);
+        }
         collector.take(stretch, scanned);
     }
 
@@ -91,6 +102,7 @@ impl<'a> Intake<'a> {
         same.chain(unnamed).find(is_free).unwrap_or_else(|| {
             let mut new = self.servers[0].beside(format!("server-{}", self.servers.len() + 1));
             new.log.recent.is_kept = self.servers[0].log.recent.is_kept && self.servers.len() < MOST_LOGS;
+            new.log.index.keeper.clone_from(&self.servers[0].log.index.keeper);
             self.servers.push(new);
             self.servers.len() - 1
         })
@@ -128,6 +140,7 @@ impl<'a> Intake<'a> {
 
     /// What is known of each server, now that nothing more comes.
     pub fn end(mut self, problems: &mut Vec<Problem>) -> Vec<Collector<'a>> {
+        self.logs().for_each(|log| log.index.end());
         self.close();
         problems.append(&mut self.problems);
         // As their own files would stand, whoever speaks first.

@@ -27,6 +27,7 @@ mod workers;
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 
 use super::check::given::Given;
 use super::cluster::collect::{Collector, Window};
@@ -35,6 +36,7 @@ use super::cluster::recent::MOST_LOGS;
 use super::cluster::track::{self, Room};
 use super::scan::scanner::Scanner;
 use crate::document::Document;
+use crate::log::index::Keeper;
 use crate::log::unwrap::Manner;
 use crate::node::kind::{HEAD, Kind, kind};
 pub use found::Found;
@@ -71,6 +73,7 @@ pub struct Session<'a> {
     /// Nodes by source, as the user says.
     nodes: BTreeMap<String, String>,
     problems: Vec<Problem>,
+    keeper: Option<Arc<dyn Keeper>>,
     /// For who has read the files of a node already, and what they are held against.
     pub given: Given,
     /// What lay beside the logs in folders and archives.
@@ -86,7 +89,7 @@ impl<'a> Session<'a> {
     /// The same with other settings.
     pub fn with(rules: &'a Scanner, settings: Settings) -> Self {
         let (logs, by_source, texts, nodes, problems, given) = Default::default();
-        Self { rules, settings, logs, by_source, texts, nodes, problems, given, found: Vec::new() }
+        Self { rules, settings, logs, by_source, texts, nodes, problems, keeper: None, given, found: Vec::new() }
     }
 
     /// Takes the next bytes of a source, cut anywhere: a log in any wrapping, an option file or a file that it names, a
@@ -108,6 +111,23 @@ impl<'a> Session<'a> {
     pub fn document(&self) -> Document {
         let reading = self.clone().end();
         reading.document(&self.rules.table, &reading.texts)
+    }
+
+    /// Each log that begins from now on gets an index, by which its lines can be shown.
+    pub fn keep_index(&mut self, keeper: Arc<dyn Keeper>) {
+        self.keeper = Some(keeper);
+    }
+
+    /// Lets the logs that were read as whole files be fed with what is added to them: the source of each, and how many bytes
+    /// of it are known.
+    pub fn resume(&mut self) -> Vec<(String, u64)> {
+        let mut sources = Vec::new();
+        for (place, log) in self.logs.iter_mut().enumerate() {
+            let Some(file) = log.resume() else { continue };
+            self.by_source.insert(file.path.clone(), place);
+            sources.push((file.path.clone(), file.bytes));
+        }
+        sources
     }
 
     /// Says whose a source is, before it is fed. Else its content tells, or its name.
@@ -215,6 +235,7 @@ impl<'a> Session<'a> {
 
     fn add_log(&mut self, log: Log, source: &str) {
         let mut collector = Collector::new(&self.rules.table, self.settings.window, log);
+        collector.log.index.keeper.clone_from(&self.keeper);
         collector.room = self.settings.room;
         collector.log.recent.is_kept = self.logs.len() < MOST_LOGS;
         self.logs.push(Intake::new(self.rules, collector, source, self.settings.manner.clone()));
