@@ -153,7 +153,9 @@ impl Logs {
         paths.try_fold(FOR_ONE_THREAD, left).is_some()
     }
 
-    fn read(&self, session: &mut Session<'_>) {
+    /// Gives the session all inputs, to their ends.
+    pub fn read(mut self, session: &mut Session<'_>) {
+        self.feed_if(session, |path| is_snapshot(&file::head(path)));
         let available = || {
             if self.are_small() {
                 1
@@ -205,13 +207,9 @@ impl Judging {
         room: Room,
         sort: impl FnOnce(Logs, &mut Session<'_>) -> Result<Logs>,
     ) -> Result<(Reading, ManuallyDrop<Table>)> {
-        let settings = Settings { manner: self.logs.parting.manner(self.logs.year), window: self.window()?, room };
         let scanner = Scanner::new(options::table(&self.rules)?)?;
-        let mut session = Session::with(&scanner, settings);
-        session.given.stalls = options::own_stalls(&self.rules)?;
-        let mut logs = sort(self.logs.clone(), &mut session)?;
-        logs.feed_if(&mut session, |path| is_snapshot(&file::head(path)));
-        logs.read(&mut session);
+        let mut session = self.session(&scanner, room)?;
+        sort(self.logs.clone(), &mut session)?.read(&mut session);
         let reading = session.end();
         let table = scanner.into_table();
         reading.problems.iter().for_each(|problem| terminal::complain(&problem.text));
@@ -219,12 +217,26 @@ impl Judging {
         Ok((reading, ManuallyDrop::new(table)))
     }
 
+    /// One that reads as the options say.
+    pub fn session<'a>(&self, rules: &'a Scanner, room: Room) -> Result<Session<'a>> {
+        let settings = Settings { manner: self.logs.parting.manner(self.logs.year), window: self.window()?, room };
+        let mut session = Session::with(rules, settings);
+        session.given.stalls = options::own_stalls(&self.rules)?;
+        Ok(session)
+    }
+
     fn judge(&self, reading: Reading, table: &Table, began: SystemTime) -> Analysis {
-        let mut document = reading.document(table, &Host);
-        life::look(&mut document, &reading.logs, began);
-        if reading.misses_window && !document.grounds.readable {
+        let analysis = self.judge_quietly(reading, table, began);
+        if analysis.reading.misses_window && !analysis.document.grounds.readable {
             terminal::complain("no line of these logs lies in the time asked for with --since and --until");
         }
+        analysis
+    }
+
+    /// What a reading that `began` then says; nothing is printed.
+    pub fn judge_quietly(&self, reading: Reading, table: &Table, began: SystemTime) -> Analysis {
+        let mut document = reading.document(table, &Host);
+        life::look(&mut document, &reading.logs, began);
         document.hide_below(self.min_severity.into());
         Analysis { document, reading }
     }

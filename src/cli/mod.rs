@@ -10,6 +10,7 @@ mod explain;
 mod follow;
 mod logs;
 mod moment;
+mod open;
 mod options;
 mod output;
 mod own_log;
@@ -19,6 +20,7 @@ mod report;
 mod rules;
 mod runbook;
 mod secrets;
+mod site;
 mod stall;
 mod terminal;
 mod timeline;
@@ -56,6 +58,8 @@ enum Command {
     Analyze(analyze::Analyze),
     /// Fetch logs, state and configuration from machines, pods or containers into one archive, and analyse it.
     Collect(collect::Collect),
+    /// Walk through an incident in the terminal: the diagnoses, and the logs of all nodes at their proof.
+    Open(open::Open),
     /// Show what happened when, one column per node, in corrected time.
     Timeline(timeline::Timeline),
     /// Tell all that the logs know of a node by its name, UUID or address.
@@ -78,6 +82,8 @@ enum Command {
     Redact(redact::Redact),
     /// Tell what a log line means: who prints it, whether it is normal, what to look for around it.
     Explain(explain::Explain),
+    /// Write a static web site with a page for every known message.
+    Site(site::Site),
     /// List, show, check and test the rules.
     Rules(rules::Rules),
 }
@@ -114,11 +120,13 @@ fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let done = match cli.command {
         Some(Command::Analyze(options)) => analyze::run(&options),
         Some(Command::Collect(options)) => collect::run(options),
+        Some(Command::Open(options)) => open::run(&options),
         Some(Command::Timeline(options)) => timeline::run(&options),
         Some(Command::Whois(options)) => whois::run(&options),
         Some(Command::Follow(options)) => follow::run(&options),
         Some(Command::Stall(options)) => stall::run(&options),
         Some(Command::Explain(options)) => explain::run(&options),
+        Some(Command::Site(options)) => site::run(&options),
         Some(Command::Bootstrap(options)) => bootstrap::run(&options),
         Some(Command::Verify(options)) => verify::run(&options),
         Some(Command::Check(options)) => check::run(&options),

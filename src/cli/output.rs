@@ -66,7 +66,8 @@ impl Output {
         self.publish()
     }
 
-    fn publish(&mut self) -> Result<()> {
+    /// Gives it its name without waiting for the disk: for what is easily made again.
+    pub fn publish(&mut self) -> Result<()> {
         let Some(draft) = &self.draft else { return Ok(()) };
         renameat(&draft.folder, &draft.name, &draft.folder, &draft.becomes)
             .map_err(|error| failed(&self.path, &error.into()))?;

@@ -323,6 +323,9 @@ pub struct Explained {
     pub title: String,
     pub node: String,
     pub count: u64,
+    /// When it began in the time of the cluster, and with which line. Only known where its log has an index.
+    #[serde(skip)]
+    pub first: Option<Box<(Option<NaiveDateTime>, Evidence)>>,
 }
 
 /// Another cause that is still possible.

@@ -49,9 +49,7 @@ impl Shelf {
 
     fn write(&self, lines: &Decoded) -> Option<Page> {
         let room = self.room.get_or_init(|| Some(Arc::new(Mutex::new(self.make?()?)))).as_ref()?;
-        let time = |outer: Stamp| (outer.time.and_utc().timestamp_micros(), outer.offset);
-        let places: Vec<Place> = lines.lines.iter().map(|line| (line.raw_line, line.outer.map(time))).collect();
-        let places = postcard::to_allocvec(&places).ok()?;
+        let places = bytes_of_places(&lines.lines)?;
         let mut file = room.lock().ok()?;
         let start = file.seek(SeekFrom::End(0)).ok()?;
         file.write_all(&lines.text).and_then(|()| file.write_all(&places)).ok()?;
@@ -68,12 +66,25 @@ impl Page {
                 let mut file = room.lock().unwrap_or_else(PoisonError::into_inner);
                 file.seek(SeekFrom::Start(start))?;
                 file.read_exact(&mut bytes)?;
-                let places: Vec<Place> = postcard::from_bytes(&bytes[text..]).or(Err(io::ErrorKind::InvalidData))?;
+                let lines = places_of_bytes(&bytes[text..])?;
                 bytes.truncate(text);
-                Ok(Decoded { text: bytes, lines: places.into_iter().map(line_at).collect() })
+                Ok(Decoded { text: bytes, lines })
             }
         }
     }
+}
+
+/// The numbers and outer times of lines, to be stored.
+pub(crate) fn bytes_of_places(lines: &[InnerLine]) -> Option<Vec<u8>> {
+    let time = |outer: Stamp| (outer.time.and_utc().timestamp_micros(), outer.offset);
+    let places: Vec<Place> = lines.iter().map(|line| (line.raw_line, line.outer.map(time))).collect();
+    postcard::to_allocvec(&places).ok()
+}
+
+/// The way back.
+pub(crate) fn places_of_bytes(bytes: &[u8]) -> io::Result<Vec<InnerLine>> {
+    let places: Vec<Place> = postcard::from_bytes(bytes).or(Err(io::ErrorKind::InvalidData))?;
+    Ok(places.into_iter().map(line_at).collect())
 }
 
 fn line_at((raw_line, time): Place) -> InnerLine {

@@ -37,6 +37,8 @@ pub struct Line {
     pub number: u64,
     /// In the time of the cluster; that of the line above where it prints none.
     pub at: Option<NaiveDateTime>,
+    /// Seconds that were added to its own time for that.
+    pub correction: i64,
     /// Made [`printable`]. Where its block can't be read any more, it says that.
     pub text: String,
 }
@@ -91,6 +93,13 @@ impl Lines {
         best.map(|(_, row)| row)
     }
 
+    /// The row of a line of one of its files, or of the nearest one where that is another program's.
+    pub fn row_numbered(&self, file: usize, number: u64) -> Option<usize> {
+        let has_it = |entry: &&Entry| entry.numbers.contains(&number) && self.input(entry.file) == self.input(file);
+        let entry = self.log.index.entries.iter().filter(has_it).min_by_key(|entry| entry.file.abs_diff(file))?;
+        entry.rows.clone().min_by_key(|row| self.get(*row).map(|line| line.number.abs_diff(number)))
+    }
+
     /// The first row of this second of the cluster; where the log was silent then, the last one before it.
     pub fn row_at(&self, moment: NaiveDateTime) -> usize {
         let (entries, second) = (&self.log.index.entries, Some(moment.trunc_subsecs(0)));
@@ -137,14 +146,20 @@ impl Lines {
         let counted = (*numbers.start()..).take(rows.len());
         let block = match kept.block() {
             Ok(block) => block,
-            Err(error) => return counted.map(|number| Line { file, number, at, text: format!("({error})") }).collect(),
+            Err(error) => {
+                return counted
+                    .map(|number| Line { file, number, at, correction: 0, text: format!("({error})") })
+                    .collect();
+            }
         };
+        let mut correction = 0;
         let line = |(index, (number, raw)): (usize, (u64, &[u8]))| {
             let (inner, raw) = (block.inner.get(index), raw.trim_ascii_end());
             let stamp = parse_head(raw).and_then(|head| head.stamp.or_else(|| inner?.outer));
             at = self.log.moment(stamp).or(at).or_else(|| self.log.moment(inner?.outer));
+            correction = stamp.map_or(correction, |stamp| self.log.clock.add_at(stamp.instant()).round() as i64);
             let text = printable(&raw[..raw.len().min(LONGEST)]) + if raw.len() > LONGEST { "…" } else { "" };
-            Line { file, number: inner.map_or(number, |inner| cited(inner.raw_line)), at, text }
+            Line { file, number: inner.map_or(number, |inner| cited(inner.raw_line)), at, correction, text }
         };
         counted.zip(block.text.split(|byte| *byte == b'\n')).enumerate().map(line).collect()
     }

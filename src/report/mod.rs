@@ -12,11 +12,14 @@ mod proof;
 pub mod redact;
 pub mod runbook;
 pub mod screen;
+pub mod site;
 mod summary;
 mod terms;
 pub mod text;
 pub mod ticket;
 pub mod timeline;
+#[cfg(feature = "program")]
+pub mod tui;
 #[cfg(feature = "program")]
 pub mod verify;
 pub mod watch;

@@ -5,7 +5,7 @@ use chrono::TimeDelta;
 use crate::document::moment::Moment;
 use crate::document::now::{NodeNow, State};
 use crate::document::standing::Nothing;
-use crate::document::{Diagnosis, Document, Verdict};
+use crate::document::{Diagnosis, Document, Says, Verdict, Verify};
 use crate::rules::schema::Severity;
 
 /// Nodes that are named in one breath.
@@ -133,6 +133,14 @@ pub fn each_node(document: &Document) -> impl Iterator<Item = String> {
             node.proof.as_ref().map(|line| format!(", {}:{}", file(document, &line.place.input), line.place.line));
         format!("{} {}{}", node.node, node.told(ends), place.unwrap_or_default())
     })
+}
+
+/// The check to run next; none where nothing is left to find out, and the remedy is due.
+pub fn next_check(one: &Diagnosis) -> Option<&Verify> {
+    let is_certain = one.verified.as_ref().is_some_and(|answer| answer.says == Says::Confirmed)
+        || one.remedy.first().is_some_and(|remedy| !remedy.paste.is_empty());
+    let is_open = |check: &&Verify| check.answer.as_ref().is_none_or(|answer| answer.says == Says::NotRun);
+    one.verify.iter().find(is_open).filter(|_| !is_certain)
 }
 
 /// A diagnosis that is over, in one line.

@@ -78,6 +78,18 @@ pub fn write(out: &mut impl Write, document: &Document, options: Options) -> io:
     page.inputs(document)
 }
 
+/// Writes all of one diagnosis, whatever its rank.
+///
+/// # Errors
+/// Writing fails.
+pub fn write_one(out: &mut impl Write, document: &Document, one: &Diagnosis, options: Options) -> io::Result<()> {
+    let mut page = Page { out, options };
+    page.headline(severity_style(one.severity), severity_word(one.severity), &one.title)?;
+    page.in_full(document, one, &mut Terms::default())?;
+    page.missing(document)?;
+    page.inputs(document)
+}
+
 /// Labelled, wrapped lines on a terminal.
 pub(super) struct Page<'a, W: Write> {
     pub(super) out: &'a mut W,
@@ -116,6 +128,10 @@ impl<W: Write> Page<'_, W> {
         };
         self.headline(verdict_style(document), summary::word(document), &title)?;
         self.terms(&title, terms)?;
+        self.in_full(document, diagnosis, terms)
+    }
+
+    fn in_full(&mut self, document: &Document, diagnosis: &Diagnosis, terms: &mut Terms) -> io::Result<()> {
         self.field("", &facts_line(diagnosis))?;
         self.field("", &diagnosis.recovery().unwrap_or_default())?;
         self.blank()?;

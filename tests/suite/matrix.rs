@@ -288,7 +288,8 @@ fn every_command_obeys_every_option_of_its_help() {
     let commands = |of| listed(&sandbox, of, r"(?m)^  ([a-z]+)  ");
     for command in commands("").into_iter().chain(commands("rules").iter().map(|name| format!("rules {name}"))) {
         // `collect` needs other machines: its options are tried in collect.rs, here and in tests/live.
-        let has_options = !["rules", "rules events", "collect"].contains(&&*command);
+        // `open` needs a terminal and `site` writes thousands of files: see open.rs and site.rs.
+        let has_options = !["rules", "rules events", "collect", "open", "site"].contains(&&*command);
         assert_eq!(COMMANDS.iter().any(|(known, _)| *known == command), has_options, "{command}");
     }
     let mut wrong = Vec::new();

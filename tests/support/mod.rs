@@ -8,6 +8,7 @@ pub mod browser;
 pub mod cluster;
 pub mod collected;
 pub mod follower;
+pub mod tmux;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -21,6 +21,9 @@ pub enum FollowFrom {
 /// What the first line of a server process says, in all versions.
 const SERVER_START: [&[u8]; 2] = [b"Starting MariaDB ", b") starting as process "];
 
+/// A log to which nothing was written for so long does not just lag behind those of its peers.
+const LAG: Duration = Duration::from_secs(5);
+
 /// A word about a log: which, what, and whether lines are missing.
 pub type Word = (String, String, bool);
 
@@ -98,7 +101,8 @@ fn refuse_what_never_grows(path: &Path) -> Result<()> {
 }
 
 impl Followed {
-    fn new(path: &Path, from: FollowFrom, earlier: &[Checkpoint], poke: &Poke) -> Result<Self> {
+    /// Begins where one of `earlier` says, else at `from`.
+    pub fn new(path: &Path, from: FollowFrom, earlier: &[Checkpoint], poke: &Poke) -> Result<Self> {
         let input = path.display().to_string();
         let mut begin = earlier.iter().find(|checkpoint| checkpoint.path == path).cloned();
         let reader = if path == Path::new(STDIN) {
@@ -130,6 +134,11 @@ impl Followed {
             self.written = Some(now);
         }
         came
+    }
+
+    /// Were lines written to it just now?
+    pub fn is_growing(&self) -> bool {
+        !self.ended && self.written.is_some_and(|written| written.elapsed() < LAG)
     }
 
     /// Reads what is left, with the line that is not finished.

@@ -2,7 +2,7 @@
 
 mod checkpoint;
 mod hook;
-mod inputs;
+pub(super) mod inputs;
 mod listener;
 mod metrics;
 mod until;

@@ -25,9 +25,6 @@ use crate::rules::table::Table;
 /// Time passes for open alerts even when no line comes.
 const TICK: Duration = Duration::from_secs(1);
 
-/// A log to which nothing was written for so long does not just lag behind those of its peers.
-const LAG: Duration = Duration::from_secs(5);
-
 /// Looks take one part in so many of the time at most, so that a log full of events costs no processor.
 const SHARE: u32 = 5;
 
@@ -112,9 +109,7 @@ impl<'a> Watch<'a> {
         let mut words = Vec::new();
         for log in &mut self.logs {
             self.stale |= log.read(&mut self.session, now, &mut words);
-            self.stale |= self
-                .session
-                .set_growing(&log.input, !log.ended && log.written.is_some_and(|written| written.elapsed() < LAG));
+            self.stale |= self.session.set_growing(&log.input, log.is_growing());
         }
         self.tell_words(words)?;
         if let Some((looks, _)) = &self.live

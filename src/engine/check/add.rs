@@ -63,7 +63,7 @@ fn fold(cause: &mut Diagnosis, finding: Diagnosis) {
     let lines = finding.evidence.into_iter().map(|line| Evidence { role: EvidenceRole::Supports, ..line });
     cause.evidence.extend(lines);
     let Diagnosis { rule, title, node, count, .. } = finding;
-    cause.explains.push(Explained { rule, title, node, count });
+    cause.explains.push(Explained { rule, title, node, count, first: None });
 }
 
 /// The configuration proves what the log says, and brings the line that mends it.

@@ -310,20 +310,29 @@ impl Context<'_> {
     }
 
     fn explained(&self, members: &[usize]) -> Vec<Explained> {
-        let mut counts: BTreeMap<(Subject, &str), u64> = BTreeMap::new();
+        let mut counts: BTreeMap<(Subject, &str), (u64, usize)> = BTreeMap::new();
         for &index in members.iter().flat_map(|&member| &self.folded[member]) {
             let finding = &self.findings[index];
             let count = finding.burst(self.logs).map_or(0, |burst| burst.count);
-            *counts.entry((finding.rule, self.logs[finding.log].name())).or_default() += count;
+            counts.entry((finding.rule, self.logs[finding.log].name())).or_insert((0, index)).0 += count;
         }
         counts
             .into_iter()
-            .filter_map(|((rule, node), count)| {
+            .filter_map(|((rule, node), (count, index))| {
                 let rule = &self.table.rule(rule)?.rule;
                 let title = general(&rule.title);
-                Some(Explained { rule: rule.id.clone(), title, node: clean(node), count })
+                Some(Explained { rule: rule.id.clone(), title, node: clean(node), count, first: self.beginning(index) })
             })
             .collect()
+    }
+
+    /// The first line of a finding, where somebody can go there.
+    fn beginning(&self, finding: usize) -> Option<Box<(Option<NaiveDateTime>, Evidence)>> {
+        let (finding, mut lines) = (&self.findings[finding], Vec::new());
+        let log = Some(&self.logs[finding.log]).filter(|log| log.index.rows() > 0)?;
+        let hit = &finding.burst(self.logs)?.first;
+        self.add_lines(&mut lines, finding.log, std::iter::once(hit), EvidenceRole::Supports);
+        Some(Box::new((log.moment(hit.time), lines.pop()?)))
     }
 }
 

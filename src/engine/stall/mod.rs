@@ -134,7 +134,7 @@ fn fold(cause: &mut Diagnosis, consequence: Diagnosis) {
     evidence.retain(|line| !cause.evidence.contains(line));
     cause.severity = cause.severity.max(severity);
     cause.evidence.extend(evidence.into_iter().map(|line| Evidence { role: EvidenceRole::Supports, ..line }));
-    cause.explains.extend([Explained { rule, title, node, count }].into_iter().chain(explains));
+    cause.explains.extend([Explained { rule, title, node, count, first: None }].into_iter().chain(explains));
 }
 
 /// The looks that are missing. Most are worth a word only while the question `is_open`.

@@ -4,7 +4,7 @@
 
 mod nearest;
 pub mod print;
-mod rule;
+pub(super) mod rule;
 
 use std::collections::BTreeSet;
 

@@ -134,7 +134,8 @@ impl<W: Write> Page<'_, W> {
     }
 }
 
-fn normal_words(normal: Normal) -> &'static str {
+/// The answer to "is it normal?".
+pub fn normal_words(normal: Normal) -> &'static str {
     match normal {
         Normal::Yes => "yes, it needs no action",
         Normal::Depends => "depends on what stands around it",

@@ -166,7 +166,7 @@ fn printed_by(rule: &Rule) -> Vec<String> {
 }
 
 /// What a single line can't tell, in sentences.
-fn words_for(name: &str, blame: Blame) -> Option<String> {
+pub fn words_for(name: &str, blame: Blame) -> Option<String> {
     let words = match name {
         "node" if blame == Blame::Peer => "the peer",
         "node" | "observer" => "this node",

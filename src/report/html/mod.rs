@@ -5,7 +5,7 @@ mod diagnosis;
 mod first;
 mod picture;
 mod tables;
-mod words;
+pub(super) mod words;
 
 use std::io::{self, Write};
 

@@ -13,7 +13,7 @@ use super::summary;
 use super::terms::Terms;
 use super::text::{Options, risk_mark, verdict_style, wrap};
 use crate::document::now::{NodeNow, State};
-use crate::document::{Diagnosis, Document, EvidenceRole, Remedy, Says, Unexplained, Verdict, Verify};
+use crate::document::{Diagnosis, Document, EvidenceRole, Remedy, Unexplained, Verdict, Verify};
 use crate::log::parse::head::Level;
 use crate::rules::schema::Severity;
 pub use sheet::ROWS;
@@ -166,11 +166,7 @@ impl<'a> Screen<'a> {
 
     /// The check while there is something to find out, else the remedy.
     fn next_step(&mut self, first: &Diagnosis) {
-        let remedy = first.remedy.first();
-        let is_certain = first.verified.as_ref().is_some_and(|answer| answer.says == Says::Confirmed)
-            || remedy.is_some_and(|remedy| !remedy.paste.is_empty());
-        let is_open = |check: &&Verify| check.answer.as_ref().is_none_or(|answer| answer.says == Says::NotRun);
-        match (first.verify.iter().find(is_open).filter(|_| !is_certain), remedy) {
+        match (summary::next_check(first), first.remedy.first()) {
             (Some(check), remedy) => {
                 self.check(check);
                 let fix = remedy.map(|one| format!("{}{}", one.step, risk_mark(one.risk)));

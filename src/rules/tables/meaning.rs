@@ -69,6 +69,9 @@ pub struct EventText {
     /// Who prints it.
     pub by: String,
     pub normal: Normal,
+    /// Lines that give this event; empty where it is concluded from several.
+    #[serde(default)]
+    pub example: String,
     /// What to look for above it.
     #[serde(default)]
     pub before: String,
