@@ -22,6 +22,7 @@ use crate::document::printable::printable;
 use crate::document::{Document, Evidence};
 use crate::engine::cluster::log::Log;
 use crate::engine::scan::scanner::Scanner;
+use crate::log::sort::Sort;
 pub use keys::Request;
 use prompt::{Prompt, Search};
 use sheet::Sheet;
@@ -194,7 +195,7 @@ fn readers(mut logs: Vec<Log>) -> Vec<Lines> {
     if logs.is_empty() {
         logs.push(Log::default());
     }
-    logs.sort_by_cached_key(|log| (log.cluster, log.name().to_owned()));
+    logs.order_by_cached_key(|log| (log.cluster, log.name().to_owned()));
     logs.into_iter().map(Lines::new).collect()
 }
 

@@ -3,6 +3,7 @@
 use super::Stop;
 use crate::document::moment::Moment;
 use crate::document::{Diagnosis, Document, Evidence, EvidenceRole, Incident, Unexplained};
+use crate::log::sort::Sort;
 use crate::report::summary;
 use crate::report::text::risk_mark;
 use crate::rules::schema::Severity;
@@ -50,7 +51,7 @@ impl Topic {
 pub fn topics(document: &Document) -> Vec<Topic> {
     let incident = |one: &Diagnosis| document.incidents.iter().find(|incident| incident.diagnoses.contains(&one.rank));
     let mut diagnoses: Vec<_> = document.diagnoses.iter().map(|one| (one, incident(one))).collect();
-    diagnoses.sort_by_key(|(one, incident)| *incident.and_then(|it| it.diagnoses.iter().min()).unwrap_or(&one.rank));
+    diagnoses.order_by_key(|(one, incident)| *incident.and_then(|it| it.diagnoses.iter().min()).unwrap_or(&one.rank));
     let mut all: Vec<Topic> = diagnoses.into_iter().map(|(one, incident)| diagnosed(document, one, incident)).collect();
     all.extend(document.unexplained.iter().map(unexplained));
     let newer = summary::newer_than_faults(document);
@@ -71,9 +72,9 @@ fn diagnosed(document: &Document, one: &Diagnosis, incident: Option<&Incident>) 
         (None, None) => Default::default(),
     };
     let mut consequences: Vec<_> = one.explains.iter().filter_map(|it| Some((it.first.as_deref()?, it))).collect();
-    consequences.sort_by_key(|((at, line), _)| (*at, &line.node, line.line));
+    consequences.order_by_key(|((at, line), _)| (*at, &line.node, line.line));
     let mut proofs = one.evidence.clone();
-    proofs.sort_by_key(|line| line.role);
+    proofs.order_by_key(|line| line.role);
     // Of the last line of a long burst no words are kept.
     for line in proofs.iter_mut().filter(|line| line.deciding.is_empty()) {
         let known = one.evidence.iter().map(|other| &other.deciding).filter(|words| line.text.contains(*words));
@@ -125,7 +126,7 @@ fn unexplained(one: &Unexplained) -> Topic {
 
 fn now(document: &Document, title: String) -> Topic {
     let mut nodes = Vec::from_iter(&document.now);
-    nodes.sort_by_key(|node| (node.state, node.since));
+    nodes.order_by_key(|node| (node.state, node.since));
     let said = nodes.iter().filter_map(|node| node.proof.as_ref());
     let asked = summary::in_question(document).filter(|node| !node.run.is_empty());
     Topic {
