@@ -41,7 +41,7 @@ pub struct Bootstrap {
     pub size: Option<u8>,
     /// A node that is gone for good, an arbitrator, or one whose data may go after a split: nothing is asked of it (may be
     /// given several times).
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NODE")]
     pub without: Vec<String>,
 }
 

@@ -7,7 +7,7 @@ use std::io::{self, BufWriter, IsTerminal, Seek, Write};
 use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Error, Result, anyhow};
+use anyhow::{Context, Error, Result, anyhow, bail};
 use chrono::{Local, Utc};
 use clap::Args;
 use flate2::Compression;
@@ -100,32 +100,56 @@ pub fn as_plugin(mut arguments: Vec<OsString>) -> Vec<OsString> {
 
 /// Runs the command and gives the exit status of the analysis.
 pub fn run(options: Collect) -> Result<u8> {
-    let now = Local::now();
-    let since = moment::parse(&options.since, now.naive_local()).map_err(Error::msg)?;
-    let path = options.output.clone().unwrap_or_else(|| now.format("galera-%Y%m%d-%H%M%S.tar.gz").to_string().into());
-    // A folder that can't be written is told before anything is fetched, and who breaks off leaves no draft.
-    drop(Output::new(&path, Readers::Owner)?);
-    let progress = Progress::new();
-    let since = now.to_utc() - (now.naive_local() - since);
-    let hauls =
-        options.fetch(Job { since, option_file: options.defaults_file.as_deref(), watch: &progress }, &progress);
-    progress.0.finish_and_clear();
-
-    let in_folder = |Haul { name, above, files, .. }| {
-        files.into_iter().map(move |(path, file)| (Path::new(&format!("{above}{name}{NODE_FOLDER}")).join(path), file))
-    };
-    let mut files: Vec<(PathBuf, File)> = hauls?.into_iter().flat_map(in_folder).collect();
-    if options.redaction.is_asked_for() {
-        files = redacted(files, &options.redaction)?;
-    }
-    pack(files, GzEncoder::new(Output::new(&path, Readers::Owner)?, Compression::default()))?.finish()?.finish()?;
+    let dated = || Local::now().format("galera-%Y%m%d-%H%M%S.tar.gz").to_string().into();
+    let path = options.output.clone().unwrap_or_else(dated);
+    options.archive(&path, &options.redaction, &|job, progress| options.fetch(job, progress))?;
     terminal::complain(&format!("wrote {}", path.display()));
     let Collect { failing, printing, extent, .. } = options;
     let judging = Logs { inputs: vec![path], ..Logs::default() }.whole();
     analyze::run(&Analyze { judging, failing, printing, extent, redaction: Redaction::default() })
 }
 
+/// One way to the nodes.
+type Fetch<'a> = dyn Fn(Job<'_>, &Progress) -> Result<Vec<Haul>> + 'a;
+
 impl Collect {
+    /// Writes the archive of just these nodes, each given as its name and `[USER@]HOST`.
+    pub fn fetch_named(&self, nodes: &[(&str, &str)], path: &Path) -> Result<()> {
+        self.archive(path, &Redaction::default(), &|job, progress| {
+            progress.at_once(nodes, |(name, login)| {
+                let login = Login::read(login).ok_or(io::ErrorKind::InvalidInput)?;
+                let mut haul = login.fetch(self.ssh_config.as_deref(), job)?;
+                haul.name = (*name).to_owned();
+                Ok(haul)
+            })
+        })
+    }
+
+    fn archive(&self, path: &Path, redaction: &Redaction, fetch: &Fetch<'_>) -> Result<()> {
+        let now = Local::now();
+        let since = moment::parse(&self.since, now.naive_local()).map_err(Error::msg)?;
+        if redaction.is_asked_for() && cfg!(not(target_os = "linux")) {
+            bail!("collect redacts on Linux only; give --redact=off, and the archive to: galera-rca redact --into DIR");
+        }
+        // A folder that can't be written is told before anything is fetched, and who breaks off leaves no draft.
+        drop(Output::new(path, Readers::Owner)?);
+        let progress = Progress::new();
+        let since = now.to_utc() - (now.naive_local() - since);
+        let hauls = fetch(Job { since, option_file: self.defaults_file.as_deref(), watch: &progress }, &progress);
+        progress.0.finish_and_clear();
+
+        let in_folder = |Haul { name, above, files, .. }| {
+            files
+                .into_iter()
+                .map(move |(path, file)| (Path::new(&format!("{above}{name}{NODE_FOLDER}")).join(path), file))
+        };
+        let mut files: Vec<(PathBuf, File)> = hauls?.into_iter().flat_map(in_folder).collect();
+        if redaction.is_asked_for() {
+            files = redacted(files, redaction)?;
+        }
+        pack(files, GzEncoder::new(Output::new(path, Readers::Owner)?, Compression::default()))?.finish()?.finish()
+    }
+
     fn fetch(&self, job: Job<'_>, progress: &Progress) -> Result<Vec<Haul>> {
         if let Some(engine) = &self.compose {
             let containers = compose::containers(engine, &self.names, job).map_err(Error::msg)?;

@@ -6,9 +6,12 @@ mod asking;
 mod bootstrap;
 mod check;
 mod collect;
+mod completions;
+mod config;
 mod explain;
 mod follow;
 mod logs;
+mod manual;
 mod moment;
 mod open;
 mod options;
@@ -21,6 +24,7 @@ mod rules;
 mod runbook;
 mod secrets;
 mod site;
+mod settings;
 mod stall;
 mod terminal;
 mod timeline;
@@ -86,6 +90,15 @@ enum Command {
     Site(site::Site),
     /// List, show, check and test the rules.
     Rules(rules::Rules),
+    /// Show which settings hold, and where each comes from.
+    #[command(after_help = config::HELP)]
+    Config,
+    /// Print what makes bash, zsh or fish complete commands, logs, nodes and rules.
+    Completions(completions::Completions),
+    /// Write the man pages.
+    Manual(manual::Manual),
+    #[command(hide = true)]
+    Complete { line: String },
 }
 
 /// Runs the command with the process's arguments.
@@ -95,8 +108,9 @@ pub fn main() -> ExitCode {
 
 fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let (parser, mut words) = (Cli::command(), collect::as_plugin(Vec::from_iter(arguments)));
-    if let Err(typo) = arguments::commands_first(&parser, words.get_mut(1..).unwrap_or_default()) {
-        terminal::complain(&typo.to_string());
+    let ordered = arguments::commands_first(&parser, words.get_mut(1..).unwrap_or_default());
+    if let Err(error) = ordered.and_then(|()| config::apply(&parser, &mut words)) {
+        terminal::complain(&format!("{error:#}"));
         return ExitCode::from(EXIT_TROUBLE);
     }
     let cli = match parser.try_get_matches_from(words).and_then(|found| Cli::from_arg_matches(&found)) {
@@ -134,6 +148,10 @@ fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Some(Command::Runbook(options)) => runbook::run(&options),
         Some(Command::Redact(options)) => redact::run(&options),
         Some(Command::Rules(options)) => rules::run(&options),
+        Some(Command::Config) => config::run(&Cli::command()),
+        Some(Command::Completions(options)) => completions::run(&options),
+        Some(Command::Manual(options)) => manual::run(&options, Cli::command()),
+        Some(Command::Complete { line }) => completions::complete(&line, Cli::command()),
         None => analyze::run(&cli.analyze),
     };
     match done {

@@ -9,6 +9,7 @@ use chrono::{Datelike, Local};
 use clap::{Args, ValueEnum};
 
 use super::pager;
+use super::settings::find;
 use super::terminal::{self, Terminal};
 use crate::document::{Cluster, Document};
 use crate::log::shelf::Shelf;
@@ -227,13 +228,6 @@ pub fn all_stalls(folders: &RulesFolders) -> Result<Arc<Stalls>> {
 }
 
 fn all_folders(folders: &RulesFolders) -> Vec<PathBuf> {
-    let configured = configuration_folder().into_iter().filter(|folder| folder.is_dir());
+    let configured = find::configuration("rules").into_iter().filter(|folder| folder.is_dir());
     configured.chain(folders.folders.iter().cloned()).collect()
-}
-
-/// `$XDG_CONFIG_HOME/galera-rca/rules`, else `~/.config/galera-rca/rules`.
-fn configuration_folder() -> Option<PathBuf> {
-    let set = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
-    let base = set("XDG_CONFIG_HOME").or_else(|| Some(set("HOME")?.join(".config")))?;
-    Some(base.join("galera-rca").join("rules"))
 }

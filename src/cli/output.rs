@@ -4,7 +4,7 @@
 //! folders that are held open: a link of somebody else is refused, a pipe or a device is written into, and only a
 //! regular file is ever replaced, whole or not at all.
 
-use std::ffi::{OsStr, OsString};
+use std::ffi::{CString, OsStr, OsString};
 use std::fs::File;
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, Read, Write};
@@ -13,8 +13,8 @@ use std::os::unix::ffi::OsStringExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow, bail, ensure};
-use rustix::fs::{AtFlags, FileType, Mode, OFlags, PROC_SUPER_MAGIC, Stat};
-use rustix::fs::{fstat, fstatfs, mkdirat, open, openat, readlinkat, renameat, unlinkat};
+use rustix::fs::{AtFlags, FileType, Mode, OFlags, Stat};
+use rustix::fs::{fstat, mkdirat, open, openat, readlinkat, renameat, unlinkat};
 use rustix::io::Errno;
 use rustix::process::geteuid;
 
@@ -22,7 +22,10 @@ use rustix::process::geteuid;
 const MOST_LINKS: usize = 40;
 
 /// A folder or a link, only to go on from there.
+#[cfg(target_os = "linux")]
 const STEP: OFlags = OFlags::PATH.union(OFlags::NOFOLLOW).union(OFlags::CLOEXEC);
+#[cfg(not(target_os = "linux"))]
+const STEP: OFlags = OFlags::RDONLY.union(OFlags::NOFOLLOW).union(OFlags::CLOEXEC);
 
 /// Who may read a file that is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -225,17 +228,15 @@ fn find(path: &Path, make_folders: bool) -> Result<Destination> {
             Err(Errno::NOTDIR | Errno::LOOP) => {}
             Err(error) => return Err(error.into()),
         }
-        let there = openat(&folder, &name, STEP, Mode::empty())?;
-        let about = fstat(&there)?;
-        if kind(&about) == FileType::Symlink {
+        let (about, target) = look(&folder, &name)?;
+        if let Some(target) = target {
             refuse_foreign(&about, "a link", &name)?;
             // What such a link says is no path, unless it leads to a file.
-            if is_last && fstatfs(&folder)?.f_type == PROC_SUPER_MAGIC {
+            if is_last && is_of_processes(&folder)? {
                 return Ok(Destination { folder, name, there: There::Descriptor });
             }
             links += 1;
             ensure!(links <= MOST_LINKS, "too many links lead to one another");
-            let target = readlinkat(&there, "", Vec::new())?;
             left.extend(steps(Path::new(&OsString::from_vec(target.into_bytes()))));
         } else if is_last {
             return Ok(Destination { folder, name, there: There::Something(about) });
@@ -244,6 +245,38 @@ fn find(path: &Path, make_folders: bool) -> Result<Destination> {
         }
     }
     bail!("it is a folder")
+}
+
+/// What has this name, and where it leads if it is a link.
+#[cfg(target_os = "linux")]
+fn look(folder: &OwnedFd, name: &OsStr) -> Result<(Stat, Option<CString>)> {
+    let there = openat(folder, name, STEP, Mode::empty())?;
+    let about = fstat(&there)?;
+    Ok((about, (kind(&about) == FileType::Symlink).then(|| readlinkat(&there, "", Vec::new())).transpose()?))
+}
+
+/// Here a link can't be read through a descriptor, so it must be unchanged afterwards.
+#[cfg(not(target_os = "linux"))]
+fn look(folder: &OwnedFd, name: &OsStr) -> Result<(Stat, Option<CString>)> {
+    let stat = || rustix::fs::statat(folder, name, AtFlags::SYMLINK_NOFOLLOW);
+    let mark = |about: Stat| (about.st_ino, about.st_ctime, about.st_ctime_nsec);
+    let about = stat()?;
+    let target = (kind(&about) == FileType::Symlink).then(|| readlinkat(folder, name, Vec::new())).transpose()?;
+    ensure!(target.is_none() || mark(stat()?) == mark(about), "it was replaced just now");
+    Ok((about, target))
+}
+
+/// The folder is one of `/proc`.
+#[cfg(target_os = "linux")]
+fn is_of_processes(folder: &OwnedFd) -> Result<bool> {
+    // Before Linux 3.12, a folder that is only a step can't be asked.
+    let opened = |_| rustix::fs::fstatfs(openat(folder, ".", OFlags::RDONLY | OFlags::CLOEXEC, Mode::empty())?);
+    Ok(rustix::fs::fstatfs(folder).or_else(opened)?.f_type == rustix::fs::PROC_SUPER_MAGIC)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn is_of_processes(_: &OwnedFd) -> Result<bool> {
+    Ok(false)
 }
 
 /// The names of a path, the first one last. That of the root is `/`, which leads there from anywhere.

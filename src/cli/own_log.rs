@@ -5,8 +5,11 @@ use std::os::fd::AsFd;
 use std::os::unix::fs::FileTypeExt;
 use std::path::PathBuf;
 
+use anyhow::{Result, ensure};
+
 use super::terminal::complain;
 use crate::engine::session::Session;
+use crate::input::STDIN;
 use crate::machine::probe::own_log;
 use crate::node::kind::HEAD;
 
@@ -23,10 +26,7 @@ pub fn nothing_is_piped() -> bool {
 
 /// Finds the log of this machine's server and says which it is. The journal goes into the session, files are returned.
 pub fn find(session: &mut Session<'_>) -> Option<Vec<PathBuf>> {
-    let files = own_log::files();
-    for file in &files {
-        complain(&format!("reading {}: {}", file.path.display(), file.told_by));
-    }
+    let files = files();
     if files.is_empty() {
         if feed_journal(session).unwrap_or(0) == 0 {
             complain("no log of a server was found on this machine; on a database host try sudo, else name the logs");
@@ -35,7 +35,23 @@ pub fn find(session: &mut Session<'_>) -> Option<Vec<PathBuf>> {
         complain(&format!("reading the journal: journalctl {}", own_log::JOURNAL));
     }
     complain(OTHERS);
-    Some(files.into_iter().map(|file| file.path).collect())
+    Some(files)
+}
+
+/// What `follow` means without an input: a pipe, else the file that this machine's server logs to.
+pub fn to_follow() -> Result<Vec<PathBuf>> {
+    let files = if nothing_is_piped() { files() } else { vec![STDIN.into()] };
+    ensure!(
+        !files.is_empty(),
+        "no error log of a server was found on this machine; name it, here or in the settings (galera-rca config --help)\n\
+         for a server that logs to the journal: journalctl -fu mariadb -o json | galera-rca follow -"
+    );
+    Ok(files)
+}
+
+fn files() -> Vec<PathBuf> {
+    let tell = |file: &own_log::OwnLog| complain(&format!("reading {}: {}", file.path.display(), file.told_by));
+    own_log::files().into_iter().inspect(tell).map(|file| file.path).collect()
 }
 
 /// Gives the number of bytes.

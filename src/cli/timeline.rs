@@ -23,7 +23,7 @@ pub struct Timeline {
     #[command(flatten)]
     pub terminal: Terminal,
     /// Show only this node (may be given several times).
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NODE")]
     pub only: Vec<String>,
     /// Show only rows of this kind: process, state, view, transfer, vote, link, flow, diagnosis.
     #[arg(long, value_name = "KIND")]

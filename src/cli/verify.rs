@@ -46,7 +46,7 @@ pub struct Verify {
     #[arg(long, conflicts_with = "yes")]
     pub dry_run: bool,
     /// This machine is node NAME, and no other one that is not named, too (may be given several times).
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NODE")]
     pub on: Vec<String>,
     /// The option file with which a node of this machine starts now (may be given several times).
     #[arg(long, value_name = "[NAME=]FILE", value_parser = maybe_named_file)]

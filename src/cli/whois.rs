@@ -19,7 +19,7 @@ use crate::rules::nearest::nearest_few;
 #[derive(Debug, Args)]
 pub struct Whois {
     /// A node name, a full or short UUID (b63c1f5a-9f1a), or an address, with or without scheme and port.
-    #[arg(value_name = "NAME|UUID|ADDRESS")]
+    #[arg(value_name = "NODE|UUID|ADDRESS")]
     pub who: String,
     #[command(flatten)]
     pub logs: Logs,

@@ -231,10 +231,10 @@ fn the_unit_is_valid_and_confined() {
     let unit = fs::read_to_string(crate::support::root().join("contrib/galera-rca-follow.service")).expect("a unit");
     // Something bad is open, which is no failure of the service.
     assert!(unit.contains("\nSuccessExitStatus=1\n"));
-    let unit = unit.replace("/usr/local/bin/galera-rca", env!("CARGO_BIN_EXE_galera-rca"));
+    let unit = unit.replace("/usr/bin/galera-rca", env!("CARGO_BIN_EXE_galera-rca"));
     let unit = sandbox.write("galera-rca-follow.service", unit).display().to_string();
     // A hundred is the worst.
-    for check in [&["verify"][..], &["security", "--offline=true", "--no-pager", "--threshold=10"]] {
+    for check in [&["verify", "--man=no"][..], &["security", "--offline=true", "--no-pager", "--threshold=10"]] {
         let Ok(judged) = Command::new("systemd-analyze").args(check).arg(&unit).output() else { return };
         let said = [judged.stdout, judged.stderr].concat();
         let said = String::from_utf8_lossy(&said);

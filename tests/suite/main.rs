@@ -35,6 +35,8 @@ mod rules;
 mod samples;
 mod screen;
 mod site;
+mod settings;
+mod shell;
 mod stall;
 mod story;
 mod tail;

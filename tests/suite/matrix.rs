@@ -290,6 +290,7 @@ fn every_command_obeys_every_option_of_its_help() {
         // `collect` needs other machines: its options are tried in collect.rs, here and in tests/live.
         // `open` needs a terminal and `site` writes thousands of files: see open.rs and site.rs.
         let has_options = !["rules", "rules events", "collect", "open", "site"].contains(&&*command);
+        let has_options = has_options && !["config", "completions", "manual"].contains(&&*command);
         assert_eq!(COMMANDS.iter().any(|(known, _)| *known == command), has_options, "{command}");
     }
     let mut wrong = Vec::new();

@@ -70,6 +70,7 @@ impl Sandbox {
             .env_clear()
             .env("HOME", self.home.path())
             .env("XDG_CONFIG_HOME", self.home.path().join("config"))
+            .env("GALERA_RCA_CONFIG", "")
             .env("TZ", "UTC")
             .current_dir(self.work.path());
         command

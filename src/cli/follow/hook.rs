@@ -14,7 +14,6 @@ use std::sync::{Arc, OnceLock};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use rustix::fs::{MemfdFlags, memfd_create};
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};
 
 use crate::document::printable::printable;
@@ -121,7 +120,12 @@ fn run(program: &Path, event: &str, end: Instant) -> Result<(), String> {
 
 /// A pipe would have to wait for a program that does not read, and a file for a disk that may be full.
 fn in_memory(event: &str) -> io::Result<File> {
-    let mut file = File::from(memfd_create("event", MemfdFlags::CLOEXEC)?);
+    #[cfg(target_os = "linux")]
+    let memory = rustix::fs::memfd_create("event", rustix::fs::MemfdFlags::CLOEXEC).ok().map(File::from);
+    #[cfg(not(target_os = "linux"))]
+    let memory = None;
+    // Only Linux has such files, from 3.17 on.
+    let mut file = memory.map_or_else(tempfile::tempfile, Ok)?;
     writeln!(file, "{event}")?;
     file.rewind()?;
     Ok(file)

@@ -8,7 +8,6 @@ mod metrics;
 mod until;
 mod watch;
 
-use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,9 +19,9 @@ use clap::Args;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 
 use super::asking::{self, Asking, Looks};
-use super::logs::NothingGiven;
 use super::options::{Level, Parting, RulesFolders, all_stalls, named_file, own_stalls, whole_table};
 use super::output::{Kept, Readers};
+use super::own_log;
 use super::terminal::{self, EXIT_FOUND, EXIT_QUIET, Terminal};
 use crate::engine::follow::alerts::Patience;
 use crate::engine::scan::scanner::Scanner;
@@ -42,7 +41,8 @@ use watch::Watch;
 /// The options of `follow`.
 #[derive(Clone, Debug, Args)]
 pub struct Follow {
-    /// Log files, one per node, also such as are not there yet; named pipes; or - for standard input.
+    /// Log files, one per node, also such as are not there yet; named pipes; or - for standard input
+    /// (default: this server's log).
     #[arg(value_name = "FILE|-")]
     pub inputs: Vec<PathBuf>,
     /// Follow FILE as the log of node NAME.
@@ -108,10 +108,7 @@ const SAVE: Duration = Duration::from_secs(30);
 pub fn run(options: &Follow) -> Result<u8> {
     let mut options = options.clone();
     if options.inputs.is_empty() && options.nodes.is_empty() && options.live.is_none() {
-        if io::stdin().is_terminal() {
-            bail!(NothingGiven);
-        }
-        options.inputs.push(PathBuf::from("-"));
+        options.inputs = own_log::to_follow()?;
     }
     let scanner = Scanner::new(whole_table(&options.rules)?)?;
     let until = until(&options, &scanner)?;

@@ -48,6 +48,8 @@ pub enum RulesCommand {
     },
     /// One rule with all its texts.
     Show {
+        /// Its id.
+        #[arg(value_name = "RULE")]
         id: String,
         #[command(flatten)]
         rules: RulesFolders,
@@ -62,6 +64,8 @@ pub enum RulesCommand {
     },
     /// Run the examples of all rules, or of those named.
     Test {
+        /// Their ids.
+        #[arg(value_name = "RULE")]
         ids: Vec<String>,
         #[command(flatten)]
         rules: RulesFolders,

@@ -19,6 +19,7 @@ mod port;
 mod process;
 pub mod program;
 pub mod question;
+mod resolver;
 pub mod site;
 mod space;
 mod status;

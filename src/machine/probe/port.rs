@@ -1,11 +1,10 @@
 //! Whether a port of another machine answers. One connection, closed at once.
 
 use std::io::ErrorKind;
-use std::net::{IpAddr, SocketAddr, TcpStream, ToSocketAddrs};
-use std::sync::mpsc;
-use std::thread;
+use std::net::{IpAddr, SocketAddr, TcpStream};
 use std::time::Duration;
 
+use super::resolver::resolve;
 use crate::rules::claim::TRANSFER_PORTS;
 
 /// Where nodes talk to each other, unless they say otherwise.
@@ -63,16 +62,7 @@ pub fn addresses(host: &str, limit: Duration) -> Result<Vec<IpAddr>, String> {
     if let Ok(address) = host.trim_matches(['[', ']']).parse() {
         return Ok(vec![address]);
     }
-    let (sender, answer) = mpsc::channel();
-    let name = host.to_owned();
-    thread::spawn(move || {
-        sender.send((name.as_str(), 0).to_socket_addrs().map(|all| all.map(|one| one.ip()).collect()))
-    });
-    match answer.recv_timeout(limit) {
-        Ok(Ok(addresses)) => Ok(addresses),
-        Ok(Err(error)) => Err(error.to_string()),
-        Err(_) => Err(format!("no answer within {} s", limit.as_secs())),
-    }
+    resolve(host, limit)
 }
 
 #[cfg(test)]
