@@ -45,8 +45,12 @@ jobs:
         if: runner.os == 'Linux'
         run: |
           packaging/checks/program
+          packaging/checks/size
           packaging/checks/image
           scripts/reproducible --whole
+      - name: The page for a browser
+        if: matrix.target == 'x86_64-unknown-linux-gnu'
+        run: scripts/page target/dist/galera-rca.html
       - name: The source of the C library goes with the program that contains it
         if: matrix.target == 'x86_64-unknown-linux-gnu'
         run: |
