@@ -1,160 +1,227 @@
 #!/usr/bin/env python3
-"""Measure galera-rca against ripgrep with the same signatures, and against wc -l.
+"""Measure time and memory of galera-rca on Linux, alone or in turn with another build.
 
-  scripts/bench.py LOG [LOG ...]     e.g. a generated 1 GB log and an event-dense real one
-  scripts/bench.py --runs 9 LOG      medians of 9 paired runs (default 5)
+  scripts/bench.py --against OTHER_BINARY            all rows, in about a quarter of an hour
+  scripts/bench.py --against OTHER_BINARY --quick    logs of half the size and fewer runs, about three minutes
+  scripts/bench.py --against OTHER_BINARY --write    also renews the table in docs/performance.md
+  scripts/bench.py LOG [LOG ...]                     your own logs, and nothing else
 
-Prints, for each log: medians of wall time, ratios in the same run, peak memory, the gain of a second thread beside
-that of a second process on the same machine, and what 500 rules more would cost. `rg -c` leaves a line at its
-first match, so logs full of harmless messages are also counted with the signatures of faults alone. Start-up is the CPU time of analysing an empty-handed small log.
-Runs during which the host of a virtual machine took a processor away are repeated.
-Needs rg on the PATH. Ratios carry over to other machines, seconds don't.
+A figure is the median of its runs, a ratio the median of the ratios of pairs; in brackets stand the first and the third
+quartile. Times of one thread are processor time. The second thread and follow go by the clock and need an idle machine.
+The aims for ratios are those against build a562f3c. Ratios carry over to other machines, seconds don't.
+Needs GNU time; with rg on the PATH, the generated log is also searched by that for the same signatures.
 """
 import argparse
+import collections
+import json
+import operator
 import os
 import pathlib
+import re
+import shutil
 import statistics
 import subprocess
 import tempfile
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
-FIRST_FAMILIES = ("tls", "provider", "config", "connectivity")
-TOOL = ROOT / "target" / "release" / "galera-rca"
-MOST_TRIES = 12
-# With thousands of expressions rg may need minutes for a log that is full of matches; seconds it is given at most.
-PATIENCE = 60
+import bench_follow
+import bench_growth
+import bench_logs
+from bench_logs import ROOT
+
+PAGE = ROOT / "docs" / "performance.md"
+SAMPLE = ROOT / "samples" / "tls-untrusted-ca"
+PARTS = ("start", "dense", "generated", "rules", "many", "follow")
+
+# Seconds, seconds, MiB.
+Run = collections.namedtuple("Run", "wall cpu peak")
 
 
-def stolen():
-    """Seconds that the host of a virtual machine kept its processors from it."""
-    ticks = pathlib.Path("/proc/stat").read_text().splitlines()[0].split()[8]
-    return int(ticks) / os.sysconf("SC_CLK_TCK")
-
-
-def undisturbed(run):
-    """Repeats a run that the host has disturbed for more than 2 % of its time; of nothing but such, the least disturbed."""
-    tries = []
-    for _ in range(MOST_TRIES):
-        before = stolen()
-        result = run()
-        tries.append(((stolen() - before) / result[0], result))
-        if tries[-1][0] < 0.02:
-            break
-    return min(tries)[1]
-
-
-def timed(command):
-    """Wall seconds, CPU seconds and peak MiB of one run."""
-    return undisturbed(lambda: once(command))
-
-
-def once(command):
+def run(*commands):
+    """Runs the commands at once; processor time and memory are those of the last."""
     start = time.perf_counter()
-    process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    _, _, usage = os.wait4(process.pid, 0)
-    return time.perf_counter() - start, usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1024
+    for process in [subprocess.Popen(one, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) for one in commands]:
+        _, status, used = os.wait4(process.pid, 0)
+        process.returncode = os.waitstatus_to_exitcode(status)
+        if process.returncode not in (0, 1):
+            raise SystemExit(f"exit status {process.returncode}: {' '.join(map(str, process.args))}")
+    return Run(time.perf_counter() - start, used.ru_utime + used.ru_stime, None)
 
 
-def paired(commands, runs):
-    """Medians of each command, all of them run in turn."""
-    seen = {name: [] for name in commands}
-    for _ in range(runs):
-        for name, command in commands.items():
-            seen[name].append(timed(command))
-    return {name: tuple(statistics.median(column) for column in zip(*rows)) for name, rows in seen.items()}
+def weighed(command):
+    """A run with its peak memory. A process begins with the peak of its parent, so that must be a small one."""
+    with tempfile.NamedTemporaryFile("r") as told:
+        return run(["time", "-q", "-f", "%M", "-o", told.name, *command])._replace(peak=int(told.read()) / 1024)
 
 
-def padding(folder, rules):
-    """Rule files that match nothing: what the table costs without hits of its own."""
-    for number in range(rules):
-        (folder / f"padding-{number:04}.toml").write_text(
-            f"id = 'padding-{number:04}'\ntitle = 'padding'\narea = 'padding'\nseverity = 'info'\nrole = 'context'\n"
-            f"[[match]]\nregex = '''padding number {number:04} (?<value>\\d+) never printed'''\n"
-        )
+def in_turn(ways, measure, runs):
+    """For each way what was measured in each round. Who goes first changes."""
+    seen = [[] for _ in ways]
+    for number in range(runs):
+        for way, own in list(zip(ways, seen))[:: -1 if number % 2 else 1]:
+            own.append(measure(way))
+    return seen
 
 
-def without_later_families(folder):
-    """Overrides that leave the first rule families only."""
-    listed = subprocess.run([TOOL, "rules", "list"], capture_output=True, check=True, text=True).stdout
-    known = [line.split()[0] for line in listed.splitlines()]
-    first = set()
-    for area in FIRST_FAMILIES:
-        listed = subprocess.run([TOOL, "rules", "list", "--area", area], capture_output=True, check=True, text=True).stdout
-        first |= {line.split()[0] for line in listed.splitlines()}
-    disabled = (f"[rule.{rule}]\nenabled = false\n" for rule in known if rule not in first)
-    (folder / "overrides.toml").write_text("".join(disabled))
+def each(seen, figure):
+    return [[figure(one) for one in runs] for runs in seen]
 
 
-def twice(command, runs):
-    """Median seconds of two processes at once: what a second processor gives here."""
-
-    def both():
-        start = time.perf_counter()
-        processes = [subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) for _ in range(2)]
-        for process in processes:
-            process.wait()
-        return (time.perf_counter() - start,)
-
-    return statistics.median(undisturbed(both)[0] for _ in range(runs))
+def ratios(ones, others):
+    return list(map(operator.truediv, ones, others))
 
 
-def measure(log, signatures, faults, runs):
-    tool = [str(TOOL), "--format", "json", "--threads"]
-    patient = ["timeout", str(PATIENCE), "rg"]
-    with tempfile.TemporaryDirectory() as name:
-        folder = pathlib.Path(name)
-        more, first = folder / "more", folder / "first"
-        first.mkdir()
-        without_later_families(first)
-        more.mkdir()
-        padding(more, 500)
-        medians = paired(
-            {
-                "one thread": [*tool, "1", log],
-                "two threads": [*tool, "2", log],
-                "first families": [*tool, "1", "--rules", str(first), log],
-                "500 rules more": [*tool, "1", "--rules", str(more), log],
-                "rg": [*patient, "-c", "-f", signatures, log],
-                "rg, bytes": [*patient, "-c", "--no-unicode", "-f", signatures, log],
-                "rg, faults": [*patient, "-c", "--no-unicode", "-f", faults, log],
-                "wc -l": ["wc", "-l", log],
-            },
-            runs,
-        )
-        both = twice([*tool, "1", log], runs)
-    size = os.path.getsize(log)
-    print(f"\n{log}: {size / 1e6:.0f} MB, medians of {runs} paired runs")
-    for what, (wall, cpu, peak) in medians.items():
-        given_up = " (given up)" if what.startswith("rg") and wall >= PATIENCE else ""
-        print(f"  {what:15} {wall:8.3f} s{given_up}  {size / wall / 1e9:6.2f} GB/s  CPU {cpu:7.3f} s  peak {peak:6.1f} MiB")
-    wall = {what: row[0] for what, row in medians.items()}
-    print(f"  to rg        {wall['one thread'] / wall['rg']:.2f} of its time (whole table, one thread)")
-    print(f"  to rg bytes  {wall['one thread'] / wall['rg, bytes']:.2f} of its time (with --no-unicode)")
-    print(f"  to rg faults {wall['one thread'] / wall['rg, faults']:.2f} of its time (the same, and it looks for no harmless signature)")
-    print(f"  to wc -l     {wall['one thread'] / wall['wc -l']:.1f} times its time")
-    print(f"  two threads  {wall['one thread'] / wall['two threads']:.2f} times as fast as one; two processes at once: {2 * wall['one thread'] / both:.2f}")
-    print(f"  whole table  {wall['one thread'] / wall['first families']:.2f} times the time of the first families' rules")
-    print(f"  500 more     {100 * (wall['500 rules more'] / wall['one thread'] - 1):+.0f} % time for 500 rules more")
+def spread(values, unit=""):
+    middle = statistics.median(values)
+    digits = 2 if middle < 5 else 1
+    low, _, high = statistics.quantiles(values, method="inclusive") if len(values) > 1 else [middle] * 3
+    return f"{middle:.{digits}f}{unit}" + (f" ({low:.{digits}f}–{high:.{digits}f})" if low < high else "")
+
+
+def analyze(tool, *logs, threads=1):
+    return [tool, "--format", "json", "--threads", str(threads), *logs]
+
+
+class Bench:
+    """Measures, and prints a table in Markdown row by row."""
+
+    def __init__(self, tools, options, folder):
+        self.tools, self.options, self.folder, self.lines = tools, options, folder, []
+        self.runs = options.runs or (3 if options.quick else 7)
+        self.megabyte = 500_000 if options.quick else 1_000_000
+        self.print("what", "this build", "the other", "ratio", "aim")
+        self.print(*["---"] * 5)
+
+    def print(self, *cells):
+        self.lines.append(f"| {' | '.join(cells)} |")
+        print(self.lines[-1], flush=True)
+
+    def row(self, what, seen, unit, ratio=None, most=None, least=None):
+        """The aim is a `ratio` to the other build, or the `most` or `least` for the figure itself."""
+        own, other = (*seen, [])[:2]
+        aim, is_met = "", True
+        if ratio and other:
+            aim, is_met = f"ratio ≤ {ratio}", statistics.median(ratios(own, other)) <= ratio
+        elif most:
+            aim, is_met = f"≤ {most}{unit}", statistics.median(own) <= most
+        elif least:
+            aim, is_met = f"≥ {least}{unit}", statistics.median(own) >= least
+        compared = (spread(other, unit), spread(ratios(own, other))) if other else ("", "")
+        self.print(what, spread(own, unit), *compared, aim + ("" if is_met else ", **missed**"))
+
+    def start(self):
+        three = self.folder / "three.log"
+        lines = (SAMPLE / "node3.log").read_bytes().splitlines(True)
+        three.write_bytes(b"".join([line for line in lines if b"[ERROR]" in line][:3]))
+        for what, logs, aim in (
+            ("three lines", [three], 0.33),
+            (f"a node's log of {len(lines)} lines", [SAMPLE / "node3.log"], 0.4),
+            ("three nodes", sorted(SAMPLE.glob("node?.log")), 0.4),
+        ):
+            seen = in_turn(self.tools, lambda tool: 1000 * run(analyze(tool, *logs)).cpu, 10 * self.runs)
+            self.row(what, seen, " ms", ratio=aim)
+        peaks = in_turn(self.tools, lambda tool: weighed(analyze(tool, three)).peak, self.runs)
+        self.row("three lines, peak memory", peaks, " MiB", most=9)
+
+    def made(self, texts, megabytes):
+        return bench_logs.daily(self.folder / "node.log", texts, megabytes * self.megabyte)
+
+    def dense(self):
+        self.big("event-dense real log", self.made(bench_logs.real(self.options.corpus), 400), 0.36)
+
+    def generated(self):
+        log = self.options.generated or self.made(bench_logs.mostly_harmless(), 1000)
+        own = self.big("generated log, mostly harmless", log, 0.5)
+        exported = subprocess.check_output([self.tools[0], "rules", "export"]).splitlines(True)
+        # Without Unicode rg is faster, and refuses the few expressions with other characters.
+        (self.folder / "signatures").write_bytes(b"".join(filter(bytes.isascii, exported)))
+        self.row("… against `wc -l`", [[cpu / run(["wc", "-l", log]).cpu for cpu in own]], " ×")
+        if shutil.which("rg") and not self.options.quick:
+            search = run(["rg", "-c", "--no-unicode", "-f", self.folder / "signatures", log]).cpu
+            self.row("… against `rg -c --no-unicode -f` with the same signatures", [[cpu / search for cpu in own]], " ×")
+
+    def rules(self):
+        self.big("the examples of all rules", self.made(bench_logs.examples(), 20), least=None)
+
+    def big(self, what, log, aim=None, least=1.85):
+        """All rows of one long log. Gives the processor times of this build."""
+        what += f", {log.stat().st_size / 1e6:.0f} MB" + ("" if self.do_like_work(log) else " (**read differently**)")
+        seen = in_turn(self.tools, lambda tool: [weighed(analyze(tool, log, threads=n)) for n in (1, 2)], self.runs)
+        times = each(seen, lambda pair: pair[0].cpu)
+        self.row(what, times, " s", ratio=aim)
+        self.row("… gain of a second thread", each(seen, lambda pair: pair[0].wall / pair[1].wall), " ×", least=least)
+        both = [analyze(self.tools[0], log)] * 2
+        self.row("… gain of a second process", [[2 * one.wall / run(*both).wall for one, _ in seen[0]]], " ×")
+        self.row("… peak memory, one thread", each(seen, lambda pair: pair[0].peak), " MiB", most=20)
+        self.row("… peak memory, two threads", each(seen, lambda pair: pair[1].peak), " MiB", most=20)
+        return times[0]
+
+    def do_like_work(self, log):
+        """Do all builds find as many servers and lines in it? This also brings the log into the page cache."""
+        told = (subprocess.run(analyze(tool, log, threads=2), capture_output=True, text=True).stdout for tool in self.tools)
+        documents = (json.JSONDecoder().raw_decode(text)[0] for text in told)
+        return len({tuple(one["lines"] for one in document["inputs"]) for document in documents}) == 1
+
+    def many(self):
+        folder = self.folder / "many"
+        folder.mkdir()
+        for name, lines in bench_growth.many_logs(2000).items():
+            (folder / name).write_text("".join(lines))
+        seen = in_turn(self.tools, lambda tool: weighed(analyze(tool, folder)), self.runs)
+        self.row("2,000 small logs of different nodes", each(seen, lambda one: one.cpu), " s")
+        self.row("… peak memory", each(seen, lambda one: one.peak), " MiB", most=60)
+
+    def follow(self):
+        samples = 10 if self.options.quick else 100
+        stage = bench_follow.Stage(self.folder, self.tools, samples)
+        for what, nodes in (("one node", 1), ("three nodes", 3)):
+            seen = list(zip(*([stage.latency(tool, case, nodes) for tool in self.tools] for case in stage.cases)))
+            self.row(f"`follow`, write to diagnosis after 20 MB of incidents, {what}", seen, " ms", most=5)
+            self.row(f"… p99 of {samples} samples", [[bench_follow.p99(own)] for own in seen], " ms", most=20)
+
+
+def renew(lines, options):
+    """Puts the table between its marks in the page."""
+    model = re.search(r"model name\s*: (.*)", pathlib.Path("/proc/cpuinfo").read_text())
+    commit = subprocess.check_output(["git", "describe", "--always"], cwd=ROOT, text=True).strip()
+    other = f" against {options.against_name}" if options.against else ""
+    caption = f"Build {commit}{other}, on {os.cpu_count()} processors ({model[1] if model else os.uname().machine}):"
+    above, _, below = PAGE.read_text().split("<!-- bench -->\n")
+    PAGE.write_text("<!-- bench -->\n".join([above, "\n".join([caption, "", *lines, "", ""]), below]))
+
+
+def existing(path):
+    if not os.path.exists(path):
+        raise argparse.ArgumentTypeError(f"{path} is not there")
+    return pathlib.Path(path).resolve()
 
 
 def main():
     arguments = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    arguments.add_argument("--runs", type=int, default=5)
-    arguments.add_argument("logs", nargs="+")
+    arguments.add_argument("--against", type=existing, metavar="OTHER_BINARY")
+    arguments.add_argument("--against-name", default="a562f3c", metavar="NAME", help="what the page calls it (default %(default)s)")
+    arguments.add_argument("--binary", type=existing, help="measure this in place of a fresh release build")
+    arguments.add_argument("--corpus", type=existing, default=ROOT / "samples", help="a folder with */*.log (default samples)")
+    arguments.add_argument("--generated", type=existing, metavar="LOG", help="a mostly harmless log in place of the one made here")
+    arguments.add_argument("--only", action="append", choices=PARTS, help="this part alone; may be repeated")
+    arguments.add_argument("--runs", type=int, help="pairs of runs (default 7, quick 3)")
+    arguments.add_argument("--quick", action="store_true")
+    arguments.add_argument("--write", action="store_true")
+    arguments.add_argument("logs", nargs="*", type=existing)
     options = arguments.parse_args()
-    subprocess.run(["cargo", "build", "--release", "--locked"], cwd=ROOT, check=True)
-    with tempfile.TemporaryDirectory() as name:
-        signatures, faults = pathlib.Path(name, "all"), pathlib.Path(name, "faults")
-        for place, more in ((signatures, []), (faults, ["--without-benign"])):
-            exported = subprocess.run([TOOL, "rules", "export", *more], capture_output=True, check=True)
-            # Without Unicode rg refuses the few expressions with other characters.
-            place.write_bytes(b"".join(line for line in exported.stdout.splitlines(True) if line.isascii()))
-        small = str(ROOT / "samples" / "tls-untrusted-ca" / "node3.log")
-        start = [timed([str(TOOL), "--format", "json", small]) for _ in range(20)]
-        print(f"start-up with a small log: {1000 * statistics.median(row[1] for row in start):.1f} ms of CPU")
+    if options.write and (options.logs or options.only):
+        arguments.error("--write renews the whole table: leave out logs and --only")
+    if not shutil.which("time"):
+        arguments.error("peak memory is measured by GNU time: install the package 'time'")
+    tools = [options.binary or bench_follow.built(), *filter(None, [options.against])]
+    with tempfile.TemporaryDirectory() as folder:
+        bench = Bench(tools, options, pathlib.Path(folder))
         for log in options.logs:
-            measure(log, str(signatures), str(faults), options.runs)
+            bench.big(log.name, log)
+        for part in options.only or ([] if options.logs else PARTS):
+            getattr(bench, part)()
+    if options.write:
+        renew(bench.lines, options)
 
 
 if __name__ == "__main__":

@@ -28,7 +28,7 @@ import tempfile
 import time
 import tomllib
 
-from bench import ROOT, TOOL, paired
+from bench_logs import ROOT, Repeatable
 
 HISTORY = 20_000_000
 # Lines before the proof that are written while it is followed, and the longest pause between two of them.
@@ -43,31 +43,38 @@ WITHOUT_NOTIFICATIONS = [
 ]
 
 
-def incidents(folder):
+def built():
+    """A fresh release build."""
+    subprocess.run(["cargo", "build", "--release", "--locked"], cwd=ROOT, check=True)
+    return ROOT / "target" / "release" / "galera-rca"
+
+
+def incidents(folder, tools):
     """Real logs up to their proof: a rule, and the lines after which a whole run names it for the first time."""
     for description in sorted(ROOT.glob("samples/*/incident.toml")):
         rule = tomllib.loads(description.read_text())["expected"]["rule"]
         for log in sorted(description.parent.glob("*.log")):
             lines = log.read_bytes().splitlines(keepends=True)
 
-            def is_named(count):
+            def is_named(count, tool=tools[0]):
                 part = folder / log.name
                 part.write_bytes(b"".join(lines[:count]))
-                found = subprocess.run([TOOL, "--format", "json", part], capture_output=True, check=False).stdout
+                found = subprocess.run([tool, "--format", "json", part], capture_output=True, check=False).stdout
                 return any(one["rule"] == rule for one in json.loads(found)["diagnoses"])
 
-            if waits(rule) or not is_named(len(lines)):
+            if waits(tools[0], rule) or not is_named(len(lines)):
                 continue
             without, named = 0, len(lines)
             while named - without > 1:
                 middle = (without + named) // 2
                 without, named = (without, middle) if is_named(middle) else (middle, named)
-            yield rule, lines[:named]
+            if all(is_named(named, tool) and not is_named(without, tool) and not waits(tool, rule) for tool in tools[1:]):
+                yield rule, lines[:named]
 
 
-def waits(rule):
+def waits(tool, rule):
     """Does the rule rest on something that has not come?"""
-    conditions = tomllib.loads(subprocess.check_output([TOOL, "rules", "show", rule], text=True)).get("require", [])
+    conditions = tomllib.loads(subprocess.check_output([tool, "rules", "show", rule], text=True)).get("require", [])
     return any(one.get("absent") and one.get("when") != "before" for one in conditions)
 
 
@@ -75,21 +82,14 @@ def history(node):
     """The log of a node with an incident each day: a real one again and again, with its own days and UUIDs."""
     text = (ROOT / "samples" / "gcache-too-small" / f"{node}.log").read_bytes()
     day = datetime.date.fromisoformat(text[:10].decode())
-
-    def earlier(days):
-        date, moved = day - datetime.timedelta(days), text
-        for form in ("%Y-%m-%d", "%Y%m%d", "%y%m%d "):
-            moved = moved.replace(day.strftime(form).encode(), date.strftime(form).encode())
-        begin = rb"\b(?!0{8})[0-9a-f]{8}(?=-[0-9a-f]{4}\b)"
-        return re.sub(begin, lambda found: b"%08x" % (int(found[0], 16) ^ days << 12), moved)
-
-    return b"".join(map(earlier, range(HISTORY // len(text), 0, -1)))
+    again = Repeatable(text)
+    return b"".join(again.on(day - datetime.timedelta(days)) for days in range(HISTORY // len(text), 0, -1))
 
 
 @contextlib.contextmanager
-def following(logs, wrapper=()):
+def following(tool, logs, wrapper=()):
     """A follower that has read what is there."""
-    command = [*wrapper, TOOL, "follow", "--from", "start", "--format", "ndjson", *logs]
+    command = [*wrapper, tool, "follow", "--from", "start", "--format", "ndjson", *logs]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
     try:
         used = -1.0
@@ -121,10 +121,10 @@ def peak(process):
     return int(re.search(r"VmHWM:\s+(\d+)", pathlib.Path("/proc", str(process.pid), "status").read_text())[1]) / 1024
 
 
-def sample(logs, before, rule, lines, wrapper):
+def sample(tool, logs, before, rule, lines, wrapper):
     """Seconds from the write of the last line to its diagnosis."""
     logs[0].write_bytes(before + b"".join(lines[:-LIVE]))
-    with following(logs, wrapper) as process, open(logs[0], "ab", buffering=0) as server:
+    with following(tool, logs, wrapper) as process, open(logs[0], "ab", buffering=0) as server:
         for line in lines[-LIVE:]:
             time.sleep(random.uniform(0, PAUSE))
             written = time.perf_counter()
@@ -139,32 +139,42 @@ def sample(logs, before, rule, lines, wrapper):
     raise SystemExit(f"{rule} was not told within {PATIENCE} s")
 
 
-def latency(name, logs, cases, samples, before=b"", wrapper=()):
-    seen = [sample(logs, before, *case, wrapper) for case in itertools.islice(itertools.cycle(cases), samples)]
-    ranks = [1000 * seconds for seconds in statistics.quantiles(seen, n=100, method="inclusive")]
-    print(f"  {name:36} median {ranks[49]:6.1f} ms  p99 {ranks[98]:6.1f} ms  worst {1000 * max(seen):6.1f} ms")
+class Stage:
+    """Three nodes with a history, and so many incidents that can happen to the first."""
+
+    def __init__(self, folder, tools, samples):
+        self.cases = list(itertools.islice(itertools.cycle(incidents(folder, tools)), samples))
+        self.logs = [folder / f"{node}.log" for node in ("node1", "node2", "node3")]
+        for log in self.logs:
+            log.write_bytes(history(log.stem))
+        self.earlier = self.logs[0].read_bytes()
+
+    def latency(self, tool, case, nodes, wrapper=()):
+        """Milliseconds, behind the history of so many nodes."""
+        return 1000 * sample(tool, self.logs[: nodes or 1], self.earlier if nodes else b"", *case, wrapper)
 
 
-def idle(logs):
-    with following(logs) as process:
+def p99(seen):
+    return statistics.quantiles(seen, n=100, method="inclusive")[98]
+
+
+def idle(tool, logs):
+    with following(tool, logs) as process:
         before = cpu(process)
         time.sleep(IDLE)
         used = cpu(process) - before
         print(f"idle, three nodes: {1000 * used:.0f} ms of CPU in {IDLE} s, {100 * used / IDLE:.2f} %; peak {peak(process):.1f} MiB")
 
 
-def catch_up(log, runs):
-    commands = {
-        "follow": [TOOL, "follow", "--from", "start", "--timeout", "0", "--format", "ndjson", log],
-        "analyze": [TOOL, "--format", "json", log],
-        "analyze, one thread": [TOOL, "--format", "json", "--threads", "1", log],
-    }
-    medians = paired(commands, runs)
-    size = os.path.getsize(log)
-    print(f"{log}: {size / 1e6:.0f} MB, medians of {runs} paired runs")
-    for name, (wall, used, most) in medians.items():
-        speed = medians["analyze"][0] / wall
-        print(f"  {name:20} {wall:7.3f} s  {speed:5.2f} of batch speed  CPU {used:7.3f} s  peak {most:5.1f} MiB")
+def catch_up(tool, log, runs):
+    def used(*words):
+        before = sum(os.times()[2:4])
+        subprocess.run([tool, *words, "--format", "ndjson", log], capture_output=True, check=False)
+        return sum(os.times()[2:4]) - before
+
+    pairs = [(used("follow", "--from", "start", "--timeout", "0"), used("--threads", "1")) for _ in range(runs)]
+    follow, analyze = map(statistics.median, zip(*pairs))
+    print(f"{log}: {follow:.2f} s of CPU to catch up, {analyze:.2f} s for analyze with one thread")
 
 
 def main():
@@ -173,25 +183,21 @@ def main():
     arguments.add_argument("--runs", type=int, default=5)
     arguments.add_argument("logs", nargs="*")
     options = arguments.parse_args()
-    subprocess.run(["cargo", "build", "--release", "--locked"], cwd=ROOT, check=True)
-    # First, while this script is small: a process begins with the peak of the one that started it.
+    tool = built()
     for log in options.logs:
-        catch_up(log, options.runs)
+        catch_up(tool, log, options.runs)
     with tempfile.TemporaryDirectory() as name:
-        folder = pathlib.Path(name)
-        cases = list(incidents(folder))
-        rules = len({rule for rule, _ in cases})
-        print(f"latency, {options.samples} samples each, from {len(cases)} logs with {rules} rules")
-        nodes = [folder / f"{node}.log" for node in ("node1", "node2", "node3")]
-        earlier = [history(node.stem) for node in nodes]
-        latency("short log", nodes[:1], cases, options.samples)
-        latency("after 20 MB of incidents", nodes[:1], cases, options.samples, earlier[0])
-        for node, text in zip(nodes, earlier):
-            node.write_bytes(text)
-        latency("the same, with two more such nodes", nodes, cases, options.samples, earlier[0])
-        latency("short log, no notifications", nodes[:1], cases, options.samples, wrapper=WITHOUT_NOTIFICATIONS)
-        nodes[0].write_bytes(earlier[0])
-        idle(nodes)
+        stage = Stage(pathlib.Path(name), [tool], options.samples)
+        idle(tool, stage.logs)
+        print(f"latency, {options.samples} samples each, of {len({rule for rule, _ in stage.cases})} rules")
+        for what, nodes, wrapper in (
+            ("short log", 0, ()),
+            ("after 20 MB of incidents", 1, ()),
+            ("the same, with two more such nodes", 3, ()),
+            ("short log, no notifications", 0, WITHOUT_NOTIFICATIONS),
+        ):
+            seen = [stage.latency(tool, case, nodes, wrapper) for case in stage.cases]
+            print(f"  {what:36} median {statistics.median(seen):6.1f} ms  p99 {p99(seen):6.1f} ms  worst {max(seen):6.1f} ms")
 
 
 if __name__ == "__main__":
