@@ -4,7 +4,7 @@ use anyhow::{Context, Result};
 use clap::Args;
 
 use super::logs::{Analysis, Judging};
-use super::options::{Extent, Failing, Printing};
+use super::options::{Extent, Failing, Format, Printing};
 use super::secrets::{self, Redaction};
 
 /// The options of `analyze`.
@@ -32,6 +32,11 @@ pub fn run(options: &Analyze) -> Result<u8> {
         let mut redacted = redacted.transpose().context("the report can't be redacted")?;
         redacted.iter_mut().for_each(|redacted| redacted.mark_like(document));
         let document = redacted.as_ref().unwrap_or(document);
+        // Nothing looks at it as a whole, and that of a long log has megabytes.
+        if secrets.is_none() && options.printing.format == Format::Json {
+            options.printing.write(document, options.extent, std::io::stdout().lock())?;
+            continue;
+        }
         page.extend(options.printing.caption(&document.cluster, number, analyses.len()).bytes());
         options.printing.write(document, options.extent, &mut page)?;
         secrets.iter().try_for_each(|secrets| options.redaction.release(&page, secrets))?;

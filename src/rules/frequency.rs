@@ -4,8 +4,8 @@
 
 use std::collections::HashMap;
 
-/// Bytes that the search filters long, short and tiny literals by (`scan::literals`).
-pub const WIDTHS: [usize; 3] = [8, 4, 3];
+/// Bytes of the parts by which long, short and tiny literals are weighed.
+const WIDTHS: [usize; 3] = [8, 4, 3];
 
 /// The search looks at the places that are multiples of this, so a part may stand at any of so many places of the
 /// window that is looked for.
@@ -52,7 +52,7 @@ pub const SLOTS: usize = 1 << SLOT_BITS;
 const SLOT_BITS: u32 = 16;
 
 /// The slot in which four bytes are counted; other bytes may share it.
-#[inline]
+#[inline(always)]
 pub fn slot(part: &[u8; 4]) -> usize {
     (u32::from_le_bytes(*part).wrapping_mul(0x9e37_79b1) >> (32 - SLOT_BITS)) as usize
 }

@@ -1,232 +1,322 @@
-//! Literals indexed by their grams, as `engine::scan::literals` looks for them.
+//! Literals indexed by their grams, and the search for them; `docs/fast-path.md` explains it.
 //!
-//! A *gram* is some bytes of a literal. Each literal has [`STEP`] of them, one byte apart, so that one begins at a
-//! multiple of [`STEP`] wherever the literal stands. Shared with `build.rs`, which indexes the built-in rules.
+//! A *gram* is four bytes of a literal. Each literal has [`STEP`] of them, chosen so that one begins at a multiple of
+//! [`STEP`] wherever the literal stands. Shared with `build.rs`, which indexes the built-in rules.
 
 use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
 
-use super::frequency::{SLOTS, STEP, WIDTHS, commonness, slot};
+use super::frequency::{SLOTS, STEP, slot};
+use super::literal::SHORTEST;
 use super::packed::{Slices, number};
 
-/// Bytes of the grams of long, short and tiny literals.
-pub const LONG: usize = WIDTHS[0];
-pub const SHORT: usize = WIDTHS[1];
-pub const TINY: usize = WIDTHS[2];
+/// Bytes of the window around a gram, and those of them that stand before it.
+const WINDOW: usize = 16;
+const BEFORE: usize = 6;
 
-/// Shorter literals can't be looked for.
-pub const SHORTEST: usize = TINY + STEP - 1;
+/// Places that go through one step of the search together.
+const PLACES: usize = 1 << 10;
 
-/// Enough that of other texts at most one in thirty passes at 1000 rules.
-const FILTER_BITS: u32 = 18;
-const FILTER_BYTES: usize = 1 << (FILTER_BITS - 3);
+/// The text of so many places, with the windows of the first and the last.
+type Tile = [u8; PLACES * STEP + WINDOW];
 
-/// A set of grams, which may seem to have a few more than were added.
-pub type Filter = [u8; FILTER_BYTES];
+/// Grams are taken from so many first bytes of a literal.
+const TRIED: usize = 64;
 
 /// A literal that can't be looked for.
 #[derive(Debug, thiserror::Error)]
 #[error("'{0}' can't be looked for: a literal has at least {SHORTEST} bytes")]
 pub struct LiteralError(String);
 
-/// Which bytes may be a gram of any literal.
+/// A place where a literal stands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct LiteralHit {
+    /// Offset of its first byte.
+    pub at: u32,
+    /// What it stands for.
+    pub number: u32,
+}
+
+/// Literals, each once, with the numbers that it stands for.
 #[derive(Debug, Deserialize, Serialize)]
-pub struct Filters(#[serde(borrow)] Cow<'static, [u8]>);
-
-impl Default for Filters {
-    fn default() -> Self {
-        Self(vec![0; 3 * FILTER_BYTES].into())
-    }
-}
-
-impl Filters {
-    /// Those of the first four bytes of all grams, of long grams, and of short and tiny ones.
-    #[inline(always)]
-    pub fn all(&self) -> &[Filter; 3] {
-        self.0.as_chunks().0.first_chunk().expect("three filters")
-    }
-
-    /// Adds the gram with which this part of a literal begins.
-    fn add(&mut self, part: &[u8], width: usize) {
-        let filters = self.0.to_mut().as_chunks_mut::<FILTER_BYTES>().0;
-        let known = gram(part) & mask(width.max(SHORT));
-        // A tiny gram counts with the byte behind it: that of the literal, else any.
-        for next in 0..if part.len() < SHORT { 256 } else { 1 } {
-            let gram = known | next << (8 * TINY);
-            for (filter, gram) in [(0, gram & mask(SHORT)), (if width == LONG { 1 } else { 2 }, gram)] {
-                let hash = hash(gram, FILTER_BITS);
-                filters[filter][hash >> 3] |= 1 << (hash & 7);
-            }
-        }
-    }
-}
-
-/// May the filter have this gram?
-#[inline(always)]
-pub fn passes(filter: &Filter, gram: u64) -> bool {
-    let hash = hash(gram, FILTER_BITS);
-    u64::from_le_bytes(filter.as_chunks().0[hash >> 6]) >> (hash & 63) & 1 != 0
-}
-
-/// Literals, each once and known by its index, with the numbers that it stands for.
-#[derive(Debug, Deserialize, Serialize)]
-#[serde(bound(deserialize = "'de: 'static"))]
 pub struct Grams {
+    /// For each [`slot`] the [`Reach`] that all its grams have; 0 where it has none.
+    #[serde(borrow)]
+    reaches: Cow<'static, [u8]>,
+    /// A bit for each [`key`]. Its length is a power of two.
+    #[serde(borrow)]
+    keys: Cow<'static, [u8]>,
+    /// By the low bits of a key, eight bytes each: the key (4), where in the literal the gram stands (1), the literal (3).
+    entries: Slices,
     texts: Slices,
     numbers: Slices,
-    /// By the hash of a gram, eight bytes each: its [`check`] (3), where in the literal it stands (1), the literal (4).
-    entries: Slices,
-    /// Of that hash.
-    bits: u32,
 }
 
 impl Grams {
-    /// Indexes literals and adds them to the filters. `common` is [`super::frequency::slot_counts`] of ordinary logs.
+    /// Indexes literals. `common` is [`super::frequency::slot_counts`] of ordinary logs; it changes only the speed.
     ///
     /// # Errors
     /// A literal shorter than [`SHORTEST`].
-    pub fn new(mut all: Vec<(&str, u32)>, common: &[u8], filters: &mut Filters) -> Result<Self, LiteralError> {
+    pub fn new(mut all: Vec<(&str, u32)>, common: &[u8]) -> Result<Self, LiteralError> {
         if let Some((wrong, _)) = all.iter().find(|(literal, _)| literal.len() < SHORTEST) {
             return Err(LiteralError((*wrong).to_owned()));
         }
-        all.sort_unstable();
+        // The shortest have the least choice, so they choose first.
+        all.sort_unstable_by_key(|&(literal, number)| (literal.len(), literal, number));
         all.dedup();
         let (mut texts, mut numbers) = (Vec::new(), Vec::with_capacity(all.len()));
         for same in all.chunk_by(|(one, _), (other, _)| one == other) {
             numbers.extend(same.iter().map(|(_, number)| (texts.len(), number.to_le_bytes())));
             texts.push(same[0].0.as_bytes());
         }
-        let bits = (STEP * texts.len()).next_power_of_two().trailing_zeros().max(1);
-        let (windows, mut entries) = (Windows::new(&texts, common), Vec::with_capacity(STEP * texts.len()));
-        for (index, literal) in texts.iter().enumerate() {
-            let width = WIDTHS.into_iter().find(|width| literal.len() >= width + STEP - 1).unwrap_or(TINY);
-            for offset in (windows.rarest(literal, width)..).take(STEP) {
-                filters.add(&literal[offset..], width);
-                let gram = gram(&literal[offset..]) & mask(width);
-                let entry = (index as u64) << 32 | (offset as u64) << 24 | check(gram, width);
-                entries.push((hash(gram, bits), entry.to_le_bytes()));
+        let mut choice = Choice::new(&texts, common);
+        let offsets: Vec<[usize; STEP]> = texts.iter().map(|text| choice.take(&Padded::new(text))).collect();
+        let buckets = (2 * texts.len()).next_power_of_two();
+        let (mut keys, mut entries) = (vec![0; 4 * buckets], Vec::with_capacity((STEP + 1) * texts.len()));
+        for (index, (text, offsets)) in texts.iter().zip(offsets).enumerate() {
+            let literal = Padded::new(text);
+            for offset in offsets {
+                let first = entries.len();
+                for slot in literal.slots(offset) {
+                    let key = key(literal.window(offset), choice.reaches[slot]);
+                    keys[key as usize & (4 * buckets - 1)] |= 1 << bit(key);
+                    let entry = (index as u64) << 40 | (offset as u64) << 32 | u64::from(key);
+                    let entry = (key as usize & (buckets - 1), entry.to_le_bytes());
+                    if !entries[first..].contains(&entry) {
+                        entries.push(entry);
+                    }
+                }
             }
         }
-        let (numbers, entries) = (Slices::grouped(texts.len(), &numbers), Slices::grouped(1 << bits, &entries));
-        Ok(Self { texts: texts.into_iter().collect(), numbers, entries, bits })
+        let (numbers, entries) = (Slices::grouped(texts.len(), &numbers), Slices::grouped(buckets, &entries));
+        Ok(Self {
+            reaches: choice.reaches.into(),
+            keys: keys.into(),
+            entries,
+            texts: texts.into_iter().collect(),
+            numbers,
+        })
     }
 
-    /// How many literals there are.
-    pub fn count(&self) -> u32 {
-        number(self.texts.len())
+    /// What it was made of.
+    pub fn all(&self) -> impl Iterator<Item = (&str, u32)> {
+        (0..self.texts.len()).flat_map(|literal| {
+            let text = str::from_utf8(self.texts.get(literal)).unwrap_or_default();
+            self.numbers.get(literal).as_chunks().0.iter().map(move |number| (text, u32::from_le_bytes(*number)))
+        })
     }
 
-    /// What a literal stands for.
+    /// Adds all places of `text` where literals stand. Those that do not overlap come in order.
+    pub fn find(&self, text: &[u8], out: &mut Vec<LiteralHit>) {
+        let Some(reaches) = self.reaches.first_chunk() else { return };
+        let (mut edge, mut places, mut keys) = ([0; size_of::<Tile>()], [0; PLACES], [0; PLACES]);
+        for from in (0..text.len()).step_by(PLACES * STEP) {
+            let tile = tile(text, from, &mut edge);
+            let count = with_gram(reaches, tile, (text.len() - from).div_ceil(STEP), &mut places);
+            let count = self.with_key(reaches, tile, count, &mut places, &mut keys);
+            for index in 0..count.min(PLACES) {
+                self.compare(text, from + usize::from(places[index]) * STEP, keys[index], out);
+            }
+        }
+    }
+
+    /// The second step: keeps those of `count` places whose window may be that of a literal, and gives their number.
+    #[inline(never)]
+    fn with_key(
+        &self,
+        reaches: &[Reach; SLOTS],
+        tile: &Tile,
+        count: usize,
+        places: &mut [u16; PLACES],
+        keys: &mut [u32; PLACES],
+    ) -> usize {
+        let (known, mut left) = (&*self.keys, 0);
+        let Some(last) = known.len().checked_sub(1) else { return 0 };
+        for index in 0..count.min(PLACES) {
+            let place = places[index];
+            let window = window(tile, usize::from(place) % PLACES * STEP);
+            let key = key(window, reaches[slot(gram(window))]);
+            (places[left % PLACES], keys[left % PLACES]) = (place, key);
+            left += usize::from(known[key as usize & last] >> bit(key) & 1);
+        }
+        left
+    }
+
+    /// The third step: the literals with this key are compared as a whole, so a hit is a proof.
     #[inline(always)]
-    pub fn numbers(&self, literal: u32) -> impl Iterator<Item = u32> {
-        self.numbers.get(literal as usize).as_chunks().0.iter().map(|bytes| u32::from_le_bytes(*bytes))
-    }
-
-    /// Tells the literals that stand in the text with a gram of this width at this place; `here` is its [`gram`] there.
-    #[inline(always)]
-    pub fn find(&self, text: &[u8], at: usize, here: u64, width: usize, mut found: impl FnMut(u32)) {
-        let gram = here & mask(width);
-        for entry in self.entries.get(hash(gram, self.bits)).as_chunks().0 {
-            let (entry, offset) = (u64::from_le_bytes(*entry), entry[3]);
-            if entry & mask(3) == check(gram, width)
-                && let Some(start) = at.checked_sub(offset.into())
-                && begins_with(&text[start..], self.texts.get((entry >> 32) as usize))
-            {
-                found((entry >> 32) as u32);
+    fn compare(&self, text: &[u8], at: usize, key: u32, out: &mut Vec<LiteralHit>) {
+        for entry in self.entries.get(key as usize & (self.keys.len() / 4 - 1)).as_chunks().0 {
+            let (offset, entry) = (entry[4], u64::from_le_bytes(*entry));
+            let (start, literal) = (at.wrapping_sub(offset.into()), (entry >> 40) as usize);
+            if entry as u32 == key && start < text.len() && text[start..].starts_with(self.texts.get(literal)) {
+                for meant in self.numbers.get(literal).as_chunks().0 {
+                    out.push(LiteralHit { at: number(start), number: u32::from_le_bytes(*meant) });
+                }
             }
         }
     }
 }
 
-/// As `starts_with`, without the call that short texts don't pay for.
-#[inline]
-fn begins_with(text: &[u8], literal: &[u8]) -> bool {
-    let Some(text) = text.get(..literal.len()) else { return false };
-    let Some(end) = literal.last_chunk::<LONG>() else { return text == literal };
-    let (words, wanted) = (text.as_chunks::<LONG>().0, literal.as_chunks::<LONG>().0);
-    text.last_chunk() == Some(end) && (0..wanted.len()).all(|at| words[at] == wanted[at])
-}
-
-/// The first bytes of a text as a number; zeros where it ends.
-#[inline(always)]
-pub fn gram(text: &[u8]) -> u64 {
-    match text.first_chunk::<LONG>() {
-        Some(bytes) => u64::from_le_bytes(*bytes),
-        None => text.iter().rev().fold(0, |gram, &byte| gram << 8 | u64::from(byte)),
+/// The tile whose first place is this byte. At the ends of the text it is a copy, with any bytes around it.
+fn tile<'a>(text: &'a [u8], from: usize, edge: &'a mut Tile) -> &'a Tile {
+    let (text, lacking) = (&text[from.saturating_sub(BEFORE)..], BEFORE.saturating_sub(from));
+    if let (0, Some(whole)) = (lacking, text.first_chunk()) {
+        return whole;
     }
+    let length = text.len().min(edge.len() - lacking);
+    edge[lacking..][..length].copy_from_slice(&text[..length]);
+    edge
 }
 
-/// Keeps so many bytes of a gram.
-#[inline(always)]
-pub fn mask(width: usize) -> u64 {
-    u64::MAX >> (64 - 8 * width)
-}
-
-/// Multiplicative hashing: the high bits of a product depend on all bits of the number.
-#[inline(always)]
-fn hash(gram: u64, bits: u32) -> usize {
-    (gram.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (64 - bits)) as usize
-}
-
-/// Three bytes that tell most grams of one hash apart, and all of different widths: no literal is found twice.
-#[inline(always)]
-fn check(gram: u64, width: usize) -> u64 {
-    ((hash(gram, 32) as u64) << 4 | width as u64) & mask(3)
-}
-
-/// How common each byte is.
-static GUESSED: [u32; 256] = {
-    let mut guessed = [0; 256];
-    let mut byte = 0;
-    while byte < guessed.len() {
-        guessed[byte] = commonness(byte as u8);
-        byte += 1;
+/// The first step: notes those of the first `count` places that may have a gram, and gives their number.
+#[inline(never)]
+fn with_gram(reaches: &[Reach; SLOTS], tile: &Tile, count: usize, places: &mut [u16; PLACES]) -> usize {
+    let mut found = 0;
+    for round in 0..count.div_ceil(8).min(PLACES / 8) {
+        // A build for size unrolls no loop.
+        macro_rules! look_at {
+            ($($within:literal)*) => {$(
+                let place = round % (PLACES / 8) * 8 + $within;
+                // Written in any case and counted only if it passes: no branch can be foretold wrong.
+                places[found % PLACES] = place as u16;
+                found += usize::from(reaches[slot(gram(window(tile, place * STEP)))] != 0);
+            )*};
+        }
+        look_at!(0 1 2 3 4 5 6 7);
     }
-    guessed
+    found
+}
+
+#[inline(always)]
+fn window(padded: &[u8], at: usize) -> &[u8; WINDOW] {
+    padded[at..at + WINDOW].first_chunk().unwrap_or(&[0; WINDOW])
+}
+
+#[inline(always)]
+fn gram(window: &[u8; WINDOW]) -> &[u8; STEP] {
+    window[BEFORE..].first_chunk().unwrap_or(&[0; STEP])
+}
+
+/// The part of a window that lies within a literal: four bits each for the bytes before the gram, and from it on.
+type Reach = u8;
+
+fn narrowed(known: Reach, own: Reach) -> Reach {
+    if known == 0 { own } else { (known & 0xf0).min(own & 0xf0) | (known & 0xf).min(own & 0xf) }
+}
+
+/// For each reach its bytes of a window.
+static MASKS: [u128; 256] = {
+    let (mut masks, mut reach) = ([0; 256], 1);
+    while reach < masks.len() {
+        let (before, rest) = (reach >> 4, reach & 0xf);
+        if before <= BEFORE && rest <= WINDOW - BEFORE {
+            masks[reach] = u128::MAX >> (8 * (WINDOW - before - rest)) << (8 * (BEFORE - before));
+        }
+        reach += 1;
+    }
+    masks
 };
 
-/// Chooses the part of a literal that is looked for.
-struct Windows<'a> {
-    common: &'a [u8],
-    /// How many literals have the same four bytes: all of them would have to be compared. Its length is a power of two.
-    shared: Vec<u8>,
+/// The hash of a part of a window.
+#[inline(always)]
+fn key(window: &[u8; WINDOW], reach: Reach) -> u32 {
+    const ODD: u64 = 0x9e37_79b9_7f4a_7c15;
+    let part = u128::from_le_bytes(*window) & MASKS[usize::from(reach)];
+    let halves = (part as u64).wrapping_mul(ODD).rotate_left(29) ^ (part >> 64) as u64;
+    // The high bits of a product depend on all bits of the number.
+    halves.wrapping_mul(ODD).swap_bytes() as u32
 }
 
-impl<'a> Windows<'a> {
-    /// More places of a literal need not be tried.
-    const TRIED: usize = 60;
+/// Which bit of its byte stands for a key.
+#[inline(always)]
+fn bit(key: u32) -> u32 {
+    key >> 29
+}
 
-    fn new(literals: &[&[u8]], common: &'a [u8]) -> Self {
-        let last = (32 * literals.len()).next_power_of_two().min(SLOTS) - 1;
-        let mut shared = vec![0u8; last + 1];
-        for literal in literals {
-            for part in literal.array_windows().take(Self::TRIED + STEP) {
-                let count = &mut shared[slot(part) & last];
-                *count = count.saturating_add(1);
-            }
-        }
-        Self { common, shared }
+/// The beginning of a literal, with room for windows at both ends.
+struct Padded {
+    bytes: [u8; TRIED + WINDOW],
+    length: usize,
+}
+
+impl Padded {
+    fn new(text: &[u8]) -> Self {
+        let (mut bytes, length) = ([0; TRIED + WINDOW], text.len().min(TRIED));
+        bytes[BEFORE..][..length].copy_from_slice(&text[..length]);
+        Self { bytes, length }
     }
 
-    /// Start of the window that passes the first filter least often.
-    fn rarest(&self, literal: &[u8], width: usize) -> usize {
-        let starts = (literal.len() + 1 - width - STEP).min(Self::TRIED) + 1;
-        let (mut costs, mut best) = ([0; STEP], (u32::MAX, 0));
-        for (at, part) in literal.array_windows().take(starts + STEP - 1).enumerate() {
-            costs[at % STEP] = self.cost(part);
-            let sum = costs.iter().sum();
-            if at + 1 >= STEP && sum < best.0 {
-                best = (sum, at + 1 - STEP);
-            }
-        }
-        best.1
+    /// Where whole grams begin.
+    fn offsets(&self) -> std::ops::Range<usize> {
+        0..self.length + 1 - STEP
     }
 
-    /// What counts most is how often the bytes stand in logs, known or guessed.
-    fn cost(&self, part: &[u8; SHORT]) -> u32 {
-        let guessed: u32 = part.iter().map(|&byte| GUESSED[usize::from(byte)]).sum();
-        let slot = slot(part);
-        64 * u32::from(self.common[slot]) + u32::from(self.shared[slot & (self.shared.len() - 1)]) + guessed
+    fn window(&self, offset: usize) -> &[u8; WINDOW] {
+        window(&self.bytes, offset)
+    }
+
+    fn reach(&self, offset: usize) -> Reach {
+        (offset.min(BEFORE) << 4 | (self.length - offset).min(WINDOW - BEFORE)) as Reach
+    }
+
+    /// The last gram of the shortest literals lacks a byte, which may be any.
+    fn slots(&self, offset: usize) -> impl Iterator<Item = usize> {
+        let [first, second, third, last] = *gram(self.window(offset));
+        let lasts = if self.offsets().contains(&offset) { last..=last } else { 0..=u8::MAX };
+        lasts.map(move |last| slot(&[first, second, third, last]))
+    }
+}
+
+/// Chooses the grams of literals.
+struct Choice<'a> {
+    common: &'a [u8],
+    /// How many literals have the same eight bytes, by their key: all of them would have to be compared.
+    shared: Vec<u8>,
+    reaches: Vec<Reach>,
+}
+
+impl<'a> Choice<'a> {
+    fn new(texts: &[&[u8]], common: &'a [u8]) -> Self {
+        let shared = vec![0; (16 * texts.len()).next_power_of_two()];
+        let mut choice = Self { common, shared, reaches: vec![0; SLOTS] };
+        for literal in texts.iter().map(|text| Padded::new(text)) {
+            for offset in literal.offsets() {
+                let place = choice.place_of(literal.window(offset));
+                choice.shared[place] = choice.shared[place].saturating_add(1);
+            }
+        }
+        choice
+    }
+
+    fn place_of(&self, window: &[u8; WINDOW]) -> usize {
+        key(window, 0x26) as usize & (self.shared.len() - 1)
+    }
+
+    /// The offsets of the cheapest grams, one for each remainder by [`STEP`].
+    fn take(&mut self, literal: &Padded) -> [usize; STEP] {
+        let (mut best, mut least) = (std::array::from_fn(|offset| offset), [u32::MAX; STEP]);
+        for offset in literal.offsets() {
+            let cost = self.cost(literal, offset);
+            if cost < least[offset % STEP] {
+                (best[offset % STEP], least[offset % STEP]) = (offset, cost);
+            }
+        }
+        for offset in best {
+            literal
+                .slots(offset)
+                .for_each(|slot| self.reaches[slot] = narrowed(self.reaches[slot], literal.reach(offset)));
+        }
+        best
+    }
+
+    /// What the gram would add to each step of the search; the weights are measured.
+    fn cost(&self, literal: &Padded, offset: usize) -> u32 {
+        let window = literal.window(offset);
+        let slot = slot(gram(window));
+        let (common, reach) = (u32::from(self.common[slot]), narrowed(self.reaches[slot], literal.reach(offset)));
+        let blind = WINDOW as u32 - u32::from((reach >> 4) + (reach & 0xf));
+        let first = if self.reaches[slot] == 0 { 4 * (common + 4) } else { 2 * common.min(16) };
+        first + blind * blind * (common.min(32) + 4) / 4 + 4 * u32::from(self.shared[self.place_of(window)])
     }
 }

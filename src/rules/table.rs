@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::duration;
 use super::error::RuleError;
-use super::grams::{Filters, Grams, LiteralError};
+use super::grams::{Grams, LiteralError};
 use super::literal::Sought;
 use super::outline::Outline;
 use super::packed::{Records, Slices};
@@ -45,7 +45,7 @@ pub struct Table {
     /// The errnos of failed calls that any rule asks for.
     pub errnos: Vec<Wanted>,
     /// [`Self::index_literals`], where the build has done that.
-    pub literals: Option<(Grams, Filters)>,
+    pub literals: Option<Grams>,
 }
 
 /// A rule with its references resolved to subjects.
@@ -213,15 +213,15 @@ impl Table {
     ///
     /// # Errors
     /// As [`Grams::new`].
-    pub fn index_literals(&self, common: &[u8]) -> Result<(Grams, Filters), LiteralError> {
-        let (mut all, mut filters) = (Vec::new(), Filters::default());
+    pub fn index_literals(&self, common: &[u8]) -> Result<Grams, LiteralError> {
+        let mut all = Vec::new();
         for (signal, index) in self.signals.iter().zip(0..) {
             let is_proven = signal.quiet && signal.exact && signal.levels.is_empty() && signal.errno.is_none();
             // No line has a line end; a literal that has one would be found across lines.
             let literals = signal.literals.iter().filter(|literal| !literal.contains('\n'));
             all.extend(literals.map(|literal| (literal.as_str(), if is_proven { index + COUNTED } else { index })));
         }
-        Ok((Grams::new(all, common, &mut filters)?, filters))
+        Grams::new(all, common)
     }
 
     fn add_signals(&mut self, subject: Subject, sought: Vec<Sought>, quiet: bool) {

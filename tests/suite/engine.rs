@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use galera_rca::engine::scan::block::Scratch;
+use galera_rca::engine::scan::line::event_matches;
 use galera_rca::engine::scan::naive;
 use galera_rca::engine::scan::scanner::Scanner;
 use galera_rca::log::unwrap::Block;
@@ -111,6 +112,24 @@ fn the_fast_engine_finds_what_the_naive_loop_finds_whatever_the_block_size() {
     assert!(want.len() > 400, "only {} signals have an example", want.len());
     for size in [1, 1 << 10, 40_000, 1 << 20] {
         assert_eq!(fast(&scanner, &text, size), want, "blocks of {size} bytes");
+    }
+}
+
+#[test]
+fn what_a_scanner_remembers_of_a_long_log_changes_no_answer() {
+    let (scanner, text, mut scratch) = (scanner(), generated(), Scratch::default());
+    let mut scan =
+        |text: &[u8]| scanner.scan(Block { text: text.to_vec(), first_line: 1, ..Block::default() }, &mut scratch);
+    let first = scan(&text);
+    // Behind so much the literals are indexed anew.
+    (0..9).for_each(|_| drop(scan(&vec![b'.'; 1 << 20])));
+    let again = scan(&text);
+    assert!((&first.hits, &first.events, &first.quiet) == (&again.hits, &again.events, &again.quiet));
+    for (line, index) in again.hits.iter().flat_map(|line| line.events.clone().map(move |index| (line, index))) {
+        let event = &again.events[index];
+        let all = scanner.table.events.iter().zip(0..);
+        let fulfilled = all.filter(|(one, _)| one.kind == event.kind() && event_matches(one, event, line.level));
+        assert_eq!(again.fulfilled.by(index), fulfilled.map(|(_, index)| index).collect::<Vec<u32>>(), "{event:?}");
     }
 }
 

@@ -4,7 +4,8 @@ use std::collections::VecDeque;
 
 use chrono::NaiveDateTime;
 
-use crate::log::parse::stamp::Stamp;
+use crate::log::parse::event::Event;
+use crate::log::parse::stamp::{Stamp, seconds_between};
 
 /// A silence longer than this ends a burst, in seconds.
 const SILENCE: i64 = 300;
@@ -30,17 +31,24 @@ pub struct Hit {
     pub text: Vec<u8>,
     /// Named parts of the line or fields of the event; none for the last hit of a burst.
     pub captures: Vec<(String, String)>,
-    /// The signal whose expression gives the captures, while they are not yet taken: most bursts of a long log are
-    /// forgotten before anyone asks for them.
-    pending: Option<u32>,
+    pending: Option<Pending>,
+}
+
+/// What gives the captures, while they are not yet taken: most bursts of a long log are forgotten before anyone asks.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Pending {
+    /// The expression of the signal with this index.
+    Signal(u32),
+    /// The event signal with this index.
+    Event(u32, Box<Event>),
 }
 
 /// Where a hit's captures come from.
 pub enum Captures {
     None,
     Ready(Vec<(String, String)>),
-    /// From the expression of this signal, once the log was read.
-    Signal(u32),
+    /// Once the log was read.
+    Later(Pending),
 }
 
 /// Where a hit stands; its text is copied only if the hit is kept.
@@ -71,13 +79,13 @@ impl Hit {
         (self.file, self.line)
     }
 
+    #[inline(always)]
     fn move_to(&mut self, seen: Seen<'_>) {
-        /// Memory worth keeping whatever the next text's length.
-        const ROOM: usize = 256;
         (self.file, self.line, self.time) = (seen.file, seen.line, seen.time);
         self.at = seen.time.map(|stamp| stamp.instant());
-        if self.text.capacity() > 2 * seen.text.len() + ROOM {
-            self.text = Vec::new();
+        // Memory is used again where it fits well: thousands of hits are kept.
+        if !(seen.text.len()..seen.text.len() + 64).contains(&self.text.capacity()) {
+            self.text = Vec::with_capacity(seen.text.len().next_multiple_of(8));
         }
         self.text.clear();
         self.text.extend_from_slice(seen.text);
@@ -88,7 +96,7 @@ impl Hit {
         (self.captures, self.pending) = match captures {
             Captures::None => (Vec::new(), None),
             Captures::Ready(captures) => (captures, None),
-            Captures::Signal(signal) => (Vec::new(), Some(signal)),
+            Captures::Later(pending) => (Vec::new(), Some(pending)),
         };
     }
 }
@@ -132,16 +140,6 @@ impl Burst {
         hits.map(|hit| &mut hit.at)
     }
 
-    /// Gives back the room of its texts that it will not need, now that it is over.
-    fn pack(&mut self) {
-        const WORTH_IT: usize = 64;
-        for hit in std::iter::once(&mut self.first).chain(&mut self.samples).chain(std::iter::once(&mut self.last)) {
-            if hit.text.capacity() - hit.text.len() > WORTH_IT {
-                hit.text.shrink_to_fit();
-            }
-        }
-    }
-
     /// Begins anew, with the memory of a burst that is forgotten.
     fn begin(&mut self, process: usize, seen: Seen<'_>, captures: Captures) {
         (self.process, self.count, self.dense, self.leads_on) = (process, 1, false, false);
@@ -156,7 +154,7 @@ fn are_dense(recent: &mut VecDeque<NaiveDateTime>, time: Option<NaiveDateTime>, 
     while recent.len() > count as usize {
         recent.pop_front();
     }
-    let span = recent.back().zip(recent.front()).map(|(last, first)| (*last - *first).num_seconds());
+    let span = recent.back().zip(recent.front()).map(|(last, first)| seconds_between(*first, *last));
     recent.len() >= count as usize && span.is_some_and(|span| span <= within)
 }
 
@@ -189,8 +187,7 @@ impl Bursts {
     pub fn add(&mut self, process: usize, keep: Keep, seen: Seen<'_>, captures: impl FnOnce() -> Captures) {
         let time = seen.time.map(|stamp| stamp.instant());
         let captures = || if keep.captures { captures() } else { Captures::None };
-        let mut recent = std::mem::take(&mut self.recent);
-        let burst = match self.latest() {
+        let is_dense = match self.latest() {
             Some(burst) if continues(burst, process, time) => {
                 // Several forms of one rule may know a line, each with captures of its own.
                 burst.count += u64::from(burst.last().place() != (seen.file, seen.line));
@@ -199,23 +196,22 @@ impl Bursts {
                     burst.samples.push(seen.hit(captures()));
                 }
                 burst.last.move_to(Seen { text: if keep.samples { seen.text } else { &[] }, ..seen });
-                burst
+                burst.dense
             }
             over => {
                 // A threshold may span silences, but no restart.
-                if over.as_ref().is_some_and(|over| over.process != process) {
-                    recent.clear();
+                if over.is_some_and(|over| over.process != process) {
+                    self.recent.clear();
                 }
-                over.into_iter().for_each(Burst::pack);
-                let burst = self.next();
-                burst.begin(process, seen, captures());
-                burst
+                self.next().begin(process, seen, captures());
+                false
             }
         };
-        if let Some(threshold) = keep.threshold.filter(|_| !burst.dense) {
-            burst.dense = are_dense(&mut recent, time, threshold);
+        if keep.threshold.is_some_and(|threshold| !is_dense && are_dense(&mut self.recent, time, threshold))
+            && let Some(burst) = self.latest()
+        {
+            burst.dense = true;
         }
-        self.recent = recent;
     }
 
     /// Gives the latest hits, those of one line, the time that came after it.
@@ -234,6 +230,7 @@ impl Bursts {
         }
     }
 
+    #[inline(always)]
     fn latest(&mut self) -> Option<&mut Burst> {
         if self.oldest == 0 { self.list.last_mut() } else { self.list.get_mut(self.oldest) }
     }
@@ -263,21 +260,22 @@ impl Bursts {
     }
 
     /// Puts the bursts in order, and takes the captures that are still to be taken, by signal and text.
-    pub fn finish(&mut self, mut captures: impl FnMut(u32, &[u8]) -> Vec<(String, String)>) {
+    pub fn finish(&mut self, mut captures: impl FnMut(Pending, &[u8]) -> Vec<(String, String)>) {
         if let Some(latest) = self.list.get_mut(1..) {
             latest.rotate_left(self.oldest);
         }
         self.oldest = 0;
         for hit in self.list.iter_mut().flat_map(|burst| std::iter::once(&mut burst.first).chain(&mut burst.samples)) {
-            if let Some(signal) = hit.pending.take() {
-                hit.captures = captures(signal, &hit.text);
+            if let Some(pending) = hit.pending.take() {
+                hit.captures = captures(pending, &hit.text);
             }
         }
     }
 }
 
+#[inline(always)]
 fn continues(burst: &Burst, process: usize, time: Option<NaiveDateTime>) -> bool {
-    let silence = burst.last().instant().zip(time).map_or(0, |(before, now)| (now - before).num_seconds());
+    let silence = burst.last().instant().zip(time).map_or(0, |(before, now)| seconds_between(before, now));
     burst.process == process && silence.abs() <= SILENCE
 }
 
@@ -295,10 +293,10 @@ mod tests {
         let mut bursts = Bursts::default();
         for (line, thousands) in hits {
             bursts.add(0, Keep { threshold: None, samples, captures: samples }, seen(line, thousands), || {
-                Captures::Signal(7)
+                Captures::Later(Pending::Signal(7))
             });
         }
-        bursts.finish(|signal, text| vec![(signal.to_string(), String::from_utf8_lossy(text).into_owned())]);
+        bursts.finish(|signal, text| vec![(format!("{signal:?}"), String::from_utf8_lossy(text).into_owned())]);
         bursts
     }
 

@@ -5,12 +5,13 @@
 //! Their moments differ by milliseconds, so a difference of their stamps is a difference of clocks.
 
 use std::cmp::Reverse;
-use std::collections::{BinaryHeap, HashMap};
+use std::collections::BinaryHeap;
 use std::sync::Arc;
 
 use chrono::{NaiveDateTime, TimeDelta};
 use smallvec::SmallVec;
 
+use super::hash::{HashMap, map_for};
 use super::sets::Sets;
 
 /// A moment that other logs have too, by name.
@@ -55,7 +56,11 @@ impl Clock {
 
     /// The corrected moment.
     pub fn correct(&self, time: NaiveDateTime) -> NaiveDateTime {
-        let milliseconds = (self.add_at(time) * 1000.0).round() as i64;
+        let seconds = self.add_at(time);
+        if seconds == 0.0 {
+            return time;
+        }
+        let milliseconds = (seconds * 1000.0).round() as i64;
         time.checked_add_signed(TimeDelta::milliseconds(milliseconds)).unwrap_or(time)
     }
 }
@@ -82,10 +87,16 @@ pub fn align(logs: &[Vec<&Anchor>]) -> Vec<Clock> {
 
 /// Joins logs that have an anchor in common: they are of one cluster.
 pub fn join_by_anchors(logs: &[Vec<&Anchor>], sets: &mut Sets) {
-    let mut first: HashMap<&str, usize> = HashMap::new();
-    for (log, anchors) in logs.iter().enumerate() {
-        for anchor in anchors {
-            sets.join(log, *first.entry(&anchor.name).or_insert(log));
+    let mut first: HashMap<&str, usize> = HashMap::default();
+    // For the nodes of one cluster the latest few are enough.
+    for most in [64, usize::MAX] {
+        if (1..logs.len()).all(|log| sets.are_joined(0, log)) {
+            return;
+        }
+        for (log, anchors) in logs.iter().enumerate() {
+            for anchor in anchors.iter().rev().take(most) {
+                sets.join(log, *first.entry(&anchor.name).or_insert(log));
+            }
         }
     }
 }
@@ -102,7 +113,7 @@ impl Shared {
     fn new(logs: &[Vec<&Anchor>]) -> Self {
         let mut partners = vec![Vec::new(); logs.len()];
         // The first logs that know an anchor, and how many know it.
-        let mut holders: HashMap<&str, (SmallVec<[usize; 4]>, usize)> = HashMap::new();
+        let mut holders: HashMap<&str, (SmallVec<[usize; 4]>, usize)> = map_for(logs.first().map_or(0, Vec::len));
         let mut counts = vec![0; logs.len()];
         for (log, anchors) in logs.iter().enumerate() {
             let mut met = Vec::new();
@@ -135,10 +146,10 @@ impl Shared {
 fn differences(own: &[&Anchor], other: &[&Anchor], clock: &Clock) -> Vec<(NaiveDateTime, f64)> {
     let times: HashMap<&str, NaiveDateTime> =
         other.iter().rev().map(|anchor| (&*anchor.name, clock.correct(anchor.time))).collect();
-    let mut found: Vec<(NaiveDateTime, f64)> = own
-        .iter()
-        .filter_map(|anchor| Some((anchor.time, (*times.get(&*anchor.name)? - anchor.time).as_seconds_f64())))
-        .collect();
+    let seconds =
+        |own, other: NaiveDateTime| if own == other { 0.0 } else { other.signed_duration_since(own).as_seconds_f64() };
+    let mut found: Vec<(NaiveDateTime, f64)> =
+        own.iter().filter_map(|anchor| Some((anchor.time, seconds(anchor.time, *times.get(&*anchor.name)?)))).collect();
     found.sort_by(|left, right| left.0.cmp(&right.0).then(left.1.total_cmp(&right.1)));
     found
 }
@@ -167,7 +178,7 @@ struct Part {
 
 impl Part {
     fn add(&mut self, seconds: f64) {
-        let place = self.seconds.partition_point(|known| known.total_cmp(&seconds).is_lt());
+        let place = self.seconds.partition_point(|known| known.total_cmp(&seconds).is_le());
         self.seconds.insert(place, seconds);
     }
 

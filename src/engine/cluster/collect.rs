@@ -5,18 +5,16 @@ mod conclusion;
 mod lives;
 mod times;
 
-use std::sync::Arc;
-
 use chrono::NaiveDateTime;
 use smallvec::SmallVec;
 
-use super::burst::{Captures, Keep, Seen};
+use super::burst::{Captures, Keep, Pending, Seen};
 use super::identity::{self, id};
 use super::log::{File, Log, Unexplained};
 use super::process::{Process, Quote, Spot};
 use super::template::template;
 use super::track;
-use crate::engine::scan::block::{HitLine, Scanned};
+use crate::engine::scan::block::{Fulfilled, HitLine, Scanned};
 pub use crate::engine::scan::line::event_matches;
 use crate::log::parse::event::Event;
 use crate::log::parse::head::{Level, parse_head};
@@ -24,8 +22,8 @@ use crate::log::parse::stamp::Stamp;
 use crate::log::parse::vocabulary::Ending;
 use crate::log::transport::InnerLine;
 use crate::rules::schema::Role;
-use crate::rules::table::{EventSignal, Subject, Table};
-pub use capture::captures_of;
+use crate::rules::table::{Subject, Table};
+pub use capture::{captures_of, event_captures};
 use capture::{has_captures, tells};
 use conclusion::{Votes, history_differs, name_given_twice};
 use times::Times;
@@ -61,6 +59,8 @@ struct Record<'a> {
     line: usize,
     /// What the transport said of these lines; empty for plain text.
     inner: &'a [InnerLine],
+    /// The event signals that the event at hand fulfils.
+    fulfils: &'a [u32],
 }
 
 impl<'a> Record<'a> {
@@ -131,12 +131,13 @@ impl<'a> Collector<'a> {
                 text: &scanned.block.text[hit.range.start..],
                 line: hit.range.len(),
                 inner: scanned.block.inner.get(from..).unwrap_or_default(),
+                fulfils: &[],
             };
             let above = &scanned.block.text[..hit.range.start];
             if scanned.events[hit.events.clone()].iter().any(|event| matches!(event, Event::ServerStart { .. })) {
                 lives::hear_last_word(&mut self.log, file, above, &scanned.block.inner[..from], hit.number);
             }
-            self.take_line(file, hit, &mut scanned.events[hit.events.clone()], record, above);
+            self.take_line(file, hit, &mut scanned.events[hit.events.clone()], &scanned.fulfilled, record, above);
         }
         let below = scanned.block.first_line + scanned.lines;
         lives::hear_last_word(&mut self.log, file, &scanned.block.text, &scanned.block.inner, below);
@@ -148,7 +149,15 @@ impl<'a> Collector<'a> {
         self.log.last_time = scanned.last_stamp.or(self.times.last_hit).or(self.log.last_time);
     }
 
-    fn take_line(&mut self, file: usize, line: &HitLine, events: &mut [Event], record: Record<'_>, above: &[u8]) {
+    fn take_line(
+        &mut self,
+        file: usize,
+        line: &HitLine,
+        events: &mut [Event],
+        fulfilled: &Fulfilled,
+        record: Record<'_>,
+        above: &[u8],
+    ) {
         let text = record.first_line();
         let time = self.times.time_of(line.stamp, text);
         let starts = events.iter().any(|event| matches!(event, Event::ServerStart { .. }));
@@ -167,10 +176,11 @@ impl<'a> Collector<'a> {
             Event::Vote { error, .. } => error.clone(),
             _ => None,
         });
-        for event in events {
+        for (index, event) in events.iter_mut().enumerate() {
             if self.log.processes.last().is_some_and(|process| process.repeats_shutdown(event, time)) {
                 continue;
             }
+            let record = Record { fulfils: fulfilled.by(line.events.start + index), ..record };
             self.take_event(file, line, event, time, record, wanted);
             if wanted {
                 let spot = Spot { file, line: line.number, time };
@@ -185,10 +195,10 @@ impl<'a> Collector<'a> {
             if voted.as_ref().is_some_and(|error| tells(signal, error.as_bytes())) {
                 continue;
             }
-            let captures = || match has_captures(signal) {
-                false => Captures::None,
-                true if text.len() <= KEPT_BYTES => Captures::Signal(index),
-                true => Captures::Ready(captures_of(signal, text)),
+            let captures = || match text.len() {
+                ..=KEPT_BYTES => Captures::Later(Pending::Signal(index)),
+                _ if has_captures(signal) => Captures::Ready(captures_of(signal, text)),
+                _ => Captures::None,
             };
             self.add(signal.subject, file, line.number, time, text, captures);
         }
@@ -229,7 +239,9 @@ impl<'a> Collector<'a> {
             identity::EventLine { file, line: line.number, time, before, text: record.text, inner: record.inner };
         self.log.identity.observe(event, &place);
         if wanted {
-            self.match_event(file, line, event, time, text);
+            for &signal in record.fulfils {
+                self.add_event(signal, event, spot, text);
+            }
             if let Some(conclusion) = name_given_twice(event).or_else(|| history_differs(event)) {
                 self.match_event(file, line, &conclusion, time, text);
             }
@@ -283,17 +295,22 @@ impl<'a> Collector<'a> {
         }
     }
 
-    /// Counts an event under all subjects that ask for it.
+    /// Counts an event that no line says under all subjects that ask for it.
     fn match_event(&mut self, file: usize, line: &HitLine, event: &Event, time: Option<Stamp>, text: &[u8]) {
         let table = self.table;
         let Some(indexes) = table.events_by_kind.get(event.kind()) else { return };
-        for signal in indexes.iter().map(|&index| &table.events[index]) {
-            if event_matches(signal, event, line.level) {
-                self.add(signal.subject, file, line.number, time, text, || {
-                    Captures::Ready(event_captures(signal, event))
-                });
-            }
+        for &index in indexes.iter().filter(|index| event_matches(&table.events[**index], event, line.level)) {
+            self.add_event(index as u32, event, Spot { file, line: line.number, time }, text);
         }
+    }
+
+    /// Counts an event that fulfils the event signal with this index.
+    fn add_event(&mut self, index: u32, event: &Event, spot: Spot, text: &[u8]) {
+        let signal = &self.table.events[index as usize];
+        self.add(signal.subject, spot.file, spot.line, spot.time, text, || match text.len() {
+            ..=KEPT_BYTES => Captures::Later(Pending::Event(index, Box::new(event.clone()))),
+            _ => Captures::Ready(event_captures(signal, event)),
+        });
     }
 
     fn add(
@@ -310,7 +327,7 @@ impl<'a> Collector<'a> {
         let samples = rule.is_some_and(|rule| matches!(rule.rule.role, Role::Cause | Role::Symptom));
         let keep = Keep { threshold: rule.and_then(|rule| rule.threshold), samples, captures: rule.is_some() };
         let seen = Seen { file, line, time, text: &text[..text.len().min(KEPT_BYTES)] };
-        Arc::make_mut(self.log.bursts.entry(subject).or_default()).add(process, keep, seen, captures);
+        self.log.bursts.entry(subject).or_default().add(process, keep, seen, captures);
         let is_cause = rule.is_some_and(|rule| rule.rule.role == Role::Cause);
         self.times.note_undated(&self.log, subject, line, text, is_cause);
     }
@@ -333,14 +350,4 @@ impl<'a> Collector<'a> {
 pub fn take_captures(collectors: &mut [Collector<'_>]) {
     let Some(table) = collectors.first().map(|one| one.table) else { return };
     capture::finish(table, collectors.iter_mut().map(|one| &mut one.log).collect());
-}
-
-/// What the signal reads out of an event: the named groups of its `where`, else all fields that the event has.
-pub fn event_captures(signal: &EventSignal, event: &Event) -> Vec<(String, String)> {
-    let mut groups = signal.fields.iter().filter(|(_, wanted)| wanted.captures()).peekable();
-    if groups.peek().is_some() {
-        return groups.filter_map(|(name, wanted)| wanted.read(&event.field(name)?)).flatten().collect();
-    }
-    let value = |name: &&str| Some(((*name).to_owned(), event.field(name)?.into_owned()));
-    event.field_names().iter().filter_map(value).collect()
 }

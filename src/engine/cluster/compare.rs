@@ -1,12 +1,13 @@
 //! What no log says alone: conclusions from holding the logs of several nodes against each other.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{NaiveDateTime, TimeDelta};
 
 use super::clock::align;
 use super::collect::{Collector, take_captures};
 use super::founders::{SecondFounder, second_founders};
+use super::hash::HashMap;
 use super::identity::id::{first_group, same_id};
 use super::log::Log;
 use super::process::{Quote, Spot};
@@ -215,7 +216,7 @@ fn shared_addresses(collectors: &[Collector<'_>]) -> Vec<(usize, String, String,
     let since = |seen: &Quote| seen.spot.time.map(|time| time.instant());
     let logs = || collectors.iter().map(|collector| &collector.log).enumerate();
     type Owner<'a> = (Option<NaiveDateTime>, &'a str);
-    let mut owners: HashMap<(usize, &str), Vec<Owner<'_>>> = HashMap::new();
+    let mut owners: HashMap<(usize, &str), Vec<Owner<'_>>> = HashMap::default();
     for (address, seen, log) in logs().flat_map(|(_, log)| log.advertised.iter().map(move |(to, seen)| (to, seen, log)))
     {
         owners.entry((log.cluster, address)).or_default().push((since(seen), log.name()));

@@ -1,7 +1,7 @@
 //! What a log tells about its node, by name: fills the placeholders of rule texts.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use crate::log::parse::event::{Event, OptionList};
 
@@ -49,19 +49,22 @@ const OPENING: u64 = 20;
 /// The latest value of each fact.
 #[derive(Clone, Debug, Default)]
 pub struct Facts {
-    values: BTreeMap<&'static str, String>,
+    values: Vec<(&'static str, String)>,
 }
 
 impl Facts {
     /// The value of a fact, if the log told it.
     pub fn get(&self, name: &str) -> Option<&str> {
-        self.values.get(name).map(String::as_str)
+        self.values.iter().find(|(fact, _)| *fact == name).map(|(_, value)| value.as_str())
     }
 
     /// Takes in what an event tells.
     pub fn observe(&mut self, event: &Event) {
-        let kind = event.kind();
-        for (_, field, fact) in FROM_FIELDS.iter().filter(|(of, _, _)| of.len() == kind.len() && *of == kind) {
+        /// By [`Event::number`].
+        static OF_KINDS: LazyLock<Vec<Vec<&(&str, &str, &str)>>> = LazyLock::new(|| {
+            Event::KINDS.iter().map(|(kind, _)| FROM_FIELDS.iter().filter(|(of, ..)| of == kind).collect()).collect()
+        });
+        for (_, field, fact) in &OF_KINDS[event.number()] {
             if let Some(value) = event.field(field) {
                 self.set(fact, &told(fact, &value));
             }
@@ -88,8 +91,8 @@ impl Facts {
     }
 
     fn observe_options(&mut self, options: &OptionList) {
-        for (option, value) in options.pairs() {
-            for (_, fact) in FROM_OPTIONS.iter().filter(|(name, _)| *name == option) {
+        for (name, fact) in FROM_OPTIONS {
+            for (_, value) in options.beginning(name).filter(|(option, _)| option == name) {
                 self.set(fact, value);
             }
         }
@@ -97,8 +100,10 @@ impl Facts {
 
     fn set(&mut self, fact: &'static str, value: &str) {
         let value = value.trim();
-        if !value.is_empty() && self.get(fact) != Some(value) {
-            self.values.insert(fact, value.to_owned());
+        match self.values.iter_mut().find(|(known, _)| *known == fact) {
+            _ if value.is_empty() => {}
+            Some((_, known)) => value.clone_into(known),
+            None => self.values.push((fact, value.to_owned())),
         }
     }
 }

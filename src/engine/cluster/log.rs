@@ -1,7 +1,6 @@
 //! All that is kept of one node's log after it was read.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::Arc;
 
 use chrono::NaiveDateTime;
 
@@ -11,6 +10,7 @@ use super::facts::Facts;
 use super::identity::Identity;
 use super::process::{Process, Quote};
 use super::recent::Recent;
+use super::shared::Shared;
 use super::track::{Track, Tracked};
 use crate::log::index::Index;
 use crate::log::parse::event::{Event, Id};
@@ -94,8 +94,7 @@ pub struct Log {
     /// What an export calls its cluster.
     pub cluster_label: Option<String>,
     pub files: Vec<File>,
-    /// Shared with the copies of this log, as long as neither changes them.
-    pub bursts: BTreeMap<Subject, Arc<Bursts>>,
+    pub bursts: BTreeMap<Subject, Shared<Bursts>>,
     pub processes: Vec<Process>,
     /// Older processes that are no longer kept.
     pub forgotten_processes: usize,
@@ -119,7 +118,7 @@ pub struct Log {
     pub clock: Clock,
     pub last_time: Option<Stamp>,
     /// The latest lines at ERROR.
-    pub errors: VecDeque<Quote>,
+    pub errors: Shared<VecDeque<Quote>>,
     /// Lines of it came just now: where it ends before its peers' logs, it is only read a little later.
     pub growing: bool,
     /// The last line that meant something.
@@ -218,15 +217,17 @@ impl Log {
         self.bursts.get(&subject).map_or(&[], |bursts| bursts.list.as_slice())
     }
 
-    /// When a peer's log says that the group lost this node or let it go, in the time of the cluster, and whether
-    /// what remained was primary.
-    pub fn losses<'a>(&'a self, peer: &'a Self) -> impl Iterator<Item = (NaiveDateTime, bool)> + 'a {
-        let is_known = self.cluster == peer.cluster;
-        peer.track.events.iter().filter(move |_| is_known).filter_map(|tracked| {
-            let Event::GcommView { status, left, partitioned, .. } = &tracked.event else { return None };
-            let lost = left.iter().chain(partitioned).any(|member| self.identity.is_own(&member.uuid));
-            peer.moment(tracked.time).filter(|_| lost).map(|at| (at, *status == ViewStatus::Primary))
-        })
+    /// When a peer's log says that a primary component lost this node or let it go, after a moment in the time of the
+    /// cluster.
+    pub fn last_loss(&self, peer: &Self, after: NaiveDateTime) -> Option<NaiveDateTime> {
+        let loss = |tracked: &Tracked| {
+            let Event::GcommView { status: ViewStatus::Primary, left, partitioned, .. } = &tracked.event else {
+                return None;
+            };
+            let is_lost = || left.iter().chain(partitioned).any(|member| self.identity.is_own(&member.uuid));
+            peer.moment(tracked.time).filter(|at| *at > after && self.cluster == peer.cluster && is_lost())
+        };
+        peer.track.events.iter().filter_map(loss).max()
     }
 
     /// When the log ends, in the time of the cluster.
@@ -246,7 +247,7 @@ impl Log {
             return;
         }
         let correct = |at: &mut Option<NaiveDateTime>| *at = at.map(|at| clock.correct(at));
-        for burst in self.bursts.values_mut().flat_map(|bursts| &mut Arc::make_mut(bursts).list) {
+        for burst in self.bursts.values_mut().flat_map(|bursts| &mut bursts.list) {
             burst.times_mut().for_each(correct);
         }
         self.track.events.iter_mut().map(|tracked| &mut tracked.at).for_each(correct);

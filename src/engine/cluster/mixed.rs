@@ -31,9 +31,10 @@ fn taking_turns<'a>(log: &Log, facts: &[&'a Fact], core: fn(&str) -> &str) -> Op
         is_later && place(one).0 == place(next).0 && place(one) < place(next)
     };
     let is_remembered = |fact: &Fact| log.forgotten_processes == 0 || starts.range(..place(fact)).next().is_some();
+    let cores: Vec<&str> = facts.iter().map(|fact| core(&fact.value)).collect();
     let turn = |index: usize| {
         let (other, again) = (facts[index - 1], facts[index]);
-        let first = facts[..index - 1].iter().rev().take(TURN).find(|one| core(&one.value) == core(&again.value))?;
+        let first = facts[(0..index - 1).rev().take(TURN).find(|one| cores[*one] == cores[index])?];
         let in_order = follows(first, other) && follows(other, again) && is_remembered(other);
         (in_order && starts.range(place(other)..place(again)).next().is_none()).then_some((other, again))
     };

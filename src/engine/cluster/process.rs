@@ -145,10 +145,12 @@ impl Process {
 
     /// Is this the shutdown that has just begun? Percona's server says it twice within milliseconds.
     pub fn repeats_shutdown(&self, event: &Event, now: Option<Stamp>) -> bool {
+        if !matches!(event, Event::ShutdownStart { .. }) {
+            return false;
+        }
         let began = self.ended.and_then(|spot| spot.time).filter(|_| self.stopping && self.ending == Ending::Running);
         let seconds = began.zip(now).map(|(began, now)| (now.instant() - began.instant()).num_seconds());
-        matches!(event, Event::ShutdownStart { .. })
-            && seconds.is_some_and(|seconds| (0..=SAID_TWICE).contains(&seconds))
+        seconds.is_some_and(|seconds| (0..=SAID_TWICE).contains(&seconds))
     }
 
     /// Takes in what an event says of the process.

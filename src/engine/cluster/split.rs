@@ -7,10 +7,11 @@
 //! This is the one judgement of it: `analyze` reports what it finds in [`splits`], and `bootstrap` names no node while
 //! [`apart`] finds anything.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 use chrono::{NaiveDateTime, TimeDelta};
 
+use super::hash::HashMap;
 use super::identity::history::Fact;
 use super::identity::id::same_id;
 use super::log::Log;
@@ -121,7 +122,7 @@ pub fn splits(logs: &[&Log], lineages: &[Lineage<'_>]) -> Vec<Split> {
 
 /// The components of each cluster, in order of time.
 fn components<'l>(logs: &[&Log], lineages: &'l [Lineage<'l>]) -> BTreeMap<usize, Vec<Component<'l>>> {
-    let mut by_view: HashMap<_, Vec<Placed<'_>>> = HashMap::new();
+    let mut by_view: HashMap<_, Vec<Placed<'_>>> = HashMap::default();
     for (log, span) in lineages.iter().enumerate().flat_map(|(log, lineage)| lineage.all().map(move |span| (log, span)))
     {
         let members: Vec<&str> = span.members.iter().map(|member| &*member.uuid).collect();

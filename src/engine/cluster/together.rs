@@ -1,11 +1,12 @@
 //! Which logs are of one cluster, and which of one node: names and addresses alone do not tell.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{NaiveDateTime, TimeDelta};
 
 use super::clock::{Anchor, join_by_anchors};
+use super::hash::{HashMap, HashSet};
 use super::identity::id::{first_group, is_telling, short};
 use super::log::Log;
 use super::sets::Sets;
@@ -31,7 +32,7 @@ pub fn share_a_file(logs: &[Log]) -> bool {
         let by_name = is_named(one) && is_named(other) && groups_of(one).is_disjoint(&groups_of(other));
         one.cluster_label != other.cluster_label || by_name || (has_peers(one) && has_peers(other))
     };
-    let mut first: HashMap<&str, &Log> = HashMap::new();
+    let mut first: HashMap<&str, &Log> = HashMap::default();
     logs.iter().filter_map(|log| Some((log, log.files.first()?))).any(|(log, file)| {
         let other = *first.entry(if log.is_collected { "" } else { &file.path }).or_insert(log);
         other.cluster != log.cluster && differ(log, other)
@@ -51,7 +52,7 @@ pub fn name_apart(logs: &mut [&mut Log]) {
 /// Where neither user, server nor file names a node, the host in the transport's prefix does, if no other log has it.
 fn name_by_hosts(logs: &mut [&mut Log]) {
     let host = |log: &Log| log.files.iter().find_map(|file| file.host.clone());
-    let mut uses: HashMap<String, usize> = HashMap::new();
+    let mut uses: HashMap<String, usize> = HashMap::default();
     for name in logs.iter().flat_map(|log| host(log).into_iter().chain([log.name().to_owned()])) {
         *uses.entry(name).or_default() += 1;
     }
@@ -66,6 +67,9 @@ fn clusters(logs: &[&mut Log]) -> Vec<usize> {
     let groups: Vec<BTreeSet<&str>> = logs.iter().map(|log| groups_of(log)).collect();
     join_side_logs(logs, &mut sets);
     join_by_moments(logs, &mut sets);
+    if (1..logs.len()).all(|log| sets.are_joined(0, log)) {
+        return vec![0; logs.len()];
+    }
     join_by_ids(logs, &mut sets);
     join_by_addresses(logs, &groups, &mut sets);
     numbers(&join_by_groups(logs, &groups, sets.members()), logs)
@@ -78,7 +82,7 @@ fn groups_of(log: &Log) -> BTreeSet<&str> {
 
 /// Backup logs are given the stem of their node's log as name, and the user may give one name to several logs.
 fn join_side_logs(logs: &[&mut Log], sets: &mut Sets) {
-    let mut given: HashMap<&str, usize> = HashMap::new();
+    let mut given: HashMap<&str, usize> = HashMap::default();
     for (log, entry) in logs.iter().enumerate() {
         if let Some(name) = entry.given.as_deref() {
             sets.join(log, *given.entry(name).or_insert(log));
@@ -108,7 +112,7 @@ struct Knowing {
 
 /// Logs that know of one UUID, at least one of them as its own or as a peer's.
 fn join_by_ids(logs: &[&mut Log], sets: &mut Sets) {
-    let mut known: HashMap<&str, Knowing> = HashMap::new();
+    let mut known: HashMap<&str, Knowing> = HashMap::default();
     for (log, entry) in logs.iter().enumerate() {
         for (id, met) in known_ids(entry) {
             let knowing = known.entry(id).or_default();
@@ -142,7 +146,7 @@ fn known_ids(log: &Log) -> impl Iterator<Item = (&str, bool)> {
 /// component under another cluster name.
 fn join_by_addresses(logs: &[&mut Log], groups: &[BTreeSet<&str>], sets: &mut Sets) {
     // The first log that has the address as its own; none where logs of several sets have it.
-    let mut owners: HashMap<&str, Option<usize>> = HashMap::new();
+    let mut owners: HashMap<&str, Option<usize>> = HashMap::default();
     for (log, entry) in logs.iter().enumerate() {
         for host in own_hosts(entry) {
             let owner = owners.entry(host).or_insert(Some(log));
@@ -198,7 +202,7 @@ fn join_by_groups(logs: &[&mut Log], groups: &[BTreeSet<&str>], sets: Vec<Vec<us
     let mut sets: Vec<Cluster<'_>> = sets.into_iter().map(together).collect();
     sets.sort_by_cached_key(|set| (set.groups.is_empty(), Reverse(weight(logs, &set.logs))));
     let mut clusters: Vec<Cluster<'_>> = Vec::new();
-    let mut by_name: HashMap<&str, BTreeSet<usize>> = HashMap::new();
+    let mut by_name: HashMap<&str, BTreeSet<usize>> = HashMap::default();
     for set in sets {
         let named: BTreeSet<usize> =
             set.groups.iter().filter_map(|name| by_name.get(name)).flatten().copied().collect();
@@ -319,7 +323,7 @@ struct Rivals<'a>(HashMap<&'a str, BTreeSet<&'a str>>);
 
 impl<'a> Rivals<'a> {
     fn new(logs: &'a [&mut Log]) -> Self {
-        let mut all: HashMap<&str, BTreeSet<&str>> = HashMap::new();
+        let mut all: HashMap<&str, BTreeSet<&str>> = HashMap::default();
         for (one, fact) in logs.iter().flat_map(|log| log.identity.rivals.iter()) {
             all.entry(one).or_default().insert(&fact.value);
         }
@@ -382,7 +386,7 @@ impl Node<'_> {
 fn nodes(logs: &[&mut Log], members: &[usize], rivals: &Rivals<'_>) -> Vec<Vec<usize>> {
     let mut nodes: Vec<Node<'_>> = Vec::new();
     // The first node that had a UUID.
-    let mut by_uuid: HashMap<&str, usize> = HashMap::new();
+    let mut by_uuid: HashMap<&str, usize> = HashMap::default();
     for &log in members {
         let (given, own) = (logs[log].given.as_deref(), Lives::new(logs[log]));
         let sharing = own.uuids.iter().filter_map(|uuid| by_uuid.get(uuid)).min().copied();

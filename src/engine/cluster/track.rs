@@ -3,14 +3,16 @@
 //! Gossip is left out: it is counted as bursts, and a story needs only what came of it. Links between nodes come and
 //! go by the thousand when a network is bad, so they are kept apart, folded, and can't displace the story.
 
-use std::collections::{HashSet, VecDeque};
+use std::collections::VecDeque;
 use std::fmt::Write;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use chrono::NaiveDateTime;
 
 use super::clock::Anchor;
+use super::hash::HashSet;
 use super::process::Spot;
+use super::shared::Shared;
 use crate::log::parse::event::Event;
 use crate::log::parse::stamp::Stamp;
 use crate::log::parse::vocabulary::ViewStatus;
@@ -90,13 +92,13 @@ pub struct Tracked {
 /// The story of one log.
 #[derive(Clone, Debug, Default)]
 pub struct Track {
-    pub events: VecDeque<Tracked>,
+    pub events: Shared<VecDeque<Tracked>>,
     /// What became of links to other nodes; `at` is not corrected here.
     links: VecDeque<Tracked>,
     /// Older events that are no longer kept.
     pub forgotten: u64,
-    anchors: VecDeque<Anchor>,
-    names: HashSet<Arc<str>>,
+    anchors: Shared<VecDeque<Anchor>>,
+    names: Shared<HashSet<Arc<str>>>,
     /// Room for the name that is looked up.
     name: String,
 }
@@ -119,12 +121,16 @@ impl Track {
     /// What is not kept, the new event or the one that makes room for it, is left in `event`: collecting is the part
     /// that only one thread does at a time, so memory is freed elsewhere.
     pub fn note(&mut self, event: &mut Event, process: usize, spot: Spot, room: Room) {
-        let link = LINKS.contains(&event.kind());
+        /// By [`Event::number`].
+        static SORTED: LazyLock<Vec<(bool, bool)>> = LazyLock::new(|| {
+            Event::KINDS.iter().map(|(kind, _)| (LINKS.contains(kind), LEFT_OUT.contains(kind))).collect()
+        });
+        let (link, is_left_out) = SORTED[event.number()];
         let most = if link { room.links } else { room.events };
-        if most == 0 || LEFT_OUT.contains(&event.kind()) || (link && self.repeats(event, spot.time)) {
+        if most == 0 || is_left_out || (link && self.repeats(event, spot.time)) {
             return;
         }
-        let events = if link { &mut self.links } else { &mut self.events };
+        let events = if link { &mut self.links } else { &mut *self.events };
         let oldest = if events.len() >= most { events.pop_front() } else { None };
         self.forgotten += u64::from(oldest.is_some());
         let event = std::mem::replace(event, oldest.map_or(Event::NonPrimary, |oldest| oldest.event));
@@ -177,7 +183,9 @@ impl Track {
 /// Writes the name that an event has on every node that takes part in it; `None` if it has none.
 fn write_anchor_name(event: &Event, name: &mut String) -> Option<()> {
     match event {
-        Event::StateExchange { uuid: Some(uuid), .. } => write!(name, "exchange {uuid}").ok(),
+        Event::StateExchange { uuid: Some(uuid), .. } => {
+            name.write_str("exchange ").and_then(|()| name.write_str(uuid)).ok()
+        }
         Event::GcommView { status: ViewStatus::Primary, id: Some(id), seq: Some(seq), .. } => {
             write!(name, "view {id} {seq}").ok()
         }

@@ -1,9 +1,10 @@
 //! Whose UUID or address something is, from the logs of one cluster.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::BTreeSet;
 
 use chrono::NaiveDateTime;
 
+use super::hash::{HashMap, map_for};
 use super::identity::id;
 use super::log::Log;
 
@@ -11,25 +12,30 @@ use super::log::Log;
 #[derive(Debug, Default)]
 pub struct NamesById<'a> {
     /// Full UUIDs or short ids with their names, by first group; of two names the later one stands.
-    by_group: HashMap<(usize, &'a str), Vec<(&'a str, &'a str)>>,
+    by_group: Lists<'a, (&'a str, &'a str)>,
     /// The first log of each name.
     first: HashMap<&'a str, usize>,
     /// The logs of a node, by its name and by the first group of its own ids.
-    logs_of: HashMap<(usize, &'a str), Vec<usize>>,
+    logs_of: Lists<'a, usize>,
     /// The logs that tell a host as their own, and those that saw a peer there.
-    owners: HashMap<(usize, &'a str), Vec<usize>>,
-    witnesses: HashMap<(usize, &'a str), Vec<usize>>,
-    /// When and where peers were last seen, by their id as printed, and by their name.
-    ids_seen: BTreeMap<(usize, &'a str), Sight<'a>>,
-    names_seen: BTreeMap<(usize, &'a str), Sight<'a>>,
+    owners: Lists<'a, usize>,
+    witnesses: Lists<'a, usize>,
+    /// When and where peers were last seen, by the first group of their id, and by their name.
+    ids_seen: Lists<'a, (&'a str, Sight<'a>)>,
+    names_seen: HashMap<(usize, &'a str), Sight<'a>>,
 }
+
+/// By cluster and a text.
+type Lists<'a, T> = HashMap<(usize, &'a str), Vec<T>>;
 
 /// When and where.
 type Sight<'a> = (Option<NaiveDateTime>, &'a str);
 
 impl<'a> NamesById<'a> {
     pub fn new(logs: &'a [Log]) -> Self {
-        let mut names = Self::default();
+        let ids = logs.first().map_or(0, |log| log.identity.names.iter().len());
+        let mut names =
+            Self { by_group: map_for(ids), logs_of: map_for(ids), ids_seen: map_for(ids), ..Self::default() };
         for log in logs {
             for (uuid, fact) in log.identity.names.iter() {
                 names.add(log, uuid, &fact.value);
@@ -70,8 +76,7 @@ impl<'a> NamesById<'a> {
         for (host, fact) in log.identity.peers.iter() {
             note(self.witnesses.entry((log.cluster, host)).or_default());
             let seen = (fact.to(&log.clock), host);
-            let last = self.ids_seen.entry((log.cluster, &fact.value)).or_insert(seen);
-            *last = seen.max(*last);
+            self.ids_seen.entry((log.cluster, id::first_group(&fact.value))).or_default().push((&fact.value, seen));
             if let Some(name) = self.of(log, &fact.value) {
                 let last = self.names_seen.entry((log.cluster, name)).or_insert(seen);
                 *last = seen.max(*last);
@@ -87,16 +92,14 @@ impl<'a> NamesById<'a> {
     /// The name of the member with this id in any of its forms, as a log of its cluster prints it.
     pub fn of(&self, log: &Log, id: &str) -> Option<&'a str> {
         let alike = self.by_group.get(&(log.cluster, id::first_group(id)))?;
-        let is_form = |known: &str| id == known || id == id::first_group(known) || id == id::short(known);
+        let is_form = |known: &str| id == known || id == id::first_group(known) || id::is_short_of(id, known);
         alike.iter().rev().find(|(known, _)| is_form(known)).map(|(_, name)| *name)
     }
 
     /// Where the node with this name or id was seen last.
     fn last_host(&self, cluster: usize, node: &str) -> Option<&'a str> {
-        let group = id::first_group(node);
-        let alike = self.ids_seen.range((cluster, group)..);
-        let alike = alike.take_while(|((of, id), _)| *of == cluster && id.starts_with(group));
-        let seen = alike.filter(|((_, id), _)| id::same_id(id, node)).map(|(_, seen)| seen);
+        let alike = self.ids_seen.get(&(cluster, id::first_group(node))).into_iter().flatten();
+        let seen = alike.filter(|(id, _)| id::same_id(id, node)).map(|(_, seen)| seen);
         seen.chain(self.names_seen.get(&(cluster, node))).max().map(|(_, host)| *host)
     }
 }
@@ -113,7 +116,7 @@ pub fn name_of_host(
         return None;
     }
     let cluster = logs.get(of)?.cluster;
-    let those = |list: &HashMap<(usize, &str), Vec<usize>>| list.get(&(cluster, host)).cloned().unwrap_or_default();
+    let those = |list: &Lists<'_, usize>| list.get(&(cluster, host)).cloned().unwrap_or_default();
     let owners = those(&names.owners).into_iter().map(|log| &logs[log]);
     let own = owners.filter_map(|log| Some((log.identity.owns_since(host, moment, &log.clock)?, log.name())));
     let witnesses = || those(&names.witnesses).into_iter().map(|log| &logs[log]);

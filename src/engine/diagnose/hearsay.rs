@@ -1,11 +1,12 @@
 //! What the logs tell of other members: a killed server can't write that it is gone, and not every log is given.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 use chrono::{NaiveDateTime, TimeDelta};
 
 use crate::document::now::State;
 use crate::engine::cluster::burst::Burst;
+use crate::engine::cluster::hash::HashMap;
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::track::Tracked;
 use crate::engine::cluster::whose::NamesById;
@@ -43,6 +44,7 @@ pub fn hearsay<'a>(table: &Table, logs: &'a [Log], names: &NamesById<'a>) -> Hea
         logs.iter().filter_map(|log| Some(((log.cluster, log.identity.own_name()?), log.name()))).collect();
     let mut all = Hearsay::new();
     for log in logs {
+        let searches: Vec<&Burst> = searches(table, log).collect();
         for (index, line) in log.track.events.iter().enumerate() {
             let Some(at) = line.at else { continue };
             let mut note = |name: &'a str, state| {
@@ -55,7 +57,7 @@ pub fn hearsay<'a>(table: &Table, logs: &'a [Log], names: &NamesById<'a>) -> Hea
                 Event::MemberSynced { name, .. } => note(name, State::Serving),
                 Event::TransferRequested { joiner, .. } | Event::NoDonor { joiner, .. } => note(joiner, State::Joining),
                 Event::GcommView { status, left, partitioned, .. } if left.len() + partitioned.len() > 0 => {
-                    let state = if searched(table, log, index, at) { State::Lost } else { State::Left };
+                    let state = if searched(&searches, log, index, at) { State::Lost } else { State::Left };
                     // Who leaves prints a view in which all others are gone.
                     if *status == ViewStatus::Primary || (state == State::Lost && !is_leaving(log, line)) {
                         let gone = left.iter().chain(partitioned).filter_map(|member| names.of(log, &member.uuid));
@@ -106,14 +108,20 @@ fn is_leaving(log: &Log, line: &Tracked) -> bool {
 }
 
 /// Did the node look for a peer just before the view with this index? A search that an earlier view ended was for another.
-fn searched(table: &Table, log: &Log, index: usize, at: NaiveDateTime) -> bool {
+fn searched(searches: &[&Burst], log: &Log, index: usize, at: NaiveDateTime) -> bool {
     let recent = log.track.events.range(..index).rev().take(BETWEEN_VIEWS);
     let views = recent.filter(|one| matches!(one.event, Event::GcommView { status: ViewStatus::Primary, .. }));
+    let since = Some(at - SEARCH);
     let settled = views.filter_map(|one| one.at).find(|view| *view < at);
-    searches(table, log).any(|burst| {
+    searches.iter().any(|burst| {
         let last = burst.last().instant();
-        burst.first.instant() <= Some(at) && last >= Some(at - SEARCH) && last > settled
+        burst.first.instant() <= Some(at) && last >= since && last > settled
     })
+}
+
+/// Has this node ever looked for another?
+pub fn has_searched(table: &Table, log: &Log) -> bool {
+    searches(table, log).next().is_some()
 }
 
 /// Does a peer look for this node after its log ends? A living one would tell of the broken link, too.

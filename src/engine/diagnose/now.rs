@@ -6,7 +6,7 @@ use chrono::{NaiveDateTime, TimeDelta};
 
 use super::fill;
 use super::finding::Finding;
-use super::hearsay::{Hearsay, Word, is_sought};
+use super::hearsay::{Hearsay, Word, has_searched, is_sought};
 use super::origin::platform;
 use super::story::{clean, node_name, place};
 use crate::document::MissingEvidence;
@@ -53,10 +53,17 @@ pub fn now(table: &Table, logs: &[Log], findings: &[Finding], hearsay: &Hearsay<
     // Who has not noticed the death of a member may have died with it, and vouches for nobody.
     let fatal = fatal_views(logs);
     let last_view = |log: &Log| log.last_view(log.track.events.back()?.process);
-    let awake: Vec<_> =
-        told.iter().filter(|(log, _)| last_view(log).is_none_or(|view| !fatal.contains(&view))).collect();
+    let has_served = |(log, node): &&(&Log, NodeNow)| {
+        node.state.serves() || last_process(log).is_some_and(|last| !last.service.spans.is_empty())
+    };
+    let awake: Vec<_> = told
+        .iter()
+        .filter(has_served)
+        .filter(|(log, _)| last_view(log).is_none_or(|view| !fatal.contains(&view)))
+        .collect();
+    let searching: Vec<&Log> = servers.values().copied().filter(|log| has_searched(table, log)).collect();
     let judged = |(log, node): &(&Log, NodeNow)| {
-        let is_missed = node.may_be_dead() && told.iter().any(|(peer, _)| is_sought(table, log, peer));
+        let is_missed = node.may_be_dead() && searching.iter().any(|peer| is_sought(table, log, peer));
         doubted(node.clone(), log, if is_missed { &[] } else { &awake })
     };
     let mut all: Vec<NodeNow> = told.iter().map(judged).collect();

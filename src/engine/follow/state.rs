@@ -62,11 +62,9 @@ pub fn states(logs: &[Log]) -> BTreeMap<String, NodeState> {
     let mut states: BTreeMap<String, NodeState> = BTreeMap::new();
     for log in logs {
         let mut state = own(log);
-        let losses = logs.iter().flat_map(|peer| log.losses(peer));
         // A killed process can't write that it is gone.
-        if let Some(lost) = losses.filter_map(|(at, primary)| primary.then_some(at)).max()
-            && state.works()
-            && state.since.is_some_and(|since| since < lost)
+        if let Some(since) = state.since.filter(|_| state.works())
+            && let Some(lost) = logs.iter().filter_map(|peer| log.last_loss(peer, since)).max()
         {
             state = NodeState { state: Presence::Gone, since: Some(lost), members: 0, primary: false, ..state };
         }
@@ -74,7 +72,7 @@ pub fn states(logs: &[Log]) -> BTreeMap<String, NodeState> {
     }
     for log in logs {
         for (name, member) in of_others(log) {
-            let known = states.entry(name).or_default();
+            let known = states.entry(name.to_owned()).or_default();
             if !known.own_log && member.since > known.since {
                 *known = member;
             }
@@ -109,8 +107,8 @@ fn own(log: &Log) -> NodeState {
 }
 
 /// What a log tells of members whose own log is not followed.
-fn of_others(log: &Log) -> BTreeMap<String, NodeState> {
-    let mut members: BTreeMap<String, NodeState> = BTreeMap::new();
+fn of_others(log: &Log) -> BTreeMap<&str, NodeState> {
+    let mut members: BTreeMap<&str, NodeState> = BTreeMap::new();
     let told = |state, since| NodeState { state, since, ..NodeState::default() };
     // A joiner prints the views that it missed, too: who comes back in them is long synced.
     let mut joins = false;
@@ -118,18 +116,18 @@ fn of_others(log: &Log) -> BTreeMap<String, NodeState> {
         match &tracked.event {
             Event::Shift { to, .. } => joins = *to == MemberState::Joiner,
             Event::MemberSynced { name, .. } => {
-                members.insert(name.to_string(), told(Presence::Logged(MemberState::Synced), tracked.at));
+                members.insert(name, told(Presence::Logged(MemberState::Synced), tracked.at));
             }
             Event::ServerView { members: rows, status: ServerViewStatus::Primary, .. } => {
                 let names: Vec<&str> = rows.iter().filter_map(|row| row.name.as_deref()).collect();
                 for name in &names {
-                    let known = members.entry((*name).to_owned()).or_insert_with(|| told(Presence::Member, tracked.at));
+                    let known = members.entry(name).or_insert_with(|| told(Presence::Member, tracked.at));
                     if known.state == Presence::Gone {
                         *known = told(if joins { Presence::Member } else { Presence::Joining }, tracked.at);
                     }
                 }
                 for (name, state) in &mut members {
-                    if !names.contains(&name.as_str()) && state.state != Presence::Gone {
+                    if !names.contains(name) && state.state != Presence::Gone {
                         *state = told(Presence::Gone, tracked.at);
                     }
                 }

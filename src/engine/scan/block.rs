@@ -1,14 +1,15 @@
 //! One block of decoded text to its hit lines: the part of the engine that runs in parallel.
 //!
-//! Pure: it sees one block, keeps nothing between blocks, and finds the same whatever the block sizes are,
+//! Pure: it sees one block, and finds the same whatever the block sizes are,
 //! as long as a block ends where a record ends.
 
 use std::ops::Range;
 
 use smallvec::SmallVec;
 
-use super::line::{Line, line_around, line_end, line_start};
-use super::literals::LiteralHit;
+use super::asked::Asked;
+use super::line::{Line, line_around, line_end};
+use super::memo::Memo;
 use super::scanner::{Scanner, Target};
 use crate::log::parse::event::Event;
 use crate::log::parse::head::{Level, Producer, parse_head};
@@ -17,6 +18,7 @@ use crate::log::parse::trigger::TRIGGERS;
 use crate::log::parse::{call, exit, tls};
 use crate::log::transport::InnerLine;
 use crate::log::unwrap::Block;
+use crate::rules::grams::LiteralHit;
 
 /// How far back or forward a record's other lines are looked for.
 const RECORD_LINES: usize = 400;
@@ -45,6 +47,8 @@ pub struct Scanned {
     pub hits: Vec<HitLine>,
     /// The events of all hit lines.
     pub events: Vec<Event>,
+    /// The event signals that these fulfil.
+    pub fulfilled: Fulfilled,
     /// Signals that are only counted, with their counts.
     pub quiet: Vec<(u32, u64)>,
     pub lines: u64,
@@ -62,11 +66,28 @@ impl Scanned {
     }
 }
 
-/// Room that a worker uses again for each block.
+/// For each event of a block the indexes into the table's event signals that it fulfils.
+#[derive(Debug, Default)]
+pub struct Fulfilled {
+    signals: Vec<u32>,
+    of_events: Vec<Range<usize>>,
+}
+
+impl Fulfilled {
+    /// Those of the event with this index.
+    pub fn by(&self, event: usize) -> &[u32] {
+        &self.signals[self.of_events[event].clone()]
+    }
+}
+
+/// Room that a worker uses again for each block, and what it remembers. It serves one scanner only.
 #[derive(Debug, Default)]
 pub struct Scratch {
     literals: Vec<LiteralHit>,
-    quiet: Vec<Quiet>,
+    quiet: Quiet,
+    /// By trigger and message.
+    events: Memo<Option<Event>>,
+    asked: Asked,
 }
 
 impl Scanner {
@@ -82,38 +103,34 @@ impl Scanner {
 
     /// As [`Scanner::scan`], with the room of an older result.
     pub fn scan_into(&self, block: Block, scratch: &mut Scratch, room: Scanned) -> Scanned {
-        let Scratch { literals, quiet } = scratch;
-        self.literals.hits(&block.text, literals);
-        quiet.clear();
-        quiet.resize(self.table.signals.len(), Quiet::default());
-        let mut found = Found::new(self, &block, quiet, room.hits, room.events);
+        let mut literals = std::mem::take(&mut scratch.literals);
+        self.literals.hits(&block.text, &mut literals);
+        let mut found = Found::new(self, &block, scratch, room);
         let mut candidates = Candidates::default();
-        let mut end = 0;
-        for &literal in literals.iter() {
-            if literal.at() >= end {
-                found.finish_line(&mut candidates, end);
-                end = line_end(&block.text, literal.at());
+        for &literal in &literals {
+            if literal.at as usize > found.lines.line.end {
+                found.finish_line(&mut candidates);
+                found.lines.go_to(literal.at as usize);
             }
-            for target in self.targets(literal) {
-                match target {
-                    Target::Counted(index) => {
-                        found.quiet[index as usize].count(end);
-                        candidates.explained = true;
-                    }
-                    Target::Signal(index) => add(&mut candidates.signals, index),
-                    Target::Trigger(index) => add(&mut candidates.triggers, index),
-                    Target::Tls(index) => candidates.frame = Some(index.min(candidates.frame.unwrap_or(index))),
-                    Target::Exit(index) => candidates.exit = Some(index.min(candidates.exit.unwrap_or(index))),
-                    Target::Call => candidates.call = true,
-                    Target::Level => candidates.level = true,
+            match self.target(literal) {
+                Target::Counted(index) => {
+                    found.scratch.quiet.count(index, found.lines.line.end);
+                    candidates.explained = true;
                 }
+                Target::Signal(index) => candidates.add_signal(index),
+                Target::Trigger(index) => candidates.add_trigger(literal.at, index),
+                Target::Tls(index) => candidates.frame = Some(index.min(candidates.frame.unwrap_or(index))),
+                Target::Exit(index) => candidates.exit = Some(index.min(candidates.exit.unwrap_or(index))),
+                Target::Call => candidates.call = true,
+                Target::Level => candidates.level = true,
             }
         }
-        found.finish_line(&mut candidates, end);
-        let Found { mut lines, hits, events, .. } = found;
+        found.finish_line(&mut candidates);
+        let Found { lines, hits, events, fulfilled, .. } = found;
         let (heads, first_stamp, last_stamp) = lines.edges();
-        let count = lines.count();
-        Scanned { hits, events, quiet: counted(quiet), lines: count, heads, first_stamp, last_stamp, block }
+        let (lines, quiet) = (lines.count(), scratch.quiet.take());
+        scratch.literals = literals;
+        Scanned { hits, events, fulfilled, quiet, lines, heads, first_stamp, last_stamp, block }
     }
 }
 
@@ -121,36 +138,37 @@ impl Scanner {
 struct Found<'a> {
     scanner: &'a Scanner,
     lines: Lines<'a>,
-    quiet: &'a mut [Quiet],
+    scratch: &'a mut Scratch,
     hits: Vec<HitLine>,
     events: Vec<Event>,
+    fulfilled: Fulfilled,
 }
 
 impl<'a> Found<'a> {
-    fn new(
-        scanner: &'a Scanner,
-        block: &'a Block,
-        quiet: &'a mut [Quiet],
-        mut hits: Vec<HitLine>,
-        mut events: Vec<Event>,
-    ) -> Self {
+    fn new(scanner: &'a Scanner, block: &'a Block, scratch: &'a mut Scratch, room: Scanned) -> Self {
+        let Scanned { mut hits, mut events, mut fulfilled, .. } = room;
         hits.clear();
         events.clear();
-        Self { scanner, lines: Lines::new(block), quiet, hits, events }
+        fulfilled.signals.clear();
+        fulfilled.of_events.clear();
+        if scratch.quiet.places.is_empty() {
+            scratch.quiet.places = vec![0; scanner.table.signals.len()];
+        }
+        Self { scanner, lines: Lines::new(block), scratch, hits, events, fulfilled }
     }
 
-    /// Decides about the line that ends at `end`. Most lines with literals are only to be counted.
-    fn finish_line(&mut self, candidates: &mut Candidates, end: usize) {
+    /// Decides about the line at hand. Most lines with literals are only to be counted.
+    #[inline(always)]
+    fn finish_line(&mut self, candidates: &mut Candidates) {
         if candidates.are_worth_a_look() {
-            self.look_at(candidates, end);
+            self.look_at(candidates);
         }
         candidates.clear();
     }
 
-    fn look_at(&mut self, candidates: &Candidates, end: usize) {
-        let text = &self.lines.block.text;
-        let range = line_start(text, end)..end;
-        let mut line = Line::new(&text[range.clone()]);
+    fn look_at(&mut self, candidates: &Candidates) {
+        let range = self.lines.line.clone();
+        let mut line = Line::new(&self.lines.block.text[range.clone()]);
         if is_shell_trace(line.text) {
             return;
         }
@@ -163,15 +181,13 @@ impl<'a> Found<'a> {
             }
             explained = true;
             if self.scanner.table.signals[index].quiet {
-                self.quiet[index].count(end);
+                self.scratch.quiet.count(signal, range.end);
             } else {
                 signals.push(signal);
             }
         }
-        // In the order of the rule's file, whichever stands first in the line.
-        signals.sort_unstable();
         let first_event = self.events.len();
-        self.events.extend(parse_event(text, &range, &candidates.triggers, &mut line));
+        self.add_event(&candidates.triggers, &mut line);
         if let Some(frame) = candidates.frame {
             // That a start has failed is half the message where the reason stands behind it.
             let is_tail = !signals.is_empty() && signals.iter().all(|&signal| self.scanner.leaves_reason_open(signal));
@@ -187,11 +203,33 @@ impl<'a> Found<'a> {
         if signals.is_empty() && events.is_empty() && !must_explain {
             return;
         }
-        let (number, outer) = self.lines.number_of(range.start);
+        for event in &self.events[first_event..] {
+            let first = self.fulfilled.signals.len();
+            self.scratch.asked.add(&self.scanner.table, event, line.level(), &mut self.fulfilled.signals);
+            self.fulfilled.of_events.push(first..self.fulfilled.signals.len());
+        }
+        let (number, outer) = self.lines.number();
         let own = line.head().and_then(|head| head.stamp);
         let stamp = own.or_else(|| self.lines.borrowed_stamp(range.start, outer));
         self.lines.known = Some((range.start, stamp));
         self.hits.push(HitLine { number, range, stamp, level: line.level(), signals, events });
+    }
+
+    /// The event of a line: it is one message, so the first event found is the only one.
+    fn add_event(&mut self, triggers: &[(u32, u32)], line: &mut Line<'_>) {
+        let (text, whole, Range { start, end }) = (&self.lines.block.text, line.text, self.lines.line.clone());
+        for &(_, index) in triggers {
+            let trigger = &TRIGGERS[index as usize];
+            let message = match line.head() {
+                Some(head) if head.producer == Producer::SstScript => head.message,
+                Some(head) => &text[start + offset_in(whole, head.message)..record_end(text, end)],
+                None if trigger.continuation => &text[start..record_end(text, end)],
+                None => continue,
+            };
+            if let Some(event) = self.scratch.events.get(index, message, || (trigger.parse)(message)) {
+                return self.events.push(event);
+            }
+        }
     }
 
     /// An exit code or an errno can stand in any line. One that no rule asks for explains nothing, and is dropped.
@@ -229,20 +267,6 @@ fn is_bad(line: &mut Line<'_>) -> bool {
     matches!(line.level(), Some(Level::Error | Level::Warning))
 }
 
-/// The event of a line: it is one message, so the first event found is the only one.
-fn parse_event(text: &[u8], range: &Range<usize>, triggers: &[u32], line: &mut Line<'_>) -> Option<Event> {
-    let whole = line.text;
-    triggers.iter().filter_map(|&index| TRIGGERS.get(index as usize)).find_map(|trigger| {
-        let start = match line.head() {
-            Some(found) if found.producer == Producer::SstScript => return (trigger.parse)(found.message),
-            Some(found) => range.start + offset_in(whole, found.message),
-            None if trigger.continuation => range.start,
-            None => return None,
-        };
-        (trigger.parse)(&text[start..record_end(text, range.end)])
-    })
-}
-
 /// Where a part of a line begins in it; the end of the message is no guide, since a head may trim it.
 fn offset_in(line: &[u8], part: &[u8]) -> usize {
     (part.as_ptr().addr()).saturating_sub(line.as_ptr().addr()).min(line.len())
@@ -266,31 +290,43 @@ fn begins_record(line: &[u8]) -> bool {
     line.first().is_some_and(u8::is_ascii_digit) || line.starts_with(b"WSREP_SST: ")
 }
 
-/// How many lines of a block match a signal that is only counted.
-#[derive(Clone, Copy, Debug, Default)]
+/// How many lines of a block match the signals that are only counted.
+#[derive(Debug, Default)]
 struct Quiet {
-    lines: u64,
-    /// Where the last of them ends: a line counts once, however often it says the same.
-    last: usize,
+    /// For each signal its place among the counts, from 1 on; 0 for none.
+    places: Vec<u32>,
+    /// Signal, lines, and where the last of them ends: a line counts once, however often it says the same.
+    counts: Vec<(u32, u64, usize)>,
 }
 
 impl Quiet {
-    fn count(&mut self, line_end: usize) {
-        self.lines += u64::from(self.last != line_end);
-        self.last = line_end;
+    #[inline(always)]
+    fn count(&mut self, signal: u32, line_end: usize) {
+        let place = &mut self.places[signal as usize];
+        if *place == 0 {
+            self.counts.push((signal, 0, 0));
+            *place = self.counts.len() as u32;
+        }
+        let (_, lines, last) = &mut self.counts[*place as usize - 1];
+        *lines += u64::from(std::mem::replace(last, line_end) != line_end);
     }
-}
 
-fn counted(quiet: &[Quiet]) -> Vec<(u32, u64)> {
-    let pairs = (0..).zip(quiet).filter(|(_, quiet)| quiet.lines > 0);
-    pairs.map(|(index, quiet)| (index, quiet.lines)).collect()
+    /// The counts in order of signal; the next block begins at none.
+    fn take(&mut self) -> Vec<(u32, u64)> {
+        let mut all: Vec<_> = self.counts.drain(..).map(|(signal, lines, _)| (signal, lines)).collect();
+        all.iter().for_each(|(signal, _)| self.places[*signal as usize] = 0);
+        all.sort_unstable();
+        all
+    }
 }
 
 /// What the literals of one line stand for.
 #[derive(Debug, Default)]
 struct Candidates {
-    signals: SmallVec<[u32; 8]>,
-    triggers: SmallVec<[u32; 8]>,
+    /// In the order of the rules' files, whichever stands first in the line.
+    signals: Vec<u32>,
+    /// Each behind its place, in the order of the line.
+    triggers: Vec<(u32, u32)>,
     /// The first among the frames of TLS failures.
     frame: Option<u32>,
     /// The same of exit codes.
@@ -302,7 +338,20 @@ struct Candidates {
 }
 
 impl Candidates {
+    fn add_signal(&mut self, index: u32) {
+        if let Err(place) = self.signals.binary_search(&index) {
+            self.signals.insert(place, index);
+        }
+    }
+
+    fn add_trigger(&mut self, at: u32, index: u32) {
+        if self.triggers.iter().all(|(_, known)| *known != index) {
+            self.triggers.insert(self.triggers.partition_point(|known| *known < (at, index)), (at, index));
+        }
+    }
+
     /// Most lines with literals are only to be counted.
+    #[inline(always)]
     fn are_worth_a_look(&self) -> bool {
         !self.signals.is_empty()
             || !self.triggers.is_empty()
@@ -319,16 +368,11 @@ impl Candidates {
     }
 }
 
-fn add(list: &mut SmallVec<[u32; 8]>, index: u32) {
-    if !list.contains(&index) {
-        list.push(index);
-    }
-}
-
 /// Line numbers and record times of a block, asked for in ascending order.
 struct Lines<'a> {
     block: &'a Block,
-    counted_to: usize,
+    /// The line at hand, and how many stand above it.
+    line: Range<usize>,
     index: usize,
     /// The last hit line's start and time.
     known: Option<(usize, Option<Stamp>)>,
@@ -336,27 +380,30 @@ struct Lines<'a> {
 
 impl<'a> Lines<'a> {
     fn new(block: &'a Block) -> Self {
-        Self { block, counted_to: 0, index: 0, known: None }
+        Self { block, line: 0..line_end(&block.text, 0), index: 0, known: None }
     }
 
-    fn advance(&mut self, to: usize) {
-        self.index += memchr::memchr_iter(b'\n', &self.block.text[self.counted_to..to]).count();
-        self.counted_to = to;
+    /// Goes on to the line that has this byte.
+    #[inline(always)]
+    fn go_to(&mut self, at: usize) {
+        while self.line.end < at {
+            self.line = self.line.end + 1..line_end(&self.block.text, self.line.end + 1);
+            self.index += 1;
+        }
     }
 
-    fn number_of(&mut self, start: usize) -> (u64, Option<Stamp>) {
-        self.advance(start);
+    fn number(&self) -> (u64, Option<Stamp>) {
         match self.block.inner.get(self.index) {
             Some(inner) => (inner.raw_line, inner.outer),
             None => (self.block.first_line + self.index as u64, None),
         }
     }
 
-    fn count(&mut self) -> u64 {
+    fn count(&self) -> u64 {
         let text = &self.block.text;
-        self.advance(text.len());
+        let below = memchr::memchr_iter(b'\n', &text[self.line.end..]).count();
         let unfinished = u64::from(text.last().is_some_and(|last| *last != b'\n'));
-        self.index as u64 + unfinished
+        (self.index + below) as u64 + unfinished
     }
 
     /// The time of a line that has none of its own: its record's where that is the moment its transport names, else

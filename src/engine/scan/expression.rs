@@ -22,14 +22,15 @@ use crate::rules::pattern::{Stepwise, compile, nfa, read_at_once};
 /// Text that the outline of an expression gets through in the time that it takes to compile it.
 const SELDOM_BYTES: usize = 32 << 10;
 
-/// Text that is looked at before an automaton is worth its memory: some sixty lines.
+/// Text that is looked at before an automaton is worth its memory: some sixty lines. The more automata there are, the
+/// more it takes, so that the last places go to expressions that are really busy.
 const FIRST_BYTES: usize = 10 << 10;
 
 /// What is stepped through of a long line that matches.
 const MATCH_BYTES: usize = 200;
 
 /// Expressions that get an automaton: the first to see that many lines. Others are seldom asked.
-const MOST_AUTOMATA: usize = 32;
+const MOST_AUTOMATA: usize = 64;
 
 /// Steps through longer lines, which no server prints often, cost so much that more automata are worth their memory.
 const LONG_LINE: usize = 2 << 10;
@@ -65,7 +66,7 @@ pub struct SharedRoom {
 impl SharedRoom {
     /// Is there room for one more automaton?
     fn admits(&self, line: &[u8]) -> bool {
-        let most = if line.len() > LONG_LINE { 4 * MOST_AUTOMATA } else { MOST_AUTOMATA };
+        let most = if line.len() > LONG_LINE { 2 * MOST_AUTOMATA } else { MOST_AUTOMATA };
         let more = |count| (count < most).then_some(count + 1);
         self.automata.fetch_update(Ordering::Relaxed, Ordering::Relaxed, more).is_ok()
     }
@@ -89,13 +90,17 @@ impl Expression {
             && self.asked.fetch_add(line.len(), Ordering::Relaxed) + line.len() < SELDOM_BYTES
     }
 
+    /// Has the line, in which the scanner `found` one of these literals, the other texts that the expression needs?
+    pub fn may_match(&self, source: &str, found: &[String], line: &[u8]) -> bool {
+        self.needs.get_or_init(|| Needs::new(source, found)).are_met(line)
+    }
+
     /// Does the expression with this source match the line? One that can't be compiled matches nothing; `rules lint`
-    /// reports it. The scanner found one of the literals in each line that it asks about.
-    pub fn matches(&self, source: &str, found: &[String], line: &[u8], room: &SharedRoom) -> bool {
+    /// reports it.
+    pub fn matches(&self, source: &str, line: &[u8], room: &SharedRoom) -> bool {
         let compile = || Compiled::new(source).map(Box::new);
         let matches = |compiled: &Compiled| compiled.matches(source, line, room);
-        self.needs.get_or_init(|| Needs::new(source, found)).are_met(line)
-            && self.compiled.get_or_init(compile).as_deref().is_some_and(matches)
+        self.compiled.get_or_init(compile).as_deref().is_some_and(matches)
     }
 }
 
@@ -116,14 +121,17 @@ impl Compiled {
     }
 
     fn matches(&self, source: &str, line: &[u8], room: &SharedRoom) -> bool {
-        let is_new = self.stepped.load(Ordering::Relaxed) < FIRST_BYTES;
+        let rivals = if line.len() > LONG_LINE { 0 } else { room.automata.load(Ordering::Relaxed) };
+        let is_new = self.busy.get().is_none() && self.stepped.load(Ordering::Relaxed) < FIRST_BYTES * (1 + rivals / 4);
         if is_new
             && let Some(found) = room.step_through(&self.stepwise, Input::new(line).range(self.lead.start(line)..))
         {
             self.stepped.fetch_add(if found { line.len().min(MATCH_BYTES) } else { line.len() }, Ordering::Relaxed);
             return found;
         }
-        self.busy.get_or_init(|| Busy::new(source, self.stepwise.get_nfa(), line, room)).matches(line, &self.lead, room)
+        self.busy
+            .get_or_init(|| Busy::new(source, self.stepwise.get_nfa(), &self.lead, line, room))
+            .matches(line, &self.lead, room)
     }
 }
 
@@ -138,11 +146,12 @@ struct Busy {
 }
 
 impl Busy {
-    fn new(source: &str, nfa: &thompson::NFA, line: &[u8], room: &SharedRoom) -> Self {
+    fn new(source: &str, nfa: &thompson::NFA, lead: &Lead, line: &[u8], room: &SharedRoom) -> Self {
         // In a short line the lead alone does nearly as well, in no memory.
         let hir = (line.len() > LONG_LINE).then(|| literal::parse(source).ok().map(trimmed)).flatten();
         let begin = hir.and_then(|hir| Prefilter::from_hir_prefix(MatchKind::LeftmostFirst, &hir));
-        let begin = begin.filter(Prefilter::is_fast);
+        let begin =
+            begin.filter(Prefilter::is_fast).or_else(|| Prefilter::new(MatchKind::LeftmostFirst, &[lead.prefix()?]));
         let config = BoundedBacktracker::config().prefilter(begin.clone()).visited_capacity(STEPS_BYTES);
         Self {
             automaton: if room.admits(line) {
@@ -156,20 +165,18 @@ impl Busy {
     }
 
     fn matches(&self, line: &[u8], lead: &Lead, room: &SharedRoom) -> bool {
-        if let Some(found) = self.automaton.as_ref().and_then(|automaton| automaton.matches(line)) {
+        let from = if self.begin.is_some() { 0 } else { lead.start(line) };
+        if let Some(found) = self.automaton.as_ref().and_then(|automaton| automaton.matches(line, from)) {
             return found;
         }
         let Some(stepwise) = &self.stepwise else { return false };
         let whole = Input::new(line);
-        let begin = self
-            .begin
-            .as_ref()
-            .map_or_else(|| Some(lead.start(line)), |begin| Some(begin.find(line, whole.get_span())?.start));
+        let begin = self.begin.as_ref().map_or(Some(from), |begin| Some(begin.find(line, whole.get_span())?.start));
         let Some(begin) = begin else { return false };
         room.step_through(stepwise, whole.range(begin..)).unwrap_or_else(|| {
             // Too long for steps.
             let once = Automaton::new(self.begin.clone(), stepwise.get_nfa().clone(), None);
-            once.and_then(|once| once.matches(line)) == Some(true)
+            once.and_then(|once| once.matches(line, from)) == Some(true)
         })
     }
 }
@@ -220,9 +227,9 @@ impl Automaton {
     }
 
     /// Does it match? `None` from an automaton that has given up.
-    fn matches(&self, line: &[u8]) -> Option<bool> {
+    fn matches(&self, line: &[u8], from: usize) -> Option<bool> {
         let mut cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
-        let found = self.dfa.try_search_fwd(cache.as_mut()?, &Input::new(line).earliest(true));
+        let found = self.dfa.try_search_fwd(cache.as_mut()?, &Input::new(line).range(from..).earliest(true));
         if found.is_err() {
             *cache = None;
         }
@@ -244,7 +251,8 @@ mod tests {
             let (expression, room) = (Expression::default(), SharedRoom::default());
             for line in lines.iter().cycle().take(lines.len() * FIRST_BYTES / 40) {
                 assert_eq!(
-                    expression.matches(regex, &[], line.as_bytes(), &room),
+                    expression.may_match(regex, &[], line.as_bytes())
+                        && expression.matches(regex, line.as_bytes(), &room),
                     whole.is_match(line.as_bytes()),
                     "{regex} {line}"
                 );
@@ -274,7 +282,7 @@ mod tests {
             let (expression, room) = (Expression::default(), SharedRoom::default());
             let (reader, whole) = (Reader::new(&regex).expect("right"), compile(&regex).expect("right"));
             for line in lines.iter().map(String::as_bytes) {
-                assert_eq!(expression.matches(&regex, &[], line, &room), whole.is_match(line));
+                assert_eq!(expression.may_match(&regex, &[], line) && expression.matches(&regex, line, &room), whole.is_match(line));
                 assert_eq!(reader.read(line), read_at_once(Some(&whole), line));
             }
         }
@@ -283,8 +291,7 @@ mod tests {
     #[test]
     fn a_cache_that_overflows_changes_nothing() {
         let (expression, room) = (Expression::default(), SharedRoom::default());
-        let matches =
-            |line: String| expression.matches(r"from .{0,900}to [a-f0-9]{30,60};", &[], line.as_bytes(), &room);
+        let matches = |line: String| expression.matches(r"from .{0,900}to [a-f0-9]{30,60};", line.as_bytes(), &room);
         for length in 0..900 {
             let line = |tail: &str| format!("from {}to {}{tail}", "x".repeat(length), "ab0".repeat(11));
             assert!(matches(line(";")));

@@ -29,8 +29,12 @@ impl<'a> Line<'a> {
     }
 
     /// The line's head, if it begins a record.
+    #[inline(always)]
     pub fn head(&mut self) -> Option<&Head<'a>> {
-        self.head.get_or_insert_with(|| parse_head(self.text)).as_ref()
+        if self.head.is_none() {
+            self.head = Some(parse_head(self.text));
+        }
+        self.head.as_ref()?.as_ref()
     }
 
     /// The level of that head.
@@ -63,12 +67,11 @@ pub fn line_around(text: &[u8], at: usize) -> Range<usize> {
     line_start(text, at)..line_end(text, at)
 }
 
-#[inline]
-pub(super) fn line_start(text: &[u8], at: usize) -> usize {
+fn line_start(text: &[u8], at: usize) -> usize {
     memchr::memrchr(b'\n', &text[..at]).map_or(0, |newline| newline + 1)
 }
 
-#[inline]
+#[inline(always)]
 pub(super) fn line_end(text: &[u8], at: usize) -> usize {
     memchr::memchr(b'\n', &text[at..]).map_or(text.len(), |newline| at + newline)
 }

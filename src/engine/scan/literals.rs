@@ -1,142 +1,89 @@
-//! Finds all literals of the table in a block of text.
+//! All literals that a scanner looks for: those of the rules, which the build has indexed, and those of the code.
 //!
-//! An automaton over all literals reads every byte, and waits for its table at each. But a literal of eleven bytes or
-//! more has, wherever it stands, eight bytes in a row that begin at a multiple of four. So the search looks at every
-//! fourth place only, and asks filters whether any literal has the bytes there (four of a short literal): a
-//! multiplication and a bit each, with nothing to wait for. At the few places that pass, the literals with those bytes
-//! are compared as a whole, so a hit is a proof.
+//! A short log is searched for each in turn. For a long one it pays to make one index of both.
 
-use crate::rules::frequency::STEP;
-use crate::rules::grams::{Filters, Grams, LONG, LiteralError, SHORT, TINY, gram, mask, passes};
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use crate::rules::frequency::slot;
+use crate::rules::grams::{Grams, LiteralHit};
 use crate::rules::load::COMMON;
-use crate::rules::packed::number;
 
-/// Places looked at before those that passed are compared.
-const TILE: usize = 4 << 10;
+/// The second search through so many bytes costs about as much as the one index.
+const APART: usize = 8 << 20;
 
-/// All literals, ready to be looked for; they are known by their index.
+/// Two indexes that are searched as one.
 #[derive(Debug)]
 pub struct Literals {
-    filters: Filters,
-    /// Those of the code, then those of the rules, which the build may have indexed.
-    grams: [Grams; 2],
-    /// The index of the first literal of the rules.
-    first_of_rules: u32,
-}
-
-/// A place where a literal stands.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct LiteralHit {
-    at: u32,
-    literal: u32,
-}
-
-impl LiteralHit {
-    /// Offset of one of the literal's bytes; hits come in the order of this.
-    pub fn at(self) -> usize {
-        self.at as usize
-    }
-
-    /// Index of the literal.
-    pub fn literal(self) -> usize {
-        self.literal as usize
-    }
+    parts: [Grams; 2],
+    joined: OnceLock<Grams>,
+    /// Bytes that were searched without it.
+    searched: AtomicUsize,
 }
 
 impl Literals {
-    /// Prepares the search for the indexed literals of the rules and for some more, each with a number that it stands for.
-    ///
-    /// # Errors
-    /// A literal is too short.
-    pub fn new((of_rules, mut filters): (Grams, Filters), more: Vec<(&str, u32)>) -> Result<Self, LiteralError> {
-        let more = Grams::new(more, COMMON, &mut filters)?;
-        Ok(Self { filters, first_of_rules: more.count(), grams: [more, of_rules] })
+    pub fn new(parts: [Grams; 2]) -> Self {
+        Self { parts, joined: OnceLock::new(), searched: AtomicUsize::new(0) }
     }
 
-    /// Whether the literal of a hit is one of the rules, and what it stands for.
-    #[inline(always)]
-    pub fn numbers(&self, hit: LiteralHit) -> (bool, impl Iterator<Item = u32>) {
-        let of_rules = hit.literal.checked_sub(self.first_of_rules);
-        (of_rules.is_some(), self.grams[usize::from(of_rules.is_some())].numbers(of_rules.unwrap_or(hit.literal)))
-    }
-
-    /// All places of `text` where literals stand, in order.
+    /// All places of `text` where literals stand. Those that do not overlap come in order.
     pub fn hits(&self, text: &[u8], out: &mut Vec<LiteralHit>) {
         out.clear();
-        let mut places = [0; TILE];
-        let (words, _) = text.as_chunks::<STEP>();
-        // The last word lacks the four bytes after it, and what follows it is no whole word.
-        let whole = words.len().saturating_sub(1);
-        for from in (0..whole).step_by(TILE) {
-            let tile = &words[from..whole.min(from + TILE) + 1];
-            let count = self.pass(&tile[..tile.len() - 1], &mut places);
-            let left = self.pass_again(tile, &mut places, count);
-            for &place in places.iter().take(left) {
-                self.compare(text, (from + place as usize) * STEP, out);
-            }
+        if let Some(joined) = self.joined.get() {
+            return joined.find(text, out);
         }
-        for at in (whole * STEP..text.len()).step_by(STEP) {
-            self.compare(text, at, out);
+        self.parts.iter().for_each(|part| part.find(text, out));
+        out.sort_unstable();
+        // One thread crosses the mark; the others go on meanwhile.
+        let before = self.searched.fetch_add(text.len(), Ordering::Relaxed);
+        if (before..before + text.len()).contains(&APART) {
+            self.join(text);
         }
     }
 
-    /// The hot loop: which words may begin a gram? Puts their places at the front, and gives their number.
-    fn pass(&self, words: &[[u8; STEP]], places: &mut [u32; TILE]) -> usize {
-        let [filter, ..] = self.filters.all();
-        let mut count = 0;
-        for (place, word) in (0..).zip(words) {
-            // Written in any case and counted only if it passes: no branch can be foretold wrong.
-            places[count % TILE] = place;
-            count += usize::from(passes(filter, u64::from(u32::from_le_bytes(*word))));
+    /// What is common in a `sample` of the log at hand makes no good gram.
+    fn join(&self, sample: &[u8]) {
+        let mut common = COMMON.to_vec();
+        sample.array_windows().map(slot).for_each(|slot| common[slot] = common[slot].saturating_add(1));
+        if let Ok(joined) = Grams::new(self.parts.iter().flat_map(Grams::all).collect(), &common) {
+            self.joined.get_or_init(|| joined);
         }
-        count
-    }
-
-    /// Looks closer at the places that passed: whole grams. Gives the number of those left.
-    fn pass_again(&self, words: &[[u8; STEP]], places: &mut [u32; TILE], count: usize) -> usize {
-        let [_, long, short] = self.filters.all();
-        let mut left = 0;
-        for at in 0..count.min(TILE) {
-            let place = places[at];
-            let Some([low, high]) = words.get(place as usize..).and_then(<[_]>::first_chunk) else { continue };
-            let (low, high) = (u64::from(u32::from_le_bytes(*low)), u64::from(u32::from_le_bytes(*high)));
-            places[left % TILE] = place;
-            left += usize::from(passes(long, low | high << 32) | passes(short, low));
-        }
-        left
-    }
-
-    fn compare(&self, text: &[u8], at: usize, out: &mut Vec<LiteralHit>) {
-        let (here, [_, long, short]) = (gram(&text[at..]), self.filters.all());
-        if passes(long, here) {
-            self.compare_all::<LONG>(here, text, at, out);
-        }
-        if passes(short, here & mask(SHORT)) {
-            self.compare_all::<SHORT>(here, text, at, out);
-            self.compare_all::<TINY>(here, text, at, out);
-        }
-    }
-
-    fn compare_all<const WIDTH: usize>(&self, here: u64, text: &[u8], at: usize, out: &mut Vec<LiteralHit>) {
-        let hit = |literal| LiteralHit { at: number(at), literal };
-        self.grams[0].find(text, at, here, WIDTH, |literal| out.push(hit(literal)));
-        self.grams[1].find(text, at, here, WIDTH, |literal| out.push(hit(self.first_of_rules + literal)));
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rules::grams::SHORTEST;
+    use crate::rules::frequency::STEP;
+    use crate::rules::grams::LiteralError;
+    use crate::rules::literal::SHORTEST;
 
-    /// The places of the literals in their list, in the order of the text. Every other one is taken for that of a rule.
+    /// More places than the search looks at together.
+    const TILE: usize = 4 << 10;
+
+    /// The places of the literals in their list, in the order of the text; the same apart and joined.
     fn in_order(literals: &[&str], text: &str) -> Result<Vec<usize>, LiteralError> {
         let (of_rules, more) = literals.iter().copied().zip(0..).partition(|(_, index)| index % 2 == 0);
-        let (mut filters, mut hits) = (Filters::default(), Vec::new());
-        let search = Literals::new((Grams::new(of_rules, COMMON, &mut filters)?, filters), more)?;
-        search.hits(text.as_bytes(), &mut hits);
-        assert!(hits.is_sorted_by_key(|hit| hit.at()));
-        Ok(hits.iter().flat_map(|hit| search.numbers(*hit).1).map(|index| index as usize).collect())
+        let search = Literals::new([Grams::new(of_rules, COMMON)?, Grams::new(more, COMMON)?]);
+        let (mut apart, mut joined) = (Vec::new(), Vec::new());
+        search.hits(text.as_bytes(), &mut apart);
+        search.join(text.as_bytes());
+        search.hits(text.as_bytes(), &mut joined);
+        assert!(joined.is_sorted_by(|one, next| one.at < next.at + literals[next.number as usize].len() as u32));
+        joined.sort_unstable();
+        assert_eq!(apart, joined);
+        Ok(apart.iter().map(|hit| hit.number as usize).collect())
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn literals_that_share_their_grams_are_all_found(
+            text in r"[ab\x00]{200}",
+            parts in proptest::collection::vec((0..110_usize, proptest::prop_oneof![SHORTEST..12, 12..90_usize]), 12),
+        ) {
+            let literals: Vec<&str> = parts.iter().map(|&(from, length)| &text[from..from + length]).collect();
+            assert_eq!(found(&literals, &text), searched(&literals, &text));
+        }
     }
 
     fn found(literals: &[&str], text: &str) -> Vec<usize> {

@@ -5,19 +5,23 @@ use std::sync::OnceLock;
 
 use super::expression::{Expression, SharedRoom};
 use super::line::{Line, event_matches, level_is, line_around};
-use super::literals::{LiteralHit, Literals};
+use super::literals::Literals;
 use crate::log::parse::errno::Errno;
 use crate::log::parse::event::Event;
 use crate::log::parse::tls::FRAMES;
 use crate::log::parse::trigger::{TRIGGERS, Trigger};
 use crate::log::parse::{call, exit};
-use crate::rules::grams::{LiteralError, SHORTEST};
+use crate::rules::grams::{Grams, LiteralError, LiteralHit};
+use crate::rules::literal::SHORTEST;
 use crate::rules::load::COMMON;
 use crate::rules::schema::Role;
 use crate::rules::table::{COUNTED, Matcher, Table};
 
 /// Marks of lines that must be explained: the level words of server and garbd.
 const LEVEL_MARKS: [&str; 6] = ["[ERROR]", "[Warning]", "[FATAL]", " WARN: ", "ERROR: ", "FATAL: "];
+
+/// The number of the first literal that is not of a rule.
+const MARKS: u32 = COUNTED / 2;
 
 /// What a literal stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,7 +46,7 @@ pub enum Target {
 #[derive(Debug)]
 pub struct Scanner {
     pub table: Table,
-    pub literals: Literals,
+    pub(super) literals: Literals,
     /// What the literals stand for that are not those of rules.
     marks: Vec<Target>,
     /// For each signal what was made of its expression.
@@ -67,7 +71,7 @@ impl Scanner {
             .chain(LEVEL_MARKS.map(|mark| (mark, Target::Level)))
             .unzip();
         let of_rules = table.literals.take().map_or_else(|| table.index_literals(COMMON), Ok)?;
-        let literals = Literals::new(of_rules, texts.into_iter().zip(0..).collect())?;
+        let literals = Literals::new([of_rules, Grams::new(texts.into_iter().zip(MARKS..).collect(), COMMON)?]);
         let expressions = (0..table.signals.len()).map(|_| OnceLock::new()).collect();
         Ok(Self { table, literals, marks, expressions, room: SharedRoom::default() })
     }
@@ -79,30 +83,32 @@ impl Scanner {
 
     /// What the literal of a hit stands for.
     #[inline(always)]
-    pub fn targets(&self, hit: LiteralHit) -> impl Iterator<Item = Target> {
-        let (is_of_rules, numbers) = self.literals.numbers(hit);
-        numbers.map(move |number| match number {
-            _ if !is_of_rules => self.marks[number as usize],
-            COUNTED.. => Target::Counted(number - COUNTED),
-            _ => Target::Signal(number),
-        })
+    pub(super) fn target(&self, hit: LiteralHit) -> Target {
+        match hit.number {
+            COUNTED.. => Target::Counted(hit.number - COUNTED),
+            MARKS.. => self.marks[(hit.number - MARKS) as usize],
+            number => Target::Signal(number),
+        }
     }
 
     /// Does the signal with this index really match the line, which has one of its literals?
     pub fn confirms(&self, index: usize, line: &mut Line<'_>) -> bool {
         let signal = &self.table.signals[index];
-        if signal.errno.as_ref().is_some_and(|symbols| line.errno_among(symbols).is_none()) {
-            return false;
-        }
+        let has_errno =
+            |line: &mut Line<'_>| signal.errno.as_ref().is_none_or(|symbols| line.errno_among(symbols).is_some());
         let matched = match &signal.matcher {
             Matcher::Regex(regex) if !signal.exact => {
                 let (expression, text) = (self.expressions[index].get_or_init(Box::default), line.matched());
                 match &signal.outline {
-                    Some(outline) if expression.is_seldom_asked(text) => outline.matches(text),
-                    _ => expression.matches(&regex.source, &signal.literals, text, &self.room),
+                    Some(outline) if expression.is_seldom_asked(text) => has_errno(line) && outline.matches(text),
+                    _ => {
+                        expression.may_match(&regex.source, &signal.literals, text)
+                            && has_errno(line)
+                            && expression.matches(&regex.source, text, &self.room)
+                    }
                 }
             }
-            Matcher::Regex(_) | Matcher::Text => true,
+            Matcher::Regex(_) | Matcher::Text => has_errno(line),
         };
         // Only a rule that narrows the level pays for the head.
         matched && (signal.levels.is_empty() || level_is(&signal.levels, line.level()))
@@ -126,15 +132,13 @@ impl Scanner {
         self.literals.hits(text, &mut hits);
         let mut seen = HashSet::new();
         for hit in hits {
-            let range = line_around(text, hit.at());
-            for target in self.targets(hit) {
-                if let Target::Signal(index) | Target::Counted(index) = target
-                    && seen.insert((range.start, index))
-                {
-                    let index = index as usize;
-                    counts[index].0 += 1;
-                    counts[index].1 += u64::from(self.confirms(index, &mut Line::new(&text[range.clone()])));
-                }
+            let range = line_around(text, hit.at as usize);
+            if let Target::Signal(index) | Target::Counted(index) = self.target(hit)
+                && seen.insert((range.start, index))
+            {
+                let index = index as usize;
+                counts[index].0 += 1;
+                counts[index].1 += u64::from(self.confirms(index, &mut Line::new(&text[range.clone()])));
             }
         }
         counts

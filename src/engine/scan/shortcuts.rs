@@ -64,7 +64,7 @@ fn shortest(group: &[Vec<u8>]) -> usize {
 #[derive(Debug)]
 pub struct Lead {
     /// None where nothing is known.
-    texts: Box<[Vec<u8>]>,
+    texts: Box<[Finder<'static>]>,
     /// Bytes of a match before it, at most.
     before: usize,
 }
@@ -72,12 +72,17 @@ pub struct Lead {
 impl Lead {
     pub fn new(hir: &Hir) -> Self {
         let (texts, before) = leading(hir).unwrap_or_default();
-        Self { texts: texts.into(), before }
+        Self { texts: texts.iter().map(|text| Finder::new(text).into_owned()).collect(), before }
+    }
+
+    /// The text with which each match begins, if there is one.
+    pub fn prefix(&self) -> Option<&[u8]> {
+        if let ([only], 0) = (&*self.texts, self.before) { Some(only.needle()) } else { None }
     }
 
     /// No match begins before this byte.
     pub fn start(&self, line: &[u8]) -> usize {
-        let first = self.texts.iter().map(|text| memchr::memmem::find(line, text).unwrap_or(line.len())).min();
+        let first = self.texts.iter().map(|text| text.find(line).unwrap_or(line.len())).min();
         first.unwrap_or(0).saturating_sub(self.before)
     }
 }

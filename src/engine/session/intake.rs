@@ -64,9 +64,10 @@ impl<'a> Intake<'a> {
         }
         let Some(mut open) = self.open.take() else { return };
         open.bytes += bytes.len() as u64;
+        let mut scratch = Scratch::default();
         for piece in bytes.chunks(BLOCK) {
             open.unwrap.feed(piece);
-            self.scan(&mut open);
+            self.scan(&mut open, &mut scratch);
         }
         self.open = Some(open);
     }
@@ -151,13 +152,13 @@ impl<'a> Intake<'a> {
     fn close(&mut self) {
         let Some(mut open) = self.open.take() else { return };
         open.unwrap.finish();
-        self.scan(&mut open);
+        self.scan(&mut open, &mut Scratch::default());
         self.end_file(open.number, open.bytes, &open.unwrap);
     }
 
-    fn scan(&mut self, open: &mut OpenFile) {
+    fn scan(&mut self, open: &mut OpenFile, scratch: &mut Scratch) {
         while let Some(block) = open.unwrap.next_block() {
-            self.take(open.number, &mut self.rules.scan(block, &mut Scratch::default()));
+            self.take(open.number, &mut self.rules.scan(block, scratch));
         }
     }
 

@@ -27,9 +27,7 @@ pub struct Id(ArrayString<36>);
 impl From<&str> for Id {
     /// What is longer than a UUID is cut.
     fn from(text: &str) -> Self {
-        let mut id = ArrayString::new();
-        text.chars().all(|letter| id.try_push(letter).is_ok());
-        Self(id)
+        Self(ArrayString::from(&text[..text.floor_char_boundary(36)]).unwrap_or_default())
     }
 }
 
@@ -95,9 +93,21 @@ pub struct OptionList(pub CompactString);
 impl OptionList {
     /// Key and value, in the order of the line.
     pub fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
-        let pairs = self.0.split(';').filter_map(|pair| pair.split_once('='));
-        pairs.map(|(key, value)| (key.trim(), value.trim())).filter(|(key, _)| !key.is_empty())
+        self.0.split(';').filter_map(pair)
     }
+
+    /// The same of those whose key begins so, without a look at all the others.
+    pub fn beginning<'a>(&'a self, start: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
+        let list = self.0.as_str();
+        let begins_pair = |at: &usize| matches!(list[..*at].trim_end().as_bytes(), [] | [.., b';']);
+        memchr::memmem::find_iter(list.as_bytes(), start)
+            .filter(begins_pair)
+            .filter_map(|at| pair(list[at..].split(';').next()?))
+    }
+}
+
+fn pair(text: &str) -> Option<(&str, &str)> {
+    text.split_once('=').map(|(key, value)| (key.trim(), value.trim())).filter(|(key, _)| !key.is_empty())
 }
 
 /// How a field reads in a rule.
@@ -132,8 +142,19 @@ impl Value for OptionList {
 /// A list counts: a rule asks how many members a view has, not which.
 impl<T> Value for Vec<T> {
     fn value(&self) -> Option<Cow<'_, str>> {
-        Some(Cow::Owned(self.len().to_string()))
+        Some(count(self.len()))
     }
+}
+
+impl Value for u32 {
+    fn value(&self) -> Option<Cow<'_, str>> {
+        Some(count(*self as usize))
+    }
+}
+
+/// Members are few, and counted at each view.
+fn count(number: usize) -> Cow<'static, str> {
+    "0123456789".get(number..=number).map_or_else(|| number.to_string().into(), Cow::Borrowed)
 }
 
 macro_rules! value_by_display {
@@ -145,7 +166,7 @@ macro_rules! value_by_display {
         }
     )*};
 }
-value_by_display!(u8, u32, u64, i32, i64, f64, Gtid);
+value_by_display!(u8, u64, i32, i64, f64, Gtid);
 
 macro_rules! value_by_word {
     ($($ty:ty),*) => {$(
@@ -218,6 +239,15 @@ macro_rules! events {
             pub fn kind(&self) -> &'static str {
                 match self {
                     $( Self::$variant { .. } => $kind ),*
+                }
+            }
+
+            /// The place of its kind in [`Self::KINDS`].
+            #[must_use]
+            pub fn number(&self) -> usize {
+                enum Number { $( $variant ),* }
+                match self {
+                    $( Self::$variant { .. } => Number::$variant as usize ),*
                 }
             }
 

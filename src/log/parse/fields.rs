@@ -2,11 +2,13 @@
 //!
 //! All of them read bytes and never look at the message around them.
 
+use std::borrow::Cow;
+
 use compact_str::CompactString;
 use nom::branch::alt;
-use nom::bytes::complete::{tag, take_till, take_until, take_while, take_while1};
+use nom::bytes::complete::{take_until, take_while1};
 use nom::character::complete::{char, i32 as signed, i64 as seqno_digits};
-use nom::combinator::{map, map_opt, opt, recognize, verify};
+use nom::combinator::{map, map_opt, opt, recognize};
 use nom::sequence::{delimited, preceded, separated_pair, terminated};
 use nom::{IResult, Parser};
 
@@ -17,12 +19,44 @@ pub(super) type Parsed<'a, T> = IResult<&'a [u8], T>;
 
 /// Text at this edge is lossy: names and paths may hold any bytes.
 pub(super) fn text(bytes: &[u8]) -> CompactString {
-    String::from_utf8_lossy(bytes).trim().into()
+    trimmed(bytes).as_ref().into()
 }
 
 /// One word of a set that keeps what it does not know.
 pub(super) fn term<T: for<'a> From<&'a str>>(bytes: &[u8]) -> T {
-    String::from_utf8_lossy(bytes).trim().into()
+    trimmed(bytes).as_ref().into()
+}
+
+fn trimmed(bytes: &[u8]) -> Cow<'_, str> {
+    match (str::from_utf8(bytes), bytes) {
+        (Ok(text), [b'!'..=b'~', .., b'!'..=b'~']) => text.into(),
+        (Ok(text), _) => text.trim().into(),
+        (Err(_), _) => String::from_utf8_lossy(bytes).trim().to_owned().into(),
+    }
+}
+
+/// As nom's, which compares byte by byte.
+pub(super) fn tag<'a>(literal: &'static str) -> impl Fn(&'a [u8]) -> Parsed<'a, &'a [u8]> + Copy {
+    move |input| first(input, input.starts_with(literal.as_bytes()).then_some(literal.len()))
+}
+
+/// Takes so many bytes, or fails.
+#[inline(always)]
+fn first(input: &[u8], length: Option<usize>) -> Parsed<'_, &[u8]> {
+    match length {
+        Some(length) => Ok((&input[length..], &input[..length])),
+        None => Err(nom::Err::Error(Failed::new(input, nom::error::ErrorKind::Tag))),
+    }
+}
+
+/// How many bytes at the start are of this kind.
+#[inline(always)]
+fn run(input: &[u8], fits: impl Fn(u8) -> bool) -> usize {
+    let mut length = 0;
+    while length < input.len() && fits(input[length]) {
+        length += 1;
+    }
+    length
 }
 
 /// The error type of all parsers here; what failed is of no interest, only that it did.
@@ -45,30 +79,36 @@ pub(super) fn word(input: &[u8]) -> Parsed<'_, &[u8]> {
 
 /// What is left of the line.
 pub(super) fn line(input: &[u8]) -> Parsed<'_, &[u8]> {
-    take_till(|byte| byte == b'\n').parse(input)
+    first(input, memchr::memchr(b'\n', input).or(Some(input.len())))
 }
 
 /// Blanks, tabs and line ends.
 pub(super) fn blank(input: &[u8]) -> Parsed<'_, &[u8]> {
-    take_while(|byte: u8| byte.is_ascii_whitespace()).parse(input)
+    first(input, Some(run(input, |byte| byte.is_ascii_whitespace())))
 }
 
 /// `ce7b9535-e7da-11f1-a359-aace47ddf325`.
 pub(super) fn uuid(input: &[u8]) -> Parsed<'_, Id> {
-    map(verify(hex_and_dashes, |id: &[u8]| id.len() == 36), id).parse(input)
+    id(input, |length| *length == 36)
 }
 
 /// `b63c1f5a-9f1a` (26.4), `b63c1f5a` (25.3) or a whole UUID (25.2).
 pub(super) fn short_id(input: &[u8]) -> Parsed<'_, Id> {
-    map(verify(hex_and_dashes, |id: &[u8]| matches!(id.len(), 8 | 13 | 36)), id).parse(input)
+    id(input, |length| matches!(length, 8 | 13 | 36))
 }
 
-fn id(digits: &[u8]) -> Id {
-    std::str::from_utf8(digits).unwrap_or_default().into()
-}
-
-fn hex_and_dashes(input: &[u8]) -> Parsed<'_, &[u8]> {
-    take_while1(|byte: u8| byte.is_ascii_hexdigit() || byte == b'-').parse(input)
+fn id(input: &[u8], is_length: impl Fn(&usize) -> bool) -> Parsed<'_, Id> {
+    /// A table, since no processor can foretell whether a digit or a letter comes.
+    static OF_ID: [bool; 256] = {
+        let (mut all, mut byte) = ([false; 256], 0_u8);
+        while byte.is_ascii() {
+            all[byte as usize] = byte.is_ascii_hexdigit() || byte == b'-';
+            byte += 1;
+        }
+        all
+    };
+    let (rest, digits) = first(input, Some(run(input, |byte| OF_ID[usize::from(byte)])).filter(is_length))?;
+    Ok((rest, str::from_utf8(digits).unwrap_or_default().into()))
 }
 
 /// A seqno; -1 where there is none.
@@ -93,7 +133,9 @@ pub(super) fn quoted(input: &[u8]) -> Parsed<'_, &[u8]> {
 
 /// `tcp://10.0.0.2:4567`, `ssl://[fd00::2]:4567`, `10.0.0.2`.
 pub(super) fn address(input: &[u8]) -> Parsed<'_, CompactString> {
-    map(take_while1(|byte: u8| !byte.is_ascii_whitespace() && !b"'\",;()".contains(&byte)), text).parse(input)
+    let length =
+        run(input, |byte| !byte.is_ascii_whitespace() && !matches!(byte, b'\'' | b'"' | b',' | b';' | b'(' | b')'));
+    first(input, (length > 0).then_some(length)).map(|(rest, address)| (rest, text(address)))
 }
 
 /// `(b63c1f5a-9f1a, 'tcp://0.0.0.0:4567') `, which opens each line about a link; gives the own id.
@@ -124,7 +166,9 @@ pub(super) fn yes_or_no(input: &[u8]) -> Parsed<'_, bool> {
 /// The name of a member. A line end in it is that of a terminal, which broke the line there.
 pub(super) fn name(bytes: &[u8]) -> CompactString {
     let mut name = text(bytes);
-    name.retain(|character| character != '\n');
+    if bytes.contains(&b'\n') {
+        name.retain(|character| character != '\n');
+    }
     name
 }
 
@@ -162,10 +206,18 @@ pub(super) fn split_first<'a>(bytes: &'a [u8], mark: &[u8]) -> Option<(&'a [u8],
 }
 
 /// `key = value` or `key: value` rows up to the end of the text, with the comma at the end of a row taken off.
-pub(super) fn row<'a>(line: &'a [u8], mark: &[u8]) -> Option<(&'a [u8], &'a [u8])> {
-    let (key, value) = split_first(line, mark)?;
-    let value = value.trim_ascii();
-    Some((key.trim_ascii(), value.strip_suffix(b",").unwrap_or(value)))
+pub(super) fn rows(mut text: &[u8], mark: u8) -> impl Iterator<Item = (&[u8], &[u8])> {
+    std::iter::from_fn(move || {
+        loop {
+            let (key, rest) = text.split_at(memchr::memchr2(mark, b'\n', text)?);
+            let (rest, value) = line(rest).ok()?;
+            text = rest.get(1..).unwrap_or_default();
+            if let [_, value @ ..] = value {
+                let value = value.trim_ascii();
+                return Some((key.trim_ascii(), if let [value @ .., b','] = value { value } else { value }));
+            }
+        }
+    })
 }
 
 /// A whole text that is one number.

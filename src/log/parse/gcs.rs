@@ -6,7 +6,7 @@
 use compact_str::CompactString;
 use nom::Parser;
 use nom::branch::alt;
-use nom::bytes::complete::{is_not, tag, take_until};
+use nom::bytes::complete::{is_not, take_until};
 use nom::character::complete::{char, hex_digit1, i32 as signed, u32 as number32};
 use nom::combinator::{eof, map, opt, value};
 use nom::sequence::{delimited, preceded, separated_pair, terminated};
@@ -14,8 +14,8 @@ use nom::sequence::{delimited, preceded, separated_pair, terminated};
 use super::errno;
 use super::event::{Event, Gtid};
 use super::fields::{
-    Failed, Parsed, after, arrow, gtid, line_text, member, member_index, name, name_before, number, quoted, read, row,
-    seqno, split_first, split_last, term, text, uuid, yes_or_no,
+    Failed, Parsed, after, arrow, gtid, line_text, member, member_index, name, name_before, number, quoted, read, rows,
+    seqno, split_first, split_last, tag, term, text, uuid, yes_or_no,
 };
 use super::vocabulary::{ExchangeStep, MemberState, TransferOutcome, TransferRole, VoteStep};
 
@@ -66,10 +66,10 @@ fn exchange_waiting(input: &[u8]) -> Parsed<'_, Event> {
 /// Reads `Quorum results:` and its rows (`gcs/src/gcs_group.cpp`). Percona prints two rows `members`; the one counted
 /// here is `(joined/total)`. A block that was cut before its group UUID is `None`.
 pub fn quorum(message: &[u8]) -> Option<Event> {
-    let rows = message.strip_prefix(b"Quorum results:")?;
+    let table = message.strip_prefix(b"Quorum results:")?;
     let (mut component, mut conf_id, mut members, mut act_id, mut group_uuid) = (None, None, None, None, None);
     let mut protocols = None;
-    for (key, value) in rows.split(|&byte| byte == b'\n').filter_map(|line| row(line, b"=")) {
+    for (key, value) in rows(table, b'=') {
         match key {
             b"component" => component = Some(term(value)),
             b"conf_id" => conf_id = number(value),

@@ -2,13 +2,13 @@
 
 use nom::Parser;
 use nom::branch::alt;
-use nom::bytes::complete::{is_not, tag, take_until};
+use nom::bytes::complete::{is_not, take_until};
 use nom::character::complete::{char, u8 as number8};
 use nom::combinator::{map, opt};
 use nom::sequence::preceded;
 
 use super::event::{Event, OptionList};
-use super::fields::{Parsed, after, gtid, quoted, read, seqno_range, split_first, text, uuid};
+use super::fields::{Parsed, after, gtid, quoted, read, seqno_range, split_first, tag, text, uuid};
 use super::vocabulary::GcacheOutcome;
 
 /// Reads `wsrep_load(): loading provider library '…'` (`wsrep-API/v26/wsrep_loader.c`) and

@@ -6,13 +6,13 @@
 use compact_str::CompactString;
 use nom::Parser;
 use nom::branch::alt;
-use nom::bytes::complete::{is_not, tag, take_until};
+use nom::bytes::complete::{is_not, take_until};
 use nom::character::complete::{space1, u32 as number32, u64 as number64};
 use nom::combinator::{map, opt, value, verify};
 use nom::sequence::{delimited, preceded, terminated};
 
 use super::event::Event;
-use super::fields::{Parsed, after, line, quoted, read, split_first, split_last, text, word};
+use super::fields::{Parsed, after, line, quoted, read, split_first, split_last, tag, text, word};
 
 /// Reads `Starting MariaDB 10.11.19-MariaDB source revision … as process 377` and
 /// `/usr/sbin/mysqld (mysqld 8.0.32-24.2) starting as process 1` (`sql/mysqld.cc`).

@@ -4,7 +4,7 @@
 //! Dates are built from the digits, never by a format string: a header is parsed for every line that matters.
 //! This module knows nothing of levels, threads or programs; those are the business of [`super::head`].
 
-use chrono::{NaiveDate, NaiveDateTime, NaiveTime, TimeDelta};
+use chrono::{NaiveDate, NaiveDateTime, NaiveTime, TimeDelta, Timelike};
 use nom::Err::Error;
 use nom::IResult;
 use nom::bytes::complete::{tag, take_while1};
@@ -41,6 +41,7 @@ impl Stamp {
     ///
     /// `2023-03-12T21:35:05.8+02:00` gives 19:35:05.8; `2026-11-24  7:43:17` gives 07:43:17.
     #[must_use]
+    #[inline(always)]
     pub fn instant(&self) -> NaiveDateTime {
         let Some(offset) = self.offset.filter(|offset| *offset != 0) else { return self.time };
         self.time.checked_sub_signed(TimeDelta::seconds(offset.into())).unwrap_or(self.time)
@@ -72,6 +73,16 @@ impl fmt::Display for Stamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.time)?;
         self.write_zone(f)
+    }
+}
+
+/// Whole seconds from one moment to another. Most lines are of the same day as the one before, and need no calendar.
+#[inline]
+pub fn seconds_between(from: NaiveDateTime, to: NaiveDateTime) -> i64 {
+    if from.date() == to.date() && from.nanosecond() == to.nanosecond() {
+        i64::from(to.time().num_seconds_from_midnight()) - i64::from(from.time().num_seconds_from_midnight())
+    } else {
+        (to - from).num_seconds()
     }
 }
 
@@ -137,7 +148,7 @@ pub(crate) fn time_of_day(input: &[u8]) -> Parsed<'_, NaiveTime> {
     NaiveTime::from_hms_nano_opt(hour, minute, second, nano).map_or(Err(Error(())), |time| Ok((rest, time)))
 }
 
-#[inline]
+#[inline(always)]
 fn stamp(rest: &[u8], (year, month, day): (i32, u32, u32), time: Clock, offset: Option<i32>) -> Parsed<'_, Stamp> {
     let (hour, minute, second, nano) = time;
     // chrono counts a leap second as second 59 with more than 10^9 nanoseconds; a log only needs the order.
@@ -147,7 +158,7 @@ fn stamp(rest: &[u8], (year, month, day): (i32, u32, u32), time: Clock, offset: 
         .map_or(Err(Error(())), |time| Ok((rest, Stamp { time, offset })))
 }
 
-#[inline]
+#[inline(always)]
 fn dashed_date(input: &[u8]) -> Parsed<'_, (i32, u32, u32)> {
     let (rest, year) = four(input)?;
     let (rest, month) = two(byte(rest, b'-')?)?;
@@ -155,7 +166,7 @@ fn dashed_date(input: &[u8]) -> Parsed<'_, (i32, u32, u32)> {
     Ok((rest, (signed(year), month, day)))
 }
 
-#[inline]
+#[inline(always)]
 fn clock(input: &[u8]) -> Parsed<'_, Clock> {
     let (rest, hour) = one_or_two(input)?;
     let (rest, minute) = two(byte(rest, b':')?)?;
@@ -177,6 +188,7 @@ fn fraction(input: &[u8]) -> Parsed<'_, u32> {
 }
 
 /// `Z`, `+02:00`, `-0600`, `+00`; nothing when the time stands alone.
+#[inline(always)]
 fn zone(input: &[u8]) -> (&[u8], Option<i32>) {
     let (sign, rest) = match input {
         [b'Z', rest @ ..] => return (rest, Some(0)),
@@ -203,7 +215,7 @@ fn month_name(input: &[u8]) -> Parsed<'_, u32> {
     (1..).zip(NAMES).find(|(_, known)| *known == name).map_or(Err(Error(())), |(month, _)| Ok((rest, month)))
 }
 
-#[inline]
+#[inline(always)]
 fn skip_blanks(mut input: &[u8]) -> &[u8] {
     while let [b' ', rest @ ..] = input {
         input = rest;
@@ -211,7 +223,7 @@ fn skip_blanks(mut input: &[u8]) -> &[u8] {
     input
 }
 
-#[inline]
+#[inline(always)]
 fn byte(input: &[u8], wanted: u8) -> Result<&[u8], nom::Err<()>> {
     match input {
         [first, rest @ ..] if *first == wanted => Ok(rest),
@@ -219,13 +231,13 @@ fn byte(input: &[u8], wanted: u8) -> Result<&[u8], nom::Err<()>> {
     }
 }
 
-#[inline]
+#[inline(always)]
 const fn digit(byte: u8) -> Option<u32> {
     let value = byte.wrapping_sub(b'0');
     if value < 10 { Some(value as u32) } else { None }
 }
 
-#[inline]
+#[inline(always)]
 fn two(input: &[u8]) -> Parsed<'_, u32> {
     let [tens, ones, rest @ ..] = input else {
         return Err(Error(()));
@@ -236,14 +248,14 @@ fn two(input: &[u8]) -> Parsed<'_, u32> {
     Ok((rest, tens * 10 + ones))
 }
 
-#[inline]
+#[inline(always)]
 fn four(input: &[u8]) -> Parsed<'_, u32> {
     let (rest, century) = two(input)?;
     let (rest, year) = two(rest)?;
     Ok((rest, century * 100 + year))
 }
 
-#[inline]
+#[inline(always)]
 fn one_or_two(input: &[u8]) -> Parsed<'_, u32> {
     match input {
         [_, second, ..] if second.is_ascii_digit() => two(input),
@@ -253,7 +265,7 @@ fn one_or_two(input: &[u8]) -> Parsed<'_, u32> {
 }
 
 /// Two- and four-digit numbers always fit.
-#[inline]
+#[inline(always)]
 const fn signed(value: u32) -> i32 {
     value.cast_signed()
 }

@@ -1,10 +1,13 @@
 //! The server's side of replication: its views and states, state transfers as the server and the provider run them,
 //! and what breaks when data differ.
 
+use std::sync::LazyLock;
+
 use compact_str::CompactString;
+use memchr::memmem::Finder;
 use nom::Parser;
 use nom::branch::alt;
-use nom::bytes::complete::{is_not, tag, take_until, take_while};
+use nom::bytes::complete::{is_not, take_until};
 use nom::character::complete::{char, i32 as signed, i64 as signed64, u32 as number32, u64 as number64};
 use nom::combinator::{map, opt, rest, value};
 use nom::multi::count;
@@ -13,8 +16,8 @@ use nom::sequence::{delimited, preceded, separated_pair, terminated};
 use super::event::{Event, Gtid, ViewMember};
 use super::exit::{self, code_behind};
 use super::fields::{
-    Parsed, address, after, arrow, blank, gtid, line, line_text, number, quoted, read, row, seqno, seqno_range,
-    split_first, split_last, term, text, uuid, word,
+    Parsed, address, after, arrow, blank, gtid, line, line_text, number, quoted, read, rows, seqno, seqno_range,
+    split_first, split_last, tag, term, text, uuid, word,
 };
 use super::vocabulary::{JoinerStep, Program, ScriptStep, SstMethod, TransferKind, TransferOutcome, TransferRole};
 
@@ -22,24 +25,32 @@ use super::vocabulary::{JoinerStep, Program, ScriptStep, SstMethod, TransferKind
 /// `members(n):` with n rows (`wsrep-lib/src/server_state.cpp`). A frame with fewer rows than it announces was cut
 /// and is `None`.
 pub fn server_view(message: &[u8]) -> Option<Event> {
-    let mut opening = (take_while(|byte| byte == b'='), blank, tag("View:"));
-    let (frame, _) = opening.parse(message).ok()?;
-    let (head, rest) = split_first(frame, b"members(")?;
-    let field = |name: &[u8]| {
-        let mut rows = head.split(|&byte| byte == b'\n').filter_map(|line| row(line, b":"));
-        rows.find(|(key, _)| *key == name).map(|(_, value)| value)
-    };
+    static MEMBERS: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new("members("));
+    let signs = message.iter().position(|byte| *byte != b'=')?;
+    let frame = message[signs..].trim_ascii_start().strip_prefix(b"View:")?;
+    let (head, rest) = frame.split_at(MEMBERS.find(frame)?);
+    let (mut id, mut status, mut is_final, mut own_index) = (None, None, None, None);
+    for (key, value) in rows(head, b':') {
+        let field = match key {
+            b"id" => &mut id,
+            b"status" => &mut status,
+            b"final" => &mut is_final,
+            b"own_index" => &mut own_index,
+            _ => continue,
+        };
+        field.get_or_insert(value);
+    }
     Some(Event::ServerView {
-        gtid: read(gtid, field(b"id")?)?,
-        status: term(field(b"status")?),
-        is_final: field(b"final")? == b"yes",
-        own_index: number(field(b"own_index")?)?,
+        gtid: read(gtid, id?)?,
+        status: term(status?),
+        is_final: is_final? == b"yes",
+        own_index: number(own_index?)?,
         members: read(server_members, rest)?,
     })
 }
 
 fn server_members(input: &[u8]) -> Parsed<'_, Vec<ViewMember>> {
-    let (input, announced) = terminated(number32, tag("):")).parse(input)?;
+    let (input, announced) = delimited(tag("members("), number32, tag("):")).parse(input)?;
     count(preceded(blank, server_member), usize::try_from(announced).unwrap_or(usize::MAX)).parse(input)
 }
 

@@ -1,13 +1,11 @@
 //! The time of each line of one log: of lines that print none, and where the clock goes back.
 
-use std::sync::Arc;
-
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::process::Process;
 use crate::engine::scan::block::HitLine;
 use crate::log::parse::event::Event;
 use crate::log::parse::head::parse_head;
-use crate::log::parse::stamp::Stamp;
+use crate::log::parse::stamp::{Stamp, seconds_between};
 use crate::log::parse::vocabulary::Ending;
 use crate::rules::table::Subject;
 
@@ -81,7 +79,7 @@ impl Times {
         if before.offset != now.offset {
             return None;
         }
-        let seconds = (before.instant() - now.instant()).num_seconds();
+        let seconds = seconds_between(now.instant(), before.instant());
         self.back = seconds;
         if let Some(file) = log.files.get_mut(file).filter(|_| same_file) {
             file.later += u64::from(seconds < 0);
@@ -119,7 +117,6 @@ impl Times {
         let Some(time) = time.filter(|_| line.level.is_some() && !self.undated.is_empty()) else { return };
         for Undated { subject, line, of_script } in std::mem::take(&mut self.undated) {
             let Some(bursts) = log.bursts.get_mut(&subject).filter(|_| starts || !of_script) else { continue };
-            let bursts = Arc::make_mut(bursts);
             bursts.date_latest(line, time);
             if of_script {
                 bursts.lead_on();

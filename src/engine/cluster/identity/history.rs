@@ -1,11 +1,13 @@
 //! What is known of something over time, each time with the first line that says so.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use chrono::NaiveDateTime;
+use compact_str::CompactString;
 
 use crate::engine::cluster::clock::Clock;
 use crate::engine::cluster::process::Quote;
+use crate::engine::cluster::shared::Shared;
 use crate::log::parse::stamp::Stamp;
 
 /// Facts kept per history and log: the latest ones, since a node gets a new UUID at each start.
@@ -38,57 +40,80 @@ impl Fact {
 /// The values that each subject had, in order.
 #[derive(Clone, Debug, Default)]
 pub struct History {
-    facts: BTreeMap<String, VecDeque<Fact>>,
-    /// The subject of each kept fact, oldest first.
-    order: VecDeque<String>,
+    /// Each with its subject, the oldest first.
+    facts: VecDeque<Shared<(CompactString, Fact)>>,
+    /// How many came before these.
+    forgotten: usize,
+    /// In order of subject and age: the [`prefix`] of the subject, and the number of the fact from the first on.
+    index: Vec<(u64, usize)>,
+}
+
+/// The first bytes of a text as a number that sorts as they do: it decides most comparisons without a look at the fact.
+fn prefix(text: &str) -> u64 {
+    let short = || std::array::from_fn(|at| text.as_bytes().get(at).copied().unwrap_or(0));
+    u64::from_be_bytes(text.as_bytes().first_chunk().copied().unwrap_or_else(short))
 }
 
 impl History {
     /// Takes note that the subject has a value. A value that is known already costs one look-up; `proof` is called
     /// for a new one only.
     pub fn note(&mut self, subject: &str, value: &str, time: Option<Stamp>, proof: impl FnOnce() -> Quote) {
-        if let Some(last) = self.latest_mut(subject).filter(|last| last.value == value) {
-            last.last = time.or(last.last);
-            return;
+        match self.latest_mut(subject) {
+            Some(last) if last.value == value => last.last = time.or(last.last),
+            _ => self.add(subject, Fact { value: value.to_owned(), first: proof(), last: time }),
         }
-        if self.order.len() >= MOST_FACTS {
-            self.forget_oldest();
-        }
-        let fact = Fact { value: value.to_owned(), first: proof(), last: time };
-        self.facts.entry(subject.to_owned()).or_default().push_back(fact);
-        self.order.push_back(subject.to_owned());
     }
 
-    fn forget_oldest(&mut self) {
-        let Some(subject) = self.order.pop_front() else { return };
-        if let Some(facts) = self.facts.get_mut(&subject) {
-            facts.pop_front();
-            if facts.is_empty() {
-                self.facts.remove(&subject);
-            }
+    fn add(&mut self, subject: &str, fact: Fact) {
+        if self.facts.len() >= MOST_FACTS {
+            self.index.remove(self.place(&self.facts[0].0, 0));
+            self.facts.pop_front();
+            self.forgotten += 1;
         }
+        self.index.insert(self.place(subject, usize::MAX), (prefix(subject), self.forgotten + self.facts.len()));
+        self.facts.push_back((subject.into(), fact).into());
+    }
+
+    /// Where in the index a fact with this subject and number belongs.
+    fn place(&self, subject: &str, number: usize) -> usize {
+        let wanted = prefix(subject);
+        self.index.partition_point(|&(prefix, own)| {
+            if prefix == wanted { (self.fact(own).0, own) < (subject, number) } else { prefix < wanted }
+        })
+    }
+
+    #[inline(always)]
+    fn fact(&self, number: usize) -> (&str, &Fact) {
+        let (subject, fact) = &*self.facts[number - self.forgotten];
+        (subject, fact)
     }
 
     /// The latest fact of a subject.
     pub fn latest_mut(&mut self, subject: &str) -> Option<&mut Fact> {
-        self.facts.get_mut(subject)?.back_mut()
+        /// Nearly all lines are about the members of the view at hand.
+        const NEAR: usize = 6;
+        let is_it = |number: &usize| self.fact(*number).0 == subject;
+        let near = (self.forgotten..self.forgotten + self.facts.len()).rev().take(NEAR).find(is_it);
+        let number = near.or_else(|| Some(self.index[..self.place(subject, usize::MAX)].last()?.1).filter(is_it))?;
+        Some(&mut self.facts[number - self.forgotten].1)
     }
 
     /// All facts of a subject, in order.
     pub fn of(&self, subject: &str) -> impl DoubleEndedIterator<Item = &Fact> {
-        self.facts.get(subject).into_iter().flatten()
+        self.index[self.place(subject, 0)..self.place(subject, usize::MAX)]
+            .iter()
+            .map(|(_, number)| self.fact(*number).1)
     }
 
     /// All facts with their subjects, in order of subject.
-    pub fn iter(&self) -> impl Iterator<Item = (&str, &Fact)> {
-        self.facts.iter().flat_map(|(subject, facts)| facts.iter().map(move |fact| (subject.as_str(), fact)))
+    pub fn iter(&self) -> impl ExactSizeIterator<Item = (&str, &Fact)> + DoubleEndedIterator {
+        self.index.iter().map(|(_, number)| self.fact(*number))
     }
 
     /// The facts of all subjects that begin with this text.
     pub fn beginning(&self, start: &str) -> impl Iterator<Item = (&str, &Fact)> {
-        let all = self.facts.range::<str, _>((std::ops::Bound::Included(start), std::ops::Bound::Unbounded));
-        let wanted = all.take_while(move |(subject, _)| subject.starts_with(start));
-        wanted.flat_map(|(subject, facts)| facts.iter().map(move |fact| (subject.as_str(), fact)))
+        let all = self.index[self.place(start, 0)..].iter().map(|(_, number)| self.fact(*number));
+        all.take_while(move |(subject, _)| subject.starts_with(start))
     }
 
     /// What the subject was at a moment: what it became last before it, else what it became first after it.

@@ -5,7 +5,21 @@ const NOBODY: &str = "00000000";
 
 /// The first group of a full UUID or short id: the part that all its forms begin with.
 pub fn first_group(id: &str) -> &str {
-    id.split('-').next().unwrap_or(id)
+    parted(id, b'-').0
+}
+
+/// What stands before and behind the first such sign. For a few bytes no search is worth its preparation.
+#[inline(always)]
+fn parted(text: &str, sign: u8) -> (&str, Option<&str>) {
+    match text.as_bytes().iter().position(|byte| *byte == sign) {
+        Some(at) => (&text[..at], Some(&text[at + 1..])),
+        None => (text, None),
+    }
+}
+
+/// Is `id` the [`short`] form of the other?
+pub fn is_short_of(id: &str, other: &str) -> bool {
+    parted(id, b'-') == groups(other)
 }
 
 /// The short id of a full UUID as Galera 26.4 prints it: first and fourth group. A short id stays as it is.
@@ -22,33 +36,36 @@ pub fn same_id(one: &str, other: &str) -> bool {
     if one.len() == other.len() {
         return one == other;
     }
+    if one.as_bytes().first().zip(other.as_bytes().first()).is_some_and(|(one, other)| one != other) {
+        return false;
+    }
     let ((one, of_one), (other, of_other)) = (groups(one), groups(other));
     one == other && of_one.zip(of_other).is_none_or(|(one, other)| one == other)
 }
 
 /// A UUID of zeros stands for a peer that never said who it is.
 pub fn is_nobody(id: &str) -> bool {
-    first_group(id) == NOBODY
+    id.starts_with(NOBODY) && first_group(id) == NOBODY
 }
 
 /// First group, and the fourth of a full UUID or the second of a short id.
 fn groups(id: &str) -> (&str, Option<&str>) {
-    let mut parts = id.split('-');
-    let first = parts.next().unwrap_or(id);
-    let second = parts.next();
-    let fourth = parts.nth(1);
-    (first, fourth.or(second))
+    let (first, second) = parted(id, b'-');
+    let fourth = second.and_then(|rest| parted(parted(rest, b'-').1?, b'-').1);
+    (first, fourth.or(second).map(first_group))
 }
 
 /// The host of `tcp://10.0.0.1:4567`, `ssl://[::1]:4567`, `10.0.0.1:4444/rsync_sst` or a bare `fd00::2`.
 pub fn host_of(address: &str) -> &str {
-    let rest = address.split_once("://").map_or(address, |(_, rest)| rest);
+    let rest =
+        address.as_bytes().array_windows().position(|three| three == b"://").map_or(address, |at| &address[at + 3..]);
     if let Some((host, _)) = rest.strip_prefix('[').and_then(|inner| inner.split_once(']')) {
         return host;
     }
-    let place = rest.split(['/', '?']).next().unwrap_or(rest);
-    let version_6 = place.matches(':').count() > 1;
-    if version_6 { place } else { place.split(':').next().unwrap_or(place) }
+    let place = parted(parted(rest, b'/').0, b'?').0;
+    let (host, port) = parted(place, b':');
+    let version_6 = port.is_some_and(|port| parted(port, b':').1.is_some());
+    if version_6 { place } else { host }
 }
 
 /// Members whose name is not known yet are printed as `unspecified`.

@@ -72,27 +72,30 @@ impl Identity {
 
     /// All names of the log's own node, in order.
     pub fn own_names(&self) -> impl Iterator<Item = &Fact> {
-        self.own_names.of(OWN)
+        self.own_names.iter().map(|(_, fact)| fact)
     }
 
     /// Own full UUIDs and short ids, in order.
     pub fn own_ids(&self) -> impl Iterator<Item = &Fact> {
-        self.own_ids.of(OWN)
+        self.own_ids.iter().map(|(_, fact)| fact)
     }
 
     /// Is this the id of the log's own node?
     pub fn is_own(&self, id: &str) -> bool {
-        self.own_ids().any(|own| id::same_id(&own.value, id))
+        self.own_ids.iter().rev().any(|(_, own)| id::same_id(&own.value, id))
     }
 
     /// Cluster names that the node used, in order.
     pub fn groups(&self) -> impl Iterator<Item = &Fact> {
-        self.groups.of(OWN)
+        self.groups.iter().map(|(_, fact)| fact)
     }
 
     /// Names of all members of its views.
     pub fn members(&self) -> BTreeSet<&str> {
-        self.names.iter().map(|(_, fact)| fact.value.as_str()).collect()
+        // Hundreds of facts have a few names; `collect` would sort them all.
+        let mut names = BTreeSet::new();
+        names.extend(self.names.iter().map(|(_, fact)| fact.value.as_str()));
+        names
     }
 
     /// The names that this log tells for a full UUID or short id, in order of UUID.

@@ -84,7 +84,7 @@ impl Identity {
                 self.note_own_address(way::SST, address, &place.up_to(address));
             }
             Event::ProviderOptions { options } => {
-                for (_, value) in options.pairs().filter(|(name, _)| *name == BASE_HOST) {
+                for (_, value) in options.beginning(BASE_HOST).filter(|(name, _)| *name == BASE_HOST) {
                     self.note_own_address(way::BASE_HOST, value, place);
                 }
             }
@@ -207,7 +207,7 @@ impl Identity {
         let host = host_of(address);
         let is_peer = |fact: &Fact| fact.value == peer;
         let current = self.peers.latest_mut(host).is_none_or(|fact| is_peer(fact));
-        if current || !self.peers.of(host).any(is_peer) {
+        if current || !self.peers.of(host).rev().any(is_peer) {
             self.note_peer(peer, address, place);
         }
     }

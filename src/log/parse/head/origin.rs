@@ -25,18 +25,18 @@ pub struct Origin<'a> {
 /// Splits the position from the message after it; a message without one comes back whole.
 ///
 /// `./gcs/src/gcs_core.cpp:gcs_core_open():256: Failed to open …` gives the origin and `Failed to open …`.
-#[inline]
+#[inline(always)]
 pub(super) fn split(message: &[u8]) -> (Option<Origin<'_>>, &[u8]) {
     find(message).map_or((None, message), |(origin, rest)| (Some(origin), rest))
 }
 
 fn find(message: &[u8]) -> Option<(Origin<'_>, &[u8])> {
     let near = message.get(..message.len().min(REACH))?;
-    let (file, signature) = near.split_at_checked(memchr(b':', near)?)?;
+    let (file, signature) = near.split_at_checked(memchr::memchr2(b':', b' ', near)?)?;
+    let [b':', signature @ ..] = signature else { return None };
     if !is_source_file(file) {
         return None;
     }
-    let signature = signature.get(1..)?;
     // `operator()` and function pointers hold `():` too, so the line number has to follow.
     memmem::find_iter(signature, b"():").find_map(|end| {
         let function = signature.get(..end).filter(|name| !name.is_empty())?;
@@ -51,8 +51,7 @@ fn line_number(input: &[u8]) -> Option<(&[u8], u32)> {
 }
 
 fn is_source_file(file: &[u8]) -> bool {
-    const ENDINGS: [&[u8]; 5] = [b".cpp", b".c", b".hpp", b".cc", b".h"];
-    ENDINGS.iter().any(|ending| file.ends_with(ending)) && !file.contains(&b' ')
+    matches!(file, [.., b'.', b'c' | b'h'] | [.., b'.', b'c' | b'h', b'p', b'p'] | [.., b'.', b'c', b'c'])
 }
 
 impl<'a> Origin<'a> {

@@ -100,7 +100,7 @@ pub struct Head<'a> {
 }
 
 /// The line without blanks and line ends at both ends.
-#[inline]
+#[inline(always)]
 pub(super) fn trimmed(text: &[u8]) -> &[u8] {
     match text {
         [b' ' | b'\t', ..] | [.., b' ' | b'\t' | b'\r' | b'\n'] => text.trim_ascii(),

@@ -53,8 +53,20 @@ fn modern(stamp: Stamp, rest: &[u8]) -> Option<Head<'_>> {
 }
 
 /// ` 0 [Note] `, ` 140249688164096 [Warning] `, ` [Note] ` (docker entrypoint).
-#[inline]
+#[inline(always)]
 fn thread_and_level(input: &[u8]) -> Parsed<'_, (Option<u64>, Level)> {
+    // As the server prints it; this is asked of every line that matters.
+    if let [b' ', field @ ..] = input {
+        let (mut rest, mut thread) = (field, 0_u64);
+        while let [digit @ b'0'..=b'9', more @ ..] = rest {
+            (rest, thread) = (more, thread.wrapping_mul(10).wrapping_add(u64::from(digit - b'0')));
+        }
+        if let (1..=19, [b' ', word @ ..]) = (field.len() - rest.len(), rest)
+            && let Ok((rest, level)) = level(word)
+        {
+            return Ok((rest, (Some(thread), level)));
+        }
+    }
     let (field, _) = space1(input)?;
     let (rest, thread) = opt(terminated(number, space1)).parse(field)?;
     let (rest, level) = level(rest).or_else(|_| preceded(masked_thread, level).parse(field))?;
@@ -68,7 +80,7 @@ fn masked_thread(input: &[u8]) -> Parsed<'_, &[u8]> {
 }
 
 /// What stands after the level: code, subsystem, origin, message.
-#[inline]
+#[inline(always)]
 fn server(stamp: Option<Stamp>, thread: Option<u64>, level: Option<Level>, text: &[u8]) -> Head<'_> {
     let (code, bracketed, text) = brackets(text.trim_ascii_start());
     let (bracketed, text) = part_of_wsrep(bracketed, trimmed(text));
@@ -129,14 +141,11 @@ fn bracketed_word(input: &[u8]) -> Parsed<'_, &[u8]> {
 /// The name that MariaDB and MySQL up to 5.7 print before the message.
 ///
 /// `WSREP: ` and `InnoDB: ` are cut off; `Plugin 'wsrep_provider' …` names its subsystem by the first word of a sentence and stays whole.
-#[inline]
+#[inline(always)]
 pub(super) fn prefix(text: &[u8]) -> (Option<&[u8]>, &[u8]) {
-    for name in [&b"WSREP: "[..], b"InnoDB: "] {
-        if let Some(message) = text.strip_prefix(name) {
-            return (name.strip_suffix(b": "), message.trim_ascii_start());
-        }
-    }
     match text {
+        _ if text.first_chunk() == Some(b"WSREP: ") => (Some(b"WSREP"), text[7..].trim_ascii_start()),
+        _ if text.first_chunk() == Some(b"InnoDB: ") => (Some(b"InnoDB"), text[8..].trim_ascii_start()),
         b"WSREP:" => (Some(b"WSREP"), b""),
         _ if text.starts_with(b"Plugin '") => (text.get(..6), text),
         _ => (None, text),
