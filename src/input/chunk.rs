@@ -108,6 +108,11 @@ impl<R: Read> ChunkReader<R> {
     /// The error of the reader, once, after everything read before it was given out. Interrupted
     /// reads are repeated and are no errors.
     pub fn next_chunk(&mut self) -> io::Result<Option<Chunk>> {
+        // The buffer that came back last is still in the processor's cache.
+        if let Some(mut spare) = self.spare.pop() {
+            spare.extend_from_slice(&self.buffer);
+            self.buffer = spare;
+        }
         while !self.ended && !self.can_cut() {
             self.read_more();
         }
@@ -211,12 +216,7 @@ impl<R: Read> ChunkReader<R> {
 
     /// Parts the buffer at `end` into a chunk and what is carried over.
     fn give_out(&mut self, end: usize) -> Chunk {
-        let mut carry = self.spare.pop().unwrap_or_default();
-        carry.clear();
-        if !self.ended {
-            carry.reserve_exact(self.limits.block);
-        }
-        carry.extend_from_slice(&self.buffer[end..]);
+        let carry = self.buffer[end..].to_vec();
         self.buffer.truncate(end);
         let bytes = std::mem::replace(&mut self.buffer, carry);
         let first_line = self.next_line;

@@ -111,14 +111,25 @@ impl Grams {
     pub fn find(&self, text: &[u8], out: &mut Vec<LiteralHit>) {
         let Some(reaches) = self.reaches.first_chunk() else { return };
         let (mut edge, mut places, mut keys) = ([0; size_of::<Tile>()], [0; PLACES], [0; PLACES]);
+        let mut buckets = Vec::new();
         for from in (0..text.len()).step_by(PLACES * STEP) {
             let tile = tile(text, from, &mut edge);
             let count = with_gram(reaches, tile, (text.len() - from).div_ceil(STEP), &mut places);
             let count = self.with_key(reaches, tile, count, &mut places, &mut keys);
-            for index in 0..count.min(PLACES) {
-                self.compare(text, from + usize::from(places[index]) * STEP, keys[index], out);
+            // Fetched all at once, the entries are waited for once.
+            buckets.clear();
+            buckets.extend(keys[..count].iter().map(|&key| self.bucket(key)));
+            for (index, bucket) in buckets.iter().enumerate() {
+                self.compare(text, from + usize::from(places[index]) * STEP, keys[index], bucket, out);
             }
         }
+    }
+
+    /// The entries that may have this key, without a first one that has not.
+    #[inline(always)]
+    fn bucket(&self, key: u32) -> &[[u8; 8]] {
+        let all = self.entries.get(key as usize & (self.keys.len() / 4 - 1)).as_chunks().0;
+        &all[usize::from(all.first().is_some_and(|first| u64::from_le_bytes(*first) as u32 != key))..]
     }
 
     /// The second step: keeps those of `count` places whose window may be that of a literal, and gives their number.
@@ -145,17 +156,26 @@ impl Grams {
 
     /// The third step: the literals with this key are compared as a whole, so a hit is a proof.
     #[inline(always)]
-    fn compare(&self, text: &[u8], at: usize, key: u32, out: &mut Vec<LiteralHit>) {
-        for entry in self.entries.get(key as usize & (self.keys.len() / 4 - 1)).as_chunks().0 {
+    fn compare(&self, text: &[u8], at: usize, key: u32, bucket: &[[u8; 8]], out: &mut Vec<LiteralHit>) {
+        for entry in bucket {
             let (offset, entry) = (entry[4], u64::from_le_bytes(*entry));
             let (start, literal) = (at.wrapping_sub(offset.into()), (entry >> 40) as usize);
-            if entry as u32 == key && start < text.len() && text[start..].starts_with(self.texts.get(literal)) {
+            if entry as u32 == key && start < text.len() && begins_with(&text[start..], self.texts.get(literal)) {
                 for meant in self.numbers.get(literal).as_chunks().0 {
                     out.push(LiteralHit { at: number(start), number: u32::from_le_bytes(*meant) });
                 }
             }
         }
     }
+}
+
+/// As `starts_with`. Literals that share a key mostly differ at an end, and for short ones the ends are all.
+#[inline(always)]
+fn begins_with(text: &[u8], literal: &[u8]) -> bool {
+    let Some(text) = text.get(..literal.len()) else { return false };
+    let ends =
+        |bytes: &[u8]| Some((u64::from_le_bytes(*bytes.first_chunk()?), u64::from_le_bytes(*bytes.last_chunk()?)));
+    ends(text) == ends(literal) && (matches!(literal.len(), 8..=16) || text == literal)
 }
 
 /// The tile whose first place is this byte. At the ends of the text it is a copy, with any bytes around it.

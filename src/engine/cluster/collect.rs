@@ -134,7 +134,7 @@ impl<'a> Collector<'a> {
                 fulfils: &[],
             };
             let above = &scanned.block.text[..hit.range.start];
-            if scanned.events[hit.events.clone()].iter().any(|event| matches!(event, Event::ServerStart { .. })) {
+            if let [Event::ServerStart { .. }, ..] = scanned.events[hit.events.clone()] {
                 lives::hear_last_word(&mut self.log, file, above, &scanned.block.inner[..from], hit.number);
             }
             self.take_line(file, hit, &mut scanned.events[hit.events.clone()], &scanned.fulfilled, record, above);
@@ -160,7 +160,7 @@ impl<'a> Collector<'a> {
     ) {
         let text = record.first_line();
         let time = self.times.time_of(line.stamp, text);
-        let starts = events.iter().any(|event| matches!(event, Event::ServerStart { .. }));
+        let starts = matches!(events, [Event::ServerStart { .. }, ..]);
         self.times.date_undated(&mut self.log, line, time, starts);
         let wanted = self.window.contains(time);
         if let Some(step) =
@@ -172,10 +172,7 @@ impl<'a> Collector<'a> {
             lives::take_error(&mut self.log, Spot { file, line: line.number, time }, text);
         }
         // Each member prints the error of each voter: what is found in that alone happened elsewhere.
-        let voted = events.iter().find_map(|event| match event {
-            Event::Vote { error, .. } => error.clone(),
-            _ => None,
-        });
+        let voted = if let [Event::Vote { error, .. }, ..] = events { error.clone() } else { None };
         for (index, event) in events.iter_mut().enumerate() {
             if self.log.processes.last().is_some_and(|process| process.repeats_shutdown(event, time)) {
                 continue;

@@ -404,8 +404,8 @@ fn node(log: &Log, backup: Option<&str>) -> Node {
 }
 
 fn uuids(log: &Log) -> Vec<String> {
-    let all: Vec<String> = log.identity.lives(&log.clock).map(|life| clean(life.uuid)).collect();
-    all[all.len().saturating_sub(MOST_UUIDS)..].to_vec()
+    let all: Vec<&str> = log.identity.lives(&log.clock).map(|life| life.uuid).collect();
+    all[all.len().saturating_sub(MOST_UUIDS)..].iter().map(|uuid| clean(uuid)).collect()
 }
 
 fn unexplained(logs: &[Log]) -> Vec<Unexplained> {

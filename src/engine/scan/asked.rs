@@ -1,7 +1,5 @@
 //! Which conditions of rules an event fulfils: decided once for each set of the values that they look at.
 
-use arrayvec::ArrayVec;
-
 use super::line::event_matches;
 use super::memo::Memo;
 use crate::log::parse::event::Event;
@@ -24,7 +22,7 @@ pub struct Asked {
 #[derive(Debug)]
 struct Conditions {
     /// Indexes into [`Table::events`].
-    signals: ArrayVec<u32, AT_ONCE>,
+    signals: Vec<u32>,
     /// The fields that any of them looks at.
     fields: Vec<&'static str>,
     /// None asks for more than the kind.

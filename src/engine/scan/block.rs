@@ -36,7 +36,7 @@ pub struct HitLine {
     pub level: Option<Level>,
     /// Indexes into the table's signals.
     pub signals: SmallVec<[u32; 4]>,
-    /// Its events among those of the block.
+    /// Its events among those of the block: that of its message first, then failures of TLS, programs and calls.
     pub events: Range<usize>,
 }
 

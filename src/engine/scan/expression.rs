@@ -90,17 +90,13 @@ impl Expression {
             && self.asked.fetch_add(line.len(), Ordering::Relaxed) + line.len() < SELDOM_BYTES
     }
 
-    /// Has the line, in which the scanner `found` one of these literals, the other texts that the expression needs?
-    pub fn may_match(&self, source: &str, found: &[String], line: &[u8]) -> bool {
-        self.needs.get_or_init(|| Needs::new(source, found)).are_met(line)
-    }
-
     /// Does the expression with this source match the line? One that can't be compiled matches nothing; `rules lint`
-    /// reports it.
-    pub fn matches(&self, source: &str, line: &[u8], room: &SharedRoom) -> bool {
+    /// reports it. The scanner found one of the literals in each line that it asks about.
+    pub fn matches(&self, source: &str, found: &[String], line: &[u8], room: &SharedRoom) -> bool {
         let compile = || Compiled::new(source).map(Box::new);
         let matches = |compiled: &Compiled| compiled.matches(source, line, room);
-        self.compiled.get_or_init(compile).as_deref().is_some_and(matches)
+        self.needs.get_or_init(|| Needs::new(source, found)).are_met(line)
+            && self.compiled.get_or_init(compile).as_deref().is_some_and(matches)
     }
 }
 
@@ -251,8 +247,7 @@ mod tests {
             let (expression, room) = (Expression::default(), SharedRoom::default());
             for line in lines.iter().cycle().take(lines.len() * FIRST_BYTES / 40) {
                 assert_eq!(
-                    expression.may_match(regex, &[], line.as_bytes())
-                        && expression.matches(regex, line.as_bytes(), &room),
+                    expression.matches(regex, &[], line.as_bytes(), &room),
                     whole.is_match(line.as_bytes()),
                     "{regex} {line}"
                 );
@@ -282,7 +277,7 @@ mod tests {
             let (expression, room) = (Expression::default(), SharedRoom::default());
             let (reader, whole) = (Reader::new(&regex).expect("right"), compile(&regex).expect("right"));
             for line in lines.iter().map(String::as_bytes) {
-                assert_eq!(expression.may_match(&regex, &[], line) && expression.matches(&regex, line, &room), whole.is_match(line));
+                assert_eq!(expression.matches(&regex, &[], line, &room), whole.is_match(line));
                 assert_eq!(reader.read(line), read_at_once(Some(&whole), line));
             }
         }
@@ -291,7 +286,8 @@ mod tests {
     #[test]
     fn a_cache_that_overflows_changes_nothing() {
         let (expression, room) = (Expression::default(), SharedRoom::default());
-        let matches = |line: String| expression.matches(r"from .{0,900}to [a-f0-9]{30,60};", line.as_bytes(), &room);
+        let matches =
+            |line: String| expression.matches(r"from .{0,900}to [a-f0-9]{30,60};", &[], line.as_bytes(), &room);
         for length in 0..900 {
             let line = |tail: &str| format!("from {}to {}{tail}", "x".repeat(length), "ab0".repeat(11));
             assert!(matches(line(";")));

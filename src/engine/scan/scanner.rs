@@ -101,11 +101,7 @@ impl Scanner {
                 let (expression, text) = (self.expressions[index].get_or_init(Box::default), line.matched());
                 match &signal.outline {
                     Some(outline) if expression.is_seldom_asked(text) => has_errno(line) && outline.matches(text),
-                    _ => {
-                        expression.may_match(&regex.source, &signal.literals, text)
-                            && has_errno(line)
-                            && expression.matches(&regex.source, text, &self.room)
-                    }
+                    _ => expression.matches(&regex.source, &signal.literals, text, &self.room) && has_errno(line),
                 }
             }
             Matcher::Regex(_) | Matcher::Text => has_errno(line),

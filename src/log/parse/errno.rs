@@ -87,6 +87,7 @@ fn only_clause(message: &[u8]) -> Option<Said> {
     (rest.is_empty() && !before.ends_with(QUERY)).then_some(Said { errno, spelling: Spelling::Words, at: before.len() })
 }
 
+#[inline(always)]
 fn is_of_word(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || byte == b'_' || !byte.is_ascii()
 }

@@ -21,6 +21,7 @@ pub struct Votes {
 
 impl Votes {
     /// The members vote with a hash of the whole error text, so the same error in two wordings counts as two results.
+    #[inline(always)]
     pub fn split(&mut self, event: &Event) -> Option<Event> {
         let Event::Vote { gtid, hash, error: Some(error), .. } = event else { return None };
         let code = error_code(error);
@@ -41,6 +42,7 @@ fn error_code(error: &str) -> Option<u32> {
 }
 
 /// A node without a history prints zeros; one that has data and no position keeps its history.
+#[inline(always)]
 pub fn history_differs(event: &Event) -> Option<Event> {
     let Event::TransferRequired { group, local } = event else { return None };
     let has_history = |position: &Gtid| position.uuid.bytes().any(|byte| !matches!(byte, b'0' | b'-'));
@@ -49,6 +51,7 @@ pub fn history_differs(event: &Event) -> Option<Event> {
 }
 
 /// Two members of one primary view have the same name.
+#[inline(always)]
 pub fn name_given_twice(event: &Event) -> Option<Event> {
     let Event::ServerView { members, status, .. } = event else { return None };
     let names = || members.iter().filter_map(|member| member.name.as_deref()).filter(|name| id::is_name(name));

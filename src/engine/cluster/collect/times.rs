@@ -49,6 +49,7 @@ pub struct Times {
 impl Times {
     /// Script lines carry local time even where the server prints UTC: then the server's last time stands.
     /// A line of the server itself always has its own: the time before it can be that of a container engine.
+    #[inline(always)]
     pub fn time_of(&mut self, own: Option<Stamp>, text: &[u8]) -> Option<Stamp> {
         let last = self.last_hit;
         self.last_sign = last;
@@ -64,6 +65,7 @@ impl Times {
 
     /// Stamps of the server's own lines that go back within one file: the clock was set, or summer time ended.
     /// Where several servers write at once, tools mix up whose line it is, and so whose clock.
+    #[inline(always)]
     pub fn clock_step(
         &mut self,
         log: &mut Log,
@@ -113,6 +115,7 @@ impl Times {
 
     /// Last words are of the moment at which the crash handler speaks, and what a start script complains of just before
     /// a server starts is of that start.
+    #[inline(always)]
     pub fn date_undated(&mut self, log: &mut Log, line: &HitLine, time: Option<Stamp>, starts: bool) {
         let Some(time) = time.filter(|_| line.level.is_some() && !self.undated.is_empty()) else { return };
         for Undated { subject, line, of_script } in std::mem::take(&mut self.undated) {

@@ -44,14 +44,20 @@ pub struct History {
     facts: VecDeque<Shared<(CompactString, Fact)>>,
     /// How many came before these.
     forgotten: usize,
-    /// In order of subject and age: the [`prefix`] of the subject, and the number of the fact from the first on.
-    index: Vec<(u64, usize)>,
+    /// In order of subject and age: the [`Prefix`] of the subject, and the number of the fact from the first on.
+    index: VecDeque<(Prefix, usize)>,
 }
 
-/// The first bytes of a text as a number that sorts as they do: it decides most comparisons without a look at the fact.
-fn prefix(text: &str) -> u64 {
-    let short = || std::array::from_fn(|at| text.as_bytes().get(at).copied().unwrap_or(0));
-    u64::from_be_bytes(text.as_bytes().first_chunk().copied().unwrap_or_else(short))
+/// The first 15 bytes of a text and its length up to 16, as numbers that sort as texts do. They decide most comparisons
+/// without a look at the fact.
+type Prefix = (u64, u64);
+
+fn prefix(text: &str) -> Prefix {
+    let (mut bytes, length) = ([0; 16], text.len().min(16));
+    bytes[..length].copy_from_slice(&text.as_bytes()[..length]);
+    bytes[15] = length as u8;
+    let number = u128::from_be_bytes(bytes);
+    ((number >> 64) as u64, number as u64)
 }
 
 impl History {
@@ -78,7 +84,13 @@ impl History {
     fn place(&self, subject: &str, number: usize) -> usize {
         let wanted = prefix(subject);
         self.index.partition_point(|&(prefix, own)| {
-            if prefix == wanted { (self.fact(own).0, own) < (subject, number) } else { prefix < wanted }
+            if prefix != wanted {
+                prefix < wanted
+            } else if subject.len() < size_of::<Prefix>() {
+                own < number
+            } else {
+                (self.fact(own).0, own) < (subject, number)
+            }
         })
     }
 
@@ -94,14 +106,15 @@ impl History {
         const NEAR: usize = 6;
         let is_it = |number: &usize| self.fact(*number).0 == subject;
         let near = (self.forgotten..self.forgotten + self.facts.len()).rev().take(NEAR).find(is_it);
-        let number = near.or_else(|| Some(self.index[..self.place(subject, usize::MAX)].last()?.1).filter(is_it))?;
+        let number =
+            near.or_else(|| Some(self.index.range(..self.place(subject, usize::MAX)).next_back()?.1).filter(is_it))?;
         Some(&mut self.facts[number - self.forgotten].1)
     }
 
     /// All facts of a subject, in order.
     pub fn of(&self, subject: &str) -> impl DoubleEndedIterator<Item = &Fact> {
-        self.index[self.place(subject, 0)..self.place(subject, usize::MAX)]
-            .iter()
+        self.index
+            .range(self.place(subject, 0)..self.place(subject, usize::MAX))
             .map(|(_, number)| self.fact(*number).1)
     }
 
@@ -112,7 +125,7 @@ impl History {
 
     /// The facts of all subjects that begin with this text.
     pub fn beginning(&self, start: &str) -> impl Iterator<Item = (&str, &Fact)> {
-        let all = self.index[self.place(start, 0)..].iter().map(|(_, number)| self.fact(*number));
+        let all = self.index.range(self.place(start, 0)..).map(|(_, number)| self.fact(*number));
         all.take_while(move |(subject, _)| subject.starts_with(start))
     }
 
@@ -167,6 +180,19 @@ mod tests {
         assert_eq!(history.iter().count(), MOST_FACTS);
         assert_eq!(history.of(&ids[6]).count(), 0);
         assert_eq!(history.of(&ids[7]).count(), 1);
+    }
+
+    #[test]
+    fn subjects_that_begin_alike_stay_apart_and_in_order() {
+        let subjects =
+            ["", "\0", "db", "192.168.100.101", "192.168.100.1011", "192.168.100.10101", "192.168.100.10102"];
+        let values: Vec<String> = (0..2 * MOST_FACTS).map(|number| number.to_string()).collect();
+        let facts: Vec<_> =
+            subjects.iter().cycle().zip(&values).map(|(subject, value)| (*subject, &**value, 1)).collect();
+        let (history, mut kept) = (noted(&facts), facts[MOST_FACTS..].to_vec());
+        kept.sort_unstable();
+        assert!(history.iter().map(|(subject, fact)| (subject, &*fact.value, 1)).eq(kept));
+        assert_eq!(subjects.iter().map(|subject| history.of(subject).count()).sum::<usize>(), MOST_FACTS);
     }
 
     #[test]
