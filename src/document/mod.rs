@@ -1,6 +1,7 @@
 //! The diagnosis as data: the JSON contract `galera-rca/diagnosis/1`. Fields are only ever added.
 
 pub mod check;
+pub mod id;
 pub mod moment;
 pub mod now;
 pub mod printable;
@@ -207,6 +208,10 @@ pub struct Node {
 pub struct Diagnosis {
     /// 1 is the headline.
     pub rank: usize,
+    /// 16 hexadecimal digits made of cluster, rule, node and the beginning of its latest incident: the same wherever and
+    /// whenever the same lines are judged. A redacted document has other ones.
+    #[serde(default)]
+    pub id: String,
     pub rule: String,
     pub title: String,
     pub category: String,
@@ -254,6 +259,12 @@ pub struct Diagnosis {
     /// When it was first seen, in the time of the cluster: `first_seen` is as its log has it, whose clock may be wrong.
     #[serde(skip)]
     pub began: Option<NaiveDateTime>,
+    /// Its first line after the last time of quiet, by the clock of that log.
+    #[serde(skip)]
+    pub onset: Option<Moment>,
+    /// As [`id::cluster_key`] writes it: one document may tell of several.
+    #[serde(skip)]
+    pub cluster: Option<String>,
     /// From when to when it happened last, in the time of the cluster.
     #[serde(skip)]
     pub latest: Option<(NaiveDateTime, NaiveDateTime)>,

@@ -63,6 +63,7 @@ impl Document {
     /// Puts the diagnoses in order and says the whole in one word; to be called after each change of either.
     pub fn settle(&mut self) {
         self.renumber();
+        self.identify();
         self.verdict = self.judged();
         self.recovered = self.verdict == Verdict::Warning && self.worst_over() >= Some(Severity::Error);
     }

@@ -9,7 +9,7 @@ use anstyle::{AnsiColor, Style};
 use super::text::{Options, Page, severity_style, severity_word, wrap};
 use crate::document::moment::Moment;
 use crate::document::printable::printable;
-use crate::engine::follow::alerts::Alert;
+use crate::engine::follow::alerts::{Alert, Resolution};
 use crate::engine::follow::event::{Event, Summary, Told};
 use crate::engine::follow::state::NodeState;
 use crate::rules::schema::Severity;
@@ -25,7 +25,8 @@ pub fn write(out: &mut impl Write, event: &Event, options: Options) -> io::Resul
         Event::Updated(told) => page.updated(told),
         Event::Resolved(told) => {
             let style = AnsiColor::Green.on_default().bold();
-            page.headline(style, &head(told.at, "RESOLVED", told), &format!("{}: {}", told.title, told.news))
+            let how = if told.resolution == Some(Resolution::Withdrawn) { "withdrawn, " } else { "" };
+            page.headline(style, &head(told.at, "RESOLVED", told), &format!("{}: {how}{}", told.title, told.news))
         }
         Event::Gap(notice) => {
             let style = AnsiColor::Yellow.on_default().bold();
@@ -127,8 +128,27 @@ pub fn status(name: &str, state: &NodeState, alerts: &[Alert], options: Options)
     if options.color { format!("{style}{line}{:#}", Style::new()) } else { line }
 }
 
+/// How the delivery to a sink goes.
+pub struct SinkHealth<'a> {
+    pub name: &'a str,
+    /// Its last request has not failed.
+    pub is_up: bool,
+    pub queued: usize,
+    pub dropped: u64,
+}
+
+/// How the follower itself is.
+pub struct Health<'a> {
+    pub lines: u64,
+    pub gaps: u64,
+    /// Seconds since 1970.
+    pub now: i64,
+    pub sinks: Vec<SinkHealth<'a>>,
+}
+
 /// The metrics in Prometheus' text format.
-pub fn metrics(states: &BTreeMap<String, NodeState>, alerts: &[Alert], lines: u64, gaps: u64) -> String {
+pub fn metrics(states: &BTreeMap<String, NodeState>, alerts: &[Alert], health: &Health<'_>) -> String {
+    let Health { lines, gaps, now, sinks } = health;
     let mut out = String::new();
     let mut family = |name: &str, kind: &str, help: &str, rows: &[(String, String)]| {
         let _ = writeln!(out, "# HELP {name} {help}\n# TYPE {name} {kind}");
@@ -152,6 +172,20 @@ pub fn metrics(states: &BTreeMap<String, NodeState>, alerts: &[Alert], lines: u6
     family("galera_rca_diagnosis", "gauge", "Confidence of each open diagnosis.", &open);
     family("galera_rca_lines_total", "counter", "Lines read.", &[(String::new(), lines.to_string())]);
     family("galera_rca_gaps_total", "counter", "Gaps in what was read.", &[(String::new(), gaps.to_string())]);
+    // A file of metrics outlives its writer. In whole minutes, so that it is seldom written.
+    let beat = [(String::new(), (now - now % 60).to_string())];
+    family("galera_rca_heartbeat_timestamp_seconds", "gauge", "The last minute in which follow ran.", &beat);
+    let of_sinks = |value: fn(&SinkHealth<'_>) -> u64| {
+        Vec::from_iter(sinks.iter().map(|one| (format!("{{sink=\"{}\"}}", one.name), value(one).to_string())))
+    };
+    family("galera_rca_sink_up", "gauge", "0 while requests to the sink fail.", &of_sinks(|one| one.is_up.into()));
+    family("galera_rca_sink_queued_events", "gauge", "Events that wait for it.", &of_sinks(|one| one.queued as u64));
+    family(
+        "galera_rca_sink_dropped_events_total",
+        "counter",
+        "Events it will never get.",
+        &of_sinks(|one| one.dropped),
+    );
     out
 }
 

@@ -12,6 +12,7 @@ mod proof;
 pub mod redact;
 pub mod runbook;
 pub mod screen;
+pub mod sink;
 pub mod site;
 mod summary;
 mod terms;

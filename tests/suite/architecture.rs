@@ -213,6 +213,7 @@ fn only_the_command_line_prints() {
 const MAY: &[(&str, &str, &str)] = &[
     ("cli/follow/hook.rs", "Command::new", "starts the user's own program, without a shell"),
     ("cli/follow/metrics.rs", "TcpListener", "serves metrics on an address of the machine itself"),
+    ("cli/follow/sinks/http.rs", "Agent::", "posts alerts to the URLs that the user has given"),
     ("cli/pager.rs", "Command::new", "starts the user's own pager; no text of a log is in its command"),
     ("machine/collect/shell.rs", "Command::new", "starts the user's own ssh, kubectl, docker or podman"),
     ("machine/probe/handshake.rs", "TcpStream", "asks the group port of a peer, once and briefly"),
@@ -225,7 +226,7 @@ const MAY: &[(&str, &str, &str)] = &[
 #[test]
 fn nothing_is_unsafe_and_nobody_talks_to_the_network() {
     for source in sources() {
-        for word in ["unsafe {", "unsafe fn", "TcpStream", "UdpSocket", "TcpListener", "Command::new"] {
+        for word in ["unsafe {", "unsafe fn", "TcpStream", "UdpSocket", "TcpListener", "Agent::", "Command::new"] {
             let may = MAY.iter().any(|(path, allowed, _)| *path == source.path && *allowed == word);
             assert!(may || !source.code.contains(word), "{} must not use {word}", source.path);
         }

@@ -1,16 +1,20 @@
 //! `--state FILE`: what was told, so that a restart tells nothing twice.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
+use chrono::NaiveDateTime;
 use serde::{Deserialize, Serialize};
 
 use super::super::output::Kept;
+use super::sinks::Outbox;
 use crate::engine::follow::alerts::Alerts;
+use crate::engine::follow::state::Presence;
 use crate::input::tail::Checkpoint;
 
 /// The name of the file's form.
-const SCHEMA: &str = "galera-rca/follow-state/1";
+const SCHEMA: &str = "galera-rca/follow-state/2";
 
 /// How the file of any version begins, without blanks.
 const BEGINNING: &[u8] = br#"{"schema":"galera-rca/follow-state/"#;
@@ -23,6 +27,18 @@ pub struct State {
     pub logs: Vec<Checkpoint>,
     /// What was told so far.
     pub alerts: Alerts,
+    pub progress: Progress,
+    /// What sinks have yet to get.
+    pub outbox: Outbox,
+}
+
+/// What was told beside alerts.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Progress {
+    /// The state of each node.
+    pub nodes: BTreeMap<String, Presence>,
+    /// The time of the last line that was judged.
+    pub until: Option<NaiveDateTime>,
 }
 
 impl State {
@@ -42,16 +58,20 @@ impl State {
         let why = match serde_json::from_slice::<Self>(&text) {
             Ok(state) if state.schema == SCHEMA => return Ok((state, None)),
             Ok(_) => "was written by another version",
+            Err(error) if error.is_data() => "was written by another version",
             Err(_) => "is empty or has only a part of the state",
         };
         let word = format!("{} {why}: this begins anew, and may tell again what was told before", path.display());
         Ok((Self::default(), Some(word)))
     }
 
+    pub fn new(logs: Vec<Checkpoint>, alerts: Alerts, progress: Progress, outbox: Outbox) -> Self {
+        Self { schema: SCHEMA.to_owned(), logs, alerts, progress, outbox }
+    }
+
     /// Writes it, whole or not at all; gives the reason where that begins to fail.
-    pub fn save(file: &mut Kept, logs: Vec<Checkpoint>, alerts: &Alerts) -> Option<String> {
-        let state = Self { schema: SCHEMA.to_owned(), logs, alerts: alerts.clone() };
-        match serde_json::to_vec_pretty(&state) {
+    pub fn save(&self, file: &mut Kept) -> Option<String> {
+        match serde_json::to_vec_pretty(self) {
             Ok(text) => file.write(&text),
             Err(error) => Some(format!("the state can't be saved: {error}")),
         }

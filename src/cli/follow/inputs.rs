@@ -8,7 +8,7 @@ use clap::ValueEnum;
 
 use crate::cli::secrets::is_recast;
 use crate::engine::Session;
-use crate::input::tail::{Checkpoint, Delivery, FileId, Note, Poke, Sink, Start, Stream, Tail};
+use crate::input::tail::{Checkpoint, Delivery, FileId, GapReason, Note, Poke, Sink, Start, Stream, Tail};
 use crate::input::{Content, InputProblem, LineStart, STDIN, discover, is_once_only, last_line_with, open};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -122,6 +122,10 @@ impl Followed {
         Ok(Self { input, lines: 0, ended: false, written: modified(path), begin, reader, next: None })
     }
 
+    pub fn is_stream(&self) -> bool {
+        matches!(self.reader, Reader::Stream(_))
+    }
+
     /// Reads all that is there; true when lines came.
     pub fn read(&mut self, session: &mut Session<'_>, now: Instant, words: &mut Vec<Word>) -> bool {
         let before = self.lines;
@@ -157,7 +161,7 @@ impl Followed {
         words: &mut Vec<Word>,
         read: impl FnOnce(&mut Reader, &mut Sink<'_>),
     ) {
-        let Self { input, lines, ended, reader, next, .. } = self;
+        let Self { input, lines, ended, reader, next, begin, .. } = self;
         let mut sink = |delivery| match delivery {
             Delivery::Piece(piece) => {
                 let count = memchr::memchr_iter(b'\n', &piece.bytes).count() as u64;
@@ -168,6 +172,10 @@ impl Followed {
                 session.feed(input, &piece.bytes);
             }
             Delivery::Note(note) => {
+                // The file that is there is read instead; the next run would tell the same gap.
+                if matches!(note, Note::Gap { reason: GapReason::CheckpointLost, .. }) {
+                    *begin = begin.take().and_then(|lost| beginning(&lost.path, FollowFrom::Start));
+                }
                 *ended |= matches!(note, Note::Ended);
                 words.push((input.clone(), note.to_string(), matches!(note, Note::Gap { .. })));
             }

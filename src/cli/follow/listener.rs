@@ -1,4 +1,4 @@
-//! Who is told: the terminal or a pipe, the program of `--on-diagnosis`, the metrics.
+//! Who is told: the terminal or a pipe, the program of `--on-diagnosis`, sinks, the metrics.
 
 use std::collections::BTreeMap;
 use std::io::{self, IsTerminal, Write};
@@ -9,6 +9,7 @@ use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use super::hook::Hook;
 use super::metrics::Metrics;
+use super::sinks::Sinks;
 use crate::engine::follow::alerts::Alert;
 use crate::engine::follow::event::Event;
 use crate::engine::follow::state::NodeState;
@@ -27,6 +28,7 @@ pub struct Listener {
     pub options: Options,
     pub hook: Option<Hook>,
     pub metrics: Metrics,
+    pub sinks: Sinks,
     /// Nobody reads standard output any more.
     gone: bool,
     board: Option<Board>,
@@ -34,9 +36,9 @@ pub struct Listener {
 }
 
 impl Listener {
-    pub fn new(format: FollowFormat, options: Options, hook: Option<Hook>, metrics: Metrics) -> Self {
+    pub fn new(format: FollowFormat, options: Options, hook: Option<Hook>, metrics: Metrics, sinks: Sinks) -> Self {
         let board = (format == FollowFormat::Text && io::stdout().is_terminal()).then(Board::default);
-        Self { format, options, hook, metrics, gone: false, board, problems: Vec::new() }
+        Self { format, options, hook, metrics, sinks, gone: false, board, problems: Vec::new() }
     }
 
     /// Tells an event.
@@ -74,7 +76,9 @@ impl Listener {
             board.show(states, open, self.options);
         }
         if self.metrics.is_wanted() {
-            self.problems.extend(self.metrics.publish(follow::metrics(states, open, lines, gaps)));
+            let health =
+                follow::Health { lines, gaps, now: chrono::Utc::now().timestamp(), sinks: self.sinks.health() };
+            self.problems.extend(self.metrics.publish(follow::metrics(states, open, &health)));
         }
     }
 
@@ -82,6 +86,7 @@ impl Listener {
     pub fn problems(&mut self) -> Vec<String> {
         let mut problems = std::mem::take(&mut self.problems);
         problems.extend(self.hook.as_ref().map(Hook::failures).unwrap_or_default());
+        problems.extend(self.sinks.notes());
         problems
     }
 
@@ -90,11 +95,11 @@ impl Listener {
         if let Some(board) = self.board.take() {
             let _ = board.bars.clear();
         }
-        self.hook.take().map(Hook::finish).unwrap_or_default()
+        [self.hook.take().map(Hook::finish).unwrap_or_default(), self.sinks.notes()].concat()
     }
 
     fn has_others(&self) -> bool {
-        self.hook.is_some() || self.metrics.is_wanted()
+        self.hook.is_some() || self.metrics.is_wanted() || !self.sinks.is_empty()
     }
 }
 

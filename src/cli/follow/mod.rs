@@ -5,6 +5,7 @@ mod hook;
 pub(super) mod inputs;
 mod listener;
 mod metrics;
+mod sinks;
 mod until;
 mod watch;
 
@@ -35,6 +36,7 @@ use hook::Hook;
 use inputs::FollowFrom;
 use listener::{FollowFormat, Listener};
 use metrics::Metrics;
+use sinks::{SinkOptions, Sinks};
 use until::Until;
 use watch::Watch;
 
@@ -69,7 +71,7 @@ pub struct Follow {
     /// Serve the same metrics at this address of the machine itself, such as 127.0.0.1:9105.
     #[arg(long, value_name = "ADDRESS:PORT")]
     pub metrics_listen: Option<std::net::SocketAddr>,
-    /// Keep in FILE what was told, so that a restart tells nothing twice.
+    /// Keep in FILE what was told and what sinks have yet to get, so that a restart tells nothing twice and loses nothing.
     #[arg(long, value_name = "FILE")]
     pub state: Option<PathBuf>,
     /// End when this happens: synced (all nodes), a severity, or the id of a rule.
@@ -96,6 +98,8 @@ pub struct Follow {
     pub save: PathBuf,
     #[command(flatten)]
     pub asking: Asking,
+    #[command(flatten)]
+    pub sinks: SinkOptions,
 }
 
 /// `--timeout` passed, and what was waited for did not happen.
@@ -113,25 +117,26 @@ pub fn run(options: &Follow) -> Result<u8> {
     let scanner = Scanner::new(whole_table(&options.rules)?)?;
     let until = until(&options, &scanner)?;
     let (state, problem) = options.state.as_deref().map(State::load).transpose()?.unwrap_or_default();
+    let files = options.inputs.iter().chain(options.nodes.iter().map(|(_, path)| path));
+    let wake = Wake::new(files.filter(|path| !is_once_only(path)).cloned().collect());
     let listener = Listener::new(
         options.format,
         terminal::options(&options.terminal),
         options.on_diagnosis.clone().map(Hook::new),
         Metrics::new(options.metrics.clone(), options.metrics_listen)?,
+        Sinks::new(&options.sinks, state.outbox, &wake.poke())?,
     );
     let patience = Patience {
         settled: TimeDelta::seconds(options.settled.into()),
         quiet: TimeDelta::seconds(options.quiet.into()),
         least: Severity::from(options.min_severity),
     };
-    let files = options.inputs.iter().chain(options.nodes.iter().map(|(_, path)| path));
-    let wake = Wake::new(files.filter(|path| !is_once_only(path)).cloned().collect());
     let mut session = Session::with(&scanner, Settings { manner: options.parting.manner(None), ..Settings::default() });
     let logs =
         inputs::followed(&mut session, &options.inputs, &options.nodes, options.from, &state.logs, &wake.poke())?;
     session.given.stalls = own_stalls(&options.rules)?;
     let mut watch = Watch::new(&scanner.table, session, logs, state.alerts, patience, listener);
-    watch.until = until;
+    (watch.until, watch.progress) = (until, state.progress);
     if let Some(nodes) = &options.live {
         let door = |node: &PathBuf| {
             asking::door(node).with_context(|| format!("--live: {} is no host and no socket", node.display()))
@@ -169,17 +174,20 @@ fn go_on(watch: &mut Watch<'_>, options: &Follow, wake: &Wake) -> Result<u8> {
         if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
             break watch.until.is_some().then_some(EXIT_TIMEOUT);
         }
+        let has_changed = watch.listener.sinks.receive() | std::mem::take(&mut watch.is_unsaved);
         // At once, too: where the state can't be saved, that is told while somebody looks.
-        if saved.is_none_or(|saved| saved.elapsed() >= SAVE) {
-            if let Some(problem) = save(watch, &mut state) {
+        if has_changed || saved.is_none_or(|saved| saved.elapsed() >= SAVE) {
+            if let Some(problem) = state.as_mut().and_then(|file| watch.state().save(file)) {
                 watch.note(problem)?;
             }
             saved = Some(Instant::now());
         }
+        watch.listener.sinks.send();
+        watch.tell_problems()?;
         wake.wait(watch.rest());
     };
     watch.finish()?;
-    let unsaved = save(watch, &mut state);
+    let unsaved = close(watch, state);
     for problem in unsaved.into_iter().chain(watch.listener.finish()) {
         terminal::complain(&problem);
     }
@@ -187,8 +195,15 @@ fn go_on(watch: &mut Watch<'_>, options: &Follow, wake: &Wake) -> Result<u8> {
     Ok(code.unwrap_or_else(|| terminal::status(watch.outcome())))
 }
 
-fn save(watch: &Watch<'_>, file: &mut Option<Kept>) -> Option<String> {
-    State::save(file.as_mut()?, watch.logs.iter().filter_map(|log| log.begin.clone()).collect(), &watch.alerts)
+/// Saves the state and gives the sinks their last events; tells what could not be saved.
+fn close(watch: &mut Watch<'_>, mut file: Option<Kept>) -> Vec<String> {
+    let mut state = watch.state();
+    let mut problems = Vec::from_iter(file.as_mut().and_then(|file| state.save(file)));
+    watch.listener.sinks.drain(file.as_ref().is_some_and(|file| !file.fails()), |outbox| {
+        state.outbox = outbox;
+        problems.extend(file.as_mut().and_then(|file| state.save(file)));
+    });
+    problems
 }
 
 /// The first of the ignored signals, as the kernel tells them.

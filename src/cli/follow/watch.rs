@@ -7,6 +7,7 @@ use std::time::{Duration, Instant, SystemTime};
 use anyhow::Result;
 use chrono::{Local, NaiveDateTime, TimeDelta};
 
+use super::checkpoint::{Progress, State};
 use super::inputs::{Followed, Word};
 use super::listener::Listener;
 use super::until::Until;
@@ -16,7 +17,7 @@ use crate::document::standing::Outcome;
 use crate::document::{Document, Grounds};
 use crate::engine::follow::alerts::{Alerts, Patience, Situation};
 use crate::engine::follow::event::{Event, NodeChange, Notice, SCHEMA, Summary, time};
-use crate::engine::follow::state::{NodeState, states};
+use crate::engine::follow::state::{NodeState, Presence, states};
 use crate::engine::session::{Reading, Session};
 use crate::machine::probe::life;
 use crate::rules::schema::Severity;
@@ -31,12 +32,19 @@ const SHARE: u32 = 5;
 /// So much time without looks counts for later ones: a server's last words come at once, and must not wait.
 const SAVED: Duration = Duration::from_secs(1);
 
+/// A pipe has so long to repeat the lines that an earlier run has judged.
+const REPLAY: Duration = Duration::from_secs(30);
+
 /// All that is followed, and what is known of it.
 pub struct Watch<'a> {
     table: &'a Table,
     session: Session<'a>,
     pub logs: Vec<Followed>,
     pub alerts: Alerts,
+    pub progress: Progress,
+    /// Something was told that a later run must not tell again.
+    pub is_unsaved: bool,
+    started: Instant,
     pub patience: Patience,
     pub until: Option<Until>,
     pub listener: Listener,
@@ -88,6 +96,9 @@ impl<'a> Watch<'a> {
             session,
             logs,
             alerts,
+            progress: Progress::default(),
+            is_unsaved: false,
+            started: Instant::now(),
             patience,
             until: None,
             live: None,
@@ -143,6 +154,10 @@ impl<'a> Watch<'a> {
     fn update(&mut self) -> Result<()> {
         self.told = Instant::now();
         let Some((document, reading)) = &self.judged else { return Ok(()) };
+        if self.is_replaying() {
+            return Ok(());
+        }
+        self.progress.until = self.clock.last.map(|(last, _)| last).or(self.progress.until);
         let now = self.clock.now();
         let known = states(&reading.logs);
         let table = self.table;
@@ -154,11 +169,20 @@ impl<'a> Watch<'a> {
             hold: &|rule| hold(table, rule),
             is_last: self.has_ended(),
         };
-        let mut events: Vec<Event> = changes(&self.states, &known, time(now)).map(Event::State).collect();
+        let mut events: Vec<Event> = changes(&self.progress.nodes, &known, time(now)).map(Event::State).collect();
         let before = self.stalls();
         events.extend(self.alerts.update(&situation, self.patience).iter().map(|one| Event::of(one, now)));
         if self.stalls().iter().any(|stall| !before.contains(stall)) {
             events.extend(self.save_snapshots());
+        }
+        let sinks = &mut self.listener.sinks;
+        sinks.queue(&events, reading);
+        let missed =
+            self.alerts.open().iter().filter(|alert| sinks.miss(alert)).filter_map(|alert| alert.opening(document));
+        let missed: Vec<Event> = missed.map(|one| Event::of(&one, now)).collect();
+        sinks.queue(&missed, reading);
+        if known.values().any(|node| node.state != Presence::Unknown) {
+            self.progress.nodes = known.iter().map(|(name, node)| (name.clone(), node.state.clone())).collect();
         }
         self.states = known;
         for event in &events {
@@ -169,6 +193,18 @@ impl<'a> Watch<'a> {
         let lines = self.logs.iter().map(|log| log.lines).sum();
         self.listener.show(&self.states, self.alerts.open(), lines, self.gaps);
         Ok(())
+    }
+
+    /// Files are read to their end before they are judged; a pipe brings old lines bit by bit, and all would happen again.
+    fn is_replaying(&self) -> bool {
+        let is_behind = self.clock.last.is_some_and(|(last, _)| Some(last) < self.progress.until);
+        is_behind && self.started.elapsed() < REPLAY && self.logs.iter().any(|log| log.is_stream() && !log.ended)
+    }
+
+    /// What a later run needs.
+    pub fn state(&self) -> State {
+        let logs = self.logs.iter().filter_map(|log| log.begin.clone()).collect();
+        State::new(logs, self.alerts.clone(), self.progress.clone(), self.listener.sinks.outbox())
     }
 
     /// Number and rule of each open alert that comes from running nodes.
@@ -200,7 +236,13 @@ impl<'a> Watch<'a> {
     }
 
     fn tell(&mut self, event: &Event) -> Result<()> {
+        self.is_unsaved |= !matches!(event, Event::Note(_));
         self.listener.tell(event)?;
+        self.tell_problems()
+    }
+
+    /// Tells what went wrong with the listeners.
+    pub fn tell_problems(&mut self) -> Result<()> {
         for problem in self.listener.problems() {
             let notice = self.notice("galera-rca".to_owned(), problem);
             self.listener.tell(&Event::Note(notice))?;
@@ -281,13 +323,13 @@ fn hold(table: &Table, rule: &str) -> i64 {
 }
 
 fn changes<'a>(
-    before: &'a BTreeMap<String, NodeState>,
+    before: &'a BTreeMap<String, Presence>,
     now: &'a BTreeMap<String, NodeState>,
     at: Moment,
 ) -> impl Iterator<Item = NodeChange> + 'a {
     now.iter().filter_map(move |(name, state)| {
-        let from = before.get(name).map(|known| known.state.clone()).unwrap_or_default();
-        (from != state.state).then(|| NodeChange {
+        let from = before.get(name).cloned().unwrap_or_default();
+        (from != state.state && state.state != Presence::Unknown).then(|| NodeChange {
             schema: SCHEMA,
             at,
             node: name.clone(),

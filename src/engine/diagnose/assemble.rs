@@ -16,6 +16,7 @@ use super::recovery::{Fault, Services, Sign};
 use super::story::{clean, place};
 use super::values::Values;
 use super::{coverage, deciding, releases};
+use crate::document::id::cluster_key;
 use crate::document::moment::Moment;
 use crate::document::printable::printable;
 use crate::document::story::LogPosition;
@@ -63,7 +64,15 @@ pub fn document(
         }
     }
     let hearsay = hearsay(table, logs, names);
-    let context = Context { names, table, logs, findings, folded, services: Services::new(logs, &hearsay) };
+    let context = Context {
+        names,
+        table,
+        logs,
+        findings,
+        folded,
+        clusters: cluster_keys(logs),
+        services: Services::new(logs, &hearsay),
+    };
     let mut diagnoses: Vec<_> =
         groups.into_iter().filter_map(|((rule, blamed), members)| context.diagnosis(rule, &blamed, &members)).collect();
     standing::rank(&mut diagnoses, |ranked| &mut ranked.diagnosis);
@@ -104,6 +113,7 @@ struct Context<'a> {
     findings: &'a [Finding],
     /// For each finding those that it explains.
     folded: Vec<Vec<usize>>,
+    clusters: BTreeMap<usize, String>,
     services: Services<'a>,
 }
 
@@ -132,6 +142,12 @@ impl Context<'_> {
             first_seen: first.and_then(|hit| hit.time).map(Moment::from),
             last_seen: last.and_then(|hit| hit.time).map(Moment::from),
             began: first.and_then(|hit| hit.instant()),
+            onset: recent
+                .iter()
+                .filter_map(|&one| self.findings[one].burst(self.logs)?.first.time)
+                .min()
+                .map(Moment::from),
+            cluster: self.clusters.get(&self.logs[best.log].cluster).cloned(),
             in_service_since: self.over_since(&recent, &compiled.rule, blamed).map(Moment::from),
             latest,
             follows_error: compiled.rule.follows_error,
@@ -366,6 +382,16 @@ fn inputs(logs: &[Log]) -> Vec<Input> {
         .collect();
     inputs.sort_by(|left, right| left.name.cmp(&right.name));
     inputs
+}
+
+/// What each cluster is called in ids, whatever others are read beside it.
+fn cluster_keys(logs: &[Log]) -> BTreeMap<usize, String> {
+    let mut all: BTreeMap<usize, (Option<&str>, Option<&str>)> = BTreeMap::new();
+    for log in logs {
+        let (label, name) = all.entry(log.cluster).or_default();
+        (*label, *name) = (log.cluster_label.as_deref().max(*label), log.facts.get("cluster_name").max(*name));
+    }
+    all.into_iter().map(|(cluster, (label, name))| (cluster, clean(&cluster_key(label, name)))).collect()
 }
 
 fn cluster(logs: &[Log]) -> Cluster {

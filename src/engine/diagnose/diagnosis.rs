@@ -39,6 +39,8 @@ pub struct Observed {
     pub first_seen: Option<Moment>,
     pub last_seen: Option<Moment>,
     pub began: Option<NaiveDateTime>,
+    pub onset: Option<Moment>,
+    pub cluster: Option<String>,
     pub in_service_since: Option<Moment>,
     pub latest: Option<(NaiveDateTime, NaiveDateTime)>,
     pub follows_error: bool,
@@ -49,7 +51,7 @@ pub struct Observed {
     pub paste: String,
 }
 
-/// A diagnosis without its rank, which [`crate::document::standing`] gives.
+/// A diagnosis without its rank and id, which [`crate::document::standing`] gives.
 pub fn diagnosis(template: &Template<'_>, mut observed: Observed, values: &dyn Placeholders) -> Diagnosis {
     let (title, cause) = headline(template, &observed, values);
     let step = |one: &schema::Remedy| Remedy {
@@ -59,6 +61,7 @@ pub fn diagnosis(template: &Template<'_>, mut observed: Observed, values: &dyn P
     };
     Diagnosis {
         rank: 0,
+        id: String::new(),
         connection: None,
         stall: None,
         rule: template.id.to_owned(),
@@ -82,6 +85,8 @@ pub fn diagnosis(template: &Template<'_>, mut observed: Observed, values: &dyn P
         first_seen: observed.first_seen,
         last_seen: observed.last_seen,
         began: observed.began,
+        onset: observed.onset,
+        cluster: observed.cluster,
         latest: observed.latest,
         follows_error: observed.follows_error,
         in_service_since: observed.in_service_since,

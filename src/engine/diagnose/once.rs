@@ -96,6 +96,7 @@ fn told_once(event: Vec<Made<'_>>) -> Option<Made<'_>> {
 fn absorb(into: &mut Diagnosis, other: Diagnosis) {
     into.count += other.count;
     into.first_seen = into.first_seen.min(other.first_seen);
+    into.onset = into.onset.min(other.onset);
     into.last_seen = into.last_seen.max(other.last_seen);
     into.in_service_since = into.in_service_since.zip(other.in_service_since).map(|(one, other)| one.max(other));
     into.latest = into.latest.zip(other.latest).map(|(one, other)| (one.0.min(other.0), one.1.max(other.1)));

@@ -1,7 +1,7 @@
 //! Diagnoses over time: each is opened once, updated when it changes, and resolved once.
 //!
 //! Pure: documents, states and a time go in, transitions come out. A symptom whose cause is found later is revised:
-//! the alert keeps its number and gets the cause.
+//! the alert keeps its number and id and gets the cause.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,6 +10,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::state::NodeState;
+use crate::document::id::digest;
 use crate::document::moment::Moment;
 use crate::document::{Diagnosis, Document};
 use crate::engine::cluster::log::Log;
@@ -39,6 +40,15 @@ const NEAR: TimeDelta = TimeDelta::seconds(120);
 pub struct Alert {
     /// Counts from 1 and is never used again.
     pub number: u64,
+    /// That of the diagnosis that opened it.
+    pub id: String,
+    /// That of its diagnosis now.
+    pub diagnosis_id: String,
+    /// How often it was updated.
+    pub updates: u64,
+    pub cluster: Option<String>,
+    /// Where its first line of proof stands, and the time of that line.
+    pub proof: Option<(String, Moment)>,
     pub rule: String,
     pub node: String,
     pub title: String,
@@ -52,6 +62,9 @@ pub struct Alert {
     /// It comes from running nodes, not from their logs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_stall: bool,
+    /// This run has seen its diagnosis, not only an earlier one.
+    #[serde(skip)]
+    is_seen: bool,
 }
 
 /// What happened to an alert.
@@ -63,6 +76,16 @@ pub enum Change {
     Resolved,
 }
 
+/// Why an alert is resolved.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Resolution {
+    /// It was so, and has ended.
+    Over,
+    /// Later lines refuted it, or showed it to be a consequence of another diagnosis.
+    Withdrawn,
+}
+
 /// One step in the life of an alert.
 #[derive(Clone, Debug)]
 pub struct Transition {
@@ -70,6 +93,10 @@ pub struct Transition {
     pub alert: Alert,
     /// What is new, or how it ended; empty for one that was just opened.
     pub why: String,
+    /// Only of one that is resolved.
+    pub resolution: Option<Resolution>,
+    /// Its former rule, where it has got another diagnosis.
+    pub revises: Option<String>,
     /// The diagnosis as it stands; none when the logs no longer support it.
     pub diagnosis: Option<Box<Diagnosis>>,
 }
@@ -81,7 +108,7 @@ pub struct Alerts {
     /// Numbers given so far.
     given: u64,
     /// Diagnoses that were resolved or over when they were first seen, with the signs they had then.
-    over: BTreeMap<String, u64>,
+    over: BTreeMap<String, (u64, Option<Moment>)>,
     /// Open ones that the logs do not support, since when: a look may fall between two lines that belong together.
     #[serde(default)]
     doubted: BTreeMap<u64, NaiveDateTime>,
@@ -115,10 +142,21 @@ impl Alerts {
             told.extend(self.take(diagnosis, situation, patience));
         }
         for at in (0..self.open.len()).rev() {
-            if let Some(why) = self.vanished(at, situation, patience) {
+            if let Some((resolution, why)) = self.vanished(at, situation, patience) {
                 let alert = self.open.remove(at);
                 self.doubted.remove(&alert.number);
-                told.push(Transition { change: Change::Resolved, alert, why, diagnosis: None });
+                if resolution == Resolution::Over && !alert.is_stall {
+                    self.over.insert(key(&alert.rule, &alert.node), (alert.count, alert.last_seen));
+                }
+                let resolution = Some(resolution);
+                told.push(Transition {
+                    change: Change::Resolved,
+                    alert,
+                    why,
+                    resolution,
+                    revises: None,
+                    diagnosis: None,
+                });
             }
         }
         self.open.sort_by_key(|alert| alert.number);
@@ -131,21 +169,22 @@ impl Alerts {
         if let Some(at) = self.open.iter().position(|alert| alert.is_of(diagnosis)) {
             if let Some(end) = end {
                 let why = end.told(diagnosis, situation.logs);
-                let alert = Alert { number: self.open.remove(at).number, ..Alert::of(diagnosis) };
-                self.over.insert(key, diagnosis.count);
+                let alert = self.open.remove(at).with(diagnosis);
+                self.over.insert(key, (diagnosis.count, diagnosis.last_seen));
                 return Some(transition(Change::Resolved, alert, why, diagnosis));
             }
             let why = self.open[at].news(diagnosis);
             if situation.is_last {
-                self.open[at] = Alert { number: self.open[at].number, ..Alert::of(diagnosis) };
+                self.open[at] = self.open[at].with(diagnosis);
             }
             return Some(self.revise(at, diagnosis, why?));
         }
-        if self.over.get(&key) == Some(&diagnosis.count) {
+        // After a restart fewer of the old lines may be read, so the count alone does not tell what is new.
+        if self.over.get(&key).is_some_and(|(count, last)| diagnosis.count <= *count && diagnosis.last_seen <= *last) {
             return None;
         }
         if end.is_some() {
-            self.over.insert(key, diagnosis.count);
+            self.over.insert(key, (diagnosis.count, diagnosis.last_seen));
             return None;
         }
         if is_too_early(diagnosis, situation) {
@@ -157,23 +196,28 @@ impl Alerts {
                 return None;
             }
             let why = format!("more is known than '{}'", self.open[at].title);
-            return Some(self.revise(at, diagnosis, why));
+            let revises = Some(self.open[at].rule.clone());
+            return Some(Transition { revises, ..self.revise(at, diagnosis, why) });
         }
         self.given += 1;
-        let alert = Alert { number: self.given, ..Alert::of(diagnosis) };
+        let mut alert = Alert { number: self.given, ..Alert::of(diagnosis) };
+        // A symptom may stand by itself again while the alert that it opened goes on with a cause.
+        if self.open.iter().any(|open| open.id == alert.id) {
+            alert.id = digest(&[&alert.id, "again", &alert.number.to_string()]);
+        }
         self.open.push(alert.clone());
         Some(transition(Change::Opened, alert, String::new(), diagnosis))
     }
 
     fn revise(&mut self, at: usize, diagnosis: &Diagnosis, why: String) -> Transition {
-        let alert = Alert { number: self.open[at].number, ..Alert::of(diagnosis) };
+        let alert = Alert { updates: self.open[at].updates + 1, ..self.open[at].with(diagnosis) };
         self.open[at] = alert.clone();
         transition(Change::Updated, alert, why, diagnosis)
     }
 
     /// Why an alert is over without an end of its diagnosis: another one explains it, or nothing has supported it for
     /// a while. One whose cause is not believed yet stays, and will be revised.
-    fn vanished(&mut self, at: usize, situation: &Situation<'_>, patience: Patience) -> Option<String> {
+    fn vanished(&mut self, at: usize, situation: &Situation<'_>, patience: Patience) -> Option<(Resolution, String)> {
         let alert = &self.open[at];
         if alert.stands_in(situation.document) {
             self.doubted.remove(&alert.number);
@@ -181,17 +225,28 @@ impl Alerts {
         }
         let causes: Vec<_> = situation.document.diagnoses.iter().filter(|one| explains(one, alert)).collect();
         if let Some(open) = self.open.iter().find(|open| causes.iter().any(|cause| open.is_of(cause))) {
-            return Some(format!("a consequence of #{}", open.number));
+            return Some((Resolution::Withdrawn, format!("a consequence of #{}", open.number)));
         }
         if causes.iter().any(|cause| is_too_early(cause, situation)) {
             return None;
         }
         if let Some(cause) = causes.first() {
-            return Some(format!("a consequence of '{}'", cause.title));
+            return Some((Resolution::Withdrawn, format!("a consequence of '{}'", cause.title)));
+        }
+        if alert.is_unread(situation.document) {
+            // Of a server that just runs on, no line tells the state; so a mere warning ends by quiet.
+            let quiet = alert.last_seen.map(|last| situation.now - last.instant());
+            let quiet = quiet.filter(|span| alert.severity < Severity::Error && *span >= patience.quiet);
+            let back = alert.is_outlived(situation, patience).then(|| "in service again".to_owned());
+            return Some((Resolution::Over, back.or(quiet.map(no_sign))?));
         }
         let since = *self.doubted.entry(alert.number).or_insert(situation.now);
-        let why = if alert.is_stall { "the nodes no longer show it" } else { "the logs no longer support it" };
-        (situation.is_last || situation.now - since >= patience.settled).then(|| why.to_owned())
+        let (resolution, why) = if alert.is_stall {
+            (Resolution::Over, "the nodes no longer show it")
+        } else {
+            (Resolution::Withdrawn, "the logs no longer support it")
+        };
+        (situation.is_last || situation.now - since >= patience.settled).then(|| (resolution, why.to_owned()))
     }
 }
 
@@ -199,6 +254,12 @@ impl Alert {
     fn of(diagnosis: &Diagnosis) -> Self {
         Self {
             number: 0,
+            id: diagnosis.id.clone(),
+            diagnosis_id: diagnosis.id.clone(),
+            updates: 0,
+            cluster: diagnosis.cluster.clone().filter(|name| !name.is_empty()),
+            proof: diagnosis.evidence.iter().find_map(|line| Some((line.input.clone(), line.time?))),
+            is_seen: true,
             rule: diagnosis.rule.clone(),
             node: diagnosis.node.clone(),
             title: diagnosis.title.clone(),
@@ -213,6 +274,36 @@ impl Alert {
         }
     }
 
+    /// The same alert with this diagnosis.
+    fn with(&self, diagnosis: &Diagnosis) -> Self {
+        Self { number: self.number, id: self.id.clone(), updates: self.updates, ..Self::of(diagnosis) }
+    }
+
+    /// Its opening, for a listener who came later; none while the document does not have its diagnosis.
+    pub fn opening(&self, document: &Document) -> Option<Transition> {
+        let diagnosis = document.diagnoses.iter().find(|one| self.is_of(one))?;
+        Some(transition(Change::Opened, self.with(diagnosis), String::new(), diagnosis))
+    }
+
+    /// An earlier run opened it for lines that this one has not read: they were rotated away, or came through a pipe.
+    /// That refutes nothing.
+    fn is_unread(&self, document: &Document) -> bool {
+        let is_read = |(name, time): &(String, Moment)| {
+            // Of a second in which the reading begins, lines may be missing.
+            let mut inputs = document.inputs.iter().filter(|input| input.name == *name);
+            inputs.any(|input| input.first_time < Some(*time) && Some(*time) <= input.last_time)
+        };
+        !self.is_seen && !self.is_stall && !self.proof.as_ref().is_some_and(is_read)
+    }
+
+    /// Do its nodes work? Without its lines they may go by other names; then all must.
+    fn is_outlived(&self, situation: &Situation<'_>, patience: Patience) -> bool {
+        let named: Option<Vec<_>> = self.node.split(", ").map(|node| situation.states.get(node)).collect();
+        let states = named.unwrap_or_else(|| situation.states.values().collect());
+        let has_passed = |since: Option<NaiveDateTime>, span| since.is_some_and(|since| situation.now - since >= span);
+        !states.is_empty() && states.iter().all(|state| state.works() && has_passed(state.since, patience.settled))
+    }
+
     fn is_of(&self, diagnosis: &Diagnosis) -> bool {
         self.rule == diagnosis.rule && self.node == diagnosis.node
     }
@@ -223,7 +314,7 @@ impl Alert {
 
     /// Does the diagnosis say what this one did not know yet? It explains it, or took its place.
     fn is_revised_by(&self, diagnosis: &Diagnosis, document: &Document) -> bool {
-        let orphan = || !document.diagnoses.iter().any(|one| explains(one, self));
+        let orphan = || !self.is_unread(document) && !document.diagnoses.iter().any(|one| explains(one, self));
         let akin = || diagnosis.node == self.node || (diagnosis.category == self.category && self.is_near(diagnosis));
         !self.stands_in(document) && (explains(diagnosis, self) || (orphan() && akin()))
     }
@@ -250,14 +341,16 @@ impl Alert {
         } else if moved {
             Some(format!("confidence {} after {}", percent(diagnosis.confidence), percent(self.confidence)))
         } else {
-            (self.count, self.last_seen) = (diagnosis.count, diagnosis.last_seen);
+            // Confidence that creeps is told when it has come far enough.
+            *self = Self { confidence: self.confidence, ..self.with(diagnosis) };
             None
         }
     }
 }
 
 fn transition(change: Change, alert: Alert, why: String, diagnosis: &Diagnosis) -> Transition {
-    Transition { change, alert, why, diagnosis: Some(Box::new(diagnosis.clone())) }
+    let resolution = (change == Change::Resolved).then_some(Resolution::Over);
+    Transition { change, alert, why, resolution, revises: None, diagnosis: Some(Box::new(diagnosis.clone())) }
 }
 
 fn key(rule: &str, node: &str) -> String {
@@ -290,7 +383,7 @@ impl End<'_> {
     fn told(&self, diagnosis: &Diagnosis, logs: &[Log]) -> String {
         match self {
             Self::Back { node, since } => return_of(node, diagnosis, logs, *since),
-            Self::Quiet(span) => format!("no further sign for {}", duration(*span)),
+            Self::Quiet(span) => no_sign(*span),
         }
     }
 }
@@ -327,6 +420,10 @@ fn return_of(node: &str, diagnosis: &Diagnosis, logs: &[Log], back: NaiveDateTim
         (kind, _, _) => format!(", {kind}"),
     });
     format!("{node} back{after}{by}")
+}
+
+fn no_sign(span: TimeDelta) -> String {
+    format!("no further sign for {}", duration(span))
 }
 
 fn duration(span: TimeDelta) -> String {

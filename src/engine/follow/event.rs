@@ -6,8 +6,9 @@ use chrono::NaiveDateTime;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::alerts::{Alert, Change, Transition};
+use super::alerts::{Alert, Change, Resolution, Transition};
 use super::state::{NodeState, Presence};
+use crate::document::id::digest;
 use crate::document::moment::Moment;
 use crate::document::now::NodeNow;
 use crate::document::{Evidence, Remedy, Verify};
@@ -47,6 +48,21 @@ pub struct Told {
     pub at: Moment,
     /// The alert's number: the same from opened to resolved.
     pub number: u64,
+    /// The alert's id: that of the diagnosis that opened it, the same from opened to resolved.
+    pub id: String,
+    /// The `id` that `analyze` gives the diagnosis for the lines read so far. It differs from the alert's once earlier
+    /// lines or the cause of a symptom have come.
+    pub diagnosis_id: String,
+    /// Of this event alone; a delivery that is tried again has the same.
+    pub event_id: String,
+    /// Why it is resolved; only in `resolved`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub resolution: Option<Resolution>,
+    /// The rule that the alert had before; only in an `updated` that gives it another diagnosis.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub revises: Option<String>,
+    /// The cluster's name, behind its label and `/` where an export has one.
+    pub cluster: Option<String>,
     pub rule: String,
     pub node: String,
     /// False where `node` only noticed the fault of a peer that the logs don't name.
@@ -117,6 +133,12 @@ impl Event {
             schema: SCHEMA,
             at: time(at),
             number: alert.number,
+            id: alert.id.clone(),
+            diagnosis_id: alert.diagnosis_id.clone(),
+            event_id: digest(&[&alert.id, &format!("{} {} {:?}", alert.number, alert.updates, transition.change)]),
+            resolution: transition.resolution,
+            revises: transition.revises.clone(),
+            cluster: alert.cluster.clone(),
             rule: alert.rule.clone(),
             node: alert.node.clone(),
             node_known: diagnosis.is_none_or(|one| one.node_known),

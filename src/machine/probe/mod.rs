@@ -15,7 +15,7 @@ pub mod look;
 mod option;
 pub mod own_log;
 pub mod peer;
-mod port;
+pub mod port;
 mod process;
 pub mod program;
 pub mod question;

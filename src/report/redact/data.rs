@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::kind::Kind;
 use super::{Origin, Secrets};
+use crate::document::id::digest;
 use crate::document::moment::Moment;
 use crate::log::parse::places;
 use crate::log::parse::places::statement::Statement;
@@ -43,6 +44,8 @@ const FIXED: &[&str] = &[
     "method",
     "hash",
     "undecided",
+    "resolution",
+    "revises",
 ];
 
 /// Fields that hold lines of logs, or parts of such.
@@ -106,6 +109,11 @@ impl Secrets {
                 let is_alternative = fields.contains_key("cause") && fields.contains_key("check");
                 for (key, value) in fields.iter_mut() {
                     self.redact_data(if is_alternative && key == "check" { "run" } else { key }, value);
+                }
+                // The id of a diagnosis is a hash of names, and would confirm a guess of them.
+                if fields.contains_key("rank") && fields.contains_key("id") {
+                    let shown = ["rule", "node", "first_seen", "rank"].map(|name| fields.get(name));
+                    fields.insert("id".to_owned(), digest(&[&serde_json::json!(shown).to_string()]).into());
                 }
             }
             _ => {}

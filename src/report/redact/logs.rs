@@ -25,6 +25,14 @@ impl Secrets {
         secrets
     }
 
+    /// Only their statements, values of rows and passwords: for readers who must know which node is meant.
+    pub fn data_of_logs(logs: &[Log]) -> Self {
+        let mut secrets = Self { keeps_names: true, ..Self::default() };
+        logs.iter().for_each(|log| secrets.add_lines(log));
+        logs.iter().for_each(|log| secrets.add_events(log));
+        secrets
+    }
+
     /// Nodes first, in the order of the logs: their pseudonyms are read most. A node that the user or its platform calls
     /// otherwise than it calls itself has one pseudonym for both, or a reader would count two nodes.
     fn add_own_names(&mut self, logs: &[&Log]) {

@@ -39,6 +39,8 @@ use ordinary::is_plain;
 pub struct Secrets {
     /// Whether UUIDs are secret, too.
     uuids: bool,
+    /// Only statements, values and passwords are secret.
+    keeps_names: bool,
     book: Book,
     /// Whether the next line that is read belongs to a statement.
     statement: Statement,
@@ -136,7 +138,7 @@ impl Secrets {
     fn add(&mut self, kind: Kind, value: &[u8]) {
         let value = printable(value);
         let (kind, value) = bare(kind, &value);
-        if !self.book.knows(kind, value) {
+        if !self.keeps_names && !self.book.knows(kind, value) {
             self.book.add(kind, value);
             self.finder.take();
         }

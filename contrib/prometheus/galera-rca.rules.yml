@@ -1,0 +1,52 @@
+# Alert rules for the metrics of `galera-rca follow`; see docs/alerts.md.
+groups:
+  # Leave this group out where follow has --alertmanager, which sends the same with cause and proof.
+  - name: galera-rca-diagnoses
+    rules:
+      - alert: GaleraDiagnosis
+        # The label severity is that of the diagnosis: warning, error or critical.
+        expr: galera_rca_diagnosis{severity!="info"}
+        annotations:
+          summary: "{{ $labels.node }}: {{ $labels.rule }} (confidence {{ $value | humanizePercentage }})"
+          description: "What it means and what to do: galera-rca explain {{ $labels.rule }}"
+
+  - name: galera-rca-nodes
+    rules:
+      - alert: GaleraNodeNotPrimary
+        expr: galera_rca_node_primary == 0 and galera_rca_node_members > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.node }} has no quorum and refuses queries"
+      - alert: GaleraNodeNotSynced
+        # Only by the node's own log, and only where that has told a state. A state transfer may take longer than this.
+        expr: galera_rca_node_synced == 0 and galera_rca_node_seqno
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.node }} has not been synced for 30 minutes"
+
+  - name: galera-rca-follower
+    rules:
+      - alert: GaleraRcaSilent
+        # Both for a file of metrics that is left behind and for a target that has gone, for a day.
+        expr: time() - max_over_time(galera_rca_heartbeat_timestamp_seconds[1d]) > 180
+        labels: { severity: warning }
+        annotations:
+          summary: "galera-rca follow has stopped on {{ $labels.instance }}: nobody judges its logs"
+      - alert: GaleraRcaLinesMissing
+        expr: increase(galera_rca_gaps_total[15m]) > 0
+        labels: { severity: info }
+        annotations:
+          summary: "Lines of a log may be missing on {{ $labels.instance }}"
+      - alert: GaleraRcaSinkDown
+        expr: galera_rca_sink_up == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} can't deliver alerts to {{ $labels.sink }}"
+      - alert: GaleraRcaEventsDropped
+        expr: increase(galera_rca_sink_dropped_events_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has dropped events for {{ $labels.sink }}"

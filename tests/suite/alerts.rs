@@ -1,0 +1,134 @@
+//! Ids, the two ends of an alert, and restarts. Sinks are tried in `tests/sinks`.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use serde_json::Value;
+
+use crate::support::follower::{Follower, events, of_type};
+use crate::support::{Sandbox, ran, root, sample};
+
+const REFUSAL: &str =
+    "0 [Note] WSREP: Failed to establish connection: certificate verify failed: unable to get local issuer certificate";
+
+fn refusals(times: &[&str]) -> String {
+    times.iter().map(|time| format!("2026-11-24 {time} {REFUSAL}\n")).collect()
+}
+
+/// The log of a node that was killed and starts again, and the lines that bring it back.
+fn killed() -> (String, String) {
+    let text = String::from_utf8(sample("kill9-one-restart/node3.log")).expect("UTF-8");
+    let line = |words| text[..text.rfind(words).expect("the words")].rfind('\n').expect("a line") + 1;
+    let (synced, end) = (line("JOINED -> SYNCED"), line("Normal shutdown"));
+    (text[..synced].to_owned(), text[synced..end].to_owned())
+}
+
+/// What a follower tells that is started and ends at once, but for its notes and summary.
+fn once(sandbox: &Sandbox, logs: &[&str]) -> Vec<Value> {
+    let usual = "follow --from start --format ndjson --state state --settled 0 --timeout 0";
+    let mut told = events(&ran(sandbox.command().args(usual.split(' ')).args(logs)).text());
+    told.retain(|event| event["type"] != "note" && event["type"] != "summary");
+    told
+}
+
+fn analysed(sandbox: &Sandbox, logs: &[&str]) -> Vec<Value> {
+    let document = sandbox.run(&[&["--format", "json"], logs].concat()).json();
+    document["diagnoses"].as_array().expect("a list").iter().map(|one| one["id"].clone()).collect()
+}
+
+#[test]
+fn analyze_and_follow_give_the_same_ids_wherever_the_logs_lie() {
+    let mut all = BTreeSet::new();
+    for folder in fs::read_dir(root().join("samples")).expect("samples").flatten() {
+        let mut logs = vec!["node3.log", "node2.log", "node1.log"];
+        logs.retain(|log| folder.path().join(log).exists());
+        if logs.is_empty() {
+            continue;
+        }
+        let paths: Vec<_> = logs.iter().rev().map(|log| folder.path().join(log).display().to_string()).collect();
+        let sandbox = Sandbox::new();
+        logs.iter().for_each(|log| drop(sandbox.write(log, fs::read(folder.path().join(log)).expect("a log"))));
+        let ids = analysed(&sandbox, &Vec::from_iter(paths.iter().map(String::as_str)));
+        for opened in of_type(&once(&sandbox, &logs), "opened") {
+            assert!(ids.contains(&opened["id"]) && all.insert(opened["id"].to_string()), "{opened} {ids:?}");
+        }
+    }
+    assert!(all.len() >= 15, "{all:?}");
+}
+
+#[test]
+fn an_id_is_made_as_the_page_says_and_a_later_incident_has_another() {
+    let sandbox = Sandbox::new();
+    let id = |times: &[&str], options: &[&str]| {
+        sandbox.write("db1.log", refusals(times));
+        analysed(&sandbox, &[&["db1.log"], options].concat()).remove(0)
+    };
+    // printf '%s\n' '' tls-peer-certificate-untrusted db1 '2026-11-24 10:00:00' | sha256sum
+    let first = "8d178a025e859213";
+    assert_eq!(id(&["10:00:00"], &[]), first);
+    assert_eq!(id(&["10:00:00", "10:08:00"], &[]), first);
+    assert_ne!(id(&["10:00:00"], &["--redact"]), first, "it would confirm a guessed name");
+    assert_ne!(id(&["12:00:00"], &[]), first);
+    assert_eq!(id(&["10:00:00", "12:00:00"], &[]), id(&["12:00:00"], &[]));
+}
+
+#[test]
+fn an_open_alert_keeps_its_id_when_earlier_lines_arrive() {
+    let sandbox = Sandbox::new();
+    sandbox.write("db1.log", refusals(&["10:01:00"]));
+    let id = of_type(&once(&sandbox, &["db1.log"]), "opened")[0]["id"].clone();
+    sandbox.write("db1.log", refusals(&["10:00:00", "10:01:00"]));
+    assert!(once(&sandbox, &["db1.log"]).iter().all(|event| event["type"] == "updated" && event["id"] == id));
+    let state: Value = serde_json::from_slice(&fs::read(sandbox.path("state")).expect("a state")).expect("JSON");
+    let (alert, now) = (&state["alerts"]["open"][0], &analysed(&sandbox, &["db1.log"])[0]);
+    assert_eq!((&alert["id"], &alert["diagnosis_id"]), (&id, now));
+    assert_ne!(&id, now);
+}
+
+#[test]
+fn what_late_lines_refute_is_withdrawn() {
+    let sandbox = Sandbox::new();
+    let (log, _) = killed();
+    sandbox.write("node3.log", &log);
+    let id = of_type(&once(&sandbox, &["node3.log"]), "opened")[0]["id"].clone();
+    let (before, after) = log.split_at(log.find("2026-11-24  8:03:56").expect("the second start"));
+    let end = ["mariadbd (initiated by: unknown): Normal shutdown", "mariadbd: Shutdown complete"];
+    let end = end.map(|words| format!("2026-11-24  8:03:50 0 [Note] {words}\n")).concat();
+    sandbox.write("node3.log", [before, &end, after].concat());
+    let told = once(&sandbox, &["node3.log"]);
+    assert!(told.iter().any(|event| event["id"] == id && event["resolution"] == "withdrawn"), "{told:#?}");
+}
+
+#[test]
+fn lines_that_are_gone_refute_nothing_and_hide_no_new_fault() {
+    let sandbox = Sandbox::new();
+    let (log, back) = killed();
+    let after = |text: &str| {
+        sandbox.write("node3.log", text);
+        Vec::from_iter(once(&sandbox, &["node3.log"]).into_iter().filter(|event| event["id"].is_string()))
+    };
+    let id = after(&log)[0]["id"].clone();
+    assert_eq!(after(""), Vec::<Value>::new());
+    let end = after(&back.replace("11-24", "11-25"));
+    assert_eq!((&end[0]["id"], end[0]["resolution"].as_str()), (&id, Some("over")));
+    let again = after(&log.replace("2026-11-24", "2026-11-26"));
+    assert!(again[0]["type"] == "opened" && again[0]["id"] != id, "{again:#?}");
+}
+
+#[test]
+fn a_follower_that_is_killed_repeats_no_alert_no_state_and_no_gap() {
+    let sandbox = Sandbox::new();
+    let (log, _) = killed();
+    sandbox.write("bad.log", &log);
+    let follower = Follower::start(&sandbox, &["--state", "state", "bad.log", "node3.log"]);
+    follower.wait_for("no such file yet");
+    sandbox.write("node3.log", refusals(&["08:04:00"]));
+    follower.wait_for("CAUSE");
+    while !fs::read_to_string(sandbox.path("state")).is_ok_and(|state| state.contains("tls-peer")) {
+        std::thread::sleep(std::time::Duration::from_millis(20));
+    }
+    follower.stop_by("KILL");
+    assert_eq!(once(&sandbox, &["bad.log", "node3.log"]), Vec::<Value>::new());
+    sandbox.write("bad.log", "");
+    assert_eq!([1, 0], [(); 2].map(|()| of_type(&once(&sandbox, &["bad.log", "node3.log"]), "gap").len()));
+}
