@@ -50,7 +50,7 @@ class Delivery(Bench):
 
     def test_a_full_queue_keeps_the_last_word_of_the_newest_alerts(self):
         hook = self.receiver(503)
-        sink = f"--webhook {hook.url} --queue-size 16"
+        sink = f"--webhook {hook.url} --queue-size 16 --min-severity error"
         follower = self.follow(sink)
         for year in range(1, 9):
             until(lambda: self.read("out").count('"type":"opened"') >= year)

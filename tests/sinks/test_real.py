@@ -1,5 +1,6 @@
 """Against Debian's Alertmanager and Prometheus, and the OpenTelemetry collector Rotel."""
 
+import gzip
 import json
 import subprocess
 from importlib.resources import files
@@ -62,12 +63,13 @@ class Alertmanager(Bench):
         self.serve()
         self.append("node3.log", sample("sst-user-missing/node3.log"))
         self.once(self.sink)
-        (before,) = self.alerts()
+        before = {alert["labels"]["id"]: alert["labels"]["rule"] for alert in self.alerts()}
         self.append("node1.log", sample("sst-user-missing/node1.log"))
         self.once(self.sink + " node1.log")
         (after,) = self.alerts()
-        self.assertEqual(after["labels"]["id"], before["labels"]["id"])
-        self.assertNotEqual(after["labels"], before["labels"])
+        self.assertEqual(before[after["labels"]["id"]], "sst-backup-incomplete")
+        self.assertEqual(after["labels"]["rule"], "sst-user-login-refused")
+        self.assertIn('"resolution":"withdrawn"', self.read("out"))
 
 
 class OpenTelemetry(Bench):
@@ -76,14 +78,14 @@ class OpenTelemetry(Bench):
         self.start(
             files("rotel") / "rotel-agent",
             f"start --otlp-http-endpoint {address} --otlp-grpc-endpoint 127.0.0.1:0 --exporter otlp "
-            f"--otlp-exporter-endpoint {backend.url} --otlp-exporter-protocol http --otlp-exporter-compression none",
+            f"--otlp-exporter-endpoint {backend.url} --otlp-exporter-protocol http --otlp-exporter-compression gzip",
         )
         self.append("node3.log", KILLED)
         self.follow(f"--otlp http://{address} --label env=prod")
 
         def received(name):
             for _, _, body in backend.taken:
-                for logs in ExportLogsServiceRequest.FromString(body).resource_logs:
+                for logs in ExportLogsServiceRequest.FromString(gzip.decompress(body)).resource_logs:
                     for record in logs.scope_logs[0].log_records:
                         if record.event_name == name:
                             both = [*logs.resource.attributes, *record.attributes]

@@ -56,6 +56,7 @@ impl Endpoint {
     /// Connects to nobody yet; fails where https has no authority to trust.
     pub fn new(url: Uri, headers: HeaderMap, authorities: Option<&Path>) -> Result<Self> {
         let is_tls = url.scheme_str() == Some("https");
+        #[allow(deprecated, reason = "it lacks post-quantum keys only, which would take a second library")]
         let tls = TlsConfig::builder()
             .unversioned_rustls_crypto_provider(Arc::new(rustls::crypto::ring::default_provider()))
             .root_certs(if is_tls { roots(authorities)? } else { RootCerts::new_with_certs(&[]) });
