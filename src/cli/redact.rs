@@ -1,6 +1,6 @@
 //! `galera-rca redact`: logs in, the same logs without secrets out.
 
-use std::io::{self, BufWriter, IsTerminal, Write};
+use std::io::{self, BufWriter, IsTerminal, Read, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
@@ -10,7 +10,9 @@ use super::options::Parting;
 use super::output::{Output, Readers, make_folder};
 use super::secrets::{Log, collection, learn, write, write_map};
 use super::terminal::{self, EXIT_QUIET, EXIT_TROUBLE};
-use crate::input::{STDIN, is_archive};
+use crate::input::{STDIN, is_archive, is_once_only, open};
+use crate::node::activity::Activity;
+use crate::node::kind::{Kind, kind};
 use crate::report::redact::Secrets;
 
 /// The options of `redact`.
@@ -22,7 +24,7 @@ pub struct Redact {
     #[command(flatten)]
     pub parting: Parting,
     /// Write each log to a file of its own in this folder, instead of all to standard output; of folders and archives
-    /// also the option files, state files and status of each node.
+    /// also the option files, state files, status and process lists of each node.
     #[arg(long, value_name = "DIR")]
     pub into: Option<PathBuf>,
     /// Write what each pseudonym stands for to FILE, readable only by you.
@@ -48,6 +50,9 @@ pub fn run(options: &Redact) -> Result<u8> {
     for problem in problems {
         terminal::complain(&problem);
         status = EXIT_TROUBLE;
+    }
+    if let Some(path) = files.iter().find(|path| is_process_list(path)) {
+        bail!("{} is a process list, whose users would stay; give its folder and --into DIR", path.display());
     }
     for path in &files {
         match learn(path, &options.parting, &mut secrets, logs.len()) {
@@ -75,6 +80,9 @@ pub fn run(options: &Redact) -> Result<u8> {
         }
         return Ok(status);
     }
+    if pieces.iter().any(collection::Piece::is_snapshot) {
+        terminal::complain("only logs are printed; --into DIR writes the snapshots of servers, too");
+    }
     let out = io::stdout();
     let shown = out.is_terminal();
     let mut out = BufWriter::new(out.lock());
@@ -84,6 +92,17 @@ pub fn run(options: &Redact) -> Result<u8> {
     write_headed(pieces, &secrets, shown, &mut out)?;
     out.flush()?;
     Ok(status)
+}
+
+fn is_process_list(path: &Path) -> bool {
+    let mut head = Vec::new();
+    if !is_once_only(path)
+        && let Ok(opened) = open(path)
+    {
+        let _ = opened.reader.take(64 << 10).read_to_end(&mut head);
+    }
+    let has_processes = !Activity::of("", &String::from_utf8_lossy(&head)).processes.is_empty();
+    has_processes && kind(&head) == Kind::Status
 }
 
 /// The logs of several servers in one stream, each under a heading as Ansible prints it, by which they are told apart.

@@ -60,7 +60,7 @@ pub fn rows(text: &str, known: &[&str], take: &mut dyn FnMut(Row)) {
         } else if line.trim() == "<row>" {
             let inside: Vec<_> =
                 lines.by_ref().map(|(_, line)| line).take_while(|line| line.trim() != "</row>").collect();
-            take(xml(head.begin(number), &inside.join(" ")));
+            take(xml(head.begin(number), &inside.join("\n")));
         } else if line.starts_with("<resultset") {
             head = Head::default();
         } else if let Some(start) = line.trim_start().strip_prefix("| ") {
@@ -70,12 +70,12 @@ pub fn rows(text: &str, known: &[&str], take: &mut dyn FnMut(Row)) {
                 && let Some((_, more)) = lines.next_if(|(_, line)| !line.starts_with("+-") && !line.starts_with("| "))
             {
                 bars += more.matches('|').count();
-                whole.extend([" ", more]);
+                whole.extend(["\n", more]);
             }
             let cells = whole.trim_end().strip_suffix('|').unwrap_or(&whole).split('|').map(str::to_owned).collect();
             head.row(number, head.joined(cells), known).into_iter().for_each(&mut *take);
         } else if line.contains('\t') {
-            let cells = line.split('\t').map(|cell| cell.replace("\\n", " ").replace("\\t", " ")).collect();
+            let cells = line.split('\t').map(|cell| cell.replace("\\n", "\n").replace("\\t", " ")).collect();
             head.row(number, cells, known).into_iter().for_each(&mut *take);
         }
     }
@@ -150,7 +150,7 @@ fn vertical<'a>(mut row: Row, lines: impl Iterator<Item = &'a str>) -> Row {
             row.set(name, value);
             last = name.to_ascii_lowercase();
         } else if let Some(cell) = row.cells.get_mut(&last).filter(|_| last == "info" || last.ends_with("query")) {
-            cell.extend([" ", line]);
+            cell.extend(["\n", line]);
         }
     }
     row

@@ -30,6 +30,13 @@ impl Snapshot {
         self.variables.get(name)
     }
 
+    /// Names and values as they were printed.
+    pub fn in_order(&self) -> impl Iterator<Item = (&str, &str)> {
+        let mut all = Vec::from_iter(&self.variables);
+        all.sort_by_key(|(_, variable)| variable.line);
+        all.into_iter().map(|(name, variable)| (name.as_str(), variable.value.as_str()))
+    }
+
     /// The value, if it is there and not empty.
     pub fn text(&self, name: &str) -> Option<&str> {
         self.get(name).map(|variable| variable.value.as_str()).filter(|value| !value.is_empty())

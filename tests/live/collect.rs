@@ -100,6 +100,7 @@ fn three_servers_are_collected_through_sshd() {
     assert_eq!(archive.file("db1", "not-collected.txt"), "");
     for (file, text) in [
         ("status-1.txt", "wsrep_cluster_status\tPrimary"),
+        ("processlist.txt", "\tsystem user\t"),
         ("grastate.dat", "seqno"),
         ("my.cnf", "wsrep_node_name = node3"),
         ("cert.pem", "BEGIN CERTIFICATE"),

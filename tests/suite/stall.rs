@@ -271,6 +271,39 @@ fn statements_show_no_password_no_escape_and_nothing_when_redacted() {
 }
 
 #[test]
+fn a_schema_change_is_known_behind_whatever_begins_it_and_while_it_is_killed() {
+    for start in [r"-- step 7\n", r"# step 7\n", "SET STATEMENT lock_wait_timeout=9 FOR ", "/*!40000 ", "/*M!100500 "] {
+        let document = judged(&changed("alter-toi", "ALTER TABLE", &format!("{start}ALTER TABLE")));
+        assert_eq!(headline(&document), ("stall-schema-change", "node1", Some(14)), "{start}");
+    }
+    assert_eq!(headline(&judged(&changed("alter-rsu", "Query(.*ALTER)", "Killed$1"))), ("stall-rsu", "db3", Some(13)));
+    let linked = judged(&changed("alter-toi", "ledger", "ledger CONNECTION='mysql://me:hunter2@far/a/b'"));
+    assert!(!linked.to_string().contains("hunter2"));
+}
+
+#[test]
+fn redacted_snapshots_give_the_same_cause_and_connection() {
+    for (case, rule, at_fault, connection) in FAULTS {
+        let sandbox = holding(&nodes(case));
+        assert_eq!(sandbox.run(&["redact", "--into", "out", "in"]).code, 0);
+        let document = sandbox.run(&["stall", "--format=json", "out"]).json();
+        assert_eq!((headline(&document).0, headline(&document).2), (rule, connection), "{case}");
+        let inside = |folder| fs::read_dir(folder).expect("a folder").flatten().map(|entry| entry.path());
+        for file in inside(sandbox.path("out")).flat_map(inside) {
+            let text = fs::read_to_string(file).expect("text");
+            for secret in ["report\t", "customers", "credit", "ledger", "shop", "audit_log", "10.79.", at_fault] {
+                assert!(!text.contains(secret), "{case}: {secret} in {text}");
+            }
+        }
+    }
+    let sandbox = holding(&nodes(LOCKED));
+    for given in ["in", "in/db3.txt"] {
+        let ran = sandbox.run(&["redact", given]);
+        assert!(ran.out.is_empty() && ran.err.contains("--into"), "{given}: {}", ran.err);
+    }
+}
+
+#[test]
 fn a_user_changes_thresholds_and_is_told_mistakes() {
     let sandbox = holding(&nodes("slow-disk"));
     let with = |rules: &str| {

@@ -1,6 +1,6 @@
 //! Folders and archives without their secrets: of each node what an analysis reads, in a folder of its own.
 //!
-//! Certificates, keys and process lists are left out, and of the descriptions of pods only that is written which is judged.
+//! Certificates and keys are left out, and of process lists and descriptions of pods only that is written which is judged.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -10,8 +10,10 @@ use anyhow::Result;
 
 use super::{Log, learn_lines, write};
 use crate::cli::options::Parting;
+use crate::cli::terminal;
 use crate::input::{Home, LogSource, Strand, small_file, survey};
 use crate::log::unwrap::first_time;
+use crate::node::activity::{proxy_report, shows_sessions};
 use crate::node::configuration::load::without_secrets;
 use crate::node::layout::{NODE_FOLDER, What};
 use crate::report::redact::Secrets;
@@ -30,13 +32,20 @@ pub struct Piece {
 enum Content {
     Log(Log),
     Text(String),
+    /// With connections, transactions or locks.
+    Snapshot(String),
 }
 
 impl Piece {
+    pub fn is_snapshot(&self) -> bool {
+        matches!(self.content, Content::Snapshot(_))
+    }
+
     /// Writes it without its secrets; `shown` on a terminal.
     pub fn write(self, secrets: &Secrets, shown: bool, mut out: &mut dyn Write) -> Result<()> {
         match self.content {
             Content::Log(log) => write(log, u64::MAX, secrets, shown, &mut out),
+            Content::Snapshot(text) => Ok(out.write_all(secrets.redact_snapshot(&text).as_bytes())?),
             Content::Text(text) => Ok(out.write_all(secrets.redact(&text).as_bytes())?),
         }
     }
@@ -59,7 +68,16 @@ pub fn learn(paths: &[PathBuf], parting: &Parting, secrets: &mut Secrets) -> Res
             pieces.push(piece(below(home, path), Content::Log(learned), server));
             problems.extend(problem);
         }
-        for (below, text) in texts(home, &found.sources)? {
+        for (below, text, is_status) in texts(home, &found.sources)? {
+            if !proxy_report(&text).is_empty() {
+                terminal::complain(&format!("{below} is left out: a report of MaxScale can't be redacted"));
+                continue;
+            }
+            if is_status && shows_sessions(&text) {
+                secrets.read_snapshot(&text);
+                pieces.push(piece(below, Content::Snapshot(text), None));
+                continue;
+            }
             secrets.read_file(text.as_bytes());
             secrets.read(&text);
             secrets.end_log();
@@ -70,16 +88,14 @@ pub fn learn(paths: &[PathBuf], parting: &Parting, secrets: &mut Secrets) -> Res
     Ok((pieces, problems))
 }
 
-fn texts(home: &Home, logs: &[LogSource]) -> Result<Vec<(String, String)>> {
+/// Path, text, and whether a server has answered it.
+fn texts(home: &Home, logs: &[LogSource]) -> Result<Vec<(String, String, bool)>> {
     let mut all = Vec::new();
     for (path, what) in &home.files {
         if matches!(what, What::OptionFile | What::StateFile | What::Status | What::Gaps | What::Figures) {
             let text = String::from_utf8_lossy(&small_file(path)?).into_owned();
-            // Only its beginning was looked at so far.
-            if *what == What::Status && crate::node::activity::shows_sessions(&text) {
-                continue;
-            }
-            all.push((below(home, path), if *what == What::OptionFile { without_secrets(&text) } else { text }));
+            let text = if *what == What::OptionFile { without_secrets(&text) } else { text };
+            all.push((below(home, path), text, *what == What::Status));
         }
     }
     let strands = logs.iter().filter(|log| log.files.first() == home.log.as_ref()).flat_map(|log| &log.strands);
@@ -87,7 +103,7 @@ fn texts(home: &Home, logs: &[LogSource]) -> Result<Vec<(String, String)>> {
     let lines: BTreeSet<String> =
         told.map(|one| format!("{} {} {}\n", one.time.format("%FT%T+0000"), one.pod, one.text)).collect();
     if !lines.is_empty() {
-        all.push(("journal-of-pod.log".to_owned(), lines.into_iter().collect()));
+        all.push(("journal-of-pod.log".to_owned(), lines.into_iter().collect(), false));
     }
     Ok(all)
 }

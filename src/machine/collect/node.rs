@@ -4,6 +4,7 @@
 //! is what it was taken for: whoever may write an option file must not get any other file by our `sudo`.
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _};
 use std::path::{Path, PathBuf};
@@ -14,6 +15,8 @@ use super::table::{ASKED, Asked, Kept, STATUS};
 use crate::engine::check::{Node, tls};
 use crate::engine::cluster::identity::id::host_of;
 use crate::input::open_file;
+use crate::node::activity::Activity;
+use crate::node::activity::extract::Extract;
 use crate::node::configuration::load::{Absent, Files, OPTION_FILES, load, without_secrets};
 use crate::node::configuration::option_file::lines;
 use crate::node::kind::{Kind, LONGEST, kind};
@@ -178,6 +181,7 @@ impl Visit<'_> {
         };
         let words: Vec<String> = shlex::Shlex::new(asked.command).map(fill).collect();
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
+        let answers = || self.haul.files.get(Path::new(STATUS)).is_some_and(|first| text(first).contains("\nUptime\t"));
         match asked.kept {
             Kept::Journal => {
                 let has_entries = |file: &File| text(file).lines().any(|line| !line.starts_with("-- "));
@@ -192,32 +196,37 @@ impl Visit<'_> {
                 let said = text(&self.send(&words)?.output);
                 self.haul.write(asked.into, &format!("$ {}\n{said}\n", words.join(" ")))
             }
-            Kept::Status => self.ask_server(asked.into, &words, node),
-            Kept::LaterStatus
-                if self.haul.files.get(Path::new(STATUS)).is_some_and(|first| text(first).contains("\nUptime\t")) =>
-            {
+            Kept::LaterStatus | Kept::Sessions if !answers() => Ok(()),
+            Kept::Status | Kept::Sessions => self.ask_server(asked, &words, node),
+            Kept::LaterStatus => {
                 std::thread::sleep(std::time::Duration::from_secs(3));
-                self.ask_server(asked.into, &words, node)
+                self.ask_server(asked, &words, node)
             }
-            Kept::LaterStatus => Ok(()),
         }
     }
 
     /// The login may have an account in its own option file. Root gets in by the socket, and reads no option file.
-    fn ask_server(&mut self, into: &str, words: &[&str], node: &Node) -> io::Result<()> {
+    fn ask_server(&mut self, asked: &Asked, words: &[&str], node: &Node) -> io::Result<()> {
         only_looks(words).map_err(io::Error::other)?;
         let socket = node.server.value("socket").map(|socket| format!("--socket={socket}"));
         let own = ["--connect-timeout=10", "--local-infile=0"].into_iter().chain(socket.as_deref());
+        let is_sessions = asked.kept == Kept::Sessions;
+        // Or a SELECT could wait for the very writes that stand.
+        let own = own.chain(is_sessions.then_some("--init-command=SET SESSION wsrep_sync_wait=0"));
         let options: Vec<&str> = own.chain(words.iter().skip(1).copied()).collect();
         for client in ["mariadb", "mysql"] {
             let answer =
                 self.either(&[&[client], &options[..]].concat(), &[&[client, "--no-defaults"], &options[..]].concat())?;
             match answer.status {
                 NO_PROGRAM => continue,
+                status if is_sessions && (status == 0 || answer.message.contains("METADATA_LOCK_INFO")) => {
+                    self.haul.write(asked.into, &without_values(&text(&answer.output)))?;
+                }
+                _ if is_sessions => self.haul.gaps.push(format!("its server tells no locks: {}", answer.message)),
                 0 => {
                     let said = text(&answer.output);
                     let lines = said.split_inclusive('\n').filter(|line| !line.starts_with("wsrep_sst_auth"));
-                    self.haul.write(into, &lines.collect::<String>())?;
+                    self.haul.write(asked.into, &lines.collect::<String>())?;
                 }
                 _ => self.haul.gaps.push(format!("its server tells no status: {}", answer.message)),
             }
@@ -281,6 +290,13 @@ impl Files for RefCell<&mut Visit<'_>> {
         let names = self.borrow_mut().text_of(&["ls", "-1", &folder.to_string_lossy()]).ok().flatten();
         Ok(names.ok_or(Absent::NotGiven)?.lines().take(MOST_LISTED).map(|name| folder.join(name)).collect())
     }
+}
+
+/// An archive is handed on, and statements hold the data of clients.
+fn without_values(sessions: &str) -> String {
+    let activity = Activity::of("", sessions);
+    let tables: BTreeSet<&str> = activity.tables().map(|(_, table)| table).collect();
+    Extract { name: &str::to_owned, is_table: &|word| tables.contains(word), text: &str::to_owned }.of(&activity)
 }
 
 /// `journalctl` ends well when it has shown the login only its own lines.

@@ -11,6 +11,8 @@ pub(super) enum Kept {
     Status,
     /// The same some seconds later, of a server that has answered: only the growth of its counters tells of now.
     LaterStatus,
+    /// Who waits and who holds what, of such a server; of statements only key words and tables.
+    Sessions,
 }
 
 /// One command.
@@ -31,7 +33,7 @@ pub(super) const STATUS: &str = "status-1.txt";
 
 /// In this order. The server comes last: it may hang, and it writes a refused login into its log. Of a container only
 /// the figures are asked, since it has no journal and its server wants a password.
-pub(super) const ASKED: [Asked; 16] = [
+pub(super) const ASKED: [Asked; 17] = [
     row(
         "journal.log",
         Kept::Journal,
@@ -61,4 +63,15 @@ pub(super) const ASKED: [Asked; 16] = [
     ),
     row(STATUS, Kept::Status, "mariadb -B -e 'SHOW GLOBAL STATUS'"),
     row("status-2.txt", Kept::LaterStatus, "mariadb -B -e 'SHOW GLOBAL STATUS'"),
+    // The last table is missing unless its plugin is loaded.
+    row(
+        "processlist.txt",
+        Kept::Sessions,
+        "mariadb -B -e \"SHOW PROCESSLIST; SELECT CURRENT_TIMESTAMP AS now, 'INNODB_TRX' AS follows; \
+         SELECT trx_id, trx_state, trx_started, trx_mysql_thread_id, trx_rows_locked, trx_rows_modified \
+         FROM information_schema.INNODB_TRX; \
+         SELECT MIN(requesting_trx_id) AS requesting_trx_id, blocking_trx_id FROM information_schema.INNODB_LOCK_WAITS \
+         GROUP BY blocking_trx_id; SHOW OPEN TABLES WHERE In_use > 0; \
+         SELECT THREAD_ID, LOCK_MODE, TABLE_SCHEMA, TABLE_NAME FROM information_schema.METADATA_LOCK_INFO\"",
+    ),
 ];

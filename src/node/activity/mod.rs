@@ -1,5 +1,6 @@
 //! What goes on in a server, beside its counters: connections, transactions, locks, and the figures of its host.
 
+pub mod extract;
 pub mod host;
 pub mod monitor;
 pub mod session;

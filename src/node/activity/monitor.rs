@@ -39,7 +39,7 @@ fn transaction(head: &str, lines: &[&str], place: Place) -> Option<(Transaction,
     let counts = lines[..at].iter().find(|line| line.contains("lock struct")).copied().unwrap_or_default();
     let text: Vec<&str> =
         lines[at + 1..].iter().copied().take_while(|line| !line.starts_with("Trx read view")).collect();
-    let process = Process { place: place.clone(), time: age, ..thread(lines[at], statement(&text.join(" ")))? };
+    let process = Process { place: place.clone(), time: age, ..thread(lines[at], statement(&text.join("\n")))? };
     let modified = counts.split_once("undo log entries ").and_then(|(_, count)| count.trim().parse::<u32>().ok());
     let transaction = Transaction {
         place,

@@ -126,18 +126,37 @@ pub(super) fn time(text: &str) -> Option<NaiveDateTime> {
     NaiveDateTime::parse_from_str(text.get(..19)?, "%Y-%m-%d %H:%M:%S").ok()
 }
 
-/// Its beginning in one line, without the comments that frameworks put first, and never as far as a password.
+/// What follows a comment, the opening of a comment that is run, or the settings of a statement.
+fn behind_preamble(text: &str) -> Option<&str> {
+    const SETTINGS: &str = "SET STATEMENT ";
+    if let Some(rest) = text.strip_prefix("/*!").or_else(|| text.strip_prefix("/*M!")) {
+        return Some(rest.trim_start_matches(|c: char| c.is_ascii_digit()));
+    }
+    if text.get(..SETTINGS.len()).is_some_and(|start| start.eq_ignore_ascii_case(SETTINGS)) {
+        let at = text.as_bytes().windows(5).position(|five| five.trim_ascii().eq_ignore_ascii_case(b"FOR"))?;
+        return text.get(at + 5..);
+    }
+    let comments = [("/*", "*/"), ("--", "\n"), ("#", "\n")];
+    comments.iter().find_map(|(start, end)| Some(text.strip_prefix(start)?.split_once(end)?.1))
+}
+
+/// Its beginning in one line, without what frameworks and dumps put first, and never as far as a password.
 pub(super) fn statement(text: &str) -> String {
     let mut text = text.trim();
-    while let Some((_, rest)) =
-        text.strip_prefix("/*").filter(|rest| !rest.starts_with('!')).and_then(|rest| rest.split_once("*/"))
-    {
+    while let Some(rest) = behind_preamble(text) {
         text = rest.trim_start();
     }
     let whole = text.split_whitespace().take(LONGEST_STATEMENT).collect::<Vec<_>>().join(" ");
     let upper = whole.to_ascii_uppercase();
     let secret = ["IDENTIFIED", "PASSWORD", "SST_AUTH", "CRYPT("].iter().filter_map(|word| upper.find(word)).min();
     let quote = secret.and_then(|from| Some(from + whole[from..].find(['\'', '"'])?));
-    let end = whole.char_indices().nth(LONGEST_STATEMENT).map(|(at, _)| at).into_iter().chain(quote).min();
+    let end = whole
+        .char_indices()
+        .nth(LONGEST_STATEMENT)
+        .map(|(at, _)| at)
+        .into_iter()
+        .chain(quote)
+        .chain(whole.find("://"))
+        .min();
     end.map_or_else(|| whole.clone(), |end| format!("{}…", &whole[..end]))
 }

@@ -1,10 +1,16 @@
 //! What is secret in the files beside logs: option files, the status of a server, certificates.
 
+use super::book::secret;
 use super::kind::Kind;
-use super::{Secrets, Whole};
+use super::{Secrets, Whole, bare};
+use crate::document::printable::printable;
 use crate::engine::session::Reading;
 use crate::engine::stall::seen::Seen;
+use crate::node::activity::Activity;
+use crate::node::activity::extract::Extract;
+use crate::node::activity::host;
 use crate::node::certificate::read_certificates;
+use crate::node::status::snapshots;
 
 impl Secrets {
     /// Learns from the files that were found beside the logs.
@@ -29,13 +35,50 @@ impl Secrets {
             let process = &session.process;
             self.add_whole(Whole::Sql, process.statement.as_bytes());
             self.add_whole(Whole::Sql, session.statement().as_bytes());
-            if !process.is_system() {
-                self.add(Kind::User, process.user.as_bytes());
-                self.add(Kind::Host, process.host.as_bytes());
+        }
+        self.read_activity(&node.activity);
+    }
+
+    /// Learns from a text with connections, transactions or locks.
+    pub fn read_snapshot(&mut self, text: &str) {
+        let (activity, variables) = (Activity::of("", text), variables(text));
+        self.read_file(variables.as_bytes());
+        self.read_activity(&activity);
+        for line in activity.refusals.iter().chain(activity.silence.iter().map(|(_, why)| why)).chain([&variables]) {
+            self.read(line);
+            self.end_log();
+        }
+        for gauge in &activity.gauges {
+            if let host::Reading::Link { from, to, .. } = &gauge.reading {
+                [from, to].into_iter().for_each(|end| self.add_host(end));
             }
         }
-        let locks = node.activity.locks.iter().chain(&node.activity.tables_in_use).flatten().map(|lock| &lock.table);
-        for (schema, table) in locks.chain(node.activity.row_tables.values()).filter_map(|name| name.split_once('.')) {
+    }
+
+    /// What is judged of such a text. Its statements may have any form and go over lines, so nothing is just copied.
+    pub fn redact_snapshot(&self, text: &str) -> String {
+        let name = |name: &str| {
+            let name = printable(name.as_bytes());
+            let known = |name| self.book.subject(secret(Kind::User, name)?.1);
+            let host = bare(Kind::Host, &name).1;
+            known(&name).or_else(|| known(host)).map_or_else(|| host.to_owned(), |one| self.finder().pseudonym(one))
+        };
+        let extract = Extract {
+            name: &name,
+            is_table: &|word| self.book.subject(word).is_some(),
+            text: &|text| self.redact(text),
+        };
+        self.redact(&variables(text)) + &extract.of(&Activity::of("", text))
+    }
+
+    fn read_activity(&mut self, activity: &Activity) {
+        for process in activity.all_processes() {
+            if !process.is_system() {
+                self.add(Kind::User, process.user.as_bytes());
+            }
+            self.add(Kind::Host, process.host.as_bytes());
+        }
+        for (schema, table) in activity.tables() {
             self.add(Kind::Schema, schema.as_bytes());
             self.add(Kind::Table, table.as_bytes());
         }
@@ -80,4 +123,31 @@ impl Secrets {
         let all = value.trim_start_matches("gcomm://").split('?').next().unwrap_or_default().split(',').map(str::trim);
         all.filter(|one| !matches!(*one, "" | "*" | "AUTO")).for_each(|one| self.add(kind, one.as_bytes()));
     }
+}
+
+/// The counters in a text and the variables of wsrep, with tabs.
+fn variables(text: &str) -> String {
+    const NUMBERS: [&str; 10] = [
+        "aborted_",
+        "com_",
+        "connection",
+        "extra_port",
+        "handler_",
+        "innodb_",
+        "max_",
+        "questions",
+        "threads_",
+        "uptime",
+    ];
+    let mut out = String::new();
+    for snapshot in snapshots(text) {
+        out += "Variable_name\tValue\n";
+        for (name, value) in snapshot.in_order() {
+            let is_number = value.parse::<f64>().is_ok() && NUMBERS.iter().any(|start| name.starts_with(start));
+            if is_number || name == "version" || (name.starts_with("wsrep_") && name != "wsrep_sst_auth") {
+                out.extend([name, "\t", value, "\n"]);
+            }
+        }
+    }
+    out
 }
