@@ -2,9 +2,11 @@
 
 import json
 import ssl
+import subprocess
+import time
 
 import jsonschema
-from bench import BACK, KILLED, ROOT, SECRET, Bench, kill, sample, until
+from bench import BACK, KILLED, PROGRAM, ROOT, SECRET, Bench, kill, sample, until
 from standardwebhooks import Webhook, WebhookVerificationError
 
 
@@ -66,6 +68,17 @@ class Delivery(Bench):
         until(lambda: not self.queue("webhook")["waiting"])
         self.assertEqual(len(hook.taken) + self.queue("webhook")["dropped"], self.read("out").count('"event_id"'))
         self.assertEqual(kinds(hook)[-3:], ["resolved", "resolved", "opened"])
+
+    def test_a_pipe_that_brings_old_lines_again_tells_nothing_twice(self):
+        arguments = [PROGRAM, *"follow --settled 0 --format ndjson --state state -".split()]
+        subprocess.run(arguments, input=KILLED + BACK, text=True, cwd=self.folder, capture_output=True)
+        follower = subprocess.Popen(arguments, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=self.folder)
+        follower.stdin.write(KILLED)
+        follower.stdin.flush()
+        # Time to say something wrong.
+        time.sleep(4)
+        told = follower.communicate(BACK)[0].splitlines()
+        self.assertEqual([json.loads(line)["type"] for line in told], ["note", "summary"])
 
     def test_which_answers_are_final(self):
         rejected = b'{"partialSuccess":{"rejectedLogRecords":"1"}}'

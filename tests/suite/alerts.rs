@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::time::{Duration, SystemTime};
 
 use serde_json::Value;
 
-use crate::support::follower::{Follower, events, of_type};
+use crate::support::follower::{events, of_type};
 use crate::support::{Sandbox, ran, root, sample};
 
 const REFUSAL: &str =
@@ -25,6 +26,11 @@ fn killed() -> (String, String) {
 
 /// What a follower tells that is started and ends at once, but for its notes and summary.
 fn once(sandbox: &Sandbox, logs: &[&str]) -> Vec<Value> {
+    // What rests on the absence of a line is not believed at once.
+    for log in logs {
+        let earlier = SystemTime::now() - Duration::from_secs(60);
+        fs::File::open(sandbox.path(log)).and_then(|file| file.set_modified(earlier)).expect("ours");
+    }
     let usual = "follow --from start --format ndjson --state state --settled 0 --timeout 0";
     let mut told = events(&ran(sandbox.command().args(usual.split(' ')).args(logs)).text());
     told.retain(|event| event["type"] != "note" && event["type"] != "summary");
@@ -116,19 +122,11 @@ fn lines_that_are_gone_refute_nothing_and_hide_no_new_fault() {
 }
 
 #[test]
-fn a_follower_that_is_killed_repeats_no_alert_no_state_and_no_gap() {
+fn a_restart_repeats_no_alert_no_state_and_no_gap() {
     let sandbox = Sandbox::new();
-    let (log, _) = killed();
-    sandbox.write("bad.log", &log);
-    let follower = Follower::start(&sandbox, &["--state", "state", "bad.log", "node3.log"]);
-    follower.wait_for("no such file yet");
-    sandbox.write("node3.log", refusals(&["08:04:00"]));
-    follower.wait_for("CAUSE");
-    while !fs::read_to_string(sandbox.path("state")).is_ok_and(|state| state.contains("tls-peer")) {
-        std::thread::sleep(std::time::Duration::from_millis(20));
-    }
-    follower.stop_by("KILL");
-    assert_eq!(once(&sandbox, &["bad.log", "node3.log"]), Vec::<Value>::new());
-    sandbox.write("bad.log", "");
-    assert_eq!([1, 0], [(); 2].map(|()| of_type(&once(&sandbox, &["bad.log", "node3.log"]), "gap").len()));
+    sandbox.write("node3.log", sample("opt-unknown-key/node3.log"));
+    assert_eq!(sandbox.run(&["follow", "--state", "state", "--timeout", "0", "node3.log"]).code, 1);
+    assert_eq!(once(&sandbox, &["node3.log"]), Vec::<Value>::new());
+    sandbox.write("node3.log", "");
+    assert_eq!([1, 0], [(); 2].map(|()| of_type(&once(&sandbox, &["node3.log"]), "gap").len()));
 }

@@ -37,8 +37,8 @@ pub struct State {
 pub struct Progress {
     /// The state of each node.
     pub nodes: BTreeMap<String, Presence>,
-    /// The time of the last line that was judged.
-    pub until: Option<NaiveDateTime>,
+    /// The time of the last line that was judged, and how many were read: one second may have hundreds.
+    pub until: Option<(NaiveDateTime, u64)>,
 }
 
 impl State {

@@ -157,7 +157,7 @@ impl<'a> Watch<'a> {
         if self.is_replaying() {
             return Ok(());
         }
-        self.progress.until = self.clock.last.map(|(last, _)| last).or(self.progress.until);
+        self.progress.until = self.reached().or(self.progress.until);
         let now = self.clock.now();
         let known = states(&reading.logs);
         let table = self.table;
@@ -197,8 +197,12 @@ impl<'a> Watch<'a> {
 
     /// Files are read to their end before they are judged; a pipe brings old lines bit by bit, and all would happen again.
     fn is_replaying(&self) -> bool {
-        let is_behind = self.clock.last.is_some_and(|(last, _)| Some(last) < self.progress.until);
+        let is_behind = self.reached().is_some_and(|reached| Some(reached) < self.progress.until);
         is_behind && self.started.elapsed() < REPLAY && self.logs.iter().any(|log| log.is_stream() && !log.ended)
+    }
+
+    fn reached(&self) -> Option<(NaiveDateTime, u64)> {
+        Some((self.clock.last?.0, self.logs.iter().map(|log| log.lines).sum()))
     }
 
     /// What a later run needs.

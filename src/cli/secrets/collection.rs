@@ -15,7 +15,7 @@ use crate::input::{Home, LogSource, Strand, small_file, survey};
 use crate::log::unwrap::first_time;
 use crate::node::activity::{proxy_report, shows_sessions};
 use crate::node::configuration::load::without_secrets;
-use crate::node::layout::{NODE_FOLDER, What};
+use crate::node::layout::{NODE_FOLDER, What, whose};
 use crate::report::redact::Secrets;
 
 /// A file that was learned from.
@@ -68,13 +68,16 @@ pub fn learn(paths: &[PathBuf], parting: &Parting, secrets: &mut Secrets) -> Res
             pieces.push(piece(below(home, path), Content::Log(learned), server));
             problems.extend(problem);
         }
-        for (below, text, is_status) in texts(home, &found.sources)? {
+        for (below, text, is_snapshot) in texts(home, &found.sources)? {
             if !proxy_report(&text).is_empty() {
                 terminal::complain(&format!("{below} is left out: a report of MaxScale can't be redacted"));
                 continue;
             }
-            if is_status && shows_sessions(&text) {
+            if is_snapshot {
                 secrets.read_snapshot(&text);
+                if home.name.is_none() {
+                    secrets.add_host(&whose(&below));
+                }
                 pieces.push(piece(below, Content::Snapshot(text), None));
                 continue;
             }
@@ -88,14 +91,19 @@ pub fn learn(paths: &[PathBuf], parting: &Parting, secrets: &mut Secrets) -> Res
     Ok((pieces, problems))
 }
 
-/// Path, text, and whether a server has answered it.
+/// Path, text, and whether it shows connections.
 fn texts(home: &Home, logs: &[LogSource]) -> Result<Vec<(String, String, bool)>> {
     let mut all = Vec::new();
     for (path, what) in &home.files {
-        if matches!(what, What::OptionFile | What::StateFile | What::Status | What::Gaps | What::Figures) {
+        if matches!(
+            what,
+            What::OptionFile | What::StateFile | What::Status | What::Sessions | What::Gaps | What::Figures
+        ) {
             let text = String::from_utf8_lossy(&small_file(path)?).into_owned();
             let text = if *what == What::OptionFile { without_secrets(&text) } else { text };
-            all.push((below(home, path), text, *what == What::Status));
+            // Only its beginning was looked at so far.
+            let is_snapshot = *what == What::Sessions || (*what == What::Status && shows_sessions(&text));
+            all.push((below(home, path), text, is_snapshot));
         }
     }
     let strands = logs.iter().filter(|log| log.files.first() == home.log.as_ref()).flat_map(|log| &log.strands);

@@ -144,7 +144,10 @@ fn variables(text: &str) -> String {
         out += "Variable_name\tValue\n";
         for (name, value) in snapshot.in_order() {
             let is_number = value.parse::<f64>().is_ok() && NUMBERS.iter().any(|start| name.starts_with(start));
-            if is_number || name == "version" || (name.starts_with("wsrep_") && name != "wsrep_sst_auth") {
+            if is_number
+                || ["version", "datadir", "tmpdir"].contains(&name)
+                || (name.starts_with("wsrep_") && name != "wsrep_sst_auth")
+            {
                 out.extend([name, "\t", value, "\n"]);
             }
         }
