@@ -69,7 +69,7 @@ enum Command {
     /// Tell all that the logs know of a node by its name, UUID or address.
     Whois(whois::Whois),
     /// Watch growing logs and tell the cause of a failure while it happens.
-    Follow(follow::Follow),
+    Follow(Box<follow::Follow>),
     /// Tell why commits hang while no log says a word: which node, which connection, what ends it.
     Stall(stall::Stall),
     /// Tell which node may be bootstrapped after all are down, or what is not known for that.

@@ -100,7 +100,7 @@ fn what_late_lines_refute_is_withdrawn() {
     let (before, after) = log.split_at(log.find("2026-11-24  8:03:56").expect("the second start"));
     let end = ["mariadbd (initiated by: unknown): Normal shutdown", "mariadbd: Shutdown complete"];
     let end = end.map(|words| format!("2026-11-24  8:03:50 0 [Note] {words}\n")).concat();
-    sandbox.write("node3.log", [before, &end, after].concat());
+    sandbox.write("node3.log", [before, &end, &after.replace("113b:-1", "113b:20")].concat());
     let told = once(&sandbox, &["node3.log"]);
     assert!(told.iter().any(|event| event["id"] == id && event["resolution"] == "withdrawn"), "{told:#?}");
 }
