@@ -59,7 +59,17 @@ fn called_like_servers() -> impl Iterator<Item = Process> {
         let length = fs::File::open(format!("/proc/{id}/comm")).and_then(|mut file| file.read(&mut name));
         length.is_ok_and(|length| SERVERS.iter().any(|server| server.as_bytes() == name[..length].trim_ascii_end()))
     };
-    ids().filter(is_called_so).filter_map(process)
+    let of_kernel = kernel_threads();
+    ids().filter(move |id| !of_kernel.contains(id)).filter(is_called_so).filter_map(process)
+}
+
+/// Most processes of a server are such. In a container process 2 is any program, and none are seen.
+fn kernel_threads() -> BTreeSet<u32> {
+    let text = |name| fs::read_to_string(format!("/proc/2/{name}")).unwrap_or_default();
+    if text("comm") != "kthreadd\n" {
+        return BTreeSet::new();
+    }
+    text("task/2/children").split(' ').filter_map(|id| id.parse().ok()).collect()
 }
 
 fn process(id: u32) -> Option<Process> {
