@@ -104,6 +104,11 @@ fn pack(mut all: Vec<LoadedRule>, common: &[u8]) -> Result<(), Box<dyn std::erro
             texts.push(fs::read(path)?);
         }
     }
+    // The page has 3 MB at most, and no use for what only a user's own rules and the lint need.
+    if cfg!(all(feature = "page", not(feature = "program"))) {
+        let is_unused = |name: &str| name.ends_with(".json") || name.starts_with("rules/shared");
+        (names, texts) = names.into_iter().zip(texts).filter(|(name, _)| !is_unused(name)).unzip();
+    }
     write("files.bin", &postcard::to_allocvec(&(Slices::from_iter(names), Deflated::new(&texts)?))?)?;
 
     let mut prose = Vec::new();

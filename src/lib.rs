@@ -1,6 +1,6 @@
 //! Reads MariaDB Galera error logs and names the root cause.
 //!
-//! Nine rooms, from the ground up; each uses only those before it. `ARCHITECTURE.md` says what happens in which.
+//! Ten rooms, from the ground up; each uses only those before it. `ARCHITECTURE.md` says what happens in which.
 //! [`engine::Session`] is the front door.
 //!
 //! Without the feature `program` only what judges is left: no file, thread, clock or C library.
@@ -11,11 +11,13 @@
 pub mod cli;
 pub mod document;
 pub mod engine;
-#[cfg(feature = "program")]
+#[cfg(feature = "files")]
 pub mod input;
 pub mod log;
 #[cfg(feature = "program")]
 pub mod machine;
 pub mod node;
+#[cfg(feature = "page")]
+pub mod page;
 pub mod report;
 pub mod rules;

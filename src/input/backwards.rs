@@ -37,6 +37,14 @@ pub fn last_line_with(path: &Path, words: &[&[u8]]) -> io::Result<Option<LineSta
     Ok(None)
 }
 
+/// So many bytes of a plain file from an offset on; fewer at its end.
+///
+/// # Errors
+/// The file can't be read.
+pub fn bytes_at(path: &Path, offset: u64, length: usize) -> io::Result<Vec<u8>> {
+    read(&mut File::open(path)?, offset, offset + length as u64)
+}
+
 fn read(file: &mut File, from: u64, to: u64) -> io::Result<Vec<u8>> {
     let mut block = Vec::new();
     file.seek(SeekFrom::Start(from))?;

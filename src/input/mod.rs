@@ -30,11 +30,12 @@ mod scratch;
 mod search;
 mod sibling;
 mod stem;
+#[cfg(feature = "program")]
 pub mod tail;
 mod wide;
 
 pub use archive::{is_archive, is_entry, place};
-pub use backwards::{LineStart, last_line_with};
+pub use backwards::{LineStart, bytes_at, last_line_with};
 pub use chunk::{Chunk, ChunkReader, CutLine, Limits};
 pub use content::Content;
 pub use discover::{Survey, discover, survey};

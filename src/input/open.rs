@@ -123,6 +123,7 @@ pub(super) fn open_stream(
 }
 
 /// The plain bytes of a stream that is still written, so that only what comes at once can be looked at.
+#[cfg(feature = "program")]
 pub(super) fn open_live(mut raw: Box<dyn Read + Send>) -> io::Result<Box<dyn Read + Send>> {
     let mut first = vec![0; HEAD];
     let count = raw.read(&mut first)?;

@@ -4,6 +4,7 @@ pub mod bootstrap;
 pub mod coverage;
 pub mod explain;
 pub mod follow;
+pub mod form;
 pub mod html;
 pub mod json;
 pub mod lines;

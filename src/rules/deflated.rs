@@ -13,6 +13,9 @@ use super::packed::{DAMAGED, Slices};
 /// Deflate looks back 32 KiB, and the text itself needs some of them.
 const DICTIONARY_BYTES: usize = 30 << 10;
 
+/// The page is compressed as a whole, which gains more where its texts are not.
+const LEVEL: u32 = if cfg!(feature = "page") { 0 } else { 7 };
+
 /// Compressed texts, known by their index.
 #[derive(Deserialize, Serialize)]
 pub struct Deflated {
@@ -32,7 +35,7 @@ impl Deflated {
         let samples = texts.iter().step_by(step).filter(|_| texts.len() > 100);
         let dictionary: Vec<u8> = samples.flatten().copied().take(DICTIONARY_BYTES).collect();
         let deflate = |text: &Vec<u8>| {
-            let mut state = Compress::new(Compression::new(7), false);
+            let mut state = Compress::new(Compression::new(LEVEL), false);
             state.set_dictionary(&dictionary)?;
             let mut packed = flate2::write::ZlibEncoder::new_with_compress(Vec::new(), state);
             packed.write_all(text)?;

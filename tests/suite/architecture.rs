@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The rooms, from the ground up.
-const ORDER: [&str; 9] = ["log", "node", "input", "rules", "document", "engine", "machine", "report", "cli"];
+const ORDER: [&str; 10] = ["log", "node", "input", "rules", "document", "engine", "machine", "report", "page", "cli"];
 
 /// What is pure: text in, data out.
 const PURE: [&str; 13] = [
@@ -205,7 +205,12 @@ fn only_the_command_line_prints() {
         // `eprintln!` ends like `println!`.
         let prints = ["println!", "print!", "dbg!", "io::stdout", "io::stderr"];
         let prints: Vec<_> = prints.iter().filter(|word| source.code.contains(**word)).collect();
-        assert!(part(&source.path) == "cli" || prints.is_empty(), "{} must not use {prints:?}", source.path);
+        // The standard output of the page's engine is read by its worker.
+        assert!(
+            part(&source.path) == "cli" || ["page/main.rs", "page/unpack.rs"].contains(&&*source.path) || prints.is_empty(),
+            "{} must not use {prints:?}",
+            source.path
+        );
     }
 }
 

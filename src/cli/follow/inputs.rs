@@ -6,10 +6,10 @@ use std::time::{Duration, Instant, SystemTime};
 use anyhow::{Context, Result, bail};
 use clap::ValueEnum;
 
-use crate::cli::secrets::is_recast;
 use crate::engine::Session;
 use crate::input::tail::{Checkpoint, Delivery, FileId, GapReason, Note, Poke, Sink, Start, Stream, Tail};
 use crate::input::{Content, InputProblem, LineStart, STDIN, discover, is_once_only, last_line_with, open};
+use crate::report::ticket::gather::is_recast;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum FollowFrom {

@@ -7,8 +7,8 @@ use anyhow::{Context, Result};
 use serde_json::json;
 use tar::{Builder, Header};
 
-use super::files::Form;
 use crate::input::checksum_of;
+use crate::report::form::Form;
 use crate::report::ticket::Ticket;
 use crate::report::ticket::excerpt::Excerpt;
 

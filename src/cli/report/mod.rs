@@ -15,11 +15,10 @@ use super::options::{Failing, Level};
 use super::output::{Readers, write_whole};
 use super::secrets::{self, Redaction, Switch};
 use crate::input::is_once_only;
+use crate::report::form::Form;
 use crate::report::redact::Secrets;
-use crate::report::runbook::runbooks;
-use crate::report::ticket::{self, Ticket};
+use crate::report::ticket::{Ticket, gather};
 use bundle::{Content, Part};
-use files::Form;
 
 /// The options of `report`.
 #[derive(Debug, Args)]
@@ -134,23 +133,15 @@ fn make(
     whole_logs: bool,
 ) -> Result<(Ticket, Option<Secrets>, Vec<secrets::Log>)> {
     let Analysis { document, reading } = analysis;
-    let (files, mut excerpts) = files::look_again(&document);
-    excerpts.retain(|excerpt| reading.is_log(&excerpt.input));
-    let runbooks = runbooks(&document);
-    let mut ticket = Ticket { document, files, excerpts, runbooks, redaction: ticket::Redaction::default() };
+    let (files, excerpts) = files::look_again(&document, &reading);
+    let ticket = Ticket::new(document, files, excerpts);
     if redaction.redact == Some(Switch::Off) {
         return Ok((ticket, None, Vec::new()));
     }
     let mut secrets = Secrets::of_logs(&reading.logs, redaction.redact_uuids);
     secrets.add_found(&reading);
     let learned = secrets::read_logs(&mut secrets, &ticket.document, whole_logs);
-    // Half a name is not recognised. The evidence itself is whole.
-    ticket.excerpts.retain(|excerpt| !files::is_folded(&excerpt.input));
-    for line in ticket.excerpts.iter().flat_map(|excerpt| &excerpt.lines) {
-        secrets.read(&line.text);
-    }
-    ticket = secrets.redact_all(&ticket).context("the report can't be redacted")?;
-    ticket.redaction = ticket::Redaction { done: true, replaced: secrets.replaced() };
+    let ticket = gather::redacted(ticket, &mut secrets).context("the report can't be redacted")?;
     Ok((ticket, Some(secrets), learned))
 }
 

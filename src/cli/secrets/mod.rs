@@ -3,8 +3,6 @@
 //! Each log is read twice: what is learned at its end is also replaced at its beginning.
 
 pub mod collection;
-mod lines;
-mod recast;
 mod twice;
 
 use std::fs::File;
@@ -21,11 +19,11 @@ use crate::document::Document;
 use crate::document::printable::printable;
 use crate::engine::session::Problem;
 use crate::input::{InputProblem, is_once_only, open};
-use crate::log::transport::store::SAMPLE;
-use crate::log::unwrap::{Manner, read_whole};
+use crate::log::unwrap::Manner;
+use crate::report::redact::lines::{Lines, without_end};
+use crate::report::redact::recast::Recast;
 use crate::report::redact::{OpenStatement, Secrets};
-use lines::{Lines, without_end};
-use recast::Recast;
+use crate::report::ticket::gather;
 use twice::Known;
 
 /// How names, addresses and other secrets are treated.
@@ -78,9 +76,6 @@ impl Log {
     }
 }
 
-/// For a report, logs of so many bytes together are read once more for names.
-const SMALL: u64 = 32 << 20;
-
 /// All that is secret in what analyses may show, and its key, where it is asked for.
 pub fn secrets_of(analyses: &[Analysis], redaction: &Redaction) -> Secrets {
     let mut secrets = Secrets::of_logs(analyses.iter().flat_map(|one| &one.reading.logs), redaction.redact_uuids);
@@ -89,22 +84,10 @@ pub fn secrets_of(analyses: &[Analysis], redaction: &Redaction) -> Secrets {
     secrets
 }
 
-/// What the logs behind a document say beside the lines that an analysis keeps. Large ones are left unless they are to
-/// be shown whole: that takes longer than the analysis.
+/// What the logs behind a document say beside the lines that an analysis keeps.
 pub fn read_logs(secrets: &mut Secrets, document: &Document, whole: bool) -> Vec<Log> {
-    // What could not be read is named all the same, as are the entries of an archive that were refused.
-    for input in document.inputs.iter().filter(|input| !input.problems.is_empty()) {
-        let paths = input.problems.iter().flat_map(|text| text.split([' ', ':'])).filter(|word| word.contains('/'));
-        paths.chain([input.name.as_str()]).for_each(|path| secrets.add_path(path));
-    }
-    let all: u64 = document.inputs.iter().map(|input| input.bytes).sum();
-    // Certificates and the descriptions of pods have no lines to learn from.
-    let read = document.inputs.iter().filter(|input| !["PEM", ""].contains(&&*input.format));
-    let mut files: Vec<PathBuf> = read.map(|input| PathBuf::from(&input.name)).collect();
-    // Servers that share a file are an input each.
-    files.dedup();
     let mut logs = Vec::new();
-    for path in files.into_iter().filter(|path| (whole || all <= SMALL) && !is_once_only(path)) {
+    for path in gather::to_learn_from(secrets, document, whole) {
         // A file that has gone was told of by the analysis, and nothing more of it is shown.
         logs.extend(learn(&path, &Parting::default(), secrets, logs.len()).ok().map(|(log, _)| log));
     }
@@ -152,31 +135,12 @@ fn learn_lines(path: &Path, parting: &Parting, secrets: &mut Secrets, number: us
     let (mut known, first) = Known::open(path, copy, if is_piped { 0 } else { number })?;
     let manner = parting.manner(None);
     let mut lines = Lines::new(Recast::new(first, &manner));
-    let mut line = Vec::new();
-    loop {
-        match lines.next(&mut line) {
-            Ok(false) => break,
-            Ok(true) => secrets.read_lines(without_end(&line)),
-            Err(error) => {
-                problem = Some(InputProblem::from_io(path, &error));
-                break;
-            }
-        }
-    }
-    secrets.end_log();
+    let problem = lines.teach(secrets).err().map(|error| InputProblem::from_io(path, &error)).or(problem);
     let read = lines.reader.into_inner();
     let troubles = read.troubles().into_iter().map(|why| Problem::unread(&path.to_string_lossy(), &why).text);
     let problems = problem.iter().map(ToString::to_string).chain(troubles).collect();
     known.close(read.raw);
     Ok((Log { known, manner, is_piped }, problems))
-}
-
-/// Whether a raw line of this file can't be understood by itself and those above it.
-pub fn is_recast(path: &Path) -> bool {
-    let mut head = Vec::new();
-    let is_read =
-        !is_once_only(path) && open(path).map(|log| log.reader.take(SAMPLE as u64).read_to_end(&mut head)).is_ok();
-    is_read && read_whole(&head, &Parting::default().manner(None)).is_recast()
 }
 
 /// Writes so many bytes of a log without its secrets; `shown` on a terminal.

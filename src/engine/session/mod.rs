@@ -12,17 +12,17 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-#[cfg(feature = "program")]
+#[cfg(feature = "files")]
 mod braid;
-#[cfg(feature = "program")]
+#[cfg(feature = "files")]
 mod feed;
 mod found;
 mod intake;
 mod reading;
-#[cfg(feature = "program")]
+#[cfg(feature = "files")]
 mod steps;
 mod texts;
-#[cfg(feature = "program")]
+#[cfg(feature = "files")]
 mod workers;
 
 use std::collections::BTreeMap;
@@ -180,7 +180,7 @@ impl<'a> Session<'a> {
     ///
     /// The outcome is that of [`feed`](Self::feed), whatever the number of threads that scan. `progress` is told the bytes
     /// read so far, and of which logs.
-    #[cfg(feature = "program")]
+    #[cfg(feature = "files")]
     pub fn read(
         &mut self,
         paths: &[std::path::PathBuf],
@@ -202,7 +202,7 @@ impl<'a> Session<'a> {
     }
 
     /// Takes the small files of each node.
-    #[cfg(feature = "program")]
+    #[cfg(feature = "files")]
     fn read_beside(&mut self, homes: &[crate::input::Home]) {
         let mut room: usize = 16 << 20;
         for home in homes {

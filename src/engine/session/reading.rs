@@ -107,6 +107,11 @@ impl Reading {
         files.any(|file| file.bytes > 0 && printable(file.path.as_bytes()) == input)
     }
 
+    /// For who has no machine to look at: only the files that were fed.
+    pub fn surroundings(&self) -> &dyn Surroundings {
+        &self.texts
+    }
+
     /// All that it says.
     pub fn document(&self, table: &Table, around: &dyn Surroundings) -> Document {
         let names = NamesById::new(&self.logs);

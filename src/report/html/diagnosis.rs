@@ -5,7 +5,7 @@ use maud::{Markup, html};
 
 use super::anchors::Anchors;
 use super::first::{answers, command};
-use super::words::{counted, cut, node, risk, role, severity, span, stage};
+use super::words::{counted, cut, deciding, meaning, node, risk, severity, span, stage};
 use crate::document::{Alternative, Answer, Diagnosis, Evidence, EvidenceRole, Explained, Remedy, Verify};
 use crate::report::runbook::Runbook;
 use crate::report::runbook::print::place;
@@ -20,7 +20,8 @@ const CITED: usize = 400;
 /// Diagnoses that are told with their way out: nobody reads more, and a page has its limits.
 const MOST_WHOLE: usize = 60;
 
-pub fn diagnosis(ticket: &Ticket, one: &Diagnosis, anchors: &Anchors<'_>) -> Markup {
+pub fn diagnosis(ticket: &Ticket, one: &Diagnosis, anchors: &Anchors<'_>, shrink: usize) -> Markup {
+    let is_whole = one.rank <= MOST_WHOLE / shrink;
     let runbook = ticket.runbooks.iter().find(|runbook| runbook.diagnosis == one.rank);
     html! {
         details.diagnosis #(format!("diagnosis-{}", one.rank)) open[one.rank == 1] {
@@ -32,16 +33,22 @@ pub fn diagnosis(ticket: &Ticket, one: &Diagnosis, anchors: &Anchors<'_>) -> Mar
                     @if one.count > 1 { ", " (one.count) " times" }
                 }
             }
+            @for incident in ticket.document.incidents.iter().filter(|incident| incident.root == one.rank) {
+                @let id = format!("incident-{}", incident.number);
+                a.incident id=(id) href={ "#" (id) } title="A link to this incident" { "Incident " (incident.number) }
+            }
             @if let Some(recovery) = one.recovery() { p { (recovery) } }
             p.cause { (one.cause) }
             @if !one.why.is_empty() { p { b { "Why. " } (one.why) } }
             @if !one.impact.is_empty() { p { b { "Impact. " } (one.impact) } }
             (evidence(ticket, one, anchors))
-            (explained(&one.explains))
-            @for settled in &one.settled { p.hint { (settled.sentence()) } }
-            (alternatives(&one.alternatives))
+            @if is_whole {
+                (explained(&one.explains))
+                @for settled in &one.settled { p.hint { (settled.sentence()) } }
+                (alternatives(&one.alternatives))
+            }
             @match runbook {
-                _ if one.rank > MOST_WHOLE => p.hint { "The JSON report has its checks and its way out." },
+                _ if !is_whole => p.hint { "The JSON report has its symptoms, its checks and its way out." },
                 Some(runbook) => (steps(runbook, one)),
                 None => { (checks(&one.verify)) (remedy(&one.remedy)) }
             }
@@ -78,14 +85,14 @@ fn evidence(ticket: &Ticket, one: &Diagnosis, anchors: &Anchors<'_>) -> Markup {
         @if !cited.is_empty() {
             ul.cited {
                 @for proof in cited {
-                    li {
+                    li data-node=(proof.node) data-input=(proof.input) data-line=(proof.line) {
                         @let source = format!("{}:{}", proof.input, proof.line);
                         @match anchors.link(&proof.input, proof.line) {
                             Some(link) => a href=(link) { (source) },
                             None => span.place { (source) },
                         }
                         " " span.role { (meaning(proof)) }
-                        code { (cut(&proof.text, CITED)) }
+                        (marked(&cut(&proof.text, CITED), Some(proof)))
                     }
                 }
             }
@@ -93,8 +100,10 @@ fn evidence(ticket: &Ticket, one: &Diagnosis, anchors: &Anchors<'_>) -> Markup {
     }
 }
 
-fn meaning(proof: &Evidence) -> &str {
-    if proof.note.is_empty() { role(proof.role) } else { &proof.note }
+/// A line, with the words marked that make it a proof.
+fn marked(text: &str, proof: Option<&Evidence>) -> Markup {
+    let words = proof.map_or(0..0, |proof| deciding(text, proof));
+    html! { code { (text[..words.start]) @if !words.is_empty() { mark { (text[words.clone()]) } } (text[words.end..]) } }
 }
 
 fn has(excerpt: &Excerpt, proof: &Evidence) -> bool {
@@ -104,15 +113,16 @@ fn has(excerpt: &Excerpt, proof: &Evidence) -> bool {
 /// The excerpts of one log.
 fn lines(log: &[&Excerpt], one: &Diagnosis, anchors: &Anchors<'_>) -> Markup {
     html! {
-        figure.excerpt {
+        figure.excerpt data-input=[log.first().map(|first| &first.input)] {
             @if let Some(first) = log.first() { figcaption { b { (first.node) } " " (first.input) } }
             @for excerpt in log {
                 ol {
                     @for line in &excerpt.lines {
-                        li id=[anchors.id(&excerpt.input, line.line)] .proof[!line.proves.is_empty()] {
+                        @let own = one.evidence.iter().find(|proof| proof.line == line.line && proof.input == excerpt.input);
+                        li id=[anchors.id(&excerpt.input, line.line)] data-line=(line.line) .proof[!line.proves.is_empty()] {
                             span.number { (line.line) }
-                            code { (line.text) }
-                            (marks(excerpt, line, one))
+                            (marked(&line.text, own))
+                            (marks(own, line, one))
                         }
                     }
                 }
@@ -122,8 +132,7 @@ fn lines(log: &[&Excerpt], one: &Diagnosis, anchors: &Anchors<'_>) -> Markup {
 }
 
 /// What a line says to this diagnosis, and which others it proves.
-fn marks(excerpt: &Excerpt, line: &ExcerptLine, one: &Diagnosis) -> Markup {
-    let own = one.evidence.iter().find(|proof| proof.line == line.line && proof.input == excerpt.input);
+fn marks(own: Option<&Evidence>, line: &ExcerptLine, one: &Diagnosis) -> Markup {
     html! {
         @if !line.proves.is_empty() {
             span.role {
@@ -226,6 +235,6 @@ fn step(step: &Step, one: &Diagnosis) -> Markup {
     }
 }
 
-fn risk_mark(one: Risk) -> Markup {
+pub fn risk_mark(one: Risk) -> Markup {
     html! { @if let Some((class, words)) = risk(one) { " " span.risk.(class) { (words) } } }
 }

@@ -2,10 +2,12 @@
 
 mod anchors;
 mod diagnosis;
+#[cfg(feature = "page")]
+pub mod explain;
 mod first;
 mod picture;
 mod tables;
-pub(super) mod words;
+pub(crate) mod words;
 
 use std::io::{self, Write};
 
@@ -14,23 +16,26 @@ use base64::engine::general_purpose::STANDARD;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest, Sha256};
 
+use crate::document::Document;
 use crate::report::ticket::Ticket;
 use anchors::Anchors;
 
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
 
-/// Writes the page.
+/// What a ticket system takes and a phone opens.
+const MOST_BYTES: usize = 300_000;
+
+/// Writes the page. One of more than 0.3 MB is told in less detail, and says what it leaves out.
 ///
 /// # Errors
 /// Writing fails.
 pub fn write(out: &mut impl Write, ticket: &Ticket) -> io::Result<()> {
-    out.write_all(page(ticket).into_string().as_bytes())
+    let fitting = [1, 2, 4, 8].into_iter().map(|shrink| page(ticket, shrink)).find(|page| page.0.len() <= MOST_BYTES);
+    out.write_all(fitting.unwrap_or_else(|| page(ticket, 20)).0.as_bytes())
 }
 
-fn page(ticket: &Ticket) -> Markup {
-    let document = &ticket.document;
-    let title = document.diagnoses.first().map_or_else(|| words::nothing_found(document), |one| one.title.as_str());
+fn page(ticket: &Ticket, shrink: usize) -> Markup {
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -39,41 +44,57 @@ fn page(ticket: &Ticket) -> Markup {
                 meta http-equiv="Content-Security-Policy" content=(policy());
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta name="referrer" content="no-referrer";
-                title { (title) " - Galera diagnosis" }
+                title { (title(&ticket.document)) " - Galera diagnosis" }
                 style { (PreEscaped(STYLE)) }
             }
             body {
-                (first::first_screen(ticket))
-                main { (body(ticket)) }
-                footer {
-                    "Made by " (document.tool.name) " " (document.tool.version) " with " (document.tool.rules) " rules."
-                    @if !ticket.redaction.replaced.is_empty() { " Replaced: " (first::replaced(&ticket.redaction)) "." }
-                }
+                (view(ticket, shrink))
                 script { (PreEscaped(SCRIPT)) }
             }
         }
     }
 }
 
-fn body(ticket: &Ticket) -> Markup {
+/// The headline.
+pub fn title(document: &Document) -> &str {
+    document.diagnoses.first().map_or_else(|| words::nothing_found(document), |one| one.title.as_str())
+}
+
+/// All that is seen, for the report and the page that judges alike. That page finds the way into the logs by
+/// `data-node`, `data-input`, `data-line`, and `data-at` with milliseconds in the time of the cluster.
+///
+/// The limits of all lists are divided by `shrink`, and the picture is so many times coarser.
+pub fn view(ticket: &Ticket, shrink: usize) -> Markup {
+    let document = &ticket.document;
+    html! {
+        (first::first_screen(ticket))
+        main { (body(ticket, shrink)) }
+        footer {
+            "Made by " (document.tool.name) " " (document.tool.version) " with " (document.tool.rules) " rules."
+            @if !ticket.redaction.replaced.is_empty() { " Replaced: " (first::replaced(&ticket.redaction)) "." }
+        }
+    }
+}
+
+fn body(ticket: &Ticket, shrink: usize) -> Markup {
     let document = &ticket.document;
     let anchors = Anchors::of(ticket);
     html! {
         h2 #timeline { "What happened" (document.clock()) }
-        @if let Some(picture) = picture::picture(document, &anchors) {
+        @if let Some(picture) = picture::picture(document, &anchors, shrink) {
             div.scroll tabindex="0" role="region" aria-label="Timeline" { (picture) }
             (legend())
         }
-        (tables::story(document))
+        (tables::story(document, shrink))
         @if !document.diagnoses.is_empty() {
             h2 #diagnoses { "Diagnoses" }
-            @for one in &document.diagnoses { (diagnosis::diagnosis(ticket, one, &anchors)) }
+            @for one in &document.diagnoses { (diagnosis::diagnosis(ticket, one, &anchors, shrink)) }
         }
         @if let Some(bootstrap) = &document.bootstrap { h2 #bootstrap { "Bootstrap" } p { (bootstrap.sentence()) } }
         (tables::incidents(document))
         (tables::missing(document))
-        (tables::unexplained(document))
-        (tables::nodes(document))
+        (tables::unexplained(document, shrink))
+        (tables::nodes(document, shrink))
         (tables::inputs(ticket))
     }
 }

@@ -16,7 +16,7 @@ function selectText(element) {
   getSelection().addRange(range);
 }
 
-for (const command of document.querySelectorAll(".command")) {
+function addCopy(command) {
   const code = command.querySelector("code");
   const copy = button("Copy", async () => {
     try {
@@ -32,10 +32,8 @@ for (const command of document.querySelectorAll(".command")) {
   command.append(copy);
 }
 
-const folds = [...document.querySelectorAll("details")];
-const diagnoses = folds.filter((fold) => fold.matches(".diagnosis"));
-
-if (diagnoses.length > 1) {
+function addOpenAll(diagnoses) {
+  if (diagnoses.length < 2) return;
   const tools = document.createElement("p");
   tools.className = "tools";
   for (const [label, open] of [["Open all", true], ["Close all", false]]) {
@@ -44,9 +42,9 @@ if (diagnoses.length > 1) {
   diagnoses[0].before(tools);
 }
 
-for (const table of document.querySelectorAll("table[data-filter]")) {
+function addFilter(table) {
   const rows = [...table.tBodies[0].rows];
-  if (rows.length < 12) continue;
+  if (rows.length < 12) return;
   const input = document.createElement("input");
   input.type = "search";
   input.placeholder = "Filter " + table.dataset.filter;
@@ -61,6 +59,14 @@ for (const table of document.querySelectorAll("table[data-filter]")) {
   table.before(tools);
 }
 
+// The page that judges calls this for all that it puts in.
+function enhance(root) {
+  root.querySelectorAll(".command").forEach(addCopy);
+  root.querySelectorAll("table[data-filter]").forEach(addFilter);
+  addOpenAll(root.querySelectorAll(".diagnosis"));
+}
+enhance(document);
+
 function openTarget() {
   const target = document.getElementById(location.hash.slice(1));
   for (let fold = target?.closest("details"); fold; fold = fold.parentElement.closest("details")) fold.open = true;
@@ -71,7 +77,7 @@ if (location.hash) openTarget();
 
 let closed = [];
 addEventListener("beforeprint", () => {
-  closed = folds.filter((fold) => !fold.open);
+  closed = document.querySelectorAll("details:not([open])");
   closed.forEach((fold) => { fold.open = true; });
 });
 addEventListener("afterprint", () => closed.forEach((fold) => { fold.open = false; }));

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use super::picture::moment::{Clocks, length};
+use super::picture::moment::{Clocks, length, millis};
 use super::words::{cut, size, span, time};
 use crate::document::story::NodeLife;
 use crate::document::{Document, Node};
@@ -19,9 +19,9 @@ const MOST_LIVES: usize = 20;
 const MESSAGE: usize = 400;
 
 /// The story in words: what the picture shows and what stands out.
-pub fn story(document: &Document) -> Markup {
+pub fn story(document: &Document, shrink: usize) -> Markup {
     let all = document.story.highlights();
-    let earlier = all.len().saturating_sub(MOST_EVENTS);
+    let earlier = all.len().saturating_sub(MOST_EVENTS / shrink);
     html! {
         div #picture-text {
             @if all.is_empty() {
@@ -30,7 +30,7 @@ pub fn story(document: &Document) -> Markup {
                 @if earlier > 0 { p.hint { (earlier) " earlier events are left out: the JSON report has them all." } }
                 table data-filter="events" {
                     thead { tr { th scope="col" { "Time of the cluster" } th scope="col" { "What stands out" } } }
-                    tbody { @for one in &all[earlier..] { tr { td.time { (time(one.at)) } td { (one.text) } } } }
+                    tbody { @for one in &all[earlier..] { tr { td.time { span data-at=[millis(one.at)] { (time(one.at)) } } td { (one.text) } } } }
                 }
             }
         }
@@ -53,7 +53,7 @@ pub fn incidents(document: &Document) -> Markup {
                 tbody {
                     @for one in &document.incidents {
                         tr {
-                            td.time { (span(one.from, one.to)) }
+                            td.time { span data-at=[millis(one.from)] { (span(one.from, one.to)) } }
                             td { (one.nodes.join(", ")) }
                             td { a href=(format!("#diagnosis-{}", one.root)) { (one.root) ". " (one.title) } }
                             td.count { (one.symptoms) }
@@ -65,7 +65,7 @@ pub fn incidents(document: &Document) -> Markup {
     }
 }
 
-pub fn nodes(document: &Document) -> Markup {
+pub fn nodes(document: &Document, shrink: usize) -> Markup {
     let clocks = Clocks::of(&document.story);
     html! {
         h2 #nodes { "Nodes" }
@@ -98,7 +98,7 @@ pub fn nodes(document: &Document) -> Markup {
                 }
             }
         }
-        @for life in &document.story.nodes { (lives(life, document.cluster.nodes.iter().find(|node| node.name == life.node))) }
+        @for life in &document.story.nodes { (lives(life, document.cluster.nodes.iter().find(|node| node.name == life.node), MOST_LIVES / shrink)) }
     }
 }
 
@@ -120,13 +120,13 @@ fn clock(add: Option<i64>) -> String {
     }
 }
 
-fn lives(node: &NodeLife, known: Option<&Node>) -> Markup {
+fn lives(node: &NodeLife, known: Option<&Node>, most: usize) -> Markup {
     let count = known.map_or(node.lifetimes.len(), |known| known.starts);
-    let earlier = node.lifetimes.len().saturating_sub(MOST_LIVES);
+    let earlier = node.lifetimes.len().saturating_sub(most);
     html! {
         @if node.lifetimes.len() > 1 {
             details {
-                summary { "Servers of " (node.node) ": " (count) " starts" @if earlier > 0 { ", the last " (MOST_LIVES) } }
+                summary { "Servers of " (node.node) ": " (count) " starts" @if earlier > 0 { ", the last " (most) } }
                 table {
                     thead {
                         tr {
@@ -159,8 +159,8 @@ pub fn missing(document: &Document) -> Markup {
     }
 }
 
-pub fn unexplained(document: &Document) -> Markup {
-    let more = document.unexplained.len().saturating_sub(MOST_UNEXPLAINED);
+pub fn unexplained(document: &Document, shrink: usize) -> Markup {
+    let more = document.unexplained.len().saturating_sub(MOST_UNEXPLAINED / shrink);
     html! {
         @if !document.unexplained.is_empty() {
             h2 #unexplained { "Errors and warnings that no rule explains" }
@@ -174,11 +174,11 @@ pub fn unexplained(document: &Document) -> Markup {
                     }
                 }
                 tbody {
-                    @for one in document.unexplained.iter().take(MOST_UNEXPLAINED) {
+                    @for one in document.unexplained.iter().take(MOST_UNEXPLAINED / shrink) {
                         tr {
                             td.count { (one.count) }
                             td { (one.level) }
-                            td.place { (one.input) ":" (one.line) }
+                            td.place { span data-input=(one.input) data-line=(one.line) { (one.input) ":" (one.line) } }
                             td {
                                 code { (cut(&one.template, MESSAGE)) }
                                 @if let Some(guess) = one.guessed() { p.hint { (guess) } }

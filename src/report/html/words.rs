@@ -1,8 +1,12 @@
 //! How things read on the page.
 
+use std::ops::Range;
+
 use crate::document::moment::Moment;
 use crate::document::standing::Nothing;
-use crate::document::{Diagnosis, Document, EvidenceRole, Verdict};
+use crate::document::{Diagnosis, Document, Evidence, EvidenceRole, Verdict};
+use crate::log::parse::head::parse_head;
+use crate::report::proof::marked;
 use crate::rules::schema::{Risk, Severity};
 use crate::rules::tables::Stage;
 
@@ -24,7 +28,22 @@ pub fn severity(severity: Severity) -> &'static str {
     }
 }
 
-pub fn role(role: EvidenceRole) -> &'static str {
+/// What a line says to its diagnosis.
+pub fn meaning(proof: &Evidence) -> &str {
+    if proof.note.is_empty() { role(proof.role) } else { &proof.note }
+}
+
+/// The bytes of a line that are marked: none unless it decides, and its message where no words of it stand out.
+pub fn deciding(line: &str, proof: &Evidence) -> Range<usize> {
+    let message = || str::from_utf8(parse_head(line.as_bytes())?.message).ok();
+    match proof.role {
+        EvidenceRole::Decisive if !proof.deciding.is_empty() => marked(line, &proof.deciding),
+        EvidenceRole::Decisive if proof.note.is_empty() => marked(line, message().unwrap_or_default()),
+        _ => 0..0,
+    }
+}
+
+fn role(role: EvidenceRole) -> &'static str {
     match role {
         EvidenceRole::Decisive => "decisive",
         EvidenceRole::Supports => "supports",

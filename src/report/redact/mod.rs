@@ -13,8 +13,10 @@ mod files;
 mod finder;
 mod kind;
 mod leaks;
+pub mod lines;
 mod logs;
 mod ordinary;
+pub mod recast;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

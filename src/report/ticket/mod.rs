@@ -4,13 +4,15 @@
 //! Data only, as the writers in `report` show it and as it can be read back: what is redacted is this, not the page.
 
 pub mod excerpt;
+#[cfg(feature = "files")]
+pub mod gather;
 pub mod print;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::document::Document;
-use crate::report::runbook::Runbook;
+use crate::report::runbook::{Runbook, runbooks};
 use excerpt::Excerpt;
 
 /// The document with what a reader who has no logs needs beside it. In JSON one object, with the document's fields.
@@ -25,6 +27,13 @@ pub struct Ticket {
     /// One for each diagnosis that has a way out, by its rank.
     pub runbooks: Vec<Runbook>,
     pub redaction: Redaction,
+}
+
+impl Ticket {
+    /// With the way out of each diagnosis, and nothing replaced.
+    pub fn new(document: Document, files: Vec<StoredFile>, excerpts: Vec<Excerpt>) -> Self {
+        Self { runbooks: runbooks(&document), document, files, excerpts, redaction: Redaction::default() }
+    }
 }
 
 /// What identifies a log file.

@@ -87,6 +87,12 @@ impl Axis {
         stretch.map_or(0.0, |stretch| stretch.x(at.clamp(stretch.from, stretch.to)))
     }
 
+    /// For a script that goes from a place to its moment: `[[from, to, left, right], …]`.
+    pub fn as_json(&self) -> String {
+        let told = |one: &Stretch| [one.from, one.to, (one.left + PADDING) as i64, (one.right - PADDING) as i64];
+        format!("{:?}", Vec::from_iter(self.stretches.iter().map(told)))
+    }
+
     pub fn start(&self) -> i64 {
         self.stretches.first().map_or(0, |stretch| stretch.from)
     }

@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::axis::Axis;
 use super::lanes::{Band, End, Lane, bands, ending_word, ends};
 use super::marks::{Arrow, Weight, arrows, cluster_events, diagnoses, told, transfer_kind, transfer_text};
-use super::moment::{Clocks, length, time_at};
+use super::moment::{Clocks, length, millis, time_at};
 use super::room::{Area, CLUSTER_LANE, LEFT, NAMES, RIGHT, Room, shortened, text_width};
 use crate::document::Document;
 use crate::document::story::LogPosition;
@@ -148,12 +148,12 @@ impl Drawing<'_> {
     }
 
     /// Bands and ends of all nodes.
-    pub fn nodes(&mut self) -> Markup {
-        let least = (self.lanes.len() as f64 / 5.0).max(2.0);
+    pub fn nodes(&mut self, shrink: usize) -> Markup {
+        let least = (self.lanes.len() as f64 / 5.0).max(2.0) * shrink as f64;
         let lanes = self.lanes;
         html! {
             @for lane in lanes {
-                g.lane {
+                g.lane data-node=(lane.name) {
                     line.rail x1=(px(LEFT)) x2=(px(RIGHT)) y1=(px(lane.band() + BAND / 2.0))
                         y2=(px(lane.band() + BAND / 2.0)) {}
                     @match lane.life {
@@ -178,7 +178,7 @@ impl Drawing<'_> {
         let from = band.from.and_then(|place| place.at).map_or_else(String::new, |at| format!(" from {}", at.short()));
         let states = if band.states > 1 { format!(", the last of {} states", band.states) } else { String::new() };
         html! {
-            g.(band.state.look()) {
+            g.(band.state.look()) data-at=[band.from.and_then(|place| millis(place.at))] {
                 title { (lane.name) ": " (band.state) (from) (states) }
                 rect x=(px(band.left)) y=(px(top)) width=(px(width)) height=(px(BAND)) {}
                 @if fits { text x=(px(left)) y=(px(baseline)) { (short) } }
@@ -261,9 +261,10 @@ impl Drawing<'_> {
 
 /// A link to the line where an excerpt has it, else only a group.
 fn linked(anchors: &Anchors<'_>, place: Option<&LogPosition>, look: &str, content: Markup) -> Markup {
+    let (input, line) = place.map(|place| (&place.input, place.line)).unzip();
     match place.and_then(|place| anchors.link_to(place)) {
-        Some(link) => html! { a class=(look) href=(link) { (content) } },
-        None => html! { g class=(look) { (content) } },
+        Some(link) => html! { a class=(look) data-input=[input] data-line=[line] href=(link) { (content) } },
+        None => html! { g class=(look) data-input=[input] data-line=[line] { (content) } },
     }
 }
 

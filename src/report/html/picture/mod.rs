@@ -17,19 +17,19 @@ use moment::{Clocks, first_seen, millis};
 use room::{FIRST_LANE, LANE, LEFT, NAMES, RIGHT, Room, TAIL, WIDTH};
 
 /// The picture; nothing where the logs carry no time.
-pub fn picture(document: &Document, anchors: &Anchors<'_>) -> Option<Markup> {
+pub fn picture(document: &Document, anchors: &Anchors<'_>, shrink: usize) -> Option<Markup> {
     let clocks = Clocks::of(&document.story);
     let axis = Axis::new(moments(document, &clocks), LEFT, RIGHT - TAIL)?;
     let lanes = lanes::lanes(document);
     let height = FIRST_LANE + LANE * lanes.len() as f64 + 18.0;
     let mut drawing = Drawing { document, anchors, axis: &axis, lanes: &lanes, room: Room::default(), height };
     let (markers, clock) = (drawing.diagnoses(&clocks), drawing.axis());
-    let (cluster, bands, arrows) = (drawing.cluster(), drawing.nodes(), drawing.transfers());
+    let (cluster, bands, arrows) = (drawing.cluster(), drawing.nodes(shrink), drawing.transfers());
     Some(html! {
         svg.names width=(NAMES) height=(height) viewBox=(format!("0 0 {NAMES} {height}")) aria-hidden="true" {
             (drawing.names())
         }
-        svg.picture width=(WIDTH - NAMES) height=(height)
+        svg.picture data-axis=(axis.as_json()) width=(WIDTH - NAMES) height=(height)
             viewBox=(format!("{NAMES} 0 {} {height}", WIDTH - NAMES))
             role="group" aria-labelledby="picture-title" aria-describedby="picture-text" {
             title #picture-title {

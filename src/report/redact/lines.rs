@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, Read};
 
+use super::Secrets;
 use crate::log::transport::Folded;
 
 /// A longer line is read in pieces, cut between words.
@@ -58,6 +59,22 @@ impl<R: Read> Lines<R> {
             line.splice(row.., next);
         }
         Ok(true)
+    }
+
+    /// Lets `secrets` learn from all lines.
+    ///
+    /// # Errors
+    /// Reading fails; what came before was learned.
+    pub fn teach(&mut self, secrets: &mut Secrets) -> io::Result<()> {
+        let mut line = Vec::new();
+        let end = loop {
+            match self.next(&mut line) {
+                Ok(true) => secrets.read_lines(without_end(&line)),
+                end => break end,
+            }
+        };
+        secrets.end_log();
+        end.map(drop)
     }
 
     fn read_ahead(&mut self) -> Option<&Vec<u8>> {

@@ -2,11 +2,12 @@
 //!
 //! It knows the three formats that log rotation produces and nothing of files or lines.
 
+#[cfg_attr(feature = "program", path = "native.rs")]
+#[cfg_attr(not(feature = "program"), path = "portable.rs")]
+mod library;
+
 use std::fmt;
 use std::io::{self, BufRead as _, BufReader, Read};
-
-use liblzma::stream::{Action, Stream as XzStream};
-use zstd::stream::raw::Operation as _;
 
 use super::content::Content;
 
@@ -20,9 +21,6 @@ const STEP: usize = 16 * 1024;
 /// Memory that a compressed file may take; `xz -9` needs 65 MiB. One that asks for more takes no more than its text is
 /// long, so it is read up to this length.
 const MEMORY: u64 = 256 * 1024 * 1024;
-
-/// The largest window of zstd, as a power of two: `zstd --ultra --long=31`.
-const LARGEST_WINDOW: u32 = 31;
 
 pub(super) type Stream = Box<dyn Read + Send>;
 
@@ -67,22 +65,12 @@ impl std::error::Error for BrokenStream {}
 pub(super) fn decode(content: Content, raw: Stream) -> io::Result<Stream> {
     let mut input = BufReader::with_capacity(INPUT_BUFFER, raw);
     // An error comes again when the decoder reads.
-    let is_large = input.fill_buf().is_ok_and(|head| asks_for_more(content, head));
+    let is_large = input.fill_buf().is_ok_and(|head| library::asks_for_more(content, head));
     let decoder: Stream = match content {
         Content::Plain => return Ok(Box::new(input)),
         Content::Gzip => Box::new(flate2::bufread::MultiGzDecoder::new(input)),
-        Content::Zstd => {
-            let mut decoder = zstd::stream::read::Decoder::with_buffer(input)?;
-            if is_large {
-                decoder.window_log_max(LARGEST_WINDOW)?;
-            }
-            Box::new(decoder)
-        }
-        Content::Xz => {
-            let memory = if is_large { u64::MAX } else { MEMORY };
-            let format = XzStream::new_stream_decoder(memory, liblzma::stream::CONCATENATED)?;
-            Box::new(liblzma::bufread::XzDecoder::new_stream(input, format))
-        }
+        Content::Zstd => library::zstd(input, is_large)?,
+        Content::Xz => library::xz(input, is_large)?,
     };
     Ok(held_to(decoder, if is_large { MEMORY } else { u64::MAX }))
 }
@@ -90,20 +78,6 @@ pub(super) fn decode(content: Content, raw: Stream) -> io::Result<Stream> {
 /// The plain bytes of a decoder up to so many.
 pub(super) fn held_to(decoder: Stream, most: u64) -> Stream {
     Box::new(Counted { decoder, given: 0, most, broken: false })
-}
-
-/// Does a decoder that is held to the usual memory refuse the beginning of this stream?
-fn asks_for_more(content: Content, head: &[u8]) -> bool {
-    let mut plain = [0; 64];
-    match content {
-        Content::Plain | Content::Gzip => false,
-        Content::Xz => XzStream::new_stream_decoder(MEMORY, 0)
-            .and_then(|mut decoder| decoder.process(head, &mut plain, Action::Run))
-            .is_err_and(|error| error == liblzma::stream::Error::MemLimit),
-        Content::Zstd => zstd::stream::raw::Decoder::new()
-            .and_then(|mut decoder| decoder.run_on_buffers(head, &mut plain))
-            .is_err_and(|error| lacks_memory(&error)),
-    }
 }
 
 /// All decoders say it with this word, and no other fault.

@@ -1,0 +1,147 @@
+// As much of WASI preview 1 as the engine calls: the dropped files as a folder that can only be read, and the standard
+// streams. No socket is among it.
+"use strict";
+
+const ERRNO = { badf: 8, inval: 28, io: 29, isdir: 31, noent: 44, nosys: 52 };
+const FOLDER = 3, FILE = 4;
+const ROOT_DESCRIPTOR = 3;
+
+// Each read is a round trip to the browser, so a file that is read on and on is read further and further ahead.
+const LEAST_AHEAD = 128 << 10, MOST_AHEAD = 4 << 20;
+
+class Wasi {
+  memory = null;
+  input = new Uint8Array();
+  output = [];
+  errors = [];
+  #root = new Map();
+  #open = new Map([[ROOT_DESCRIPTOR, { entry: this.#root }]]);
+  #next = ROOT_DESCRIPTOR + 1;
+
+  /** `onRead(path, end)` is told up to which byte a file was read. */
+  constructor(onRead) { this.onRead = onRead; }
+
+  /** Takes a Map from paths to Blobs. A folder is a Map from names to folders and Blobs. */
+  mount(files) {
+    for (const [path, blob] of files) {
+      const names = path.split("/"), last = names.pop();
+      names.reduce((folder, name) => folder.get(name) ?? folder.set(name, new Map()).get(name), this.#root).set(last, blob);
+    }
+  }
+
+  get imports() {
+    // Addresses come signed.
+    const unsigned = (value) => typeof value === "number" ? value >>> 0 : value;
+    const call = (_, name) => (...values) => name in this ? this[name](...values.map(unsigned)) ?? 0 : ERRNO.nosys;
+    return { wasi_snapshot_preview1: new Proxy({}, { get: call }) };
+  }
+
+  get #view() { return new DataView(this.memory.buffer); }
+  #bytes(at, length) { return new Uint8Array(this.memory.buffer, at, length); }
+  #text(at, length) { return new TextDecoder().decode(this.#bytes(at, length)); }
+  #put32(at, value) { this.#view.setUint32(at, value, true); }
+  #put64(at, value) { this.#view.setBigUint64(at, BigInt(value), true); }
+
+  /** The first buffer of a list that is not empty: reads and writes may be short. */
+  #buffer(list, count) {
+    const length = this.#view.getUint32(list + 4, true);
+    return length || count < 2 ? this.#bytes(this.#view.getUint32(list, true), length) : this.#buffer(list + 8, count - 1);
+  }
+
+  #find(descriptor, at, length) {
+    const names = this.#text(at, length).split("/").filter((name) => name && name !== ".");
+    return names.reduce((entry, name) => entry?.get?.(name), this.#open.get(descriptor)?.entry);
+  }
+
+  #describe(entry, out) {
+    if (!entry) return ERRNO.noent;
+    this.#bytes(out, 64).fill(0)[16] = entry instanceof Map ? FOLDER : FILE;
+    this.#put64(out + 32, entry.size);
+  }
+
+  #read(file, most) {
+    const end = file.from + file.ahead.length;
+    if (file.at >= file.entry.size) return [];
+    if (file.at < file.from || file.at >= end) {
+      const length = Math.max(LEAST_AHEAD, file.at === end ? Math.min(4 * file.ahead.length, MOST_AHEAD) : 0);
+      file.ahead = new Uint8Array(new FileReaderSync().readAsArrayBuffer(file.entry.slice(file.at, file.at + length)));
+      file.from = file.at;
+      this.onRead(file.path, file.from + file.ahead.length);
+    }
+    const piece = file.ahead.subarray(file.at - file.from).subarray(0, most);
+    file.at += piece.length;
+    return piece;
+  }
+
+  fd_read(descriptor, list, count, out) {
+    const buffer = this.#buffer(list, count), file = this.#open.get(descriptor);
+    if (file?.entry instanceof Map) return ERRNO.isdir;
+    try {
+      const piece = descriptor === 0 ? this.input.subarray(0, buffer.length) : this.#read(file, buffer.length);
+      if (descriptor === 0) this.input = this.input.subarray(piece.length);
+      buffer.set(piece);
+      this.#put32(out, piece.length);
+    } catch {
+      // Browsers refuse a file that has changed since it was chosen.
+      return ERRNO.io;
+    }
+  }
+
+  fd_write(descriptor, list, count, out) {
+    const buffer = this.#buffer(list, count);
+    (descriptor === 1 ? this.output : this.errors).push(buffer.slice());
+    this.#put32(out, buffer.length);
+  }
+
+  fd_seek(descriptor, offset, whence, out) {
+    const file = this.#open.get(descriptor);
+    const at = file && [0, file.at, file.entry.size][whence] + Number(offset);
+    if (!(at >= 0)) return ERRNO.inval;
+    this.#put64(out, file.at = at);
+  }
+
+  fd_readdir(descriptor, at, length, cookie, out) {
+    const folder = this.#open.get(descriptor), buffer = this.#bytes(at, length);
+    folder.list ??= [...folder.entry];
+    let used = 0;
+    for (let index = Number(cookie); index < folder.list.length && used < length; index++) {
+      const [name, entry] = folder.list[index];
+      const record = new TextEncoder().encode("\0".repeat(24) + name), head = new DataView(record.buffer);
+      head.setUint32(0, index + 1, true);
+      head.setUint32(8, index + 1, true);
+      head.setUint32(16, record.length - 24, true);
+      head.setUint8(20, entry instanceof Map ? FOLDER : FILE);
+      buffer.set(record.subarray(0, length - used), used);
+      used += record.length;
+    }
+    this.#put32(out, Math.min(used, length));
+  }
+
+  path_open(descriptor, _lookup, at, length, _how, _rights, _inherited, _flags, out) {
+    const entry = this.#find(descriptor, at, length);
+    if (!entry) return ERRNO.noent;
+    this.#open.set(this.#next, { entry, path: this.#text(at, length), at: 0, from: 0, ahead: [] });
+    this.#put32(out, this.#next++);
+  }
+
+  fd_fdstat_get(descriptor, out) {
+    this.#bytes(out, 24).fill(0).fill(255, 8)[0] = this.#open.get(descriptor)?.entry instanceof Map ? FOLDER : FILE;
+  }
+
+  fd_prestat_get(descriptor, out) {
+    if (descriptor !== ROOT_DESCRIPTOR) return ERRNO.badf;
+    this.#put32(out, 0);
+    this.#put32(out + 4, 1);
+  }
+
+  fd_prestat_dir_name(_, at) { this.#view.setUint8(at, "/".charCodeAt(0)); }
+  fd_tell(descriptor, out) { return this.fd_seek(descriptor, 0, 1, out); }
+  fd_close(descriptor) { this.#open.delete(descriptor); }
+  fd_filestat_get(descriptor, out) { return this.#describe(this.#open.get(descriptor)?.entry, out); }
+  path_filestat_get(descriptor, _, at, length, out) { return this.#describe(this.#find(descriptor, at, length), out); }
+  path_readlink(descriptor, at, length) { return this.#find(descriptor, at, length) ? ERRNO.inval : ERRNO.noent; }
+  environ_sizes_get(count, size) { [count, size].forEach((at) => this.#put32(at, 0)); }
+  clock_time_get(_clock, _precision, out) { this.#put64(out, Math.round(performance.now() * 1e6)); }
+  random_get(at, length) { crypto.getRandomValues(this.#bytes(at, length)); }
+  proc_exit(status) { throw new Error(`exit status ${status}`); }
+}

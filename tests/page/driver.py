@@ -1,0 +1,72 @@
+"""galera-rca.html in Chromium, handled as a person does: for the tests, the pictures and the benchmark."""
+
+import os
+import shutil
+from contextlib import contextmanager
+from pathlib import Path
+
+from playwright.sync_api import expect, sync_playwright
+
+ROOT = Path(__file__).resolve().parents[2]
+SAMPLES = ROOT / "samples"
+PAGE = Path(os.environ.get("GALERA_RCA_PAGE", ROOT / "target/galera-rca.html")).resolve()
+PROGRAM = Path(os.environ.get("GALERA_RCA", ROOT / "target/debug/galera-rca")).resolve()
+DESKTOP, PHONE = {"width": 1280, "height": 800}, {"width": 390, "height": 844}
+THREE_LOGS = sorted((SAMPLES / "tls-untrusted-ca").glob("*.log"))
+PATIENCE = 60_000
+
+expect.set_options(timeout=PATIENCE)
+
+
+@contextmanager
+def chromium():
+    found = filter(None, map(shutil.which, ["chromium", "chromium-browser", "google-chrome"]))
+    with sync_playwright() as playwright:
+        yield playwright.chromium.launch(executable_path=next(found, None), args=["--disable-gpu"])
+
+
+class Tab:
+    """The page, with all that it and its workers have requested, and all errors, those of its policy among them."""
+
+    def __init__(self, browser, fragment="", address=PAGE.as_uri(), viewport=DESKTOP, **options):
+        self.context = browser.new_context(viewport=viewport, **options)
+        self.context.set_default_timeout(PATIENCE)
+        self.address, self.requests, self.errors = address, [], []
+        self.context.on("request", lambda request: self.requests.append(request.url))
+        self.page = self.context.new_page()
+        self.page.on("websocket", lambda socket: self.requests.append(socket.url))
+        self.page.on("pageerror", lambda error: self.errors.append(error.stack))
+        self.page.on("console", lambda said: said.type == "error" and self.errors.append(said.text))
+        self.page.goto(address + fragment)
+
+    def __call__(self, selector):
+        return self.page.locator(selector)
+
+    def drop(self, *paths):
+        session = self.context.new_cdp_session(self.page)
+        data = {"items": [], "files": [str(path) for path in paths], "dragOperationsMask": 1}
+        for step in ["dragEnter", "dragOver", "drop"]:
+            session.send("Input.dispatchDragEvent", {"type": step, "x": 200, "y": 300, "data": data})
+
+    def judge(self, *paths):
+        if self("#anew").is_visible():
+            self("#anew").dispatch_event("click")
+        self.drop(*paths)
+        self("#report h1, #trouble:not(:empty)").first.wait_for()
+        assert self("#report h1").count(), self("#trouble").text_content()
+
+    def download(self, ending, redact):
+        self("#download summary").click()
+        self("#redact").set_checked(redact)
+        with self.page.expect_download() as download:
+            self(f"[data-ending={ending}]").click()
+        return Path(download.value.path()).read_bytes()
+
+    def selected(self):
+        """The line under the cursor, when all panes have followed it."""
+        self("#viewer[open]:not(:has([aria-busy=true])) [aria-selected=true]").wait_for()
+        return self("[aria-selected=true]")
+
+    def press(self, *keys):
+        for key in keys:
+            self.page.keyboard.press(key)
