@@ -139,7 +139,7 @@ class Page(unittest.TestCase):
         threading.Thread(target=server.serve_forever).start()
         self.addCleanup(server.shutdown)
         tab = self.tab(address=f"http://127.0.0.1:{server.server_port}/{PAGE.name}")
-        tab.judge(*THREE_LOGS)
+        tab.judge(THREE_LOGS[0].parent)
         self.assertEqual(tab.errors, [])
         for place in [tab.page, tab.page.workers[-1]]:
             self.assertEqual(place.evaluate("(url) => fetch(url).then(() => 'sent', () => 'refused')", tab.address), "refused")

@@ -8,12 +8,22 @@ async function filesBelow(entry) {
   return (await Promise.all(inner.map(filesBelow))).flat();
 }
 
+/** The same by the newer interface: Chromium lists no entries for a page that was opened from a disk. */
+async function filesOf(handle, path = handle.name) {
+  if (handle.kind === "file") return [[path, await handle.getFile()]];
+  const inner = [];
+  for await (const [name, one] of handle) inner.push(filesOf(one, `${path}/${name}`));
+  return (await Promise.all(inner)).flat();
+}
+
 /** A list of pairs for each thing that was dropped. */
 function dropped(transfer) {
   return Promise.all([...transfer.items].filter((item) => item.kind === "file").map((item) => {
     const entry = item.webkitGetAsEntry(), file = item.getAsFile();
     const refused = () => { throw new Error("The browser did not hand over all of this folder. Use “Choose a folder”, or drop an archive of it."); };
-    return entry?.isDirectory ? filesBelow(entry).catch(refused) : [[file.name, file]];
+    if (!entry?.isDirectory) return [[file.name, file]];
+    const handle = location.protocol === "file:" && item.getAsFileSystemHandle?.();
+    return (handle ? handle.then(filesOf) : filesBelow(entry)).catch(refused);
   }));
 }
 
