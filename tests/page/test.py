@@ -6,6 +6,7 @@ import http.server
 import itertools
 import json
 import lzma
+import random
 import re
 import shutil
 import subprocess
@@ -107,7 +108,8 @@ class Page(unittest.TestCase):
             parts = self.write("parts.log", pack(NODE1[:5000]) + pack(b"") + pack(NODE1[5000:]))
             tab.judge(parts)
             self.same_as_program(tab, [parts])
-            packed = pack(NODE1 + filler(10_000))
+            # Of xz the chunk in which it is cut is lost, so there are several.
+            packed = pack(NODE1 + random.Random(1).randbytes(150_000).hex("\n", 50).encode())
             for data, words in [(packed[:-200], "ends early"), (packed[:-2] + b"??", "is damaged")]:
                 tab.judge(self.write("node1.log", data))
                 expect(tab("#trouble")).to_contain_text(words)
