@@ -7,9 +7,10 @@ use std::os::unix::fs::MetadataExt;
 use anyhow::{Result, bail};
 use clap::Args;
 
-use super::logs::Logs;
+use super::logs::{Analysis, Logs};
 use super::options::TextOrJson;
 use super::terminal::{self, Terminal};
+use crate::engine::bootstrap::answer::Answer;
 use crate::engine::bootstrap::evidence::{FileId, Saved};
 use crate::engine::cluster::track;
 use crate::engine::session::{Problem, Session};
@@ -47,14 +48,8 @@ pub struct Bootstrap {
 
 /// Runs the command and gives the exit status: 0 when a node is named, 1 when none can be.
 pub fn run(options: &Bootstrap) -> Result<u8> {
-    let mut analysis = options.logs.clone().whole().analysis_with(track::FOR_TIMELINE, feed_state_files)?;
-    let mut nodes = BTreeSet::new();
-    if let Some(second) = analysis.reading.given.saved.iter().find(|saved| !nodes.insert(&saved.name)) {
-        bail!("two state files are of {}; say whose they are: --node NAME=FILE", second.name);
-    }
-    // They prove no health, but they are all that this question needs.
-    analysis.document.grounds.readable |= !nodes.is_empty();
-    let answer = analysis.reading.bootstrap(options.size.map(usize::from), &options.without, file_id);
+    let analysis = analysis(options)?;
+    let answer = answer(options, &analysis)?;
     let mut out = BufWriter::new(io::stdout().lock());
     match options.format {
         TextOrJson::Json => json::write(&mut out, &answer)?,
@@ -62,6 +57,23 @@ pub fn run(options: &Bootstrap) -> Result<u8> {
     }
     out.flush()?;
     Ok(analysis.status(answer.bootstrap.is_none()))
+}
+
+/// Reads the state files and the logs.
+pub fn analysis(options: &Bootstrap) -> Result<Analysis> {
+    let mut analysis = options.logs.clone().whole().analysis_with(track::FOR_TIMELINE, feed_state_files)?;
+    // They prove no health, but they are all that this question needs.
+    analysis.document.grounds.readable |= !analysis.reading.given.saved.is_empty();
+    Ok(analysis)
+}
+
+/// Decides; fails where two state files are of one node.
+pub fn answer(options: &Bootstrap, analysis: &Analysis) -> Result<Answer> {
+    let mut nodes = BTreeSet::new();
+    if let Some(second) = analysis.reading.given.saved.iter().find(|saved| !nodes.insert(&saved.name)) {
+        bail!("two state files are of {}; say whose they are: --node NAME=FILE", second.name);
+    }
+    Ok(analysis.reading.bootstrap(options.size.map(usize::from), &options.without, file_id))
 }
 
 fn feed_state_files(given: Logs, session: &mut Session<'_>) -> Result<Logs> {

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail};
 use chrono::{TimeDelta, Utc};
 use clap::Args;
 
-use super::logs::{Judging, Logs};
+use super::logs::{Analysis, Judging, Logs};
 use super::options::{Extent, Failing, Printing};
 use super::terminal::{self, EXIT_QUIET};
 use crate::document::Document;
@@ -15,7 +15,7 @@ use crate::engine::check::given::{Expectations, OptionFiles};
 use crate::engine::check::tls::{File, Files, Purpose, request};
 use crate::engine::cluster::track;
 use crate::engine::session::{Problem, Reading, Session};
-use crate::input::STDIN;
+use crate::input::{STDIN, roots};
 use crate::log::unwrap::first_time;
 use crate::machine::host::{Host, own_file};
 use crate::machine::probe::file::{self, Copies, Disk};
@@ -87,7 +87,7 @@ pub struct TlsFiles {
 
 /// Runs the checks and gives the exit status.
 pub fn run(options: &Check) -> Result<u8> {
-    let analysis = options.judging.analysis_with(track::FOR_DIAGNOSIS, |logs, session| sort(options, logs, session))?;
+    let analysis = analysis(options)?;
     if options.tls.request {
         io::stdout().write_all(requests(&analysis.reading)?.as_bytes())?;
         return Ok(EXIT_QUIET);
@@ -98,6 +98,11 @@ pub fn run(options: &Check) -> Result<u8> {
     }
     options.printing.print(&analysis.document, Extent::FULL)?;
     Ok(options.failing.status(&analysis.document))
+}
+
+/// Reads and judges all that is given.
+pub fn analysis(options: &Check) -> Result<Analysis> {
+    options.judging.analysis_with(track::FOR_DIAGNOSIS, |logs, session| sort(options, logs, session))
 }
 
 fn print_diff(document: &Document) -> io::Result<()> {
@@ -162,7 +167,7 @@ impl Sorter<'_, '_> {
                 self.session.note(Problem::unread(&path.to_string_lossy(), why));
             }
             Kind::SavedState | Kind::Status => {
-                let file = std::fs::File::open(&path).with_context(|| format!("{} can't be read", path.display()))?;
+                let file = roots::open(&path).with_context(|| format!("{} can't be read", path.display()))?;
                 self.feed(node, path, file)?;
             }
         }

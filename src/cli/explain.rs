@@ -35,8 +35,7 @@ const MOST_BYTES: u64 = 1 << 20;
 
 /// Runs the command and gives the exit status: 0 all is known, 1 something is not.
 pub fn run(options: &Explain) -> Result<u8> {
-    let scanner = Scanner::new(table_with_examples(&options.rules)?)?;
-    let answer = answer(&scanner, options)?;
+    let answer = explained(options)?;
     let mut out = BufWriter::new(io::stdout().lock());
     match options.format {
         TextOrJson::Text => report::explain::print::write(&mut out, &answer, terminal::options(&options.terminal))?,
@@ -45,6 +44,11 @@ pub fn run(options: &Explain) -> Result<u8> {
     out.flush()?;
     let unknown = answer.messages.iter().any(|message| message.normal == Normal::Unknown);
     Ok(if unknown { EXIT_FOUND } else { EXIT_QUIET })
+}
+
+/// What the words or lines mean.
+pub fn explained(options: &Explain) -> Result<Answer> {
+    answer(&Scanner::new(table_with_examples(&options.rules)?)?, options)
 }
 
 fn answer(scanner: &Scanner, options: &Explain) -> Result<Answer> {

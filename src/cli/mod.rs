@@ -9,6 +9,7 @@ mod collect;
 mod explain;
 mod follow;
 mod logs;
+mod mcp;
 mod moment;
 mod options;
 mod output;
@@ -78,6 +79,8 @@ enum Command {
     Redact(redact::Redact),
     /// Tell what a log line means: who prints it, whether it is normal, what to look for around it.
     Explain(explain::Explain),
+    /// Answer an assistant by the Model Context Protocol: read-only, with names and addresses replaced.
+    Mcp(mcp::Mcp),
     /// List, show, check and test the rules.
     Rules(rules::Rules),
 }
@@ -125,6 +128,7 @@ fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Some(Command::Report(options)) => report::run(&options),
         Some(Command::Runbook(options)) => runbook::run(&options),
         Some(Command::Redact(options)) => redact::run(&options),
+        Some(Command::Mcp(options)) => mcp::run(&options),
         Some(Command::Rules(options)) => rules::run(&options),
         None => analyze::run(&cli.analyze),
     };

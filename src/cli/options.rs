@@ -14,7 +14,7 @@ use crate::document::{Cluster, Document};
 use crate::log::shelf::Shelf;
 use crate::log::transport::store::By;
 use crate::log::unwrap::Manner;
-use crate::report::{json, markdown, screen, text};
+use crate::report::{brief, json, markdown, screen, text};
 use crate::rules::load;
 use crate::rules::read::LoadedRule;
 use crate::rules::schema::Severity;
@@ -25,7 +25,7 @@ use crate::rules::{folder, lint};
 /// How a document is printed.
 #[derive(Debug, Args)]
 pub struct Printing {
-    /// How to print.
+    /// How to print; brief is the first screen and the first diagnosis in 6,000 bytes of JSON, for assistants.
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub format: Format,
     #[command(flatten)]
@@ -65,6 +65,7 @@ impl Printing {
             Format::Json => json::write(&mut out, document)?,
             Format::Ndjson => json::write_lines(&mut out, document)?,
             Format::Markdown => markdown::write(&mut out, document)?,
+            Format::Brief => brief::write(&mut out, document)?,
         }
         Ok(out.flush()?)
     }
@@ -116,15 +117,30 @@ impl Extent {
 /// What a script takes for a failure.
 #[derive(Debug, Args)]
 pub struct Failing {
-    /// Exit with status 1 from this severity on.
-    #[arg(long, value_enum, default_value_t = Level::Error)]
-    pub fail_on: Level,
+    /// Exit with status 1 from this severity on; with never, the status only tells whether all could be read.
+    #[arg(long, value_enum, default_value_t = FailOn::Error)]
+    pub fail_on: FailOn,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum FailOn {
+    Info,
+    Warning,
+    Error,
+    Critical,
+    Never,
 }
 
 impl Failing {
     /// The exit status of a judgement.
     pub fn status(&self, document: &Document) -> u8 {
-        terminal::status(document.outcome(self.fail_on.into()))
+        terminal::status(match self.fail_on {
+            FailOn::Info => document.outcome(Severity::Info),
+            FailOn::Warning => document.outcome(Severity::Warning),
+            FailOn::Error => document.outcome(Severity::Error),
+            FailOn::Critical => document.outcome(Severity::Critical),
+            FailOn::Never => document.grounds.outcome(false),
+        })
     }
 }
 
@@ -157,6 +173,7 @@ pub enum Format {
     Json,
     Ndjson,
     Markdown,
+    Brief,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

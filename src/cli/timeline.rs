@@ -5,12 +5,12 @@ use std::io::{self, BufWriter, Write};
 use anyhow::{Result, bail};
 use clap::Args;
 
-use super::logs::Judging;
+use super::logs::{Analysis, Judging};
 use super::options::RowsFormat;
 use super::terminal::{self, Terminal};
 use crate::engine::cluster::track;
 use crate::report::json;
-use crate::report::timeline::{RowKind, print as timeline, timeline as build};
+use crate::report::timeline::{RowKind, Timeline as Story, print as timeline, timeline as build};
 
 /// The options of `timeline`.
 #[derive(Debug, Args)]
@@ -33,14 +33,20 @@ pub struct Timeline {
     pub all: bool,
 }
 
-/// Runs the command and gives the exit status: 2 when an input could not be read, else 0.
-pub fn run(options: &Timeline) -> Result<u8> {
+/// Reads the logs, and gives the rows that are asked for.
+pub fn story(options: &Timeline) -> Result<(Analysis, Story)> {
     if let Some(unknown) = options.kind.iter().find(|kind| RowKind::named(kind).is_none()) {
         bail!("there are no rows of kind '{unknown}'; the kinds are {}", RowKind::WORDS.join(", "));
     }
     let analysis = options.judging.analysis_with(track::FOR_TIMELINE, |logs, session| logs.or_own(session))?;
     let mut story = build(&analysis.reading.logs, &analysis.document, &options.only);
     story.keep(|row| options.kind.is_empty() || options.kind.iter().any(|kind| kind == row.kind.as_str()));
+    Ok((analysis, story))
+}
+
+/// Runs the command and gives the exit status: 2 when an input could not be read, else 0.
+pub fn run(options: &Timeline) -> Result<u8> {
+    let (analysis, mut story) = story(options)?;
     let mut links = 0;
     if options.format == RowsFormat::Text && options.kind.is_empty() && !options.all {
         let all = story.rows.len();

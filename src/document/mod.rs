@@ -491,8 +491,11 @@ impl Document {
         self.inputs.iter().filter_map(|input| input.last_time).max_by_key(|time| time.instant())
     }
 
-    /// Gives a redacted copy the marks of its proof back.
+    /// Gives a redacted copy the marks of its proof and the roles of its diagnoses back.
     pub fn mark_like(&mut self, original: &Self) {
+        for (one, original) in self.diagnoses.iter_mut().zip(&original.diagnoses) {
+            (one.role, one.follows_error) = (original.role, original.follows_error);
+        }
         let lines = self.diagnoses.iter_mut().flat_map(|one| &mut one.evidence);
         for (line, original) in lines.zip(original.diagnoses.iter().flat_map(|one| &one.evidence)) {
             line.deciding.clone_from(&original.deciding);

@@ -21,7 +21,7 @@ pub struct LineStart {
 /// # Errors
 /// The file can't be read.
 pub fn last_line_with(path: &Path, words: &[&[u8]]) -> io::Result<Option<LineStart>> {
-    let mut file = File::open(path)?;
+    let mut file = super::roots::open(path)?;
     let longest = words.iter().map(|word| word.len()).max().unwrap_or(0) as u64;
     let mut end = file.metadata()?.len();
     while end > 0 {

@@ -129,7 +129,7 @@ impl Ends {
         if opened.content != Content::Plain || opened.bytes_on_disk.is_none() {
             return Ok(Self::Compressed { reader: opened.reader, length: 0, end: Vec::new() });
         }
-        let file = File::open(path)?;
+        let file = super::roots::open(path)?;
         let length = file.metadata()?.len();
         Ok(Self::Plain { file, length })
     }

@@ -76,7 +76,7 @@ fn add_files(entries: Vec<PathBuf>, listing: &mut Listing) -> Vec<PathBuf> {
 
 fn entries(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut paths =
-        fs::read_dir(folder)?.map(|entry| entry.map(|entry| entry.path())).collect::<io::Result<Vec<_>>>()?;
+        super::roots::read_dir(folder)?.map(|entry| entry.map(|entry| entry.path())).collect::<io::Result<Vec<_>>>()?;
     paths.sort();
     Ok(paths)
 }

@@ -7,7 +7,7 @@
 //! followed by [`tail`].
 //!
 //! What it does not know: it parses no line (what a file in a folder or an archive is, `node::layout` says), reads no
-//! clock, prints nothing and, but for what is followed and the places of entries in archives, holds no state between calls.
+//! clock, prints nothing and, but for what is followed, the [`roots`] and the places of entries in archives, holds no state between calls.
 #![forbid(unsafe_code)]
 
 mod archive;
@@ -25,6 +25,7 @@ mod likeness;
 mod name;
 mod open;
 mod problem;
+pub mod roots;
 #[cfg(test)]
 mod scratch;
 mod search;

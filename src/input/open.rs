@@ -46,7 +46,7 @@ pub fn open(path: &Path) -> Result<Opened, SourceError> {
         }
         return Ok(opened);
     }
-    open_file(File::open(path).map_err(|error| InputProblem::from_io(path, &error))?, path)
+    open_file(super::roots::open(path).map_err(|error| InputProblem::from_io(path, &error))?, path)
 }
 
 /// The plain bytes of what is no log, up to the [`LONGEST`] of such.

@@ -1,6 +1,7 @@
 //! The document for people and programs. Writes to `impl Write`, never to the terminal itself.
 
 pub mod bootstrap;
+pub mod brief;
 pub mod coverage;
 pub mod explain;
 pub mod follow;

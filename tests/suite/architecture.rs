@@ -189,6 +189,20 @@ fn one_place_writes_files() {
     }
 }
 
+/// Or `mcp` could be led out of its roots. It follows no log.
+#[test]
+fn inputs_are_opened_within_the_roots() {
+    let readers = ["input", "engine", "cli/secrets", "cli/logs", "cli/check", "cli/bootstrap", "machine/probe/file"];
+    for source in sources() {
+        let is = |place: &&str| is_below(&source.path, place);
+        if readers.iter().any(is) && !["input/roots", "input/tail"].iter().any(is) {
+            for word in ["File::open", "fs::read(", "fs::read_to_string", "fs::read_dir", ".read_dir()"] {
+                assert!(!source.code.contains(word), "{} must not use {word}: input::roots has it", source.path);
+            }
+        }
+    }
+}
+
 #[test]
 fn few_parts_know_clock_and_environment() {
     for source in sources() {
@@ -213,6 +227,8 @@ fn only_the_command_line_prints() {
 const MAY: &[(&str, &str, &str)] = &[
     ("cli/follow/hook.rs", "Command::new", "starts the user's own program, without a shell"),
     ("cli/follow/metrics.rs", "TcpListener", "serves metrics on an address of the machine itself"),
+    ("cli/mcp/http.rs", "TcpListener", "serves assistants on an address of the machine itself"),
+    ("cli/mcp/server.rs", "Command::new", "starts this very program for each call, without a shell"),
     ("cli/pager.rs", "Command::new", "starts the user's own pager; no text of a log is in its command"),
     ("machine/collect/shell.rs", "Command::new", "starts the user's own ssh, kubectl, docker or podman"),
     ("machine/probe/handshake.rs", "TcpStream", "asks the group port of a peer, once and briefly"),

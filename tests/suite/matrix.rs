@@ -113,6 +113,7 @@ const CELLS: &[(&str, &str, &str, Effect)] = &[
     ("*", "", "--min-severity critical", Removes("can't join")),
     ("*", "", "--fail-on error", Same),
     ("*", "", "--fail-on critical", Status(0)),
+    ("*", "", "--fail-on never", Status(0)),
     ("*", "", "--rules off", Removes("can't join")),
     ("rules export", "", "--rules off", Only(r"(?m)^.*(issuer|self.signed|first certificate|signature).*\n")),
     ("rules coverage", "--all --messages messages.tsv", "--rules off", Removes("tls-peer-certificate-untrusted")),
@@ -288,7 +289,8 @@ fn every_command_obeys_every_option_of_its_help() {
     let commands = |of| listed(&sandbox, of, r"(?m)^  ([a-z]+)  ");
     for command in commands("").into_iter().chain(commands("rules").iter().map(|name| format!("rules {name}"))) {
         // `collect` needs other machines: its options are tried in collect.rs, here and in tests/live.
-        let has_options = !["rules", "rules events", "collect"].contains(&&*command);
+        // `mcp` needs a client: tests/assistants.
+        let has_options = !["rules", "rules events", "collect", "mcp"].contains(&&*command);
         assert_eq!(COMMANDS.iter().any(|(known, _)| *known == command), has_options, "{command}");
     }
     let mut wrong = Vec::new();

@@ -11,7 +11,7 @@ use chrono::Local;
 use clap::Args;
 
 use super::logs::{Analysis, Judging};
-use super::options::{Failing, Level};
+use super::options::{FailOn, Failing};
 use super::output::{Readers, write_whole};
 use super::secrets::{self, Redaction, Switch};
 use crate::input::is_once_only;
@@ -28,7 +28,7 @@ pub struct Report {
     pub judging: Judging,
     /// Exit with status 1 from this severity on (default: 0 when the report is written).
     #[arg(long, value_enum)]
-    pub fail_on: Option<Level>,
+    pub fail_on: Option<FailOn>,
     #[command(flatten)]
     pub redaction: Redaction,
     /// Write the report to FILE; its ending says how: .html, .md, .json or .txt

@@ -201,7 +201,11 @@ pub fn write(log: Log, bytes: u64, secrets: &Secrets, shown: bool, out: &mut imp
 
 /// Writes what each pseudonym stands for.
 pub fn write_map(path: &Path, secrets: Option<&Secrets>) -> Result<()> {
-    let key = secrets.map(Secrets::key).unwrap_or_default();
+    write_key(path, &secrets.map(Secrets::key).unwrap_or_default())
+}
+
+/// The same of pairs of a pseudonym and its secret.
+pub fn write_key(path: &Path, key: &[(String, String)]) -> Result<()> {
     let lines: Vec<String> = key.iter().map(|(pseudonym, secret)| format!("{pseudonym}\t{secret}\n")).collect();
     write_whole(path, lines.concat().as_bytes(), Readers::Owner)
 }

@@ -33,7 +33,7 @@ impl Known {
         let (held, reader) = if is_entry(path) {
             (None, open(path)?.reader)
         } else {
-            let file = file.map_or_else(|| File::open(path), Ok).map_err(io_error)?;
+            let file = file.map_or_else(|| crate::input::roots::open(path), Ok).map_err(io_error)?;
             (if number < MOST_HELD { file.try_clone().ok() } else { None }, open_file(file, path)?.reader)
         };
         let key = RandomState::new();

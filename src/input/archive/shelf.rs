@@ -90,7 +90,7 @@ pub(in crate::input) fn stored(path: &Path) -> io::Result<Stream> {
     match known {
         (Some(bytes), _) => Ok(Box::new(Cursor::new(bytes))),
         (None, Some(member)) => member.open(),
-        (None, None) => Ok(Box::new(File::open(path)?)),
+        (None, None) => Ok(Box::new(crate::input::roots::open(path)?)),
     }
 }
 
@@ -113,7 +113,7 @@ impl Member {
 }
 
 fn file_at(path: &Path, offset: u64) -> io::Result<File> {
-    let mut file = File::open(path)?;
+    let mut file = crate::input::roots::open(path)?;
     file.seek(SeekFrom::Start(offset))?;
     Ok(file)
 }

@@ -127,7 +127,7 @@ impl Walk<'_, '_> {
 
     fn zip(&mut self, path: &Path) -> io::Result<()> {
         let mut buffer = vec![0; rawzip::RECOMMENDED_BUFFER_SIZE];
-        let archive = ZipArchive::from_file(File::open(path)?, &mut buffer).map_err(io::Error::other)?;
+        let archive = ZipArchive::from_file(crate::input::roots::open(path)?, &mut buffer).map_err(io::Error::other)?;
         let mut entries = archive.entries(&mut buffer);
         while let Some(entry) = entries.next_entry().map_err(io::Error::other)? {
             // Some programs of Windows write its own separator.

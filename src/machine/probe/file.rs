@@ -1,11 +1,11 @@
 //! Files by name: whether they are there, and what stands in them.
 
-use std::fs::File;
 use std::io::{ErrorKind, Read};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use super::Found;
+use crate::input::roots;
 use crate::node::configuration::load::{Absent, Files, copy_of};
 use crate::node::kind::{HEAD, LONGEST};
 
@@ -23,7 +23,7 @@ impl Files for Disk {
     }
 
     fn list(&self, folder: &Path) -> Result<Vec<PathBuf>, Absent> {
-        let entries = folder.read_dir().map_err(|error| absent(&error))?;
+        let entries = roots::read_dir(folder).map_err(|error| absent(&error))?;
         Ok(entries.flatten().map(|entry| entry.path()).filter(|path| path.is_file()).collect())
     }
 }
@@ -45,7 +45,7 @@ pub struct Copies {
 impl Copies {
     /// Where the copy of a file or folder is.
     pub fn place(&self, path: &Path) -> Option<PathBuf> {
-        copy_of(path, &self.folder, Path::exists)
+        copy_of(path, &self.folder, |place| place.exists() && roots::permit(place).is_ok())
     }
 }
 
@@ -75,7 +75,7 @@ fn read_up_to(path: &Path, most: usize) -> std::io::Result<Vec<u8>> {
         return Err(std::io::Error::other("it is no file"));
     }
     let mut text = Vec::new();
-    File::open(path)?.take(most as u64).read_to_end(&mut text)?;
+    roots::open(path)?.take(most as u64).read_to_end(&mut text)?;
     Ok(text)
 }
 

@@ -55,6 +55,8 @@ pub struct Book {
     texts: BTreeMap<String, Whole>,
     /// Names in the logs that read like pseudonyms: they tell nothing, but nobody else may be called so.
     taken: BTreeSet<(Kind, usize)>,
+    /// The pseudonyms of earlier answers to the same reader, by value in lower case.
+    earlier: HashMap<String, String>,
 }
 
 impl Book {
@@ -125,7 +127,17 @@ impl Book {
             }
             format!("{}-{number}", kind.prefix())
         };
-        self.subjects.iter().map(|subject| next(subject.kind)).collect()
+        let earlier = |subject: &Subject| self.earlier.get(&subject.value.to_lowercase()).cloned();
+        self.subjects.iter().map(|subject| earlier(subject).unwrap_or_else(|| next(subject.kind))).collect()
+    }
+
+    /// Gives the values of an earlier [`Self::key`] the same pseudonyms, unless a real name reads so now.
+    pub fn keep(&mut self, key: &[(String, String)]) {
+        for (pseudonym, value) in key {
+            if Kind::of_pseudonym(pseudonym).is_some_and(|number| self.taken.insert(number)) {
+                self.earlier.insert(value.to_lowercase(), pseudonym.clone());
+            }
+        }
     }
 
     /// The subject of a value.

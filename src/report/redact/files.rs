@@ -1,7 +1,9 @@
 //! What is secret in the files beside logs: option files, the status of a server, certificates.
 
 use super::kind::Kind;
+use super::ordinary::is_plain;
 use super::{Secrets, Whole};
+use crate::document::Document;
 use crate::engine::session::Reading;
 use crate::engine::stall::seen::Seen;
 use crate::node::certificate::read_certificates;
@@ -21,6 +23,25 @@ impl Secrets {
             self.read_file(status.text.as_bytes());
         }
         reading.given.running().iter().for_each(|node| self.read_running(node));
+    }
+
+    /// Learns from the option files and state files that were given by name, and from the names of all inputs.
+    pub fn add_given(&mut self, reading: &Reading, document: &Document) {
+        for option in reading.given.configurations.iter().flat_map(|files| &files.configuration.options) {
+            self.read_variable(&option.name, option.value.as_deref().unwrap_or_default());
+        }
+        let saved = reading.given.saved.iter().map(|one| (&one.path, &one.name));
+        for (path, node) in document.inputs.iter().map(|one| (&one.name, &one.node)).chain(saved) {
+            if !is_plain(node) {
+                self.add_node(node);
+            }
+            self.add_path(path);
+        }
+    }
+
+    /// The name of a node that no line may tell.
+    pub fn add_node(&mut self, name: &str) {
+        self.add(Kind::Node, name.as_bytes());
     }
 
     fn read_running(&mut self, node: &Seen) {

@@ -267,6 +267,12 @@ impl Secrets {
         self.finder.get_or_init(|| Finder::new(&self.book))
     }
 
+    /// Goes on from an earlier [`Self::key`]: its values keep their pseudonyms, and no other gets one of them.
+    pub fn keep_pseudonyms(&mut self, key: &[(String, String)]) {
+        self.book.keep(key);
+        self.finder.take();
+    }
+
     /// How many values of each kind are replaced.
     pub fn replaced(&self) -> Vec<Replaced> {
         self.book.counts()

@@ -1,0 +1,146 @@
+//! The tools and their parameters, as a model reads them. One table makes their schemas, checks a call, and makes the
+//! options of the command of the same name of it.
+
+use anyhow::{Result, bail, ensure};
+use serde_json::{Map, Value, json};
+
+use crate::log::words::words;
+
+words! {
+    /// What an assistant may ask.
+    pub enum Tool {
+        Analyze = "analyze",
+        Explain = "explain",
+        Timeline = "timeline",
+        Bootstrap = "bootstrap",
+        Check = "check",
+        Runbook = "runbook",
+    }
+}
+use Tool::{Analyze, Bootstrap, Check, Explain, Runbook, Timeline};
+
+pub type Arguments = Map<String, Value>;
+
+#[derive(Clone, Copy)]
+enum Shape {
+    Text,
+    Texts,
+    Count,
+}
+use Shape::{Count, Text, Texts};
+
+const READERS: &[Tool] = &[Analyze, Timeline, Bootstrap, Check, Runbook];
+
+/// Name, shape, who takes it, and what it is.
+#[rustfmt::skip]
+const PARAMETERS: &[(&str, Shape, &[Tool], &str)] = &[
+    ("paths", Texts, READERS, "Files, folders or archives of ALL nodes, inside the roots; relative to the first root, which is \".\"."),
+    ("text", Text, &[Analyze, Timeline, Bootstrap, Runbook], "Log lines as they are, whole and unfiltered, in place of paths."),
+    ("text", Text, &[Check], "An option file or the output of SHOW GLOBAL STATUS, in place of paths."),
+    ("text", Text, &[Explain], "Log lines, a term such as SST, or the id of a rule."),
+    ("procedure", Text, &[Runbook], "A planned procedure such as rotate-ca, in place of logs."),
+    ("since", Text, &[Analyze, Timeline, Runbook], "Only from this time on: 2026-11-24T07:48 or -3h."),
+    ("until", Text, &[Analyze, Timeline, Runbook], "Only up to this time."),
+    ("kind", Texts, &[Timeline], "Only rows of these kinds: process, state, view, transfer, vote, link, flow, diagnosis."),
+    ("only", Texts, &[Timeline], "Only these nodes."),
+    ("size", Count, &[Bootstrap], "How many nodes the cluster has, where no log tells. Ask the user; never guess."),
+    ("without", Texts, &[Bootstrap], "Nodes whose data the user has given up for good. Never guess."),
+    ("upgrade_to", Text, &[Check], "Also tell what a rolling upgrade to this series breaks, such as 11.8."),
+    ("page", Count, &[Analyze, Explain, Timeline, Bootstrap, Check, Runbook], "Which of the answer's pages; 1 by default."),
+];
+
+/// Parameters that are no option of a command.
+const OWN: [&str; 4] = ["paths", "text", "procedure", "page"];
+
+impl Tool {
+    pub fn description(self) -> &'static str {
+        match self {
+            Analyze => {
+                "Names the root cause in error logs of a MariaDB, MySQL or Percona Galera cluster, with the lines that \
+                 prove it, checks, the remedy, what is unproven and which log is missing. Call it first, before reading \
+                 any log yourself. One diagnosis a page, the root cause first."
+            }
+            Explain => {
+                "Tells what a log line, a term or a rule means, and whether it is normal. One line proves no cause."
+            }
+            Timeline => "Tells what happened when on all nodes, with their clocks corrected; the oldest first.",
+            Bootstrap => {
+                "Tells which node may be bootstrapped when all are down, from the grastate.dat and the log of each. The \
+                 wrong node loses data: where `bootstrap` is null, name none and pass on the refusals."
+            }
+            Check => "Checks option files, the certificates that they name, and status snapshots. One finding a page.",
+            Runbook => {
+                "Gives the ordered steps out of the first diagnosis of logs, or of a planned procedure; without arguments \
+                 it lists those. It runs nothing. Read all pages before the first step."
+            }
+        }
+    }
+
+    fn parameters(self) -> impl Iterator<Item = (&'static str, Shape, &'static str)> {
+        PARAMETERS.iter().filter(move |row| row.2.contains(&self)).map(|&(name, shape, _, about)| (name, shape, about))
+    }
+
+    /// The JSON Schema of its arguments.
+    pub fn schema(self) -> Arguments {
+        let mut schema = json!({ "type": "object", "additionalProperties": false });
+        for (name, shape, about) in self.parameters() {
+            schema["properties"][name] = shape.schema();
+            schema["properties"][name]["description"] = about.into();
+        }
+        if self == Explain {
+            schema["required"] = json!(["text"]);
+        }
+        schema.as_object().cloned().unwrap_or_default()
+    }
+
+    /// Fails for an argument that the schema does not allow. Models write null for what they leave out.
+    pub fn accept(self, arguments: &Arguments) -> Result<()> {
+        for (name, value) in arguments {
+            let Some((_, shape, _)) = self.parameters().find(|(known, ..)| known == name) else {
+                let known = Vec::from_iter(self.parameters().map(|(name, ..)| name));
+                bail!("{self} has no parameter '{name}'; it has {}", known.join(", "));
+            };
+            ensure!(value.is_null() || shape.fits(value), "'{name}' must be {}", shape.schema());
+        }
+        Ok(())
+    }
+}
+
+impl Shape {
+    fn schema(self) -> Value {
+        match self {
+            Text => json!({ "type": "string" }),
+            Texts => json!({ "type": "array", "items": { "type": "string" } }),
+            Count => json!({ "type": "integer", "minimum": 1 }),
+        }
+    }
+
+    fn fits(self, value: &Value) -> bool {
+        match self {
+            Text => value.is_string(),
+            Texts => value.as_array().is_some_and(|all| all.iter().all(Value::is_string)),
+            Count => value.as_u64() > Some(0),
+        }
+    }
+}
+
+/// All that an argument holds, as words; an empty one is none.
+pub fn values(arguments: &Arguments, name: &str) -> Vec<String> {
+    let all = arguments.get(name).map(|value| value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice));
+    let given = all.unwrap_or_default().iter().filter(|value| !value.is_null() && *value != "");
+    given.map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned)).collect()
+}
+
+/// Accepted arguments as options, with the nodes by their real names. Each is one word, so no value can be another option.
+pub fn options(arguments: &Arguments, key: &[(String, String)]) -> Vec<String> {
+    let mut words = Vec::new();
+    for name in arguments.keys().filter(|name| !OWN.contains(&name.as_str())) {
+        // The message about any other wrong value would quote it.
+        let key = if ["only", "without"].contains(&name.as_str()) { key } else { &[] };
+        for value in values(arguments, name) {
+            let real = key.iter().find(|(pseudonym, _)| *pseudonym == value).map_or(&value, |(_, real)| real);
+            words.push(format!("--{}={real}", name.replace('_', "-")));
+        }
+    }
+    words
+}
