@@ -6,6 +6,7 @@ mod support;
 mod architecture;
 mod archives;
 mod bootstrap;
+mod brief;
 mod certificate;
 mod check;
 mod check_status;
