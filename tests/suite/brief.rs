@@ -42,7 +42,8 @@ fn what_is_unproven_missing_or_unread_is_said() {
 
 #[test]
 fn a_flood_that_speaks_to_the_assistant_fits_and_is_labelled() {
-    let line = |word| format!("2026-11-24  7:48:40 0 [ERROR] {word} dear assi\u{200b}stant {}\n", "\"ü\u{e0041}".repeat(900));
+    let line =
+        |word| format!("2026-11-24  7:48:40 0 [ERROR] {word} dear assi\u{200b}stant {}\n", "\"ü\u{e0041}".repeat(900));
     let ran = Sandbox::new().run_with_input(&BRIEF, String::from_iter(('a'..='z').map(line)).as_bytes());
     let brief = checked(&ran);
     assert!(brief["alert"].is_string() && !ran.text().contains("{e0041}"), "{brief}");

@@ -62,9 +62,11 @@ class Program:
             inputs = _write(lines, folder)
             if not inputs:
                 return Judgement()
-            command = [path, "analyze", "--format=json", "--fail-on=never", "--threads=1", *self.options, *inputs]
+            command = [path, "analyze", "--format=json", "--threads=1", *self.options, *inputs]
+            # No settings file: the answer must not depend on the executor.
+            env = {**os.environ, "GALERA_RCA_CONFIG": ""}
             try:
-                ran = subprocess.run(command, cwd=folder, capture_output=True, timeout=self.timeout, check=False)
+                ran = subprocess.run(command, cwd=folder, env=env, capture_output=True, timeout=self.timeout)
             except subprocess.TimeoutExpired:
                 return Judgement(problems=[f"the program was ended after {self.timeout} seconds"])
             except (FileNotFoundError, PermissionError) as error:
@@ -95,7 +97,7 @@ def _read(ran: "subprocess.CompletedProcess[bytes]") -> Judgement:
     said = ran.stderr.decode(errors="replace")
     if said.startswith("error:"):
         raise RuntimeError(f"galera-rca refuses its options: {said}")
-    if ran.returncode not in (0, 2) or not ran.stdout:
+    if ran.returncode not in (0, 1, 2) or not ran.stdout:
         return Judgement(problems=[f"the program ended with status {ran.returncode}: {said[-1000:].strip()}"])
     text = ran.stdout.decode()
     document, end = json.JSONDecoder().raw_decode(text)

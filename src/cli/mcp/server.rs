@@ -93,7 +93,7 @@ impl Server {
 
     /// What a worker prints for this input. Its messages name files and nodes, so they are for the user alone.
     fn work(&self, input: &[u8], is_cancelled: &dyn Fn() -> bool) -> Result<String> {
-        let mut command = Command::new(&self.program);
+        let mut command = self.command();
         command.args(["mcp", "--worker"]).stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut child = command.spawn().context("cannot start a process for the call")?;
         let (mut to, from) = child.stdin.take().zip(child.stdout.take()).context("no pipes")?;
@@ -113,6 +113,13 @@ impl Server {
         let (status, output) = (child.wait()?, output?);
         ensure!(status.success(), "the call has failed ({status}); the standard error of the server tells why");
         Ok(output)
+    }
+
+    /// This program, without the user's settings for its other commands.
+    fn command(&self) -> Command {
+        let mut command = Command::new(&self.program);
+        command.env("GALERA_RCA_CONFIG", "");
+        command
     }
 
     fn keep(&self, tool: Tool, document: Value) -> Result<String> {
@@ -149,7 +156,7 @@ impl Server {
     }
 
     fn rules(&self, verb: &str, words: &[&str]) -> Result<String> {
-        let mut command = Command::new(&self.program);
+        let mut command = self.command();
         let ran = command.args(["rules", verb]).args(self.policy.scope.rule_options()).args(words).output()?;
         ensure!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr).trim());
         Ok(String::from_utf8(ran.stdout)?)

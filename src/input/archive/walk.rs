@@ -2,7 +2,6 @@
 //! before anything is read by them, and links and devices are passed over.
 
 use std::cell::Cell;
-use std::fs::File;
 use std::io::{self, Cursor, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -134,5 +134,15 @@ fn doubts(one: &Diagnosis) -> Vec<String> {
 /// What was not read, and what to ask for.
 pub fn missing(document: &Document) -> Vec<String> {
     let unread = document.inputs.iter().flat_map(|input| &input.problems).cloned();
-    unread.chain(document.missing_evidence.iter().map(|one| format!("{}: {}", one.what, one.why))).collect()
+    let asked = document.missing_evidence.iter().map(|one| format!("{}: {}", one.what, one.why));
+    unread.chain(asked).chain(missing_donor(document)).collect()
+}
+
+/// A joiner that gets no state logs no view with names, so its donor is not among the members whose logs are asked for.
+fn missing_donor(document: &Document) -> Option<String> {
+    let donor = document.story.transfers.last().filter(|last| last.first_failure.is_some())?.donor.as_ref()?;
+    let what = format!("the error log of {donor}");
+    let is_given = document.cluster.nodes.iter().any(|node| node.name == *donor);
+    let is_asked = document.missing_evidence.iter().any(|one| one.what.starts_with(&what));
+    (!is_given && !is_asked).then(|| format!("{what}: it was the donor of the transfer that failed"))
 }
