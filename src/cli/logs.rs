@@ -23,11 +23,13 @@ use crate::machine::host::Host;
 use crate::machine::probe::file;
 use crate::machine::probe::life;
 use crate::node::kind::{HEAD, is_snapshot};
-use crate::rules::load;
 use crate::rules::table::Table;
 
 /// More threads than this wait for the reader.
 const MOST_THREADS: usize = 4;
+
+/// Files of so many bytes are read before a second thread has paid for its start.
+const FOR_ONE_THREAD: u64 = 256 << 10;
 
 /// A progress bar is shown only for work that takes longer.
 const PROGRESS_AFTER: Duration = Duration::from_secs(1);
@@ -144,8 +146,23 @@ impl Logs {
         Judging { logs: self, since: None, until: None, rules: RulesFolders::default(), min_severity: Level::Info }
     }
 
-    fn read(&self, session: &mut Session<'_>) {
-        let available = || std::thread::available_parallelism().map_or(1, usize::from).min(MOST_THREADS);
+    fn are_small(&self) -> bool {
+        let mut paths = self.inputs.iter().chain(self.nodes.iter().map(|(_, path)| path));
+        let left =
+            |room: u64, path: &PathBuf| room.checked_sub(path.metadata().ok().filter(|one| one.is_file())?.len());
+        paths.try_fold(FOR_ONE_THREAD, left).is_some()
+    }
+
+    /// Gives the session all inputs, to their ends.
+    pub fn read(mut self, session: &mut Session<'_>) {
+        self.feed_if(session, |path| is_snapshot(&file::head(path)));
+        let available = || {
+            if self.are_small() {
+                1
+            } else {
+                std::thread::available_parallelism().map_or(1, usize::from).min(MOST_THREADS)
+            }
+        };
         let (started, is_seen) = (Instant::now(), io::stderr().is_terminal());
         let bar = OnceLock::new();
         session.read(&self.inputs, &self.nodes, self.threads.map_or_else(available, usize::from), &|read, sources| {
@@ -190,27 +207,36 @@ impl Judging {
         room: Room,
         sort: impl FnOnce(Logs, &mut Session<'_>) -> Result<Logs>,
     ) -> Result<(Reading, ManuallyDrop<Table>)> {
-        let settings = Settings { manner: self.logs.parting.manner(self.logs.year), window: self.window()?, room };
         let scanner = Scanner::new(options::table(&self.rules)?)?;
-        let mut session = Session::with(&scanner, settings);
-        session.given.stalls = options::own_stalls(&self.rules)?;
-        let mut logs = sort(self.logs.clone(), &mut session)?;
-        logs.feed_if(&mut session, |path| is_snapshot(&file::head(path)));
-        logs.read(&mut session);
+        let mut session = self.session(&scanner, room)?;
+        sort(self.logs.clone(), &mut session)?.read(&mut session);
         let reading = session.end();
-        let mut table = scanner.into_table();
-        load::add_prose(&mut table, &reading.subjects())?;
+        let table = scanner.into_table();
         reading.problems.iter().for_each(|problem| terminal::complain(&problem.text));
         // The process ends soon; giving back thousands of small texts takes longer than a small log.
         Ok((reading, ManuallyDrop::new(table)))
     }
 
+    /// One that reads as the options say.
+    pub fn session<'a>(&self, rules: &'a Scanner, room: Room) -> Result<Session<'a>> {
+        let settings = Settings { manner: self.logs.parting.manner(self.logs.year), window: self.window()?, room };
+        let mut session = Session::with(rules, settings);
+        session.given.stalls = options::own_stalls(&self.rules)?;
+        Ok(session)
+    }
+
     fn judge(&self, reading: Reading, table: &Table, began: SystemTime) -> Analysis {
-        let mut document = reading.document(table, &Host);
-        life::look(&mut document, &reading.logs, began);
-        if reading.misses_window && !document.grounds.readable {
+        let analysis = self.judge_quietly(reading, table, began);
+        if analysis.reading.misses_window && !analysis.document.grounds.readable {
             terminal::complain("no line of these logs lies in the time asked for with --since and --until");
         }
+        analysis
+    }
+
+    /// What a reading that `began` then says; nothing is printed.
+    pub fn judge_quietly(&self, reading: Reading, table: &Table, began: SystemTime) -> Analysis {
+        let mut document = reading.document(table, &Host);
+        life::look(&mut document, &reading.logs, began);
         document.hide_below(self.min_severity.into());
         Analysis { document, reading }
     }

@@ -6,11 +6,15 @@ mod asking;
 mod bootstrap;
 mod check;
 mod collect;
+mod completions;
+mod config;
 mod explain;
 mod follow;
 mod logs;
+mod manual;
 mod mcp;
 mod moment;
+mod open;
 mod options;
 mod output;
 mod own_log;
@@ -20,6 +24,8 @@ mod report;
 mod rules;
 mod runbook;
 mod secrets;
+mod settings;
+mod site;
 mod stall;
 mod terminal;
 mod timeline;
@@ -57,6 +63,8 @@ enum Command {
     Analyze(analyze::Analyze),
     /// Fetch logs, state and configuration from machines, pods or containers into one archive, and analyse it.
     Collect(collect::Collect),
+    /// Walk through an incident in the terminal: the diagnoses, and the logs of all nodes at their proof.
+    Open(open::Open),
     /// Show what happened when, one column per node, in corrected time.
     Timeline(timeline::Timeline),
     /// Tell all that the logs know of a node by its name, UUID or address.
@@ -79,10 +87,21 @@ enum Command {
     Redact(redact::Redact),
     /// Tell what a log line means: who prints it, whether it is normal, what to look for around it.
     Explain(explain::Explain),
+    /// Write a static web site with a page for every known message.
+    Site(site::Site),
     /// Answer an assistant by the Model Context Protocol: read-only, with names and addresses replaced.
     Mcp(mcp::Mcp),
     /// List, show, check and test the rules.
     Rules(rules::Rules),
+    /// Show which settings hold, and where each comes from.
+    #[command(after_help = config::HELP)]
+    Config,
+    /// Print what makes bash, zsh or fish complete commands, logs, nodes and rules.
+    Completions(completions::Completions),
+    /// Write the man pages.
+    Manual(manual::Manual),
+    #[command(hide = true)]
+    Complete { line: String },
 }
 
 /// Runs the command with the process's arguments.
@@ -92,8 +111,9 @@ pub fn main() -> ExitCode {
 
 fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let (parser, mut words) = (Cli::command(), collect::as_plugin(Vec::from_iter(arguments)));
-    if let Err(typo) = arguments::commands_first(&parser, words.get_mut(1..).unwrap_or_default()) {
-        terminal::complain(&typo.to_string());
+    let ordered = arguments::commands_first(&parser, words.get_mut(1..).unwrap_or_default());
+    if let Err(error) = ordered.and_then(|()| config::apply(&parser, &mut words)) {
+        terminal::complain(&format!("{error:#}"));
         return ExitCode::from(EXIT_TROUBLE);
     }
     let cli = match parser.try_get_matches_from(words).and_then(|found| Cli::from_arg_matches(&found)) {
@@ -117,11 +137,13 @@ fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let done = match cli.command {
         Some(Command::Analyze(options)) => analyze::run(&options),
         Some(Command::Collect(options)) => collect::run(options),
+        Some(Command::Open(options)) => open::run(&options),
         Some(Command::Timeline(options)) => timeline::run(&options),
         Some(Command::Whois(options)) => whois::run(&options),
         Some(Command::Follow(options)) => follow::run(&options),
         Some(Command::Stall(options)) => stall::run(&options),
         Some(Command::Explain(options)) => explain::run(&options),
+        Some(Command::Site(options)) => site::run(&options),
         Some(Command::Bootstrap(options)) => bootstrap::run(&options),
         Some(Command::Verify(options)) => verify::run(&options),
         Some(Command::Check(options)) => check::run(&options),
@@ -130,6 +152,10 @@ fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Some(Command::Redact(options)) => redact::run(&options),
         Some(Command::Mcp(options)) => mcp::run(&options),
         Some(Command::Rules(options)) => rules::run(&options),
+        Some(Command::Config) => config::run(&Cli::command()),
+        Some(Command::Completions(options)) => completions::run(&options),
+        Some(Command::Manual(options)) => manual::run(&options, Cli::command()),
+        Some(Command::Complete { line }) => completions::complete(&line, Cli::command()),
         None => analyze::run(&cli.analyze),
     };
     match done {

@@ -9,6 +9,7 @@ use chrono::{Datelike, Local};
 use clap::{Args, ValueEnum};
 
 use super::pager;
+use super::settings::find;
 use super::terminal::{self, Terminal};
 use crate::document::{Cluster, Document};
 use crate::log::shelf::Shelf;
@@ -210,10 +211,7 @@ pub fn table(folders: &RulesFolders) -> Result<Table> {
 
 /// The same with the prose of all rules, for who judges again and again.
 pub fn whole_table(folders: &RulesFolders) -> Result<Table> {
-    let mut table = table(folders)?;
-    let all = (0..table.rules.len()).collect();
-    load::add_prose(&mut table, &all)?;
-    Ok(table)
+    table(folders).map(load::with_prose)
 }
 
 /// The same with the examples, which only people want.
@@ -247,13 +245,6 @@ pub fn all_stalls(folders: &RulesFolders) -> Result<Arc<Stalls>> {
 }
 
 fn all_folders(folders: &RulesFolders) -> Vec<PathBuf> {
-    let configured = configuration_folder().into_iter().filter(|folder| folder.is_dir());
+    let configured = find::configuration("rules").into_iter().filter(|folder| folder.is_dir());
     configured.chain(folders.folders.iter().cloned()).collect()
-}
-
-/// `$XDG_CONFIG_HOME/galera-rca/rules`, else `~/.config/galera-rca/rules`.
-fn configuration_folder() -> Option<PathBuf> {
-    let set = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
-    let base = set("XDG_CONFIG_HOME").or_else(|| Some(set("HOME")?.join(".config")))?;
-    Some(base.join("galera-rca").join("rules"))
 }

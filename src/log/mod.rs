@@ -2,11 +2,13 @@
 //! records.
 
 pub mod block;
+pub mod index;
 mod lines;
 mod order;
 pub mod parse;
 mod seams;
 pub mod shelf;
+pub mod sort;
 pub mod transport;
 pub mod unwrap;
 pub(crate) mod words;

@@ -7,16 +7,20 @@ pub mod explain;
 pub mod follow;
 pub mod html;
 pub mod json;
+pub mod lines;
 pub mod markdown;
 mod proof;
 pub mod redact;
 pub mod runbook;
 pub mod screen;
+pub mod site;
 mod summary;
 mod terms;
 pub mod text;
 pub mod ticket;
 pub mod timeline;
+#[cfg(feature = "program")]
+pub mod tui;
 #[cfg(feature = "program")]
 pub mod verify;
 pub mod watch;

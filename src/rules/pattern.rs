@@ -27,6 +27,11 @@ impl LazyRegex {
         Self { source: source.to_owned(), compiled: OnceLock::new() }
     }
 
+    /// Has it named groups?
+    pub fn has_names(&self) -> bool {
+        self.source.contains("(?<") || self.source.contains("(?P<")
+    }
+
     /// The compiled expression; `None` when it is over the size limit, which `rules lint` reports.
     pub fn get(&self) -> Option<&Regex> {
         self.compiled.get_or_init(|| compile(&self.source).ok()).as_ref()
@@ -138,6 +143,24 @@ impl Wanted {
         }
     }
 
+    /// Few that together want the same words as these many.
+    pub fn any_of<'a>(all: impl Iterator<Item = &'a Self>) -> Vec<Self> {
+        let (mut words, mut few) = (Vec::new(), Vec::new());
+        for one in all {
+            match one {
+                Self::OneOf(own) => words.extend_from_slice(own),
+                Self::Present => few.push(Self::Present),
+                Self::Not(other) => few.push(Self::Not(other.clone())),
+                Self::Found { regex, .. } => few.push(Self::new(&format!("~{}", regex.source))),
+                Self::AtLeast(_) | Self::Below(_) => {}
+            }
+        }
+        words.sort();
+        words.dedup();
+        few.push(Self::OneOf(words));
+        few
+    }
+
     /// Is the value one that is wanted?
     pub fn fits(&self, value: &str) -> bool {
         let number = || value.parse::<f64>().ok();
@@ -162,7 +185,7 @@ impl Wanted {
 
     /// Has it an expression with named groups?
     pub fn captures(&self) -> bool {
-        matches!(self, Self::Found { regex, .. } if regex.source.contains("(?<") || regex.source.contains("(?P<"))
+        matches!(self, Self::Found { regex, .. } if regex.has_names())
     }
 
     /// What these groups read out of a value, if its expression matches.

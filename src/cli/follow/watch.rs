@@ -25,9 +25,6 @@ use crate::rules::table::Table;
 /// Time passes for open alerts even when no line comes.
 const TICK: Duration = Duration::from_secs(1);
 
-/// A log to which nothing was written for so long does not just lag behind those of its peers.
-const LAG: Duration = Duration::from_secs(5);
-
 /// Looks take one part in so many of the time at most, so that a log full of events costs no processor.
 const SHARE: u32 = 5;
 
@@ -112,9 +109,7 @@ impl<'a> Watch<'a> {
         let mut words = Vec::new();
         for log in &mut self.logs {
             self.stale |= log.read(&mut self.session, now, &mut words);
-            self.stale |= self
-                .session
-                .set_growing(&log.input, !log.ended && log.written.is_some_and(|written| written.elapsed() < LAG));
+            self.stale |= self.session.set_growing(&log.input, log.is_growing());
         }
         self.tell_words(words)?;
         if let Some((looks, _)) = &self.live
@@ -280,7 +275,7 @@ impl<'a> Watch<'a> {
 fn hold(table: &Table, rule: &str) -> i64 {
     /// Longer waits help nobody.
     const MOST: i64 = 10;
-    let Some(found) = table.rules.iter().find(|one| one.rule.id == rule) else { return 0 };
+    let Some(found) = table.named(rule) else { return 0 };
     let absent = found.require.iter().filter(|one| one.absent && one.when != crate::rules::schema::When::Before);
     absent.map(|one| one.within.unwrap_or(MOST).min(MOST)).max().unwrap_or(0)
 }

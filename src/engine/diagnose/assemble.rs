@@ -30,6 +30,7 @@ use crate::engine::cluster::whose::NamesById;
 use crate::log::block::cited;
 use crate::log::parse::stamp::Stamp;
 use crate::log::parse::vocabulary::Ending;
+use crate::rules::load::told;
 use crate::rules::placeholder::general;
 use crate::rules::schema::{Role, Rule, Severity};
 use crate::rules::table::{Subject, Table};
@@ -139,11 +140,11 @@ impl Context<'_> {
             explains: self.explained(members),
             paste: String::new(),
         };
-        let diagnosis = diagnosis(&template(&compiled.rule), observed, &values);
+        let diagnosis = diagnosis(&template(told(compiled)), observed, &values);
         let newest = &self.findings[*recent.last()?];
         let occasion = Occasion::of(self.logs, newest, self.silenced(newest).is_some());
         let members = members.iter().map(|&member| (member, blamed.log)).collect();
-        Some(Made { rule: &compiled.rule, diagnosis, members, occasion })
+        Some(Made { rule: told(compiled), diagnosis, members, occasion })
     }
 
     /// The findings before the last time of quiet, and those since; both in order of time.
@@ -309,20 +310,29 @@ impl Context<'_> {
     }
 
     fn explained(&self, members: &[usize]) -> Vec<Explained> {
-        let mut counts: BTreeMap<(Subject, &str), u64> = BTreeMap::new();
+        let mut counts: BTreeMap<(Subject, &str), (u64, usize)> = BTreeMap::new();
         for &index in members.iter().flat_map(|&member| &self.folded[member]) {
             let finding = &self.findings[index];
             let count = finding.burst(self.logs).map_or(0, |burst| burst.count);
-            *counts.entry((finding.rule, self.logs[finding.log].name())).or_default() += count;
+            counts.entry((finding.rule, self.logs[finding.log].name())).or_insert((0, index)).0 += count;
         }
         counts
             .into_iter()
-            .filter_map(|((rule, node), count)| {
+            .filter_map(|((rule, node), (count, index))| {
                 let rule = &self.table.rule(rule)?.rule;
                 let title = general(&rule.title);
-                Some(Explained { rule: rule.id.clone(), title, node: clean(node), count })
+                Some(Explained { rule: rule.id.clone(), title, node: clean(node), count, first: self.beginning(index) })
             })
             .collect()
+    }
+
+    /// The first line of a finding, where somebody can go there.
+    fn beginning(&self, finding: usize) -> Option<Box<(Option<NaiveDateTime>, Evidence)>> {
+        let (finding, mut lines) = (&self.findings[finding], Vec::new());
+        let log = Some(&self.logs[finding.log]).filter(|log| log.index.rows() > 0)?;
+        let hit = &finding.burst(self.logs)?.first;
+        self.add_lines(&mut lines, finding.log, std::iter::once(hit), EvidenceRole::Supports);
+        Some(Box::new((log.moment(hit.time), lines.pop()?)))
     }
 }
 

@@ -8,6 +8,7 @@ use super::releases::Running;
 use super::spans::{Spans, Visit};
 use crate::engine::cluster::burst::Burst;
 use crate::engine::cluster::log::Log;
+use crate::log::sort::Sort as _;
 use crate::rules::schema::{Relation, Role, When};
 use crate::rules::table::{CompiledCondition, Group, Subject, Table};
 
@@ -65,7 +66,9 @@ pub fn findings(table: &Table, logs: &[Log], nodes: &Nodes) -> Vec<Finding> {
     }
     let mut judged = Judged { table, logs, nodes, logs_of, elsewhere: BTreeMap::new(), findings: BTreeMap::new() };
     for &rule in &table.conditions_first {
-        if table.rule(rule).is_some_and(|one| matches!(one.rule.role, Role::Cause | Role::Symptom)) {
+        if judged.logs_of.contains_key(&rule)
+            && table.rule(rule).is_some_and(|one| matches!(one.rule.role, Role::Cause | Role::Symptom))
+        {
             let found = judged.findings_of(rule);
             judged.findings.insert(rule, found);
         }
@@ -144,7 +147,7 @@ impl Judged<'_> {
         if condition.when != When::Previous {
             self.look_elsewhere(own, finding, condition, &mut met);
         }
-        met.bursts.sort_unstable();
+        met.bursts.order();
         Met {
             holds: met.fulfils(condition),
             bursts: met.bursts.iter().map(|one| (one.log, subjects[one.order], one.burst)).collect(),
@@ -247,7 +250,7 @@ impl Finding {
                     self.named.push(*log);
                 }
             }
-            self.named.sort_unstable();
+            self.named.order();
         }
     }
 }

@@ -19,6 +19,9 @@ use super::shortcuts::{Lead, Needs, trimmed};
 use crate::rules::literal;
 use crate::rules::pattern::{Stepwise, compile, nfa, read_at_once};
 
+/// Text that the outline of an expression gets through in the time that it takes to compile it.
+const SELDOM_BYTES: usize = 32 << 10;
+
 /// Text that is looked at before an automaton is worth its memory: some sixty lines.
 const FIRST_BYTES: usize = 10 << 10;
 
@@ -45,6 +48,8 @@ const STEPS_BYTES: usize = 1 << 20;
 /// An expression, compiled when the first line comes that may match it.
 #[derive(Debug, Default)]
 pub struct Expression {
+    /// Bytes of the lines that it was asked about, until they are [`SELDOM_BYTES`].
+    asked: AtomicUsize,
     needs: OnceLock<Needs>,
     compiled: OnceLock<Option<Box<Compiled>>>,
 }
@@ -78,6 +83,12 @@ impl SharedRoom {
 }
 
 impl Expression {
+    /// Counts a line. Are they still too few to pay for the compilation?
+    pub fn is_seldom_asked(&self, line: &[u8]) -> bool {
+        self.asked.load(Ordering::Relaxed) < SELDOM_BYTES
+            && self.asked.fetch_add(line.len(), Ordering::Relaxed) + line.len() < SELDOM_BYTES
+    }
+
     /// Does the expression with this source match the line? One that can't be compiled matches nothing; `rules lint`
     /// reports it. The scanner found one of the literals in each line that it asks about.
     pub fn matches(&self, source: &str, found: &[String], line: &[u8], room: &SharedRoom) -> bool {

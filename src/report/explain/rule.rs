@@ -166,7 +166,7 @@ fn printed_by(rule: &Rule) -> Vec<String> {
 }
 
 /// What a single line can't tell, in sentences.
-fn words_for(name: &str, blame: Blame) -> Option<String> {
+pub fn words_for(name: &str, blame: Blame) -> Option<String> {
     let words = match name {
         "node" if blame == Blame::Peer => "the peer",
         "node" | "observer" => "this node",
@@ -182,7 +182,7 @@ fn words_for(name: &str, blame: Blame) -> Option<String> {
 /// alone or are of its area first.
 fn before(table: &Table, subject: Subject, area: &str) -> (Vec<Neighbour>, usize) {
     let mut causes: Vec<(usize, bool, Subject)> = Vec::new();
-    for (cause, one) in (0..).zip(&table.rules) {
+    for (cause, one) in (0..).zip(table.rules.iter()) {
         let groups = one.explains.iter().map(|entry| table.group(entry.group)).filter(|group| group.contains(&subject));
         causes.extend(groups.map(<[_]>::len).min().map(|size| (size, one.rule.area != area, cause)));
     }
