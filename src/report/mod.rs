@@ -13,6 +13,7 @@ mod proof;
 pub mod redact;
 pub mod runbook;
 pub mod screen;
+pub mod sink;
 pub mod site;
 mod summary;
 mod terms;

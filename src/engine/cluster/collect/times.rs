@@ -1,13 +1,11 @@
 //! The time of each line of one log: of lines that print none, and where the clock goes back.
 
-use std::sync::Arc;
-
 use crate::engine::cluster::log::Log;
 use crate::engine::cluster::process::Process;
 use crate::engine::scan::block::HitLine;
 use crate::log::parse::event::Event;
 use crate::log::parse::head::parse_head;
-use crate::log::parse::stamp::Stamp;
+use crate::log::parse::stamp::{Stamp, seconds_between};
 use crate::log::parse::vocabulary::Ending;
 use crate::rules::table::Subject;
 
@@ -51,6 +49,7 @@ pub struct Times {
 impl Times {
     /// Script lines carry local time even where the server prints UTC: then the server's last time stands.
     /// A line of the server itself always has its own: the time before it can be that of a container engine.
+    #[inline(always)]
     pub fn time_of(&mut self, own: Option<Stamp>, text: &[u8]) -> Option<Stamp> {
         let last = self.last_hit;
         self.last_sign = last;
@@ -66,6 +65,7 @@ impl Times {
 
     /// Stamps of the server's own lines that go back within one file: the clock was set, or summer time ended.
     /// Where several servers write at once, tools mix up whose line it is, and so whose clock.
+    #[inline(always)]
     pub fn clock_step(
         &mut self,
         log: &mut Log,
@@ -81,7 +81,7 @@ impl Times {
         if before.offset != now.offset {
             return None;
         }
-        let seconds = (before.instant() - now.instant()).num_seconds();
+        let seconds = seconds_between(now.instant(), before.instant());
         self.back = seconds;
         if let Some(file) = log.files.get_mut(file).filter(|_| same_file) {
             file.later += u64::from(seconds < 0);
@@ -115,11 +115,11 @@ impl Times {
 
     /// Last words are of the moment at which the crash handler speaks, and what a start script complains of just before
     /// a server starts is of that start.
+    #[inline(always)]
     pub fn date_undated(&mut self, log: &mut Log, line: &HitLine, time: Option<Stamp>, starts: bool) {
         let Some(time) = time.filter(|_| line.level.is_some() && !self.undated.is_empty()) else { return };
         for Undated { subject, line, of_script } in std::mem::take(&mut self.undated) {
             let Some(bursts) = log.bursts.get_mut(&subject).filter(|_| starts || !of_script) else { continue };
-            let bursts = Arc::make_mut(bursts);
             bursts.date_latest(line, time);
             if of_script {
                 bursts.lead_on();
