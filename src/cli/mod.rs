@@ -12,6 +12,7 @@ mod explain;
 mod follow;
 mod logs;
 mod manual;
+mod mcp;
 mod moment;
 mod open;
 mod options;
@@ -88,6 +89,8 @@ enum Command {
     Explain(explain::Explain),
     /// Write a static web site with a page for every known message.
     Site(site::Site),
+    /// Answer an assistant by the Model Context Protocol: read-only, with names and addresses replaced.
+    Mcp(mcp::Mcp),
     /// List, show, check and test the rules.
     Rules(rules::Rules),
     /// Show which settings hold, and where each comes from.
@@ -147,6 +150,7 @@ fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Some(Command::Report(options)) => report::run(&options),
         Some(Command::Runbook(options)) => runbook::run(&options),
         Some(Command::Redact(options)) => redact::run(&options),
+        Some(Command::Mcp(options)) => mcp::run(&options),
         Some(Command::Rules(options)) => rules::run(&options),
         Some(Command::Config) => config::run(&Cli::command()),
         Some(Command::Completions(options)) => completions::run(&options),

@@ -7,6 +7,7 @@ mod alerts;
 mod architecture;
 mod archives;
 mod bootstrap;
+mod brief;
 mod certificate;
 mod check;
 mod check_status;

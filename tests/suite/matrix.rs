@@ -113,6 +113,7 @@ const CELLS: &[(&str, &str, &str, Effect)] = &[
     ("*", "", "--min-severity critical", Removes("can't join")),
     ("*", "", "--fail-on error", Same),
     ("*", "", "--fail-on critical", Status(0)),
+    ("*", "", "--fail-on never", Status(0)),
     ("*", "", "--rules off", Removes("can't join")),
     ("rules export", "", "--rules off", Only(r"(?m)^.*(issuer|self.signed|first certificate|signature).*\n")),
     ("rules coverage", "--all --messages messages.tsv", "--rules off", Removes("tls-peer-certificate-untrusted")),
@@ -303,6 +304,8 @@ fn every_command_obeys_every_option_of_its_help() {
         // `open` needs a terminal and `site` writes thousands of files: see open.rs and site.rs.
         let has_options = !["rules", "rules events", "collect", "open", "site"].contains(&&*command);
         let has_options = has_options && !["config", "completions", "manual"].contains(&&*command);
+        // `mcp` needs a client: tests/assistants.
+        let has_options = has_options && command != "mcp";
         assert_eq!(COMMANDS.iter().any(|(known, _)| *known == command), has_options, "{command}");
     }
     let mut wrong = Vec::new();
