@@ -5,6 +5,7 @@ pub mod brief;
 pub mod coverage;
 pub mod explain;
 pub mod follow;
+pub mod form;
 pub mod html;
 pub mod json;
 pub mod lines;
