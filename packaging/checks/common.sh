@@ -19,10 +19,12 @@ says() {
 # fresh_root SUITE: a copy of a Debian system in $work/SUITE.
 fresh_root() {
     local root=$cache/installed-$1
+    # Only where they are used: Debian 12's debootstrap can't order what logrotate needs in Debian 13.
+    local -A more=([bullseye]=',libnss-myhostname' [bookworm]=',logrotate')
     if [ ! -e "$root/ready" ]; then
         rm -rf --one-file-system "$root"
         # Its mounts end with it.
-        unshare --mount debootstrap --variant=minbase --include=systemd,libnss-myhostname,logrotate \
+        unshare --mount debootstrap --variant=minbase --include="systemd${more[$1]-}" \
             "$1" "$root" http://deb.debian.org/debian >"$work/$1.log" || fail "$(tail "$work/$1.log")"
         rm -rf "$root"/var/cache/apt/archives/*.deb "$root"/var/lib/apt/lists/*
         touch "$root/ready"
