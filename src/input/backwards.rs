@@ -42,7 +42,7 @@ pub fn last_line_with(path: &Path, words: &[&[u8]]) -> io::Result<Option<LineSta
 /// # Errors
 /// The file can't be read.
 pub fn bytes_at(path: &Path, offset: u64, length: usize) -> io::Result<Vec<u8>> {
-    read(&mut File::open(path)?, offset, offset + length as u64)
+    read(&mut super::roots::open(path)?, offset, offset + length as u64)
 }
 
 fn read(file: &mut File, from: u64, to: u64) -> io::Result<Vec<u8>> {
