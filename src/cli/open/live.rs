@@ -9,12 +9,12 @@ use anyhow::Result;
 use super::keeper::OnDisk;
 use crate::cli::follow::inputs::{FollowFrom, Followed};
 use crate::cli::logs::{Analysis, Judging};
-use crate::cli::secrets::is_recast;
 use crate::engine::cluster::track;
 use crate::engine::scan::scanner::Scanner;
 use crate::engine::session::Session;
 use crate::input::tail::{Checkpoint, Poke};
 use crate::input::{STDIN, is_once_only};
+use crate::report::ticket::gather::is_recast;
 
 /// After a judgement so many times its length passes before the next, and this at least: keys come first.
 const SHARE: u32 = 5;
