@@ -88,5 +88,10 @@ def examples():
     """The examples of all rules, as lines of one minute."""
     rules = (tomllib.loads(file.read_text()) for file in sorted(ROOT.glob("rules/*/*.toml")))
     lines = "".join(one["log"].rstrip("\n") + "\n" for rule in rules if "match" in rule for one in rule.get("example", []) if "log" in one)
+    # The hosts that syslog names would be servers of their own.
+    lines = re.sub(r"(?m)^(?:\w{3} +\d+ [\d:.]+|\d{4}-\S+T\S+) [\w.-]+ (?=\S+: )", "", lines)
+    # They come from many servers. One that has another name or UUID without a start would not be judged.
+    start = "2026-03-01 12:00:00 0 [Note] Starting MariaDB 10.11.19-MariaDB source revision 5843d847 as process 1\n"
+    lines = re.sub(r"(?m)^(?=\d.*(?:={48}|\) listening at |My UUID: | connected to cluster at ))", start, lines)
     stamp = r"(?m)^(?:\d{4}-\d\d-\d\d|\d{6})[ T]+\d+:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)?"
     return [re.sub(stamp, "2026-03-01 12:00:00", lines).encode()]
