@@ -60,8 +60,9 @@ impl Facts {
 
     /// Takes in what an event tells.
     pub fn observe(&mut self, event: &Event) {
+        type Row = (&'static str, &'static str, &'static str);
         /// By [`Event::number`].
-        static OF_KINDS: LazyLock<Vec<Vec<&(&str, &str, &str)>>> = LazyLock::new(|| {
+        static OF_KINDS: LazyLock<Vec<Vec<&Row>>> = LazyLock::new(|| {
             Event::KINDS.iter().map(|(kind, _)| FROM_FIELDS.iter().filter(|(of, ..)| of == kind).collect()).collect()
         });
         for (_, field, fact) in &OF_KINDS[event.number()] {

@@ -15,6 +15,7 @@ use crate::engine::scan::block::{Scanned, Scratch};
 use crate::engine::scan::scanner::Scanner;
 
 /// A step after scanning.
+#[allow(clippy::large_enum_variant, reason = "there is one for each block, and only a few at a time")]
 enum Done {
     Scanned { log: usize, file: usize, scanned: Scanned },
     End { log: usize, file: usize, end: FileEnd },
