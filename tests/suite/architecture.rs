@@ -221,7 +221,9 @@ fn only_the_command_line_prints() {
         let prints: Vec<_> = prints.iter().filter(|word| source.code.contains(**word)).collect();
         // The standard output of the page's engine is read by its worker.
         assert!(
-            part(&source.path) == "cli" || ["page/main.rs", "page/unpack.rs"].contains(&&*source.path) || prints.is_empty(),
+            part(&source.path) == "cli"
+                || ["page/main.rs", "page/unpack.rs"].contains(&&*source.path)
+                || prints.is_empty(),
             "{} must not use {prints:?}",
             source.path
         );

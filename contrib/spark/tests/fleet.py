@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pyarrow as pa
 import pyarrow.parquet as pq
+from pyspark.errors import StreamingQueryException
 from pyspark.sql import SparkSession
 from pyspark.sql import functions as F
 
@@ -86,12 +87,16 @@ def archive(spark, folder):
 
 
 def stream(spark, files, work, retention=None):
-    """Lets the files arrive, starts the query from its checkpoint, and gives it when it has ended."""
+    """Lets the files arrive, starts the query from its checkpoint, and waits for its end."""
     arrived = Path(tempfile.mkdtemp(prefix="arrived-", dir=work))
     for file in files:
         (arrived / file.name).write_bytes(file.read_bytes())
     judged = judge(spark.readStream.schema(SCHEMA).parquet(f"{work}/arrived-*"), PROGRAM, retention)
     writer = judged.writeStream.trigger(availableNow=True).option("checkpointLocation", f"{work}/checkpoint")
-    query = writer.start(f"{work}/judged", format="parquet")
-    query.awaitTermination()
-    return query
+    # On a busy machine Python needs longer to start than Spark waits for it.
+    for tries_left in reversed(range(5)):
+        try:
+            return writer.start(f"{work}/judged", format="parquet").awaitTermination()
+        except StreamingQueryException as error:
+            if not tries_left or "failed to connect back" not in str(error):
+                raise
