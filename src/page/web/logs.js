@@ -122,6 +122,8 @@ class Viewer {
   leader = null;
   at = null;
   #proof = -1;
+  /** The place that was asked for, until a line is selected. */
+  #coming = null;
 
   constructor(engine, cluster, { logs, proofs }) {
     Object.assign(this, { engine, cluster, proofs });
@@ -164,12 +166,13 @@ class Viewer {
 
   /** After a change of what is shown. */
   refresh() {
+    if (this.#coming && this.leader?.box.checked) return this.#show(this.leader, this.#coming);
     const stays = this.leader?.box.checked && this.leader.cursor;
     return this.#show(stays ? this.leader : this.#shown[0], stays ? { row: stays.row } : { moment: this.at ?? 0 });
   }
 
   async #show(leader, around) {
-    this.leader = leader;
+    [this.leader, this.#coming] = [leader, around];
     byId("span").hidden = !byId("limit").checked;
     for (const pane of this.panes) {
       [pane.section.hidden, pane.lines] = [!pane.box.checked, []];
@@ -183,7 +186,7 @@ class Viewer {
   select(pane, line) {
     if (!line) return;
     const hasMoved = second(line.at) !== second(this.at);
-    [this.leader, this.at, pane.cursor] = [pane, line.at, line];
+    [this.leader, this.at, this.#coming, pane.cursor] = [pane, line.at, null, line];
     const proof = this.proofs.findIndex((proof) => proof.input === line.input && proof.line === line.line && proof.node === pane.node);
     if (proof >= 0) this.#proof = proof;
     byId("which").textContent = proof < 0 ? "Proofs" : `Proof ${proof + 1} of ${this.proofs.length}`;
