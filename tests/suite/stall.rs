@@ -259,6 +259,8 @@ fn statements_show_no_password_no_escape_and_nothing_when_redacted() {
         assert_harmless(&ran.out, form);
         assert!(ran.text().contains("tauri") && !ran.text().contains("hunter2"), "{}", ran.text());
     }
+    // A name that is an ordinary word is only known by its place.
+    assert!(!holding(&nodes(LOCKED)).run(&["--redact", "--format=json", "in"]).text().contains("user report"));
     for case in [LOCKED, "alter-toi", "row-lock-forgotten-commit", "delete-without-primary-key"] {
         let sandbox = holding(&changed(case, "report", "tauri"));
         let text = sandbox.run(&["--redact", "--format=json", "in"]).text();

@@ -19,6 +19,7 @@ const FORMS: &[(&str, &str)] = &[
     ("host: '", r"host: '(?<host>[^']+)'"),
     ("db: '", r"db: '(?<schema>[^']+)'"),
     ("user '", r"(?i:(?:^|[^-a-z])(?:user|definer|account)) '(?<user>[^'@]+)'"),
+    (" (user ", r"onnection [0-9]+ \(user (?<user>[^\s,)]+)"),
     ("role '", r"(?i:(?:^|[^-a-z])(?:role|rolename:)) ?'(?<user>[^'@]+)'"),
     (" entry '", r"entry '(?<user>[^'@ |]*)[@|](?<host>[^' ]*)(?: (?<user2>[^'@ ]+)@(?<host2>[^' ]+))?'"),
     (" from user ", r"from user (?<user>[^\s'.<]+)"),
