@@ -52,9 +52,7 @@ pub fn apply(parser: &Command, line: &mut Vec<OsString>) -> Result<()> {
 /// Who has asked for redaction everywhere must not take for redacted what is not.
 fn warn_of_names(settings: &Settings, typed: &Typed) {
     let has = |long| option_of(&typed.command, long).is_some();
-    let mut common = settings.options.iter().filter(|one| one.command.is_none());
-    let asked = common.find(|one| one.words == ["--redact"] || one.words == ["--redact=on"]);
-    if let Some(asked) = asked.filter(|_| has("node") && !has("redact")) {
+    if let Some(asked) = settings.general_redaction().filter(|_| has("node") && !has("redact")) {
         complain(&format!("{} can't redact: it shows names and addresses in spite of {}", typed.name, asked.place));
     }
 }

@@ -168,3 +168,18 @@ fn nodes_of_the_settings_complete() {
     let ran = ran(home.0.command().env("GALERA_RCA_CONFIG", home.file()).args(["complete", "galera-rca --node "]));
     assert_eq!(ran.text(), "alpha=\t\ngamma=\t\n");
 }
+
+#[test]
+fn general_redaction_holds_for_sinks() {
+    for (settings, typed, level) in [
+        ("redact = true", "", "all"),
+        ("redact = false", "", "data"),
+        ("redact = true\n[follow]\nredact-sinks = 'data'", "", "data"),
+        ("redact = true", "--redact-sinks off", "off"),
+    ] {
+        let home = Home::new(settings);
+        home.run(&format!("follow --timeout 0 --state state {typed} node1.log"));
+        let state = fs::read_to_string(home.0.path("state")).expect("a state");
+        assert!(state.contains(&format!(r#""redacted": "{level}""#)), "{settings} {typed}");
+    }
+}

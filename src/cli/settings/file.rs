@@ -73,6 +73,22 @@ impl Settings {
             self.nodes = later.nodes;
         }
     }
+
+    /// The setting that asks for redaction in all commands.
+    pub fn general_redaction(&self) -> Option<&Setting> {
+        let mut common = self.options.iter().filter(|one| one.command.is_none());
+        common.find(|one| one.words == ["--redact"] || one.words == ["--redact=on"])
+    }
+
+    /// Who wants no names on the screen wants none sent away, unless the sinks have a setting of their own.
+    pub fn extend_redaction_to_sinks(&mut self) {
+        let Some(place) = self.general_redaction().map(|asked| asked.place.clone()) else { return };
+        let option = "redact-sinks".to_owned();
+        if self.options.iter().all(|one| one.option != option) {
+            let words = vec![format!("--{option}=all")];
+            self.options.push(Setting { command: Some("follow".to_owned()), option, words, place });
+        }
+    }
 }
 
 /// The option of a command with this long name.

@@ -47,6 +47,7 @@ pub fn load(parser: &Command) -> Result<(Settings, Vec<(PathBuf, Fate)>)> {
         };
         files.push((path, fate));
     }
+    settings.extend_redaction_to_sinks();
     Ok((settings, files))
 }
 
