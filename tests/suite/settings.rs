@@ -183,3 +183,11 @@ fn general_redaction_holds_for_sinks() {
         assert!(state.contains(&format!(r#""redacted": "{level}""#)), "{settings} {typed}");
     }
 }
+
+#[test]
+fn the_file_with_the_url_of_a_sink_is_not_taken_from_the_current_folder() {
+    let home = Home::new("[follow]\notlp = '@url'");
+    home.0.write("url", "http://127.0.0.1:1");
+    let ran = home.run("follow --timeout 0 node1.log");
+    assert!(ran.code == 2 && ran.err.contains(".config/galera-rca/url"), "{}", ran.err);
+}

@@ -154,6 +154,7 @@ impl File<'_> {
             self.wrong(value.span(), &format!("{} has no option '{long}'{hint}", command.get_name()))
         })?;
         let is_path = option.get_value_names().is_some_and(|names| names.iter().any(|one| PATHS.contains(&&**one)));
+        let is_url = option.get_value_names().is_some_and(|names| names.iter().any(|one| one.as_str() == "URL"));
         let has_off = option.get_possible_values().iter().any(|one| one.get_name() == "off");
         let mut words = Vec::new();
         for one in value.get_ref().as_array().map_or(std::slice::from_ref(value), |all| &all[..]) {
@@ -162,6 +163,9 @@ impl File<'_> {
                 DeValue::Boolean(false) if has_off => format!("--{long}=off"),
                 DeValue::Boolean(false) => continue,
                 DeValue::String(path) if is_path => format!("--{long}={}", self.full(path).display()),
+                DeValue::String(url) if is_url && url.starts_with('@') => {
+                    format!("--{long}=@{}", self.full(&url[1..]).display())
+                }
                 DeValue::String(text) => format!("--{long}={text}"),
                 DeValue::Integer(number) if !is_path => format!("--{long}={number}"),
                 _ => return Err(self.wrong(one.span(), &format!("put the value of '{long}' in quotes"))),
