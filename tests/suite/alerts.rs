@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::io::Write;
 use std::time::{Duration, SystemTime};
 
 use serde_json::Value;
@@ -129,4 +130,29 @@ fn a_restart_repeats_no_alert_no_state_and_no_gap() {
     assert_eq!(once(&sandbox, &["node3.log"]), Vec::<Value>::new());
     sandbox.write("node3.log", "");
     assert_eq!([1, 0], [(); 2].map(|()| of_type(&once(&sandbox, &["node3.log"]), "gap").len()));
+}
+
+#[test]
+fn a_restart_after_a_compressing_rotation_has_no_gap_and_misses_nothing() {
+    let sandbox = Sandbox::new();
+    let read = "2026-11-24  7:00:00 0 [Note] InnoDB: Buffer pool(s) load completed\n";
+    let log = sandbox.write("node3.log", read);
+    once(&sandbox, &["node3.log"]);
+    let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    packed.write_all(read.as_bytes()).expect("in memory");
+    packed.write_all(&sample("opt-unknown-key/node3.log")).expect("in memory");
+    sandbox.write("node3.log.1.gz", packed.finish().expect("in memory"));
+    fs::rename(sandbox.write("new", ""), log).expect("ours");
+    let told = once(&sandbox, &["node3.log"]);
+    assert!(of_type(&told, "gap").is_empty() && !of_type(&told, "opened").is_empty(), "{told:#?}");
+}
+
+#[test]
+fn a_restart_from_the_end_reads_what_was_written_meanwhile() {
+    let sandbox = Sandbox::new();
+    let line = ["follow", "--from", "end", "--state", "state", "--timeout", "0", "node3.log"];
+    sandbox.write("node3.log", "");
+    assert_eq!(sandbox.run(&line).code, 0);
+    sandbox.write("node3.log", sample("opt-unknown-key/node3.log"));
+    assert_eq!(sandbox.run(&line).code, 1);
 }

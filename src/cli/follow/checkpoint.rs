@@ -25,6 +25,9 @@ pub struct State {
     schema: String,
     /// Where the reading of each log began: the judgement is made anew from there.
     pub logs: Vec<Checkpoint>,
+    /// How far each was read: rotation takes the beginning away in time, and `--from end` has none.
+    #[serde(default)]
+    pub reached: Vec<Checkpoint>,
     /// What was told so far.
     pub alerts: Alerts,
     pub progress: Progress,
@@ -65,8 +68,14 @@ impl State {
         Ok((Self::default(), Some(word)))
     }
 
-    pub fn new(logs: Vec<Checkpoint>, alerts: Alerts, progress: Progress, outbox: Outbox) -> Self {
-        Self { schema: SCHEMA.to_owned(), logs, alerts, progress, outbox }
+    pub fn new(
+        logs: Vec<Checkpoint>,
+        reached: Vec<Checkpoint>,
+        alerts: Alerts,
+        progress: Progress,
+        outbox: Outbox,
+    ) -> Self {
+        Self { schema: SCHEMA.to_owned(), logs, reached, alerts, progress, outbox }
     }
 
     /// Writes it, whole or not at all; gives the reason where that begins to fail.

@@ -38,6 +38,8 @@ pub struct Followed {
     pub written: Option<Instant>,
     /// Where the reading began.
     pub begin: Option<Checkpoint>,
+    /// How far it has come.
+    pub reached: Option<Checkpoint>,
     reader: Reader,
     /// File and line at which the last piece ended.
     next: Option<(FileId, u64)>,
@@ -119,7 +121,7 @@ impl Followed {
             };
             Reader::File(Some(Box::new(Tail::new(path.to_path_buf(), start))))
         };
-        Ok(Self { input, lines: 0, ended: false, written: modified(path), begin, reader, next: None })
+        Ok(Self { input, lines: 0, ended: false, written: modified(path), begin, reached: None, reader, next: None })
     }
 
     pub fn is_stream(&self) -> bool {
@@ -133,6 +135,9 @@ impl Followed {
             Reader::File(tail) => tail.iter_mut().for_each(|tail| tail.look(now, sink)),
             Reader::Stream(stream) => stream.iter_mut().for_each(|stream| stream.look(now, sink)),
         });
+        if let Reader::File(Some(tail)) = &self.reader {
+            self.reached = tail.checkpoint().or(self.reached.take());
+        }
         let came = self.lines > before;
         if came && before > 0 {
             self.written = Some(now);
@@ -181,6 +186,26 @@ impl Followed {
             }
         };
         read(reader, &mut sink);
+    }
+}
+
+/// Where a restart begins: where the earlier run `began`, so that all is judged anew; else at what it has `reached`.
+pub fn resumed(mut began: Vec<Checkpoint>, reached: Vec<Checkpoint>, from: FollowFrom) -> Vec<Checkpoint> {
+    for end in reached {
+        match began.iter().position(|begin| begin.path == end.path) {
+            Some(at) if !began[at].is_found() && end.is_found() => began[at] = rewound(end),
+            None if from == FollowFrom::End => began.push(end),
+            _ => {}
+        }
+    }
+    began
+}
+
+/// A file that still has the log's name is judged from its start.
+fn rewound(end: Checkpoint) -> Checkpoint {
+    match beginning(&end.path, FollowFrom::Start) {
+        Some(start) if end.is_at_path() => Checkpoint { newest: start.newest, ..end },
+        _ => end,
     }
 }
 

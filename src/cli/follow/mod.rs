@@ -132,8 +132,8 @@ pub fn run(options: &Follow) -> Result<u8> {
         least: Severity::from(options.min_severity),
     };
     let mut session = Session::with(&scanner, Settings { manner: options.parting.manner(None), ..Settings::default() });
-    let logs =
-        inputs::followed(&mut session, &options.inputs, &options.nodes, options.from, &state.logs, &wake.poke())?;
+    let earlier = inputs::resumed(state.logs, state.reached, options.from);
+    let logs = inputs::followed(&mut session, &options.inputs, &options.nodes, options.from, &earlier, &wake.poke())?;
     session.given.stalls = own_stalls(&options.rules)?;
     let mut watch = Watch::new(&scanner.table, session, logs, state.alerts, patience, listener);
     (watch.until, watch.progress) = (until, state.progress);

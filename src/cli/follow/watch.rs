@@ -208,7 +208,8 @@ impl<'a> Watch<'a> {
     /// What a later run needs.
     pub fn state(&self) -> State {
         let logs = self.logs.iter().filter_map(|log| log.begin.clone()).collect();
-        State::new(logs, self.alerts.clone(), self.progress.clone(), self.listener.sinks.outbox())
+        let reached = self.logs.iter().filter_map(|log| log.reached.clone()).collect();
+        State::new(logs, reached, self.alerts.clone(), self.progress.clone(), self.listener.sinks.outbox())
     }
 
     /// Number and rule of each open alert that comes from running nodes.

@@ -1,5 +1,6 @@
 //! The first look: at which place of which file to begin.
 
+use std::path::Path;
 use std::time::Instant;
 
 use super::unseen::feed_rotated;
@@ -9,6 +10,28 @@ use crate::input::tail::delivery::{GapReason, Sink};
 use crate::input::tail::place::{Bookmark, Checkpoint, Position};
 use crate::input::tail::reader::Reader;
 use crate::input::tail::rotated::Listing;
+
+impl Checkpoint {
+    /// Its newest place lies in the file that has its path now.
+    pub fn is_at_path(&self) -> bool {
+        holds(&self.path, &self.newest)
+    }
+
+    /// All its places are found, at its path or in rotated files.
+    pub fn is_found(&self) -> bool {
+        let listing = Listing::of(&self.path);
+        let is_rotated = |position: &Position| {
+            listing.files.iter().any(|it| it.content == Content::Plain && holds(&it.path, position))
+                || listing.continuation(position, &[]).is_some()
+        };
+        (self.is_at_path() || is_rotated(&self.newest)) && self.older.iter().all(is_rotated)
+    }
+}
+
+fn holds(path: &Path, position: &Position) -> bool {
+    Reader::open(path)
+        .is_ok_and(|mut reader| reader.place.file == position.file && reader.resume(position).unwrap_or(false))
+}
 
 impl Tail {
     pub(super) fn begin(&mut self, start: Start, now: Instant, sink: &mut Sink) {
