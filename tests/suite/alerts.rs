@@ -156,3 +156,13 @@ fn a_restart_from_the_end_reads_what_was_written_meanwhile() {
     sandbox.write("node3.log", sample("opt-unknown-key/node3.log"));
     assert_eq!(sandbox.run(&line).code, 1);
 }
+
+#[test]
+fn a_timeout_beyond_the_clock_is_none() {
+    let sandbox = Sandbox::new();
+    sandbox.write("node3.log", sample("opt-unknown-key/node3.log"));
+    assert_eq!(
+        sandbox.run(&["follow", "--exit-on", "error", "--timeout", "18446744073709551615", "node3.log"]).code,
+        1
+    );
+}

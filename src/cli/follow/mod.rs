@@ -158,7 +158,7 @@ fn go_on(watch: &mut Watch<'_>, options: &Follow, wake: &Wake) -> Result<u8> {
         signal_hook::flag::register(signal, Arc::clone(&stop)).context("cannot wait for signals")?;
     }
     let mut state = options.state.clone().map(|path| Kept::new(path, Readers::Owner));
-    let deadline = options.timeout.map(|seconds| Instant::now() + Duration::from_secs(seconds));
+    let deadline = options.timeout.and_then(|seconds| Instant::now().checked_add(Duration::from_secs(seconds)));
     let mut saved: Option<Instant> = None;
     let code = loop {
         watch.step()?;
