@@ -57,6 +57,7 @@ fn without_an_input_my_cluster_is_meant() {
         let ran = home.run(line);
         assert!(ran.text().contains("alpha") && ran.err.contains("config.toml:2: alpha, gamma"), "{line}: {}", ran.err);
     }
+    assert_eq!(home.run("whois -- alpha").text(), home.run("whois alpha").text());
     for line in ["node3.log", "--node beta=node3.log", "runbook", "whois", "--colour never"] {
         assert!(!home.run(line).err.contains("alpha"), "{line}");
     }

@@ -38,7 +38,10 @@ pub fn add(settings: &Settings, parser: &Command, words: &mut Vec<OsString>) -> 
     complain(&format!("the cluster of {}: {}", first.place, names.join(", ")));
     for Node { name, source, .. } in &settings.nodes {
         match source {
-            Source::Log(path) => words.push(format!("--node={name}={}", path.display()).into()),
+            Source::Log(path) => {
+                let end_of_options = words.iter().position(|word| word == "--").unwrap_or(words.len());
+                words.insert(end_of_options, format!("--node={name}={}", path.display()).into());
+            }
             Source::Ssh(_) if typed.name == "follow" => complain(&format!("{name} is not followed through ssh")),
             Source::Ssh(_) => {}
         }
