@@ -57,6 +57,7 @@ fn without_an_input_my_cluster_is_meant() {
         let ran = home.run(line);
         assert!(ran.text().contains("alpha") && ran.err.contains("config.toml:2: alpha, gamma"), "{line}: {}", ran.err);
     }
+    assert_eq!(home.run("whois -- alpha").text(), home.run("whois alpha").text());
     for line in ["node3.log", "--node beta=node3.log", "runbook", "whois", "--colour never"] {
         assert!(!home.run(line).err.contains("alpha"), "{line}");
     }
@@ -167,4 +168,27 @@ fn nodes_of_the_settings_complete() {
     let home = Home::new(NODES);
     let ran = ran(home.0.command().env("GALERA_RCA_CONFIG", home.file()).args(["complete", "galera-rca --node "]));
     assert_eq!(ran.text(), "alpha=\t\ngamma=\t\n");
+}
+
+#[test]
+fn general_redaction_holds_for_sinks() {
+    for (settings, typed, level) in [
+        ("redact = true", "", "all"),
+        ("redact = false", "", "data"),
+        ("redact = true\n[follow]\nredact-sinks = 'data'", "", "data"),
+        ("redact = true", "--redact-sinks off", "off"),
+    ] {
+        let home = Home::new(settings);
+        home.run(&format!("follow --timeout 0 --state state {typed} node1.log"));
+        let state = fs::read_to_string(home.0.path("state")).expect("a state");
+        assert!(state.contains(&format!(r#""redacted": "{level}""#)), "{settings} {typed}");
+    }
+}
+
+#[test]
+fn the_file_with_the_url_of_a_sink_is_not_taken_from_the_current_folder() {
+    let home = Home::new("[follow]\notlp = '@url'");
+    home.0.write("url", "http://127.0.0.1:1");
+    let ran = home.run("follow --timeout 0 node1.log");
+    assert!(ran.code == 2 && ran.err.contains(".config/galera-rca/url"), "{}", ran.err);
 }

@@ -73,6 +73,22 @@ impl Settings {
             self.nodes = later.nodes;
         }
     }
+
+    /// The setting that asks for redaction in all commands.
+    pub fn general_redaction(&self) -> Option<&Setting> {
+        let mut common = self.options.iter().filter(|one| one.command.is_none());
+        common.find(|one| one.words == ["--redact"] || one.words == ["--redact=on"])
+    }
+
+    /// Who wants no names on the screen wants none sent away, unless the sinks have a setting of their own.
+    pub fn extend_redaction_to_sinks(&mut self) {
+        let Some(place) = self.general_redaction().map(|asked| asked.place.clone()) else { return };
+        let option = "redact-sinks".to_owned();
+        if self.options.iter().all(|one| one.option != option) {
+            let words = vec![format!("--{option}=all")];
+            self.options.push(Setting { command: Some("follow".to_owned()), option, words, place });
+        }
+    }
 }
 
 /// The option of a command with this long name.
@@ -138,6 +154,7 @@ impl File<'_> {
             self.wrong(value.span(), &format!("{} has no option '{long}'{hint}", command.get_name()))
         })?;
         let is_path = option.get_value_names().is_some_and(|names| names.iter().any(|one| PATHS.contains(&&**one)));
+        let is_url = option.get_value_names().is_some_and(|names| names.iter().any(|one| one.as_str() == "URL"));
         let has_off = option.get_possible_values().iter().any(|one| one.get_name() == "off");
         let mut words = Vec::new();
         for one in value.get_ref().as_array().map_or(std::slice::from_ref(value), |all| &all[..]) {
@@ -146,6 +163,9 @@ impl File<'_> {
                 DeValue::Boolean(false) if has_off => format!("--{long}=off"),
                 DeValue::Boolean(false) => continue,
                 DeValue::String(path) if is_path => format!("--{long}={}", self.full(path).display()),
+                DeValue::String(url) if is_url && url.starts_with('@') => {
+                    format!("--{long}=@{}", self.full(&url[1..]).display())
+                }
                 DeValue::String(text) => format!("--{long}={text}"),
                 DeValue::Integer(number) if !is_path => format!("--{long}={number}"),
                 _ => return Err(self.wrong(one.span(), &format!("put the value of '{long}' in quotes"))),
