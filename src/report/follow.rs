@@ -36,7 +36,8 @@ pub fn write(out: &mut impl Write, event: &Event, options: Options) -> io::Resul
         Event::Summary(summary) => page.summary(summary),
         Event::State(change) => {
             let seqno = change.seqno.map_or_else(String::new, |seqno| format!(", seqno {seqno}"));
-            let text = format!("{}: {} -> {}{seqno}, {} members", change.node, change.from, change.to, change.members);
+            let members = if change.members > 0 { format!(", {} members", change.members) } else { String::new() };
+            let text = format!("{}: {} -> {}{seqno}{members}", change.node, change.from, change.to);
             page.line(change.at, &text)
         }
     }

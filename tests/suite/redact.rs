@@ -556,7 +556,8 @@ fn each_command_with_redact_obeys_or_refuses() {
     sandbox.write("zqfile.log", log);
     let help = sandbox.run(&["help"]).text();
     let commands = help.lines().skip_while(|line| !line.starts_with("Commands:")).skip(1);
-    let commands = commands.take_while(|line| !line.is_empty()).filter_map(|line| line.split_whitespace().next());
+    let commands = commands.take_while(|line| !line.is_empty()).filter(|line| !line.starts_with("   "));
+    let commands = commands.filter_map(|line| line.split_whitespace().next());
     let mut accept = 0;
     for command in commands.filter(|command| *command != "help") {
         // Only these read no logs, or always redact.

@@ -100,7 +100,7 @@ impl Call {
         words.extend(self.scope.rule_options().filter(|_| self.tool != Tool::Bootstrap));
         words.push("--".to_owned());
         words.extend(inputs);
-        let found = T::augment_args(Command::new("").no_binary_name(true)).try_get_matches_from(words);
+        let found = T::augment_args(Command::default().no_binary_name(true)).try_get_matches_from(words);
         let first_line = |error: clap::Error| anyhow!("{}", error.to_string().lines().next().unwrap_or_default());
         found.and_then(|found| T::from_arg_matches(&found)).map_err(first_line)
     }
