@@ -100,8 +100,8 @@ fn obey(diagnosis: &Value, node: &Node) {
     });
 }
 
-fn forgotten_table_lock([first, _, third]: &[Node; 3]) {
-    let (_holder, id) = Client::holder(third, "LOCK TABLES orders WRITE");
+fn forgotten_table_lock([first, _, third]: &[Node; 3], (_holder, id): (Client, u64)) {
+    until("its writer waits", || third.sql("SHOW PROCESSLIST").contains("\tapp\t").then_some(()));
     let began = Instant::now();
     let log = third.folder.join("general.log");
     third.sql(&format!("SET GLOBAL general_log_file = '{}', GLOBAL general_log = ON", log.display()));
@@ -269,8 +269,10 @@ fn silent_faults(suite: &str) {
     no_connection_left(nodes);
     until("room", || (stall(&nodes[1], &["--interval=1s", "--alone"])["verdict"] == "healthy").then_some(()));
 
+    // Before the load: an applier may abort a client that is still taking its lock.
+    let holder = Client::holder(&nodes[2], "LOCK TABLES orders WRITE");
     let _load = nodes.each_ref().map(Client::writer);
-    forgotten_table_lock(nodes);
+    forgotten_table_lock(nodes, holder);
     transaction_before_rsu(nodes);
     starved_processor(nodes);
     delete_without_key(nodes);
