@@ -44,6 +44,12 @@ class Pane {
     return line;
   }
 
+  /** Drops its lines, and those that are on their way: they were asked for with other filters. */
+  forget() {
+    this.#turn++;
+    [this.lines, this.list.ariaBusy] = [[], false];
+  }
+
   /** Goes to a moment. */
   async follow(at) {
     const first = this.lines.findIndex((line) => second(line.at) >= second(at));
@@ -175,7 +181,8 @@ class Viewer {
     [this.leader, this.#coming] = [leader, around];
     byId("span").hidden = !byId("limit").checked;
     for (const pane of this.panes) {
-      [pane.section.hidden, pane.lines] = [!pane.box.checked, []];
+      pane.section.hidden = !pane.box.checked;
+      pane.forget();
       pane.paint();
     }
     const line = await leader?.load(around);
