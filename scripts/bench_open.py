@@ -19,7 +19,10 @@ def tmux(*words):
 
 
 def wait_for(text, pause):
+    end = time.monotonic() + 120
     while text not in tmux("capture-pane", "-p"):
+        if time.monotonic() > end:
+            sys.exit(f"the screen never showed '{text}'; give one log for each server")
         time.sleep(pause)
 
 
