@@ -1,5 +1,9 @@
 #!/usr/bin/env python3
-"""Renews scripts/layout.ld from the functions that a release build runs: scripts/layout.py [PROGRAM]. Needs valgrind."""
+"""Renews scripts/layout.ld from the functions that optimised builds run. Needs valgrind.
+
+    scripts/layout.py PROGRAM…    a build of the profile release and one of shipped, both with their symbols
+"""
+import itertools
 import pathlib
 import re
 import subprocess
@@ -22,10 +26,10 @@ de..content 2de7content deserialize_any aho_corasick mpmc ring_core_ gimli rawzi
 TAIL = "} .text.aside : { *(\n" + "".join(f".text.*{name}*\n" for name in ASIDE.split()) + ") } } INSERT BEFORE .text;\n"
 
 
-def functions(program, runs, folder):
+def functions(programs, runs, folder):
     """The symbols of Rust that these command lines run, without their hashes."""
     found = set()
-    for words in runs:
+    for program, words in itertools.product(programs, runs):
         tool = ["valgrind", "--tool=callgrind", "--demangle=no", f"--callgrind-out-file={folder}/calls"]
         subprocess.run([*tool, program, *words], capture_output=True, check=False)
         calls = (folder / "calls").read_text()
@@ -35,14 +39,14 @@ def functions(program, runs, folder):
 
 
 def main():
-    program = sys.argv[1] if len(sys.argv) > 1 else ROOT / "target/release/galera-rca"
+    programs = sys.argv[1:] or sys.exit(__doc__)
     logs = sorted(ROOT.glob("samples/*/node?.log"))
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
         lines = (ROOT / "samples/tls-untrusted-ca/node3.log").read_bytes().splitlines(True)
         (folder / "few.log").write_bytes(b"".join([line for line in lines if b"[ERROR]" in line][:3]))
-        first = functions(program, [[folder / "few.log"], ["--format=json", folder / "few.log"]], folder)
-        later = functions(program, [logs[:3], ["--format=json", *logs]], folder) - first
+        first = functions(programs, [[folder / "few.log"], ["--format=json", folder / "few.log"]], folder)
+        later = functions(programs, [logs[:3], ["--format=json", *logs]], folder) - first
     groups = ("*(\n" + "".join(f".text.{name}*\n" for name in sorted(names)) + ")\n" for names in (first, later))
     (ROOT / "scripts/layout.ld").write_text(HEAD + "".join(groups) + TAIL)
 

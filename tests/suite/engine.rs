@@ -172,9 +172,21 @@ fn alone(test: &str, body: impl FnOnce()) {
     assert!(told.contains("1 passed"), "no test of this name: {test}");
 }
 
+/// A copy of the program, written page by page.
+///
+/// What a linker has just written lies in the page cache in large pieces, which the kernel maps whole: that adds 1 to
+/// 4 MiB to the peak, by chance and whatever the program does.
+fn program_in(sandbox: &crate::support::Sandbox) -> PathBuf {
+    let (from, to) = (env!("CARGO_BIN_EXE_galera-rca"), sandbox.path("galera-rca"));
+    let script = r#"dd if="$0" of="$1" bs=4096 && chmod +x "$1""#;
+    assert!(Command::new("sh").args(["-c", script, from]).arg(&to).output().expect("it runs").status.success());
+    to
+}
+
 /// Streams blocks into the real binary and gives its peak memory in bytes, from its start to its end.
 fn peak(blocks: impl Iterator<Item = Vec<u8>>, threads: &str) -> u64 {
-    let mut child = Command::new(env!("CARGO_BIN_EXE_galera-rca"))
+    let sandbox = crate::support::Sandbox::new();
+    let mut child = Command::new(program_in(&sandbox))
         .args(["--format", "json", "--threads", threads, "-"])
         .stdin(Stdio::piped())
         .stdout(Stdio::null())
