@@ -4,9 +4,9 @@ use std::hint::black_box;
 use std::path::Path;
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
+use galera_rca::digest::scan::block::Scratch;
+use galera_rca::digest::scan::scanner::Scanner;
 use galera_rca::engine::Session;
-use galera_rca::engine::scan::block::Scratch;
-use galera_rca::engine::scan::scanner::Scanner;
 use galera_rca::log::parse::head::parse_head;
 use galera_rca::log::parse::record::records;
 use galera_rca::log::unwrap::Block;

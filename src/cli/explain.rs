@@ -8,7 +8,7 @@ use clap::Args;
 
 use super::options::{RulesFolders, TextOrJson, table_with_examples};
 use super::terminal::{self, EXIT_FOUND, EXIT_QUIET, Terminal};
-use crate::engine::scan::scanner::Scanner;
+use crate::digest::scan::scanner::Scanner;
 use crate::log::parse::event::Event;
 use crate::report;
 use crate::report::explain::{self, Answer, Normal};

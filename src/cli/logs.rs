@@ -13,10 +13,10 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use super::options::{self, Level, Parting, RulesFolders, named_file};
 use super::{moment, own_log, terminal};
+use crate::digest::cluster::collect::Window;
+use crate::digest::cluster::track::{self, Room};
+use crate::digest::scan::scanner::Scanner;
 use crate::document::Document;
-use crate::engine::cluster::collect::Window;
-use crate::engine::cluster::track::{self, Room};
-use crate::engine::scan::scanner::Scanner;
 use crate::engine::session::{Problem, Reading, Session, Settings};
 use crate::input::{LogSource, STDIN, open, small_file};
 use crate::machine::host::Host;

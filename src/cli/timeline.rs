@@ -8,7 +8,7 @@ use clap::Args;
 use super::logs::{Analysis, Judging};
 use super::options::RowsFormat;
 use super::terminal::{self, Terminal};
-use crate::engine::cluster::track;
+use crate::digest::cluster::track;
 use crate::report::json;
 use crate::report::timeline::{RowKind, Timeline as Story, print as timeline, timeline as build};
 

@@ -9,7 +9,7 @@ use clap::Args;
 use super::logs::Logs;
 use super::options::RowsFormat;
 use super::terminal::{self, Terminal};
-use crate::engine::cluster::identity::id::host_of;
+use crate::digest::cluster::identity::id::host_of;
 use crate::report::json;
 use crate::report::whois::print as whois;
 use crate::report::whois::{Cards, whois as build};

@@ -3,10 +3,8 @@
 pub mod bootstrap;
 pub mod catalogue;
 pub mod check;
-pub mod cluster;
 pub mod diagnose;
 pub mod follow;
-pub mod scan;
 pub mod session;
 pub mod stall;
 #[cfg(feature = "program")]

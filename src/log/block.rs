@@ -1,6 +1,6 @@
 //! What reading gives out: the server's own lines, in whole records, with the places that they came from.
 
-use crate::log::transport::{Decoded, InnerLine, Server};
+use crate::transport::{Decoded, InnerLine, Server};
 
 /// A record that is held back for its next lines may be this long.
 const HELD: usize = 64 << 10;

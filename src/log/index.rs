@@ -5,8 +5,8 @@ use std::io;
 use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 
-use crate::log::block::{Block, cited};
-use crate::log::parse::stamp::Stamp;
+use crate::block::{Block, cited};
+use crate::parse::stamp::Stamp;
 
 /// Knows how to get a block back, such as from its file.
 pub trait Keeper: Debug + Send + Sync {

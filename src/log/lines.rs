@@ -2,9 +2,9 @@
 //!
 //! Pure, and fed by pieces, so that a file that grows is read as one that is complete.
 
-use crate::log::block::{Block, last_record};
-use crate::log::parse::head::parse_head;
-use crate::log::transport::{Decoded, Decoder, Folded, Senders, Server, Transport, detect, needs_decoding};
+use crate::block::{Block, last_record};
+use crate::parse::head::parse_head;
+use crate::transport::{Decoded, Decoder, Folded, Senders, Server, Transport, detect, needs_decoding};
 
 /// Bytes looked at to tell the transport of a file's first block, and whether a later one changes it.
 const FIRST_SAMPLE: usize = Folded::SAMPLE;

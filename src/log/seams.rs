@@ -7,10 +7,10 @@ use std::collections::VecDeque;
 
 use chrono::NaiveDateTime;
 
-use crate::log::block::Block;
-use crate::log::parse::head::{Head, Producer, parse_head};
-use crate::log::parse::own::Own;
-use crate::log::transport::Server;
+use crate::block::Block;
+use crate::parse::head::{Head, Producer, parse_head};
+use crate::parse::own::Own;
+use crate::transport::Server;
 
 /// So many bytes from the beginning of a log are read line by line, and below a seam they wait to tell whose they are.
 const TELLING: usize = 512 << 10;

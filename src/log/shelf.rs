@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use chrono::DateTime;
 
-use crate::log::parse::stamp::Stamp;
-use crate::log::transport::{Decoded, InnerLine};
+use crate::parse::stamp::Stamp;
+use crate::transport::{Decoded, InnerLine};
 
 /// Gives room for what does not fit into memory, where there is any.
 pub type MakeRoom = fn() -> Option<Box<dyn Room>>;
@@ -75,14 +75,14 @@ impl Page {
 }
 
 /// The numbers and outer times of lines, to be stored.
-pub(crate) fn bytes_of_places(lines: &[InnerLine]) -> Option<Vec<u8>> {
+pub fn bytes_of_places(lines: &[InnerLine]) -> Option<Vec<u8>> {
     let time = |outer: Stamp| (outer.time.and_utc().timestamp_micros(), outer.offset);
     let places: Vec<Place> = lines.iter().map(|line| (line.raw_line, line.outer.map(time))).collect();
     postcard::to_allocvec(&places).ok()
 }
 
 /// The way back.
-pub(crate) fn places_of_bytes(bytes: &[u8]) -> io::Result<Vec<InnerLine>> {
+pub fn places_of_bytes(bytes: &[u8]) -> io::Result<Vec<InnerLine>> {
     let places: Vec<Place> = postcard::from_bytes(bytes).or(Err(io::ErrorKind::InvalidData))?;
     Ok(places.into_iter().map(line_at).collect())
 }

@@ -2,15 +2,15 @@
 //!
 //! Pure, and fed by pieces, so that a file that grows is read as one that is complete.
 
-pub use crate::log::block::Block;
-pub use crate::log::lines::LONGEST_LINE;
-use crate::log::lines::{Lines, Records};
-use crate::log::order::Order;
-use crate::log::parse::head::parse_head;
-use crate::log::seams::Seams;
-use crate::log::shelf::Shelf;
-use crate::log::transport::store::{By, Export, bytes_that_tell};
-use crate::log::transport::{Senders, Transport};
+pub use crate::block::Block;
+pub use crate::lines::LONGEST_LINE;
+use crate::lines::{Lines, Records};
+use crate::order::Order;
+use crate::parse::head::parse_head;
+use crate::seams::Seams;
+use crate::shelf::Shelf;
+use crate::transport::store::{By, Export, bytes_that_tell};
+use crate::transport::{Senders, Transport};
 
 /// Bytes that are taken at once: they stay in the processor's cache, together with the filters of the search.
 pub const BLOCK: usize = 96 << 10;

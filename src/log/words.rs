@@ -4,6 +4,7 @@
 ///
 /// A set that others may add to ends in `_ => Other(CompactString)`: a word of a newer release is kept as it stands.
 /// That last variant may hold another such set, too.
+#[macro_export]
 macro_rules! words {
     ($(#[$doc:meta])* pub enum $name:ident { $($(#[$about:meta])* $variant:ident = $word:literal,)* }) => {
         $(#[$doc])*
@@ -105,4 +106,4 @@ macro_rules! words {
     };
 }
 
-pub(crate) use words;
+pub use words;

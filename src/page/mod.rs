@@ -14,8 +14,8 @@ use std::sync::Arc;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use crate::digest::scan::scanner::Scanner;
 use crate::document::Diagnosis;
-use crate::engine::scan::scanner::Scanner;
 use crate::engine::session::{Session, Settings};
 use crate::input::{open, small_file};
 use crate::log::unwrap::Manner;

@@ -2,10 +2,10 @@
 
 use std::ops::Range;
 
+use crate::digest::cluster::identity::id::is_telling;
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::whose::{NamesById, name_of_host};
 use crate::document::printable::printable;
-use crate::engine::cluster::identity::id::is_telling;
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::whose::{NamesById, name_of_host};
 use crate::report::lines::Line;
 
 /// Their bytes in a line of `logs[log]`, each with the node that it meant at that moment.

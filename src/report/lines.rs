@@ -10,9 +10,9 @@ use std::rc::Rc;
 use chrono::{NaiveDateTime, SubsecRound};
 use regex::bytes::Regex;
 
+use crate::digest::cluster::log::Log;
 use crate::document::Evidence;
 use crate::document::printable::printable;
-use crate::engine::cluster::log::Log;
 use crate::log::block::cited;
 use crate::log::index::Entry;
 use crate::log::parse::head::parse_head;

@@ -9,10 +9,10 @@ use comfy_table::{ContentArrangement, Table, presets};
 use super::proof::{Proof, painted};
 use super::summary;
 use super::terms::Terms;
+use crate::digest::cluster::template::template;
 use crate::document::moment::Moment;
 use crate::document::printable::printable;
 use crate::document::{Answer, Diagnosis, Document, Evidence, EvidenceRole, Explained, Says, Verdict, Verify};
-use crate::engine::cluster::template::template;
 use crate::rules::schema::{Risk, Severity};
 
 /// How to write.

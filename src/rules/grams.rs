@@ -47,10 +47,12 @@ pub struct Grams {
     /// A bit for each [`key`]. Its length is a power of two.
     #[serde(borrow)]
     keys: Cow<'static, [u8]>,
-    /// By the low bits of a key, eight bytes each: the key (4), where in the literal the gram stands (1), the literal (3).
+    /// By the low bits of a key, eight bytes each: the key (4), where in the literal the gram stands (1), and
+    /// where in `literals` that is (3).
     entries: Slices,
-    texts: Slices,
-    numbers: Slices,
+    /// One behind the other: the length of its text (4), how many numbers it has (4), the text, the numbers.
+    #[serde(borrow)]
+    literals: Cow<'static, [u8]>,
 }
 
 impl Grams {
@@ -65,23 +67,28 @@ impl Grams {
         // The shortest have the least choice, so they choose first.
         all.sort_unstable_by_key(|&(literal, number)| (literal.len(), literal, number));
         all.dedup();
-        let (mut texts, mut numbers) = (Vec::new(), Vec::with_capacity(all.len()));
+        let (mut texts, mut starts, mut literals) = (Vec::new(), Vec::new(), Vec::new());
         for same in all.chunk_by(|(one, _), (other, _)| one == other) {
-            numbers.extend(same.iter().map(|(_, number)| (texts.len(), number.to_le_bytes())));
-            texts.push(same[0].0.as_bytes());
+            let text = same[0].0.as_bytes();
+            texts.push(text);
+            starts.push(literals.len());
+            literals
+                .extend_from_slice([text.len(), same.len()].map(|count| number(count).to_le_bytes()).as_flattened());
+            literals.extend_from_slice(text);
+            same.iter().for_each(|(_, number)| literals.extend(number.to_le_bytes()));
         }
         let mut choice = Choice::new(&texts, common);
         let offsets: Vec<[usize; STEP]> = texts.iter().map(|text| choice.take(&Padded::new(text))).collect();
         let buckets = (2 * texts.len()).next_power_of_two();
         let (mut keys, mut entries) = (vec![0; 4 * buckets], Vec::with_capacity((STEP + 1) * texts.len()));
-        for (index, (text, offsets)) in texts.iter().zip(offsets).enumerate() {
+        for ((text, offsets), start) in texts.iter().zip(offsets).zip(starts) {
             let literal = Padded::new(text);
             for offset in offsets {
                 let first = entries.len();
                 for slot in literal.slots(offset) {
                     let key = key(literal.window(offset), choice.reaches[slot]);
                     keys[key as usize & (4 * buckets - 1)] |= 1 << bit(key);
-                    let entry = (index as u64) << 40 | (offset as u64) << 32 | u64::from(key);
+                    let entry = (start as u64) << 40 | (offset as u64) << 32 | u64::from(key);
                     let entry = (key as usize & (buckets - 1), entry.to_le_bytes());
                     if !entries[first..].contains(&entry) {
                         entries.push(entry);
@@ -89,80 +96,79 @@ impl Grams {
                 }
             }
         }
-        let (numbers, entries) = (Slices::grouped(texts.len(), &numbers), Slices::grouped(buckets, &entries));
-        Ok(Self {
-            reaches: choice.reaches.into(),
-            keys: keys.into(),
-            entries,
-            texts: texts.into_iter().collect(),
-            numbers,
-        })
+        let entries = Slices::grouped(buckets, &entries);
+        Ok(Self { reaches: choice.reaches.into(), keys: keys.into(), entries, literals: literals.into() })
     }
 
     /// What it was made of.
-    pub fn all(&self) -> impl Iterator<Item = (&str, u32)> {
-        (0..self.texts.len()).flat_map(|literal| {
-            let text = str::from_utf8(self.texts.get(literal)).unwrap_or_default();
-            self.numbers.get(literal).as_chunks().0.iter().map(move |number| (text, u32::from_le_bytes(*number)))
-        })
+    pub fn all(&self) -> Vec<(&str, u32)> {
+        let (mut all, mut start) = (Vec::new(), 0);
+        while let Some((text, numbers)) = self.literal(start) {
+            start += 8 + text.len() + size_of_val(numbers);
+            let text = str::from_utf8(text).unwrap_or_default();
+            all.extend(numbers.iter().map(|number| (text, u32::from_le_bytes(*number))));
+        }
+        all
+    }
+
+    #[inline(always)]
+    fn literal(&self, start: usize) -> Option<(&[u8], &[[u8; 4]])> {
+        let (head, rest) = self.literals.get(start..)?.split_first_chunk()?;
+        let head = u64::from_le_bytes(*head);
+        let (text, rest) = rest.split_at_checked(head as u32 as usize)?;
+        Some((text, rest.as_chunks().0.get(..(head >> 32) as usize)?))
     }
 
     /// Adds all places of `text` where literals stand. Those that do not overlap come in order.
+    #[inline]
     pub fn find(&self, text: &[u8], out: &mut Vec<LiteralHit>) {
         let Some(reaches) = self.reaches.first_chunk() else { return };
-        let (mut edge, mut places, mut keys) = ([0; size_of::<Tile>()], [0; PLACES], [0; PLACES]);
-        let mut buckets = Vec::new();
+        let (mut edge, mut passed) = ([0; size_of::<Tile>()], [(0, 0); PLACES]);
         for from in (0..text.len()).step_by(PLACES * STEP) {
             let tile = tile(text, from, &mut edge);
-            let count = with_gram(reaches, tile, (text.len() - from).div_ceil(STEP), &mut places);
-            let count = self.with_key(reaches, tile, count, &mut places, &mut keys);
-            // Fetched all at once, the entries are waited for once.
-            buckets.clear();
-            buckets.extend(keys[..count].iter().map(|&key| self.bucket(key)));
-            for (index, bucket) in buckets.iter().enumerate() {
-                self.compare(text, from + usize::from(places[index]) * STEP, keys[index], bucket, out);
+            let count = self.with_key(reaches, tile, &with_gram(reaches, tile, text.len() - from), &mut passed);
+            for &(at, key) in &passed[..count] {
+                self.compare(text, from + at as usize, key, out);
             }
         }
     }
 
-    /// The entries that may have this key, without a first one that has not.
+    /// The second step: notes offset and key of the places whose window may be that of a literal, and gives their number.
     #[inline(always)]
-    fn bucket(&self, key: u32) -> &[[u8; 8]] {
-        let all = self.entries.get(key as usize & (self.keys.len() / 4 - 1)).as_chunks().0;
-        &all[usize::from(all.first().is_some_and(|first| u64::from_le_bytes(*first) as u32 != key))..]
-    }
-
-    /// The second step: keeps those of `count` places whose window may be that of a literal, and gives their number.
-    #[inline(never)]
     fn with_key(
         &self,
         reaches: &[Reach; SLOTS],
         tile: &Tile,
-        count: usize,
-        places: &mut [u16; PLACES],
-        keys: &mut [u32; PLACES],
+        places: &Places,
+        passed: &mut [(u32, u32); PLACES],
     ) -> usize {
-        let (known, mut left) = (&*self.keys, 0);
+        let (known, mut count) = (&*self.keys, 0);
         let Some(last) = known.len().checked_sub(1) else { return 0 };
-        for index in 0..count.min(PLACES) {
-            let place = places[index];
-            let window = window(tile, usize::from(place) % PLACES * STEP);
-            let key = key(window, reaches[slot(gram(window))]);
-            (places[left % PLACES], keys[left % PLACES]) = (place, key);
-            left += usize::from(known[key as usize & last] >> bit(key) & 1);
+        for (word, mut bits) in places.iter().copied().enumerate() {
+            while bits != 0 {
+                let at = (64 * word + bits.trailing_zeros() as usize) % PLACES * STEP;
+                let window = window(tile, at);
+                let key = key(window, reaches[slot(gram(window))]);
+                // Written in any case and counted only if it passes: no branch can be foretold wrong.
+                passed[count % PLACES] = (at as u32, key);
+                count += usize::from(known[key as usize & last] >> bit(key) & 1);
+                bits &= bits - 1;
+            }
         }
-        left
+        count
     }
 
     /// The third step: the literals with this key are compared as a whole, so a hit is a proof.
     #[inline(always)]
-    fn compare(&self, text: &[u8], at: usize, key: u32, bucket: &[[u8; 8]], out: &mut Vec<LiteralHit>) {
-        for entry in bucket {
-            let (offset, entry) = (entry[4], u64::from_le_bytes(*entry));
-            let (start, literal) = (at.wrapping_sub(offset.into()), (entry >> 40) as usize);
-            if entry as u32 == key && start < text.len() && begins_with(&text[start..], self.texts.get(literal)) {
-                for meant in self.numbers.get(literal).as_chunks().0 {
-                    out.push(LiteralHit { at: number(start), number: u32::from_le_bytes(*meant) });
+    fn compare(&self, text: &[u8], at: usize, key: u32, out: &mut Vec<LiteralHit>) {
+        for entry in self.entries.get(key as usize & (self.keys.len() / 4 - 1)).as_chunks().0 {
+            let (start, entry) = (at.wrapping_sub(entry[4].into()), u64::from_le_bytes(*entry));
+            if entry as u32 == key
+                && let Some((rest, (literal, numbers))) = text.get(start..).zip(self.literal((entry >> 40) as usize))
+                && begins_with(rest, literal)
+            {
+                for meant in numbers {
+                    out.push(LiteralHit { at: start as u32, number: u32::from_le_bytes(*meant) });
                 }
             }
         }
@@ -189,23 +195,17 @@ fn tile<'a>(text: &'a [u8], from: usize, edge: &'a mut Tile) -> &'a Tile {
     edge
 }
 
-/// The first step: notes those of the first `count` places that may have a gram, and gives their number.
-#[inline(never)]
-fn with_gram(reaches: &[Reach; SLOTS], tile: &Tile, count: usize, places: &mut [u16; PLACES]) -> usize {
-    let mut found = 0;
-    for round in 0..count.div_ceil(8).min(PLACES / 8) {
-        // A build for size unrolls no loop.
-        macro_rules! look_at {
-            ($($within:literal)*) => {$(
-                let place = round % (PLACES / 8) * 8 + $within;
-                // Written in any case and counted only if it passes: no branch can be foretold wrong.
-                places[found % PLACES] = place as u16;
-                found += usize::from(reaches[slot(gram(window(tile, place * STEP)))] != 0);
-            )*};
-        }
-        look_at!(0 1 2 3 4 5 6 7);
+/// A bit for each place of a tile.
+type Places = [u64; PLACES / 64];
+
+/// The first step: the places that may have a gram, within about so many bytes.
+#[inline(always)]
+fn with_gram(reaches: &[Reach; SLOTS], tile: &Tile, length: usize) -> Places {
+    let (mut places, grams) = (Places::default(), tile[BEFORE..].as_chunks::<STEP>().0);
+    for (bits, grams) in places.iter_mut().zip(grams.as_chunks::<64>().0).take(length.div_ceil(64 * STEP)) {
+        *bits = grams.iter().rfold(0, |bits, gram| 2 * bits + u64::from(reaches[slot(gram)] != 0));
     }
-    found
+    places
 }
 
 #[inline(always)]

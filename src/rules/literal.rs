@@ -16,13 +16,13 @@ pub const SHORTEST: usize = 6;
 const MOST: usize = 16;
 
 /// What the scanner looks for in place of an expression.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub struct Sought {
     /// One of these stands in every line that the expression matches.
     pub literals: Vec<String>,
     /// And it matches every line that has one of them: nothing is left for the expression to decide.
     pub exact: bool,
-    /// Decides for the first lines that have one.
+    /// Decides for the lines that have one.
     pub outline: Option<Outline>,
 }
 
@@ -73,7 +73,7 @@ pub fn required(regex: &str, known: &Frequencies) -> Result<Sought, LiteralError
         Some(shortest) if shortest.len() < SHORTEST => Err(LiteralError::TooShort(shortest.clone())),
         Some(_) => {
             let exact = is_exact(&hir, &literals);
-            Ok(Sought { literals, exact, outline: Outline::new(&hir).filter(|_| !exact) })
+            Ok(Sought { literals, exact, outline: Outline::new(&hir) })
         }
         None => Err(LiteralError::Unanchored),
     }

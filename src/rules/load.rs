@@ -151,9 +151,10 @@ mod tests {
     #[test]
     fn the_parts_of_each_rule_make_its_file_again() {
         let shared = shared_files();
-        let pieces = crate::rules::shared::Pieces::new(&shared).expect("built in");
+        let pieces = crate::shared::Pieces::new(&shared).expect("built in");
         for one in embedded().expect("built in") {
-            let read = crate::rules::folder::read(one.file.as_ref(), &Default::default(), &pieces).expect("a rule");
+            let read = crate::folder::read(format!("../../{}", one.file).as_ref(), &Default::default(), &pieces)
+                .expect("a rule");
             assert_eq!(format!("{:?}", one.rule), format!("{:?}", read.rule));
         }
     }

@@ -85,7 +85,7 @@ fn hole(inside: &str) -> Option<Piece<'_>> {
 /// A title where no node is known, as in a list of rules.
 ///
 /// ```
-/// use galera_rca::rules::placeholder::general;
+/// use galera_rca_rules::placeholder::general;
 /// assert_eq!(general("{node} refuses the donor {donor|}"), "The node refuses the donor");
 /// ```
 pub fn general(title: &str) -> String {

@@ -13,9 +13,8 @@ use super::duration;
 use super::error::RuleError;
 use super::grams::{Grams, LiteralError};
 use super::literal::Sought;
-use super::outline::Outline;
 use super::packed::{Records, Slices};
-use super::pattern::{LazyRegex, Wanted};
+use super::pattern::{Pattern, Wanted};
 use super::read::{LoadedRule, Written};
 use super::schema::{Condition, Explains, Match, Relation, Role, Rule, Threshold, When};
 
@@ -111,8 +110,6 @@ pub struct Signal {
     pub literals: Vec<String>,
     /// A line that has one of the literals matches, whatever else it says.
     pub exact: bool,
-    /// Answers as the expression of the matcher, which then need not be compiled.
-    pub outline: Option<Outline>,
     pub matcher: Matcher,
     /// The line must tell one of these, too: `EACCES|EPERM`.
     pub errno: Option<Box<str>>,
@@ -126,7 +123,7 @@ pub struct Signal {
 pub enum Matcher {
     /// The literals are the whole signal: the scanner looks for all of each, so a hit is the proof.
     Text,
-    Regex(LazyRegex),
+    Regex(Box<Pattern>),
 }
 
 /// An event condition: kind and field values.
@@ -192,10 +189,12 @@ impl Table {
     pub fn into_rules(self, written: Vec<Written>) -> Vec<LoadedRule> {
         let mut signals = self.signals.into_values();
         let mut restore = |one: &mut Match| {
-            let Signal { literals, exact, outline, matcher, .. } = one.event.is_none().then(|| signals.next())??;
-            let mut sought = Sought { literals: Vec::new(), exact, outline };
+            let Signal { literals, exact, matcher, .. } = one.event.is_none().then(|| signals.next())??;
+            let mut sought = Sought { literals: Vec::new(), exact, outline: None };
             match matcher {
-                Matcher::Regex(regex) => (one.regex, sought.literals) = (Some(regex.source), literals),
+                Matcher::Regex(regex) => {
+                    (one.regex, sought.literals, sought.outline) = (Some(regex.source), literals, regex.outline)
+                }
                 Matcher::Text if one.text.is_none() => one.texts = literals,
                 Matcher::Text => {}
             }
@@ -235,7 +234,7 @@ impl Table {
         for (one, Sought { mut literals, exact, outline }) in matches.into_iter().zip(sought) {
             let Match { text, texts, regex, event, fields, errno, level: levels } = one;
             let matcher = match (regex, event) {
-                (Some(regex), _) => Matcher::Regex(LazyRegex::new(&regex)),
+                (Some(regex), _) => Matcher::Regex(Box::new(Pattern::outlined(regex, outline))),
                 (None, Some(kind)) => {
                     self.events.push(EventSignal { subject, kind, fields: wanted(&fields), levels });
                     continue;
@@ -249,7 +248,6 @@ impl Table {
                 subject,
                 literals,
                 exact,
-                outline,
                 matcher,
                 errno: errno.map(Into::into),
                 levels,
@@ -276,6 +274,7 @@ impl Table {
     }
 
     /// The rule of a subject; hidden event conditions have none.
+    #[inline]
     pub fn rule(&self, subject: Subject) -> Option<&CompiledRule> {
         self.rules.get(subject)
     }

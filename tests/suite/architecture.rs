@@ -5,16 +5,16 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The rooms, from the ground up.
-const ORDER: [&str; 10] = ["log", "node", "input", "rules", "document", "engine", "machine", "report", "page", "cli"];
+const ORDER: [&str; 11] =
+    ["log", "rules", "digest", "node", "input", "document", "engine", "machine", "report", "page", "cli"];
 
 /// What is pure: text in, data out.
-const PURE: [&str; 13] = [
+const PURE: [&str; 12] = [
     "log",
     "node",
     "engine/catalogue",
     "document",
-    "engine/scan",
-    "engine/cluster",
+    "digest",
     "engine/diagnose",
     "engine/check",
     "engine/bootstrap",
@@ -72,7 +72,7 @@ fn collect(folder: &Path, files: &mut Vec<PathBuf>) {
         let name = path.file_name().expect("a name").to_string_lossy().into_owned();
         if path.is_dir() {
             collect(&path, files);
-        } else if name.ends_with(".rs") && name != "tests.rs" && name != "scratch.rs" {
+        } else if name.ends_with(".rs") && !["tests.rs", "scratch.rs", "build.rs"].contains(&&*name) {
             files.push(path);
         }
     }
@@ -125,7 +125,8 @@ fn each_room_uses_only_those_below_it() {
     let place = |name: &str| ORDER.iter().position(|part| *part == name);
     let mut wrong = Vec::new();
     for source in sources() {
-        let Some(own) = place(part(&source.path)) else { continue };
+        // The lowest three are crates, which Cargo holds to it.
+        let Some(own) = place(part(&source.path)).filter(|own| *own >= 3) else { continue };
         for used in uses(&source.code) {
             let Some(other) = place(used) else {
                 wrong.push(format!("{}: crate::{used} is no room that is known here", source.path));
@@ -192,7 +193,8 @@ fn one_place_writes_files() {
 /// Or `mcp` could be led out of its roots. It follows no log.
 #[test]
 fn inputs_are_opened_within_the_roots() {
-    let readers = ["input", "engine", "cli/secrets", "cli/logs", "cli/check", "cli/bootstrap", "machine/probe/file"];
+    let readers =
+        ["input", "digest", "engine", "cli/secrets", "cli/logs", "cli/check", "cli/bootstrap", "machine/probe/file"];
     for source in sources() {
         let is = |place: &&str| is_below(&source.path, place);
         if readers.iter().any(is) && !["input/roots", "input/tail"].iter().any(is) {

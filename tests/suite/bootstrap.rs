@@ -6,13 +6,13 @@ use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use crate::support::{Ran, Sandbox, sample};
+use galera_rca::digest::cluster::collect::{Collector, Window};
+use galera_rca::digest::cluster::compare::compare;
+use galera_rca::digest::cluster::log::{File, Log};
+use galera_rca::digest::scan::scanner::Scanner;
 use galera_rca::engine::bootstrap::answer::{Answer, answer};
 use galera_rca::engine::bootstrap::evidence::{Given, Saved, evidence as gathered};
 use galera_rca::engine::bootstrap::{Evidence, Node, Position};
-use galera_rca::engine::cluster::collect::{Collector, Window};
-use galera_rca::engine::cluster::compare::compare;
-use galera_rca::engine::cluster::log::{File, Log};
-use galera_rca::engine::scan::scanner::Scanner;
 use galera_rca::node::state_file::SavedState;
 use galera_rca::rules::load::table_for_search;
 use proptest::prelude::*;

@@ -5,10 +5,10 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use galera_rca::engine::scan::block::Scratch;
-use galera_rca::engine::scan::line::event_matches;
-use galera_rca::engine::scan::naive;
-use galera_rca::engine::scan::scanner::Scanner;
+use galera_rca::digest::scan::block::Scratch;
+use galera_rca::digest::scan::line::event_matches;
+use galera_rca::digest::scan::naive;
+use galera_rca::digest::scan::scanner::Scanner;
 use galera_rca::log::unwrap::Block;
 use galera_rca::rules::table::Table;
 use galera_rca::rules::{literal, load};
@@ -129,7 +129,11 @@ fn what_a_scanner_remembers_of_a_long_log_changes_no_answer() {
         let event = &again.events[index];
         let all = scanner.table.events.iter().zip(0..);
         let fulfilled = all.filter(|(one, _)| one.kind == event.kind() && event_matches(one, event, line.level));
-        assert_eq!(again.fulfilled.by(index), fulfilled.map(|(_, index)| index).collect::<Vec<u32>>(), "{event:?}");
+        assert_eq!(
+            Vec::from_iter(again.fulfilled.by(index).iter().map(|one| one.index)),
+            fulfilled.map(|(_, index)| index).collect::<Vec<u32>>(),
+            "{event:?}"
+        );
     }
 }
 

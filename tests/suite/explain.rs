@@ -1,6 +1,6 @@
 //! `galera-rca explain`: a pasted line, a rule, an event; and what knows a message catalogue.
 
-use galera_rca::engine::scan::scanner::Scanner;
+use galera_rca::digest::scan::scanner::Scanner;
 use galera_rca::report::explain::{of_name, of_text};
 use galera_rca::rules::load::{embedded, whole_table};
 use galera_rca::rules::table::Table;

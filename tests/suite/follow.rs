@@ -5,10 +5,10 @@ use std::sync::OnceLock;
 
 use crate::support::{root, sample};
 use chrono::{NaiveDateTime, TimeDelta};
+use galera_rca::digest::scan::scanner::Scanner;
 use galera_rca::engine::Session;
 use galera_rca::engine::follow::alerts::{Alerts, Change, Patience, Situation, Transition};
 use galera_rca::engine::follow::state::{NodeState, states};
-use galera_rca::engine::scan::scanner::Scanner;
 use galera_rca::rules::load;
 use galera_rca::rules::schema::Severity;
 use galera_rca::rules::table::Table;

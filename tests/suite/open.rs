@@ -11,7 +11,7 @@ use std::process::Command;
 use std::sync::Arc;
 
 use crossterm::event::KeyCode;
-use galera_rca::engine::scan::scanner::Scanner;
+use galera_rca::digest::scan::scanner::Scanner;
 use galera_rca::engine::session::{Reading, Session};
 use galera_rca::log::index::InMemory;
 use galera_rca::report::lines::Lines;

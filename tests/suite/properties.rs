@@ -6,15 +6,15 @@ use std::path::PathBuf;
 use std::sync::OnceLock;
 
 use crate::support::{assert_harmless, outside_of_code, root};
+use galera_rca::digest::cluster::collect::{Collector, Window};
+use galera_rca::digest::cluster::log::{File, Log};
+use galera_rca::digest::scan::block::{Scanned, Scratch};
+use galera_rca::digest::scan::naive;
+use galera_rca::digest::scan::scanner::Scanner;
 use galera_rca::document::printable::printable;
 use galera_rca::document::{Document, Tool};
 use galera_rca::engine::Session;
-use galera_rca::engine::cluster::collect::{Collector, Window};
-use galera_rca::engine::cluster::log::{File, Log};
 use galera_rca::engine::diagnose::diagnose;
-use galera_rca::engine::scan::block::{Scanned, Scratch};
-use galera_rca::engine::scan::naive;
-use galera_rca::engine::scan::scanner::Scanner;
 use galera_rca::input::{ChunkReader, Limits};
 use galera_rca::log::parse::record::records;
 use galera_rca::log::transport::{Decoded, Decoder, Transport, detect};
@@ -140,7 +140,7 @@ fn decoded(raw: &[u8], transport: Transport, cuts: &[prop::sample::Index]) -> De
 
 /// What a scan found, without where its block was.
 fn found(scanned: &Scanned) -> Vec<String> {
-    let line = |hit: &galera_rca::engine::scan::block::HitLine| {
+    let line = |hit: &galera_rca::digest::scan::block::HitLine| {
         let text = printable(&scanned.block.text[hit.range.clone()]);
         let events = &scanned.events[hit.events.clone()];
         format!("{} {:?} {:?} {:?} {:?} {text}", hit.number, hit.stamp, hit.level, hit.signals, events)

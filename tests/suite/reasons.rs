@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-use galera_rca::engine::scan::line::event_matches;
-use galera_rca::engine::scan::scanner::Scanner;
+use galera_rca::digest::scan::line::event_matches;
+use galera_rca::digest::scan::scanner::Scanner;
 use galera_rca::log::parse::errno::{self, Errno, Spelling};
 use galera_rca::rules::load;
 use galera_rca::rules::table::Table;

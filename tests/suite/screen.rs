@@ -7,8 +7,9 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::sync::LazyLock;
 
+use galera_rca::digest::scan::scanner::Scanner;
 use galera_rca::document::Document;
-use galera_rca::engine::{Session, scan::scanner::Scanner};
+use galera_rca::engine::Session;
 use galera_rca::report::{screen, text::Options};
 use galera_rca::rules::{load, schema::Severity};
 use textwrap::core::display_width;

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use galera_rca::engine::scan::scanner::Scanner;
+use galera_rca::digest::scan::scanner::Scanner;
 use galera_rca::log::parse::event::Event;
 use galera_rca::rules::load;
 use galera_rca::rules::tables::{event_text, practices, stalls};

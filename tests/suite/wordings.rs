@@ -2,8 +2,8 @@
 
 use std::sync::LazyLock;
 
+use galera_rca::digest::scan::scanner::Scanner;
 use galera_rca::engine::diagnose::guess::alike;
-use galera_rca::engine::scan::scanner::Scanner;
 use galera_rca::report::explain::of_text;
 use galera_rca::rules::likeness::wordings;
 use galera_rca::rules::load::embedded;

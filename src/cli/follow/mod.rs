@@ -24,8 +24,8 @@ use super::options::{Level, Parting, RulesFolders, all_stalls, named_file, own_s
 use super::output::{Kept, Readers};
 use super::own_log;
 use super::terminal::{self, EXIT_FOUND, EXIT_QUIET, Terminal};
+use crate::digest::scan::scanner::Scanner;
 use crate::engine::follow::alerts::Patience;
-use crate::engine::scan::scanner::Scanner;
 use crate::engine::session::{Session, Settings};
 use crate::input::is_once_only;
 use crate::input::tail::Wake;

@@ -143,7 +143,7 @@ impl<'a> Watch<'a> {
         self.judged = None;
         let reading = self.session.look();
         let written = self.logs.iter().filter_map(|log| log.written).max().unwrap_or(began);
-        if let Some(last) = reading.logs.iter().filter_map(crate::engine::cluster::log::Log::ends).max() {
+        if let Some(last) = reading.logs.iter().filter_map(crate::digest::cluster::log::Log::ends).max() {
             self.clock.saw(last, written);
         }
         self.judged = Some((reading.judgement(self.table), reading));

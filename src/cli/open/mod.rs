@@ -15,7 +15,7 @@ use crossterm::event::{self, Event};
 use super::logs::{Analysis, Judging};
 use super::options;
 use super::terminal::{self, Color, EXIT_TROUBLE, Terminal};
-use crate::engine::scan::scanner::Scanner;
+use crate::digest::scan::scanner::Scanner;
 use crate::input::tail::{Poke, TICK, Wake};
 use crate::report::tui::{Request, Viewer};
 use live::Live;

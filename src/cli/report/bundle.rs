@@ -13,7 +13,7 @@ use crate::report::ticket::Ticket;
 use crate::report::ticket::excerpt::Excerpt;
 
 /// Small files compress well enough; whole logs would take minutes at the highest levels.
-const LEVEL: i32 = 9;
+const LEVEL: i32 = 4;
 
 /// The name of the manifest's form.
 const SCHEMA: &str = "galera-rca/bundle/1";

@@ -9,8 +9,8 @@ use clap::Args;
 
 use crate::cli::options::{RulesFolders, TextOrJson, table};
 use crate::cli::terminal::{self, EXIT_QUIET, EXIT_TROUBLE};
+use crate::digest::scan::scanner::Scanner;
 use crate::engine::catalogue::{self, Catalogue, Message};
-use crate::engine::scan::scanner::Scanner;
 use crate::report;
 
 /// The options of `rules coverage`.

@@ -9,8 +9,8 @@ use clap::Args;
 
 use crate::cli::options::{RulesFolders, table_with_examples};
 use crate::cli::terminal::{self, EXIT_FOUND, EXIT_QUIET, EXIT_TROUBLE};
+use crate::digest::scan::scanner::Scanner;
 use crate::engine::Session;
-use crate::engine::scan::scanner::Scanner;
 use crate::rules::folder;
 use crate::rules::schema::Rule;
 use crate::rules::table::{Subject, Table};

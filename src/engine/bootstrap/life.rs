@@ -3,8 +3,8 @@
 use chrono::NaiveDateTime;
 
 use super::{Node, Position};
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::track::Tracked;
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::track::Tracked;
 use crate::engine::diagnose::origin::platform;
 use crate::engine::diagnose::story::{node_name, place};
 use crate::log::block::cited;
@@ -31,7 +31,7 @@ pub fn life(logs: &[&Log]) -> Life {
     let mut life = Life::default();
     for log in logs {
         life.node.name = node_name(log);
-        for tracked in &log.track.events {
+        for tracked in log.track.events.iter() {
             take(&mut life.node, log, tracked);
         }
         let datadir = log.facts.get("datadir").map(str::to_owned);

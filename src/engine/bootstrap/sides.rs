@@ -6,10 +6,10 @@ use chrono::NaiveDateTime;
 
 use super::sighting::Sighting;
 use super::{Node, Refusal, Side};
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::split::{Lineage, Span, apart};
+use crate::digest::cluster::whose::NamesById;
 use crate::document::moment::Moment;
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::split::{Lineage, Span, apart};
-use crate::engine::cluster::whose::NamesById;
 use crate::log::parse::event::Event;
 use crate::log::parse::vocabulary::ViewStatus;
 
@@ -104,7 +104,7 @@ pub fn strays(all: &[Descent<'_>], names: &NamesById<'_>, seen: &BTreeMap<String
 /// A node that had to leave because the majority failed at a write-set has a write that no other one has.
 pub fn outvoted(one: &Descent<'_>) -> Option<Refusal> {
     let (mut failed, mut lost) = (None, None);
-    for tracked in one.logs.iter().flat_map(|log| &log.track.events) {
+    for tracked in one.logs.iter().flat_map(|log| log.track.events.iter()) {
         match &tracked.event {
             Event::VoteResult { gtid, winner } => failed = winner.contains(|digit| digit != '0').then_some(gtid.seqno),
             Event::Inconsistent { .. } => lost = failed.or(lost),
@@ -201,7 +201,7 @@ fn meetings(one: &Descent<'_>, names: &NamesById<'_>) -> Vec<Meeting> {
     let mut found = Vec::new();
     for log in one.logs {
         let mut view = BTreeSet::new();
-        for tracked in &log.track.events {
+        for tracked in log.track.events.iter() {
             let at = log.moment(tracked.time);
             match &tracked.event {
                 Event::GcommView { status: ViewStatus::Primary, members, .. } => {

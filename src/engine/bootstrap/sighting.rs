@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
 
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::whose::NamesById;
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::whose::NamesById;
 use crate::log::parse::event::{Event, ViewMember};
 use crate::log::parse::vocabulary::ViewStatus;
 
@@ -57,7 +57,7 @@ impl<'l> Watch<'l> {
 
     fn run(&mut self) {
         let mut process = 0;
-        for tracked in &self.log.track.events {
+        for tracked in self.log.track.events.iter() {
             if tracked.process != process {
                 self.end_view();
                 self.settle(self.top);

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use crate::engine::scan::scanner::Scanner;
+use crate::digest::scan::scanner::Scanner;
 use crate::log::parse::head::Level;
 use crate::log::sort::Sort as _;
 use crate::rules::schema::Role;

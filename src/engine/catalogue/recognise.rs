@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::engine::cluster::collect::event_matches;
-use crate::engine::scan::scanner::Scanner;
+use crate::digest::cluster::collect::event_matches;
+use crate::digest::scan::scanner::Scanner;
 use crate::log::parse::event::Event;
 use crate::log::parse::head::Level;
 use crate::rules::table::Subject;

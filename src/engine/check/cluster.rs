@@ -7,7 +7,7 @@ use super::finding::Finding;
 use super::node::Node;
 use crate::node::configuration::Setting;
 use crate::node::configuration::server::switch;
-use crate::node::configuration::value::{self, size};
+use crate::rules::tables::value::{self, size};
 use crate::rules::tables::{Same, known_options};
 
 /// Variables of the server, with their defaults, that a full copy or replication takes to be the same everywhere.

@@ -57,7 +57,7 @@ impl Node {
     pub fn has_tls(&self) -> bool {
         let named = || ["socket.ssl_key", "socket.ssl_cert"].iter().any(|key| self.provider.get(key).is_some());
         match self.provider.get("socket.ssl") {
-            Some(value) => crate::node::configuration::value::switch(value).unwrap_or(false),
+            Some(value) => crate::rules::tables::value::switch(value).unwrap_or(false),
             None => named(),
         }
     }

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::{Finding, Node};
+use crate::digest::cluster::log::Log;
 use crate::document::MissingEvidence;
 use crate::document::printable::printable;
-use crate::engine::cluster::log::Log;
 use crate::log::parse::event::Event;
 use crate::log::parse::version::Series;
 use crate::node::status::Snapshot;

@@ -9,10 +9,10 @@ use chrono::{NaiveDateTime, TimeDelta};
 
 use super::story::clean;
 use super::title::listed;
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::recent::MOST_LOGS;
 use crate::document::check::Expected;
 use crate::document::{Alternative, Answer, Diagnosis, Says, Settled};
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::recent::MOST_LOGS;
 use crate::log::block::cited;
 use crate::log::parse::head::{Level, parse_head};
 use crate::log::parse::places::has_password;
@@ -196,7 +196,7 @@ impl<'t, 'a> Fault<'t, 'a> {
         let logs = || expected.logs.iter().filter_map(|log| self.texts.get(*log)).map(|text| text.log);
         let all_tell = expected.are_all_logs && logs().all(|log| log.facts.get("provider_version").is_some());
         let ran: BTreeSet<&str> =
-            logs().flat_map(|log| &log.processes).filter_map(|one| one.provider.as_deref()).collect();
+            logs().flat_map(|log| log.processes.iter()).filter_map(|one| one.provider.as_deref()).collect();
         let only = ran.first().filter(|_| all_tell && ran.len() == 1)?;
         Some((false, format!("all nodes run Galera {}", clean(only))))
     }

@@ -16,6 +16,10 @@ use super::recovery::{Fault, Services, Sign};
 use super::story::{clean, place};
 use super::values::Values;
 use super::{coverage, deciding, releases};
+use crate::digest::cluster::burst::Hit;
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::process::Process;
+use crate::digest::cluster::whose::NamesById;
 use crate::document::id::cluster_key;
 use crate::document::moment::Moment;
 use crate::document::printable::printable;
@@ -24,13 +28,10 @@ use crate::document::{
     BenignCount, Cluster, Diagnosis, Document, Evidence, EvidenceRole, Explained, Grounds, Incident, Input, Node, Tool,
     Unexplained, Verdict, standing,
 };
-use crate::engine::cluster::burst::Hit;
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::process::Process;
-use crate::engine::cluster::whose::NamesById;
 use crate::log::block::cited;
 use crate::log::parse::stamp::Stamp;
 use crate::log::parse::vocabulary::Ending;
+use crate::log::sort::Sort as _;
 use crate::rules::load::told;
 use crate::rules::placeholder::general;
 use crate::rules::schema::{Role, Rule, Severity};
@@ -129,7 +130,7 @@ impl Context<'_> {
             .max_by(|left, right| left.confidence.total_cmp(&right.confidence))?;
         let bursts: Vec<_> = group.iter().filter_map(|finding| finding.burst(self.logs)).collect();
         let mut observed_by: Vec<String> = group.iter().map(|finding| clean(self.logs[finding.log].name())).collect();
-        observed_by.sort();
+        observed_by.order();
         observed_by.dedup();
         let values = Values::new(self.names, self.logs, compiled, best, blamed, &observed_by);
         let hits = || bursts.iter().flat_map(|burst| [&burst.first, burst.last()]).filter(|hit| hit.time.is_some());
@@ -166,7 +167,7 @@ impl Context<'_> {
     /// The findings before the last time of quiet, and those since; both in order of time.
     fn by_age(&self, members: &[usize]) -> (Vec<usize>, Vec<usize>) {
         let mut older = members.to_vec();
-        older.sort_by_key(|&member| self.times(member).map(|(from, _)| from));
+        older.order_by_key(|&member| self.times(member).map(|(from, _)| from));
         let (mut begin, mut until) = (0, None);
         for (index, (from, to)) in older.iter().enumerate().filter_map(|(index, &one)| Some((index, self.times(one)?)))
         {
@@ -267,7 +268,7 @@ impl Context<'_> {
         for members in [recent, older] {
             self.cite(&mut lines, &members.iter().map(|&index| &self.findings[index]).collect::<Vec<_>>());
         }
-        lines.sort_by_key(|line| line.role);
+        lines.order_by_key(|line| line.role);
         lines.iter_mut().for_each(|line| line.line = cited(line.line));
         lines
     }
@@ -275,7 +276,7 @@ impl Context<'_> {
     fn cite(&self, lines: &mut Vec<Evidence>, group: &[&Finding]) {
         let known = lines.len();
         for finding in group {
-            let decisive = finding.burst(self.logs).into_iter().flat_map(crate::engine::cluster::burst::Burst::hits);
+            let decisive = finding.burst(self.logs).into_iter().flat_map(crate::digest::cluster::burst::Burst::hits);
             self.add_lines(lines, finding.log, decisive, EvidenceRole::Decisive);
         }
         for finding in group {
@@ -289,7 +290,7 @@ impl Context<'_> {
             }
         }
         lines[known..]
-            .sort_by(|left, right| (left.role, &left.input, left.line).cmp(&(right.role, &right.input, right.line)));
+            .order_by(|left, right| (left.role, &left.input, left.line).cmp(&(right.role, &right.input, right.line)));
     }
 
     fn add_lines<'h>(
@@ -380,7 +381,7 @@ fn inputs(logs: &[Log]) -> Vec<Input> {
             })
         })
         .collect();
-    inputs.sort_by(|left, right| left.name.cmp(&right.name));
+    inputs.order_by(|left, right| left.name.cmp(&right.name));
     inputs
 }
 
@@ -396,13 +397,13 @@ fn cluster_keys(logs: &[Log]) -> BTreeMap<usize, String> {
 
 fn cluster(logs: &[Log]) -> Cluster {
     let mut names: Vec<&str> = logs.iter().filter_map(|log| log.facts.get("cluster_name")).collect();
-    names.sort_unstable();
+    names.order();
     names.dedup();
     // The backup program has logs of its own.
     let backups: BTreeMap<&str, &str> =
         logs.iter().filter_map(|log| Some((log.name(), log.facts.get("backup_version")?))).collect();
     let mut nodes: Vec<Node> = logs.iter().map(|log| node(log, backups.get(log.name()).copied())).collect();
-    nodes.sort_by(|left, right| left.name.cmp(&right.name));
+    nodes.order_by(|left, right| left.name.cmp(&right.name));
     let label = logs.first().and_then(|log| log.cluster_label.as_deref());
     let label = label.filter(|_| logs.iter().all(|log| log.cluster_label.as_deref() == label)).map(clean);
     Cluster {
@@ -451,7 +452,7 @@ fn unexplained(logs: &[Log]) -> Vec<Unexplained> {
             })
         })
         .collect();
-    all.sort_by(|left, right| {
+    all.order_by(|left, right| {
         (&left.level, std::cmp::Reverse(left.count), &left.input, left.line).cmp(&(
             &right.level,
             std::cmp::Reverse(right.count),

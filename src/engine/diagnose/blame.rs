@@ -2,9 +2,9 @@
 
 use super::finding::Finding;
 use super::sides::Sides;
-use crate::engine::cluster::identity::id::host_of;
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::whose::{NamesById, name_of_host};
+use crate::digest::cluster::identity::id::host_of;
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::whose::{NamesById, name_of_host};
 use crate::log::sort::Sort as _;
 use crate::rules::schema::{Blame, CaptureType, Rule};
 use crate::rules::table::Table;
@@ -59,14 +59,15 @@ fn captured_peer(names: &NamesById<'_>, table: &Table, logs: &[Log], finding: &F
     let moment = burst.first.instant();
     let captures = burst.hits().flat_map(|hit| &hit.captures);
     // A line that every member prints may name the one that prints it.
-    if let Some((_, member)) = burst.first.captures.iter().find(|(name, _)| types.get(name) == Some(&CaptureType::Node))
+    if let Some((_, member)) =
+        burst.first.captures.iter().find(|(name, _)| types.get(name.as_str()) == Some(&CaptureType::Node))
     {
         let log = &logs[finding.log];
         return Some(if log.is_of(member) { log.name() } else { member }.to_owned());
     }
     captures
-        .filter_map(|(name, value)| match (types.get(name), name.as_str()) {
-            (Some(CaptureType::Node), _) => Some(value.clone()),
+        .filter_map(|(name, value)| match (types.get(name.as_str()), name.as_str()) {
+            (Some(CaptureType::Node), _) => Some(value.to_string()),
             (Some(CaptureType::Uuid), _) | (None, "peer") => names.of(&logs[finding.log], value).map(str::to_owned),
             (Some(CaptureType::Address | CaptureType::Host), _) | (None, "address") => {
                 name_of_host(names, logs, finding.log, host_of(value), moment)

@@ -4,9 +4,9 @@
 use chrono::{NaiveDateTime, TimeDelta};
 
 use super::story::node_name;
+use crate::digest::cluster::log::Log;
 use crate::document::moment::Moment;
 use crate::document::{Diagnosis, Incident, MissingEvidence};
-use crate::engine::cluster::log::Log;
 use crate::log::parse::vocabulary::Ending;
 use crate::rules::schema::{Blame, Relation, Severity};
 use crate::rules::table::{CompiledRule, Table};

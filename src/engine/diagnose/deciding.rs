@@ -1,15 +1,14 @@
 //! The words of a line for which its rule took it.
 
+use crate::digest::cluster::burst::Hit;
 use crate::document::printable::printable;
 use crate::document::{Diagnosis, EvidenceRole};
-use crate::engine::cluster::burst::Hit;
-use crate::engine::scan::expression::Reader;
 use crate::rules::table::{Matcher, Signal, Table};
 
 /// Fields in which events quote why something failed.
 const REASONS: [&str; 3] = ["words", "reason", "error"];
 
-/// Each expression has to be compiled for it, and nobody reads the proof of later diagnoses.
+/// Nobody reads the proof of later diagnoses.
 const MARKED: usize = 20;
 
 /// Of a line that was taken as an event; nothing where the whole message decides.
@@ -24,9 +23,8 @@ pub fn mark(table: &Table, diagnoses: &mut [Diagnosis]) {
         let Some(rule) = table.named(&diagnosis.rule) else { continue };
         // The first match of a rule has the last word.
         for signal in table.signals_of(rule).rev() {
-            let mut reader = None;
             for line in diagnosis.evidence.iter_mut().filter(|line| line.role == EvidenceRole::Decisive) {
-                if let Some(words) = matched(signal, &mut reader, &line.text) {
+                if let Some(words) = matched(signal, &line.text) {
                     // The reason stands behind what has failed.
                     let goes_on = signal.errno.is_some() || words.trim_end().ends_with(':');
                     line.deciding = if goes_on { up_to(&line.text, &words, &line.deciding).to_owned() } else { words };
@@ -43,10 +41,8 @@ fn up_to<'a>(text: &'a str, words: &str, reason: &str) -> &'a str {
     end.and_then(|end| rest.get(..end)).unwrap_or(rest)
 }
 
-fn matched(signal: &Signal, reader: &mut Option<Option<Reader>>, text: &str) -> Option<String> {
-    const WHOLE: &str = "deciding_words";
+fn matched(signal: &Signal, text: &str) -> Option<String> {
     let literal = signal.literals.iter().find(|literal| text.contains(*literal))?;
     let Matcher::Regex(regex) = &signal.matcher else { return Some(literal.clone()) };
-    let reader = reader.get_or_insert_with(|| Reader::new(&format!("(?<{WHOLE}>{})", regex.source))).as_ref()?;
-    reader.read(text.as_bytes()).into_iter().find(|(name, _)| name == WHOLE).map(|(_, words)| words)
+    regex.find(text.as_bytes()).map(|found| String::from_utf8_lossy(&text.as_bytes()[found.whole]).into_owned())
 }

@@ -1,7 +1,7 @@
 //! Fills the placeholders of a rule's sentences and commands: `{name}`, `{name|words}`, `{name.host}`, `{name.port}`.
 
 use super::quote::{quoted, shell_word};
-use crate::engine::cluster::identity::id::host_of;
+use crate::digest::cluster::identity::id::host_of;
 use crate::rules::placeholder::{Piece, open_quote, pieces, push_words};
 use crate::rules::schema::CaptureType;
 

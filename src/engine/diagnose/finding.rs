@@ -6,8 +6,8 @@ use chrono::{NaiveDateTime, TimeDelta};
 
 use super::releases::Running;
 use super::spans::{Spans, Visit};
-use crate::engine::cluster::burst::Burst;
-use crate::engine::cluster::log::Log;
+use crate::digest::cluster::burst::Burst;
+use crate::digest::cluster::log::Log;
 use crate::log::sort::Sort as _;
 use crate::rules::schema::{Relation, Role, When};
 use crate::rules::table::{CompiledCondition, Group, Subject, Table};

@@ -7,8 +7,8 @@ use chrono::TimeDelta;
 
 use super::finding::{DEFAULT_REACH, Finding, Nodes, Side};
 use super::spans::{Spans, Visit};
-use crate::engine::cluster::burst::Burst;
-use crate::engine::cluster::log::Log;
+use crate::digest::cluster::burst::Burst;
+use crate::digest::cluster::log::Log;
 use crate::log::sort::Sort as _;
 use crate::rules::schema::{Relation, Role};
 use crate::rules::table::{CompiledExplains, Subject, Table};

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use chrono::{NaiveDateTime, TimeDelta};
 
+use crate::digest::cluster::burst::Burst;
+use crate::digest::cluster::hash::HashMap;
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::track::Tracked;
+use crate::digest::cluster::whose::NamesById;
 use crate::document::now::State;
-use crate::engine::cluster::burst::Burst;
-use crate::engine::cluster::hash::HashMap;
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::track::Tracked;
-use crate::engine::cluster::whose::NamesById;
 use crate::log::parse::event::Event;
 use crate::log::parse::vocabulary::ViewStatus;
 use crate::rules::table::Table;
@@ -67,7 +67,7 @@ pub fn hearsay<'a>(table: &Table, logs: &'a [Log], names: &NamesById<'a>) -> Hea
                 // After a short cut a member is back without a word of its state.
                 Event::Quorum { joined, total, conf_id: 0.., .. } => {
                     let is_behind = |one: &Tracked| matches!(one.event, Event::TransferRequired { .. });
-                    let behind = u32::from(log.track.events.range(index..).take(NEAR).any(is_behind));
+                    let behind = u32::from(log.track.events.range(index..index + NEAR).any(is_behind));
                     let state = if total.saturating_sub(*joined) <= behind { State::Serving } else { State::Running };
                     members_at(log, index).filter_map(|id| names.of(log, id)).for_each(|name| note(name, state));
                 }
@@ -94,7 +94,7 @@ fn add<'a>(words: &mut Vec<Word<'a>>, word: Word<'a>) {
 
 /// The ids in the view that the event with this index is about.
 fn members_at(log: &Log, index: usize) -> impl Iterator<Item = &str> {
-    let above = log.track.events.range(..index);
+    let above = log.track.events.range(0..index);
     let view = above.rev().take(NEAR).find_map(|one| match &one.event {
         Event::GcommView { members, .. } => Some(members),
         _ => None,
@@ -109,7 +109,7 @@ fn is_leaving(log: &Log, line: &Tracked) -> bool {
 
 /// Did the node look for a peer just before the view with this index? A search that an earlier view ended was for another.
 fn searched(searches: &[&Burst], log: &Log, index: usize, at: NaiveDateTime) -> bool {
-    let recent = log.track.events.range(..index).rev().take(BETWEEN_VIEWS);
+    let recent = log.track.events.range(0..index).rev().take(BETWEEN_VIEWS);
     let views = recent.filter(|one| matches!(one.event, Event::GcommView { status: ViewStatus::Primary, .. }));
     let since = Some(at - SEARCH);
     let settled = views.filter_map(|one| one.at).find(|view| *view < at);

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::{NaiveDateTime, TimeDelta};
 
 use super::finding::Finding;
+use crate::digest::cluster::log::Log;
 use crate::document::Incident;
 use crate::document::moment::Moment;
 use crate::document::standing::QUIET;
-use crate::engine::cluster::log::Log;
 use crate::log::sort::Sort as _;
 use crate::rules::schema::{Role, Severity};
 use crate::rules::table::Subject;

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use chrono::TimeDelta;
 
+use crate::digest::cluster::log::{File, Log};
 use crate::document::moment::Moment;
 use crate::document::printable::printable;
 use crate::document::{Diagnosis, MissingEvidence};
-use crate::engine::cluster::log::{File, Log};
 use crate::rules::schema::Severity;
 
 /// Time around a diagnosis that a missing log should cover, in minutes.

@@ -32,9 +32,9 @@ mod tests;
 pub mod title;
 mod values;
 
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::whose::NamesById;
 use crate::document::{Document, Tool};
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::whose::NamesById;
 use crate::rules::table::Table;
 use finding::Nodes;
 

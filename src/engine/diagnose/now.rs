@@ -9,16 +9,17 @@ use super::finding::Finding;
 use super::hearsay::{Hearsay, Word, has_searched, is_sought};
 use super::origin::platform;
 use super::story::{clean, node_name, place};
+use crate::digest::cluster::burst::Hit;
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::process::{Process, Spot};
 use crate::document::MissingEvidence;
 use crate::document::moment::Moment;
 use crate::document::now::{Life, NodeNow, State, Stopper};
 use crate::document::printable::printable;
 use crate::document::story::Said;
-use crate::engine::cluster::burst::Hit;
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::process::{Process, Spot};
 use crate::log::parse::event::{Event, Id};
 use crate::log::parse::vocabulary::Ending;
+use crate::log::sort::Sort as _;
 use crate::rules::command::platform::Runner;
 use crate::rules::schema::{End, Role};
 use crate::rules::table::Table;
@@ -38,7 +39,7 @@ type Witness<'a> = (End, &'a Log, &'a Hit);
 /// For each node the log that tells of its server last: it may have others, of a backup or of its host.
 pub fn server_logs(logs: &[Log]) -> BTreeMap<(usize, &str), &Log> {
     let mut all: Vec<&Log> = logs.iter().filter(|log| log.files.iter().any(|file| file.lines > 0)).collect();
-    all.sort_by_key(|log| (last_process(log).is_some(), !log.track.events.is_empty(), log.ends()));
+    all.order_by_key(|log| (last_process(log).is_some(), !log.track.events.is_empty(), log.ends()));
     all.into_iter().map(|log| ((log.cluster, log.name()), log)).collect()
 }
 
@@ -52,7 +53,7 @@ pub fn now(table: &Table, logs: &[Log], findings: &[Finding], hearsay: &Hearsay<
     let told: Vec<(&Log, NodeNow)> = servers.values().copied().zip(servers.iter().map(of_log)).collect();
     // Who has not noticed the death of a member may have died with it, and vouches for nobody.
     let fatal = fatal_views(logs);
-    let last_view = |log: &Log| log.last_view(log.track.events.back()?.process);
+    let last_view = |log: &Log| log.last_view(log.track.events.last()?.process);
     let has_served = |(log, node): &&(&Log, NodeNow)| {
         node.state.serves() || last_process(log).is_some_and(|last| !last.service.spans.is_empty())
     };
@@ -71,7 +72,7 @@ pub fn now(table: &Table, logs: &[Log], findings: &[Finding], hearsay: &Hearsay<
         let without_log = words.last().map(|word| without_log(name, word, &all));
         all.extend(without_log);
     }
-    all.sort_by(|left, right| left.node.cmp(&right.node));
+    all.order_by(|left, right| left.node.cmp(&right.node));
     all
 }
 
@@ -94,8 +95,8 @@ fn witnesses<'a>(table: &Table, logs: &'a [Log], findings: &[Finding]) -> BTreeM
     let is_context = |subject| table.rule(subject).is_some_and(|one| one.rule.role == Role::Context);
     let found = findings.iter().filter_map(|one| Some((one.rule, &logs[one.log], one.burst(logs)?)));
     let noted = logs.iter().flat_map(|log| {
-        let subjects = log.bursts.keys().filter(|subject| is_context(**subject));
-        subjects.filter_map(move |&subject| Some((subject, log, log.bursts_of(subject).last()?)))
+        let subjects = log.subjects().into_iter().filter(|subject| is_context(*subject));
+        subjects.filter_map(move |subject| Some((subject, log, log.bursts_of(subject).last()?)))
     });
     let mut all: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (subject, log, burst) in found.chain(noted) {

@@ -1,6 +1,6 @@
 //! Where the server of a log runs, by its transport, its path and its own words.
 
-use crate::engine::cluster::log::{File, Log};
+use crate::digest::cluster::log::{File, Log};
 use crate::log::transport::Transport;
 use crate::node::layout;
 use crate::rules::command::platform::{Platform, Runner};

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use chrono::{NaiveDateTime, TimeDelta};
 
 use super::hearsay::{Hearsay, Word};
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::process::{Process, Spot};
 use crate::document::now::State;
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::process::{Process, Spot};
 use crate::log::parse::stamp::Stamp;
 use crate::log::parse::vocabulary::Ending;
 use crate::log::sort::Sort as _;

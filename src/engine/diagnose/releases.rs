@@ -4,9 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::engine::cluster::burst::Burst;
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::process::Process;
+use crate::digest::cluster::burst::Burst;
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::process::Process;
 use crate::log::parse::event::Event;
 use crate::log::parse::version::Version;
 use crate::rules::schema::{Age, ReleaseRange, Releases};

@@ -1,7 +1,7 @@
 //! Who was donor and who was joiner when a line was printed.
 
-use crate::engine::cluster::burst::Burst;
-use crate::engine::cluster::log::Log;
+use crate::digest::cluster::burst::Burst;
+use crate::digest::cluster::log::Log;
 use crate::log::parse::event::Event;
 
 /// The two sides of a state transfer, as far as a log names them.

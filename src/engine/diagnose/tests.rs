@@ -2,13 +2,13 @@
 
 use std::sync::LazyLock;
 
+use crate::digest::cluster::collect::{Collector, Window};
+use crate::digest::cluster::compare::compare;
+use crate::digest::cluster::log::{File, Log};
+use crate::digest::cluster::whose::NamesById;
+use crate::digest::scan::block::Scratch;
+use crate::digest::scan::scanner::Scanner;
 use crate::document::{Document, Tool, Verdict};
-use crate::engine::cluster::collect::{Collector, Window};
-use crate::engine::cluster::compare::compare;
-use crate::engine::cluster::log::{File, Log};
-use crate::engine::cluster::whose::NamesById;
-use crate::engine::scan::block::Scratch;
-use crate::engine::scan::scanner::Scanner;
 use crate::log::unwrap::Block;
 use crate::rules::load::table_for_search;
 

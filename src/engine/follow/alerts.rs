@@ -10,12 +10,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::state::NodeState;
+use crate::digest::cluster::log::Log;
 use crate::document::id::digest;
 use crate::document::moment::Moment;
 use crate::document::{Diagnosis, Document};
-use crate::engine::cluster::log::Log;
 use crate::engine::diagnose::story::transfer::transfers;
 use crate::log::parse::vocabulary::{TransferKind, TransferOutcome};
+use crate::log::sort::Sort as _;
 use crate::rules::schema::Severity;
 
 /// How patient to be.
@@ -159,7 +160,7 @@ impl Alerts {
                 });
             }
         }
-        self.open.sort_by_key(|alert| alert.number);
+        self.open.order_by_key(|alert| alert.number);
         told
     }
 

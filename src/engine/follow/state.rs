@@ -6,7 +6,7 @@ use chrono::NaiveDateTime;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::engine::cluster::log::Log;
+use crate::digest::cluster::log::Log;
 use crate::engine::diagnose::story::node_name;
 use crate::log::parse::event::Event;
 use crate::log::parse::vocabulary::{Ending, MemberState, ServerViewStatus, ViewStatus};
@@ -83,7 +83,7 @@ pub fn states(logs: &[Log]) -> BTreeMap<String, NodeState> {
 
 fn own(log: &Log) -> NodeState {
     let mut now = NodeState { state: Presence::Unknown, own_log: true, ..NodeState::default() };
-    for tracked in &log.track.events {
+    for tracked in log.track.events.iter() {
         match &tracked.event {
             Event::ServerStart { .. } => {
                 now = NodeState { state: Presence::Starting, since: tracked.at, own_log: true, ..NodeState::default() };
@@ -112,7 +112,7 @@ fn of_others(log: &Log) -> BTreeMap<&str, NodeState> {
     let told = |state, since| NodeState { state, since, ..NodeState::default() };
     // A joiner prints the views that it missed, too: who comes back in them is long synced.
     let mut joins = false;
-    for tracked in &log.track.events {
+    for tracked in log.track.events.iter() {
         match &tracked.event {
             Event::Shift { to, .. } => joins = *to == MemberState::Joiner,
             Event::MemberSynced { name, .. } => {

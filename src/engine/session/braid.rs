@@ -9,8 +9,8 @@ use std::hash::{DefaultHasher, Hasher as _};
 use chrono::{Datelike as _, NaiveDate, NaiveDateTime, TimeDelta, Timelike as _};
 
 use super::feed::Step;
-use crate::engine::scan::block::Scratch;
-use crate::engine::scan::scanner::Scanner;
+use crate::digest::scan::block::Scratch;
+use crate::digest::scan::scanner::Scanner;
 use crate::log::parse::head::{Producer, parse_head};
 use crate::log::parse::stamp::Stamp;
 use crate::log::transport::InnerLine;

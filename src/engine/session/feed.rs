@@ -4,7 +4,7 @@ use std::io::{self, Cursor, Read};
 use std::path::{Path, PathBuf};
 
 use super::reading::Problem;
-use crate::engine::cluster::log::{File, Log};
+use crate::digest::cluster::log::{File, Log};
 use crate::input::{ChunkReader, CutLine, InputProblem, Limits, LogSource, open, rotation};
 use crate::log::transport::store::bytes_that_tell;
 use crate::log::unwrap::{BLOCK, Block, LONGEST_LINE, Manner, Unwrap};

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::texts::Texts;
+use crate::digest::cluster::log::Log;
 use crate::engine::check::Node;
 use crate::engine::check::gaps::Gap;
 use crate::engine::check::given::{Given, OptionFiles, Surroundings};
 use crate::engine::check::tls::File;
-use crate::engine::cluster::log::Log;
 use crate::log::parse::event::Event;
 use crate::log::sort::Sort as _;
 use crate::node::layout::GAPS;

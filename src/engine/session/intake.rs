@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use super::reading::Problem;
-use crate::engine::cluster::collect::{Collector, take_captures};
-use crate::engine::cluster::log::{File, Log};
-use crate::engine::cluster::recent::MOST_LOGS;
-use crate::engine::scan::block::{Scanned, Scratch};
-use crate::engine::scan::scanner::Scanner;
+use crate::digest::cluster::collect::{Collector, take_captures};
+use crate::digest::cluster::log::{File, Log};
+use crate::digest::cluster::recent::MOST_LOGS;
+use crate::digest::scan::block::{Scanned, Scratch};
+use crate::digest::scan::scanner::Scanner;
+use crate::log::sort::Sort as _;
 use crate::log::transport::Server;
 use crate::log::unwrap::{BLOCK, Manner, Unwrap};
 
@@ -136,7 +137,8 @@ impl<'a> Intake<'a> {
 
     /// Does once what each look would do anew.
     pub fn prepare(&mut self) {
-        self.servers.iter_mut().for_each(|one| take_captures(std::slice::from_mut(one)));
+        take_captures(&mut self.servers);
+        self.logs().for_each(Log::share);
     }
 
     /// What is known of each server, now that nothing more comes.
@@ -145,7 +147,7 @@ impl<'a> Intake<'a> {
         self.close();
         problems.append(&mut self.problems);
         // As their own files would stand, whoever speaks first.
-        self.servers.sort_by(|one, other| one.log.stem.cmp(&other.log.stem));
+        self.servers.order_by(|one, other| one.log.stem.cmp(&other.log.stem));
         self.servers
     }
 

@@ -3,7 +3,7 @@
 //! A log that has ended and one that grows differ in nothing here: whoever asks gets what is known up to now.
 //!
 //! ```
-//! use galera_rca::engine::{Session, scan::scanner::Scanner};
+//! use galera_rca::{digest::scan::scanner::Scanner, engine::Session};
 //!
 //! let rules = Scanner::new(galera_rca::rules::load::whole_table()?)?;
 //! let mut session = Session::new(&rules);
@@ -30,11 +30,11 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::check::given::Given;
-use super::cluster::collect::{Collector, Window};
-use super::cluster::log::Log;
-use super::cluster::recent::MOST_LOGS;
-use super::cluster::track::{self, Room};
-use super::scan::scanner::Scanner;
+use crate::digest::cluster::collect::{Collector, Window};
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::recent::MOST_LOGS;
+use crate::digest::cluster::track::{self, Room};
+use crate::digest::scan::scanner::Scanner;
 use crate::document::Document;
 use crate::log::index::Keeper;
 use crate::log::unwrap::Manner;

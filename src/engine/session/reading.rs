@@ -4,19 +4,20 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::found::{Around, Found};
 use super::texts::Texts;
+use crate::digest::cluster::collect::{Collector, Window};
+use crate::digest::cluster::compare::compare;
+use crate::digest::cluster::log::{File, Log};
+use crate::digest::cluster::mixed::two_at_once;
+use crate::digest::cluster::together::{name_apart, share_a_file};
+use crate::digest::cluster::whose::NamesById;
 use crate::document::printable::printable;
 use crate::document::{Document, Input, Tool, Verdict};
 use crate::engine::bootstrap::answer::{Answer, answer};
 use crate::engine::bootstrap::evidence::{self, FileId, evidence};
 use crate::engine::check::given::{Given, Surroundings};
-use crate::engine::cluster::collect::{Collector, Window};
-use crate::engine::cluster::compare::compare;
-use crate::engine::cluster::log::{File, Log};
-use crate::engine::cluster::mixed::two_at_once;
-use crate::engine::cluster::together::{name_apart, share_a_file};
-use crate::engine::cluster::whose::NamesById;
 use crate::engine::diagnose::{self, story::story};
 use crate::log::block::cited;
+use crate::log::sort::Sort as _;
 use crate::rules::table::Table;
 
 /// Something that is wrong with an input.
@@ -160,7 +161,7 @@ impl Reading {
             lines: self.found.iter().map(|found| found.lines(&saved.path)).sum(),
             ..Input::default()
         }));
-        document.inputs.sort_by(|left, right| left.name.cmp(&right.name));
+        document.inputs.order_by(|left, right| left.name.cmp(&right.name));
     }
 
     fn judge(&self, table: &Table, names: &NamesById<'_>, around: &dyn Surroundings) -> Document {

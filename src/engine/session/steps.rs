@@ -6,7 +6,7 @@ use chrono::Datelike as _;
 
 use super::braid::{self, Braid, Of};
 use super::feed::{Feed, Step};
-use crate::engine::scan::scanner::Scanner;
+use crate::digest::scan::scanner::Scanner;
 use crate::input::{LogSource, Strand, place};
 use crate::log::sort::Sort as _;
 use crate::log::unwrap::Manner;

@@ -11,8 +11,8 @@ use super::feed::{FileEnd, Step, told};
 use super::intake::Intake;
 use super::reading::Problem;
 use super::steps::Steps;
-use crate::engine::scan::block::{Scanned, Scratch};
-use crate::engine::scan::scanner::Scanner;
+use crate::digest::scan::block::{Scanned, Scratch};
+use crate::digest::scan::scanner::Scanner;
 
 /// A step after scanning.
 #[allow(clippy::large_enum_variant, reason = "there is one for each block, and only a few at a time")]

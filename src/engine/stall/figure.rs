@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::seen::{Seen, Session};
-use crate::engine::cluster::identity::id::host_of;
+use crate::digest::cluster::identity::id::host_of;
 use crate::log::sort::Sort as _;
 use crate::node::activity::host::{Gauge, Reading, Share};
 use crate::node::activity::session::{Lock, Place};

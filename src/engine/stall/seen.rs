@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
 
+use crate::digest::cluster::identity::id::host_of;
 use crate::engine::check::status::change::{looks, seconds_between};
 use crate::engine::check::status::names::own_address;
 use crate::engine::check::status::owners::Owned;
-use crate::engine::cluster::identity::id::host_of;
 use crate::log::sort::Sort as _;
 use crate::log::words::words;
 use crate::node::activity::Activity;

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::run::{LintError, Trial};
+use crate::digest::cluster::log::Log;
 use crate::document::Tool;
 use crate::engine::Session;
-use crate::engine::cluster::log::Log;
 use crate::engine::diagnose::diagnose;
 use crate::engine::diagnose::finding::{Finding, Nodes, findings};
 use crate::log::block::cited;

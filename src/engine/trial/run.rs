@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::engine::cluster::collect::{Collector, Window, captures_of, event_captures, event_matches};
-use crate::engine::cluster::compare::compare;
-use crate::engine::cluster::log::{File, Log};
-use crate::engine::scan::naive::matches_line;
-use crate::engine::scan::scanner::Scanner;
+use crate::digest::cluster::collect::{Collector, Window, captures_of, event_captures, event_matches};
+use crate::digest::cluster::compare::compare;
+use crate::digest::cluster::log::{File, Log};
+use crate::digest::scan::naive::matches_line;
+use crate::digest::scan::scanner::Scanner;
 use crate::rules::error::RuleError;
 use crate::rules::grams::LiteralError;
 use crate::rules::read::LoadedRule;
@@ -59,7 +59,9 @@ impl Trial {
         };
         let outcome = self.run(text);
         let hits = outcome.logs.iter().flat_map(|log| log.bursts_of(rule)).flat_map(|burst| burst.hits());
-        hits.into_iter().any(|hit| given(&hit.captures)) || self.lines(rule, text).iter().any(|got| given(got))
+        let kept =
+            hits.map(|hit| hit.captures.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect());
+        kept.chain(self.lines(rule, text)).any(|got: Vec<_>| given(&got))
     }
 
     /// The captures of each line of a text that one of the rule's expressions or events matches.

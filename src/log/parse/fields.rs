@@ -12,7 +12,7 @@ use nom::combinator::{map, map_opt, opt, recognize};
 use nom::sequence::{delimited, preceded, separated_pair, terminated};
 use nom::{IResult, Parser};
 
-use crate::log::parse::event::{Gtid, Id};
+use crate::parse::event::{Gtid, Id};
 
 /// What a parser of one message returns inside.
 pub(super) type Parsed<'a, T> = IResult<&'a [u8], T>;
@@ -199,9 +199,15 @@ pub(super) fn split_last<'a>(bytes: &'a [u8], mark: &[u8]) -> Option<(&'a [u8], 
     Some((bytes.get(..at)?, bytes.get(at.checked_add(mark.len())?..)?))
 }
 
+/// The first place of a few bytes in about a line: `memmem` takes longer to prepare than this to search.
+pub fn find_near(text: &[u8], wanted: &[u8]) -> Option<usize> {
+    let Some(first) = wanted.first() else { return Some(0) };
+    memchr::memchr_iter(*first, text).find(|at| text[*at..].starts_with(wanted))
+}
+
 /// The first place of `mark`, as the parts before and after it.
 pub(super) fn split_first<'a>(bytes: &'a [u8], mark: &[u8]) -> Option<(&'a [u8], &'a [u8])> {
-    let at = memchr::memmem::find(bytes, mark)?;
+    let at = find_near(bytes, mark)?;
     Some((bytes.get(..at)?, bytes.get(at.checked_add(mark.len())?..)?))
 }
 

@@ -8,7 +8,7 @@ pub mod fields;
 pub mod gcomm;
 pub mod gcs;
 pub mod head;
-pub(crate) mod own;
+pub mod own;
 pub mod places;
 pub mod provider;
 pub mod record;
@@ -19,3 +19,5 @@ pub mod trigger;
 pub mod version;
 pub mod vocabulary;
 pub mod wsrep;
+
+pub use fields::find_near;

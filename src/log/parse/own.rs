@@ -3,7 +3,7 @@
 use super::server;
 
 /// What one message tells of its server.
-pub(crate) enum Own<'a> {
+pub enum Own<'a> {
     Start,
     /// All forms of a UUID begin with the same eight digits.
     Uuid(&'a [u8]),
@@ -12,7 +12,7 @@ pub(crate) enum Own<'a> {
 }
 
 impl<'a> Own<'a> {
-    pub(crate) fn of(message: &'a [u8]) -> Option<Self> {
+    pub fn of(message: &'a [u8]) -> Option<Self> {
         let until = |text: &'a [u8], end: &str| Some(&text[..memchr::memmem::find(text, end.as_bytes())?]);
         if let Some(rest) = message.strip_prefix(b"(") {
             until(rest, ", '")?.get(..8).map(Self::Uuid)

@@ -106,7 +106,7 @@ pub fn gcache_recovery(message: &[u8]) -> Option<Event> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::log::parse::event::Gtid;
+    use crate::parse::event::Gtid;
 
     const HISTORY: &str = "ce7b9535-e7da-11f1-a359-aace47ddf325";
 

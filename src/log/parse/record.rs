@@ -15,7 +15,7 @@ pub struct Record<'a> {
 ///
 /// ```
 /// let text = b"2026-11-24  7:49:13 0 [ERROR] WSREP: failed: 110\n\t at ./gcomm/src/pc.cpp:connect():160\n2026-11-24  7:49:14 0 [ERROR] Aborting\n";
-/// let records: Vec<_> = galera_rca::log::parse::record::records(text).collect();
+/// let records: Vec<_> = galera_rca_log::parse::record::records(text).collect();
 /// assert_eq!(records.len(), 2);
 /// assert_eq!(records.iter().map(|record| record.raw).collect::<Vec<_>>().concat(), text);
 /// ```

@@ -11,7 +11,7 @@ use nom::bytes::complete::{tag, take_while1};
 use std::fmt;
 
 /// The result of a parser of this crate: the rest and the value, or no match. The error carries nothing.
-pub(crate) type Parsed<'a, O> = IResult<&'a [u8], O, ()>;
+pub type Parsed<'a, O> = IResult<&'a [u8], O, ()>;
 
 /// A point in time as one line prints it.
 ///
@@ -48,7 +48,7 @@ impl Stamp {
     }
 
     /// `Z`, `+02:00`, or nothing.
-    pub(crate) fn write_zone(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    pub fn write_zone(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.offset {
             None => Ok(()),
             Some(0) => f.write_str("Z"),
@@ -93,7 +93,7 @@ type Clock = (u32, u32, u32, u32);
 ///
 /// The hour is blank-padded in MariaDB (`%2d` in `sql/log.cc`) and zero-padded elsewhere; both and a lone digit pass.
 #[inline]
-pub(crate) fn iso(input: &[u8]) -> Parsed<'_, Stamp> {
+pub fn iso(input: &[u8]) -> Parsed<'_, Stamp> {
     let (rest, date) = dashed_date(input)?;
     let rest = match rest {
         [b'T', rest @ ..] => rest,

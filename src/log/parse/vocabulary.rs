@@ -2,7 +2,7 @@
 
 use compact_str::CompactString;
 
-use crate::log::words::words;
+use crate::words::words;
 
 words! {
     /// How a server process ended, as far as the logs tell.

@@ -1,6 +1,6 @@
 //! Finds the year of stamps that print none, such as `Nov 24 07:43:17`.
 
-use crate::log::parse::stamp::{self, Stamp};
+use crate::parse::stamp::{self, Stamp};
 use chrono::Datelike;
 
 /// The year and month of the latest stamp.

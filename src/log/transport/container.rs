@@ -1,8 +1,8 @@
 //! What container engines and their command-line tools put before a line.
 
 use super::envelope::{Envelope, Stream};
-use crate::log::parse::head::parse_head;
-use crate::log::parse::stamp::{self, Parsed, Stamp};
+use crate::parse::head::parse_head;
+use crate::parse::stamp::{self, Parsed, Stamp};
 use memchr::{memchr, memmem};
 use nom::Parser;
 use nom::branch::alt;

@@ -11,8 +11,8 @@ use super::prefix::Prefix;
 use super::servers::{Senders, Servers, is_of_server, is_server, note};
 use super::table::{Opening, Transport};
 use super::{colour, escaped, fold, heading, json, syslog};
-use crate::log::parse::head::parse_head;
-use crate::log::parse::stamp::Stamp;
+use crate::parse::head::parse_head;
+use crate::parse::stamp::Stamp;
 use std::borrow::Cow;
 
 /// A line that a container engine cut is joined up to this length, then taken as it is.

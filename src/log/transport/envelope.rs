@@ -1,6 +1,6 @@
 //! What one raw line turned out to be once its transport is taken off, and where in the line that stood.
 
-use crate::log::parse::stamp::Stamp;
+use crate::parse::stamp::Stamp;
 use std::borrow::Cow;
 use std::ops::Range;
 

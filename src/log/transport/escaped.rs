@@ -5,7 +5,7 @@
 use super::envelope::Envelope;
 use super::heading;
 use super::python::unescaped;
-use crate::log::parse::head::parse_head;
+use crate::parse::head::parse_head;
 use memchr::memmem;
 use std::borrow::Cow;
 

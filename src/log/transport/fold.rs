@@ -3,7 +3,7 @@
 use super::colour;
 use super::envelope::Envelope;
 use super::ledger::{lines_of, trim_returns};
-use crate::log::parse::head::parse_head;
+use crate::parse::head::parse_head;
 use std::borrow::Cow;
 
 /// No terminal is narrower than this.

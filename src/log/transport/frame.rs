@@ -9,7 +9,7 @@ use super::fold::{self, columns};
 use super::ledger::lines_of;
 use super::margin::begins_behind;
 use super::{colour, ledger::trim_returns};
-use crate::log::parse::head::parse_head;
+use crate::parse::head::parse_head;
 
 const BARS: [&str; 4] = ["│", "┃", "║", "|"];
 

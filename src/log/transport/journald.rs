@@ -1,7 +1,7 @@
 //! Journal fields to an envelope, for the json and the export form alike (`systemd.journal-fields(7)`).
 
 use super::envelope::Envelope;
-use crate::log::parse::stamp::Stamp;
+use crate::parse::stamp::Stamp;
 use serde_json::{Map, Value};
 use std::borrow::Cow;
 

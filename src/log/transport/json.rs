@@ -2,7 +2,7 @@
 
 use super::envelope::{Envelope, Stream};
 use super::journald;
-use crate::log::parse::stamp::{self, Stamp};
+use crate::parse::stamp::{self, Stamp};
 use serde_json::{Map, Value};
 use std::borrow::Cow;
 

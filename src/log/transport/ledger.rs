@@ -1,7 +1,7 @@
 //! Keeps account of raw bytes: each one is given out with exactly one inner line.
 
 use super::colour;
-use crate::log::parse::stamp::Stamp;
+use crate::parse::stamp::Stamp;
 use memchr::memchr2;
 use std::ops::Range;
 

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use super::fold::{columns, goes_on};
 use super::ledger::trim_returns;
-use crate::log::parse::head::parse_head;
+use crate::parse::head::parse_head;
 
 const WIDTHS: RangeInclusive<usize> = 56..=132;
 

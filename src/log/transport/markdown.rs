@@ -2,7 +2,7 @@
 //! of backticks around a line.
 
 use super::ledger::lines_of;
-use crate::log::parse::head::parse_head;
+use crate::parse::head::parse_head;
 use memchr::memmem::find;
 use std::borrow::Cow;
 

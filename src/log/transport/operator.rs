@@ -1,7 +1,7 @@
 //! fluent-bit's stdout output, as the log container of the PXC operator writes it.
 
 use super::envelope::{Envelope, Name, Wrapping};
-use crate::log::parse::stamp::{Parsed, Stamp};
+use crate::parse::stamp::{Parsed, Stamp};
 use memchr::memmem;
 use nom::Parser;
 use nom::bytes::complete::{tag, take_while1};

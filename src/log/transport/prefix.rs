@@ -6,8 +6,8 @@
 
 use super::envelope::Envelope;
 use super::{python, syslog};
-use crate::log::parse::head::{Head, Producer, parse_head};
-use crate::log::parse::stamp::{self, Stamp};
+use crate::parse::head::{Head, Producer, parse_head};
+use crate::parse::stamp::{self, Stamp};
 use chrono::{NaiveTime, TimeDelta};
 use std::borrow::Cow;
 

@@ -3,7 +3,7 @@
 
 use super::container::Exit;
 use super::envelope::Envelope;
-use crate::log::parse::head::parse_head;
+use crate::parse::head::parse_head;
 use std::borrow::Cow;
 
 /// Servers told apart in one stream; a cluster has fewer.

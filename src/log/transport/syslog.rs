@@ -1,8 +1,8 @@
 //! The head that syslog daemons and `journalctl`'s short forms put before a message.
 
 use super::envelope::{BYTE_ORDER_MARK, Envelope, Wrapping, of_envelope};
-use crate::log::parse::head::parse_head;
-use crate::log::parse::stamp::{self, Parsed, Stamp};
+use crate::parse::head::parse_head;
+use crate::parse::stamp::{self, Parsed, Stamp};
 use memchr::memchr;
 use nom::Parser;
 use nom::bytes::complete::{tag, take_until, take_while_m_n, take_while1};

@@ -8,8 +8,8 @@ use super::envelope::{self, Envelope, Wrapping};
 use super::json::Shape;
 use super::syslog::Form;
 use super::{container, export, json, operator, prefix, syslog};
-use crate::log::parse::head::{Head, Producer, parse_head};
-use crate::log::parse::stamp;
+use crate::parse::head::{Head, Producer, parse_head};
+use crate::parse::stamp;
 
 /// How the decoder takes a transport off.
 #[derive(Clone, Copy)]

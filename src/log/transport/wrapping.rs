@@ -8,8 +8,8 @@ use super::envelope::certain;
 pub use super::envelope::{Name, Wrapping};
 use super::table::Transport;
 use super::{heading, prefix};
-use crate::log::parse::head::{Producer, parse_head};
-use crate::log::parse::stamp;
+use crate::parse::head::{Producer, parse_head};
+use crate::parse::stamp;
 
 /// Transports inside of transports: `[pod/db-0/pxc] 2026-11-24T07:43:17Z stderr F …`.
 const DEEPEST: usize = 4;

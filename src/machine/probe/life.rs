@@ -7,9 +7,9 @@ use std::time::{Duration, SystemTime};
 
 use super::process::{self, Process};
 use super::site::{Said, sites};
+use crate::digest::cluster::log::Log;
 use crate::document::Document;
 use crate::document::now::Life;
-use crate::engine::cluster::log::Log;
 use crate::engine::diagnose::now::server_logs;
 use crate::engine::diagnose::story::node_name;
 

@@ -8,8 +8,8 @@ use super::question::Question;
 use super::site::{self, Site};
 use super::{Found, access, certificates, clock, file, option, port, space, status};
 use crate::node::certificate::{read_certificates, read_key};
-use crate::node::configuration::value::size;
 use crate::rules::claim::{About, OfCluster, OfNode};
+use crate::rules::tables::value::size;
 
 /// Looks on these of the machine's nodes; `whole` says that there are no others to look at.
 pub fn look(look: &Question<'_>, nodes: &[String], whole: bool) -> Found {

@@ -8,7 +8,6 @@ pub mod load;
 pub mod option_file;
 pub mod provider;
 pub mod server;
-pub mod value;
 
 pub use load::{Configuration, load};
 pub use provider::Provider;

@@ -10,13 +10,14 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
+use crate::digest::cluster::collect::{captures_of, event_captures, event_matches};
+use crate::digest::scan::block::Scanned;
+use crate::digest::scan::scanner::Scanner;
 use crate::document::printable::printable;
-use crate::engine::cluster::collect::{captures_of, event_captures, event_matches};
-use crate::engine::scan::block::Scanned;
-use crate::engine::scan::scanner::Scanner;
 use crate::log::parse::event::Event;
 use crate::log::parse::head::{Head, Level, Producer, parse_head};
 use crate::log::parse::record::records;
+use crate::log::sort::Sort as _;
 use crate::log::unwrap::unwrapped;
 use crate::rules::schema::Role;
 use crate::rules::table::{Subject, Table};
@@ -151,7 +152,7 @@ fn explained(scanner: &Scanner, pasted: &Pasted) -> Message {
             meanings.extend(rule::meaning(table, *subject, captured).map(alone));
         }
     }
-    meanings.sort_by_key(|one| (one.needs_more, one.normal, std::cmp::Reverse(one.severity), one.rule.clone()));
+    meanings.order_by_key(|one| (one.needs_more, one.normal, std::cmp::Reverse(one.severity), one.rule.clone()));
     let mut kinds: Vec<&str> = scanned.events.iter().map(Event::kind).collect();
     kinds.dedup();
     meanings.extend(kinds.into_iter().filter_map(of_event));
@@ -218,7 +219,7 @@ fn of_event(kind: &str) -> Option<Meaning> {
 fn users(table: &Table, subjects: &BTreeSet<Subject>, spoken: &[Meaning]) -> Vec<String> {
     let mut users = rule::users(table, subjects);
     users.extend(subjects.iter().filter_map(|subject| table.rule(*subject)).map(|one| one.rule.id.clone()));
-    users.sort();
+    users.order();
     users.dedup();
     users.retain(|id| !spoken.iter().any(|meaning| meaning.rule.as_ref() == Some(id)));
     users

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use super::kind::Kind;
-use crate::engine::cluster::identity::id;
+use crate::digest::cluster::identity::id;
+use crate::log::parse::places::Kind;
 use crate::log::parse::places::common::{is_kept, is_makers};
 use crate::log::parse::places::looks::{is_address, is_uuid};
 use crate::log::parse::places::statement::deed;

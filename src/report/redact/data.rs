@@ -6,11 +6,11 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::kind::Kind;
 use super::{Origin, Secrets};
 use crate::document::id::digest;
 use crate::document::moment::Moment;
 use crate::log::parse::places;
+use crate::log::parse::places::Kind;
 use crate::log::parse::places::statement::Statement;
 
 /// Fields that hold one of our own words, which must be read back as it is.

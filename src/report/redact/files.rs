@@ -1,13 +1,13 @@
 //! What is secret in the files beside logs: option files, the status of a server, certificates.
 
 use super::book::secret;
-use super::kind::Kind;
 use super::ordinary::is_plain;
 use super::{Secrets, Whole, bare};
 use crate::document::Document;
 use crate::document::printable::printable;
 use crate::engine::session::Reading;
 use crate::engine::stall::seen::Seen;
+use crate::log::parse::places::Kind;
 use crate::node::activity::Activity;
 use crate::node::activity::extract::Extract;
 use crate::node::activity::host;

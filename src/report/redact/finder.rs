@@ -6,6 +6,7 @@ use aho_corasick::AhoCorasick;
 
 use super::book::{Book, TEXT_BYTES, Whole};
 use super::ordinary::is_ordinary;
+use crate::log::sort::Sort as _;
 
 /// By so many bytes of its beginning a text is looked for; what follows is compared, since quotes are cut.
 const STEM: usize = 32;
@@ -162,7 +163,7 @@ fn is_marked(text: &[u8], start: usize, end: usize, labels: &[&str]) -> bool {
 
 /// The text with its spans replaced. Where spans overlap, all that any of them covers goes, by the longest one's name.
 pub fn replace(text: &[u8], mut spans: Vec<Span>) -> Vec<u8> {
-    spans.sort_by(|one, other| (one.start, other.end).cmp(&(other.start, one.end)));
+    spans.order_by(|one, other| (one.start, other.end).cmp(&(other.start, one.end)));
     let mut out = Vec::with_capacity(text.len());
     let mut from = 0;
     let mut spans = spans.into_iter().peekable();

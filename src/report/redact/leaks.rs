@@ -6,8 +6,8 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::Secrets;
-use super::kind::Kind;
 use super::ordinary::is_ordinary;
+use crate::log::parse::places::Kind;
 
 /// What a page has that is no text: styles, scripts, the names of elements and attributes, and those attributes that
 /// hold names of our own.

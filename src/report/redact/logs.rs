@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path};
 
 use super::Secrets;
-use super::kind::Kind;
 use super::ordinary::is_plain;
-use crate::engine::cluster::log::Log;
+use crate::digest::cluster::log::Log;
+use crate::log::parse::places::Kind;
 use crate::log::parse::places::common::is_system_schema;
 use crate::log::parse::places::of_field;
 use crate::node::layout::is_usual;
@@ -116,7 +116,7 @@ impl Secrets {
     }
 
     fn add_lines(&mut self, log: &Log) {
-        let hits = log.bursts.values().flat_map(|bursts| &bursts.list).flat_map(|burst| burst.hits());
+        let hits = log.subjects().into_iter().flat_map(|subject| log.bursts_of(subject)).flat_map(|burst| burst.hits());
         for hit in hits {
             self.read_lines(&hit.text);
             for (name, value) in &hit.captures {

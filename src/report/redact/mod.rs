@@ -11,7 +11,6 @@ mod book;
 mod data;
 mod files;
 mod finder;
-mod kind;
 mod leaks;
 pub mod lines;
 mod logs;
@@ -22,8 +21,9 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
+use crate::digest::cluster::identity::id;
 use crate::document::printable::printable;
-use crate::engine::cluster::identity::id;
+use crate::log::parse::places::Kind;
 use crate::log::parse::places::common::is_kept;
 use crate::log::parse::places::statement::Statement;
 use crate::log::parse::places::{self, Found, Part, looks};
@@ -33,7 +33,6 @@ use crate::log::transport::wrapping::{Wrapping, wrapping};
 use crate::report::ticket::Replaced;
 use book::{Book, Whole, secret};
 use finder::{Finder, Span, replace};
-use kind::Kind;
 use ordinary::is_plain;
 
 /// What is known to be secret, with its pseudonyms.

@@ -2,8 +2,8 @@
 
 use super::row::{Phase, RowKind};
 use super::transfer::{Ends, said_by_all};
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::whose::NamesById;
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::whose::NamesById;
 use crate::log::parse::event::{Event, ViewMember};
 use crate::log::parse::vocabulary::ViewStatus;
 

@@ -12,12 +12,12 @@ use chrono::NaiveDateTime;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::track::Tracked;
+use crate::digest::cluster::whose::NamesById;
 use crate::document::Document;
 use crate::document::moment::Moment;
 use crate::document::printable::printable;
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::track::Tracked;
-use crate::engine::cluster::whose::NamesById;
 use crate::log::block::cited;
 use crate::log::parse::event::{Event, ViewMember};
 use crate::log::parse::vocabulary::{MemberState, ViewStatus};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::digest::cluster::log::Log;
 use crate::document::printable::printable;
-use crate::engine::cluster::log::Log;
 use crate::log::parse::event::Event;
 use crate::log::parse::vocabulary::TransferRole;
 

@@ -18,10 +18,10 @@ use chrono::NaiveDateTime;
 use regex::bytes::Regex;
 
 use super::lines::{Line, Lines};
+use crate::digest::cluster::log::Log;
+use crate::digest::scan::scanner::Scanner;
 use crate::document::printable::printable;
 use crate::document::{Document, Evidence};
-use crate::engine::cluster::log::Log;
-use crate::engine::scan::scanner::Scanner;
 use crate::log::sort::Sort;
 pub use keys::Request;
 use prompt::{Prompt, Search};

@@ -10,12 +10,12 @@ mod seek;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use crate::digest::cluster::identity::history::Fact;
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::process::Spot;
 use crate::document::moment::Moment;
 use crate::document::printable::printable;
 use crate::document::story::LogPosition;
-use crate::engine::cluster::identity::history::Fact;
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::process::Spot;
 use crate::engine::diagnose::story::{node_name, place};
 use crate::log::sort::Sort as _;
 use crate::log::words::words;

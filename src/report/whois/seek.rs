@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::engine::cluster::identity::id::{host_of, is_telling, same_id};
-use crate::engine::cluster::log::Log;
+use crate::digest::cluster::identity::id::{host_of, is_telling, same_id};
+use crate::digest::cluster::log::Log;
 
 /// What was asked, in the forms that it may have.
 pub struct Asked<'a> {

@@ -2,7 +2,7 @@
 
 use super::programs::{PROGRAMS, Program};
 use super::sql;
-use crate::rules::claim::TRANSFER_PORTS;
+use crate::claim::TRANSFER_PORTS;
 
 /// What an option of the table takes.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -2,11 +2,11 @@
 //! itself in their place, and what their answers must be.
 
 use super::page::{Checked, Notes};
-use crate::rules::claim::{CLAIMS, named};
-use crate::rules::command::looking;
-use crate::rules::nearest::hint;
-use crate::rules::placeholder::{Piece, pieces};
-use crate::rules::schema::{CommandClass, SettledBy, Verify};
+use crate::claim::{CLAIMS, named};
+use crate::command::looking;
+use crate::nearest::hint;
+use crate::placeholder::{Piece, pieces};
+use crate::schema::{CommandClass, SettledBy, Verify};
 
 pub(super) fn check(checked: &mut Checked<'_>) {
     let rule = checked.rule;

@@ -2,11 +2,11 @@
 
 use super::form::event;
 use super::page::Checked;
+use crate::duration;
 use crate::log::parse::version::Version;
-use crate::rules::duration;
-use crate::rules::pattern::Wanted;
-use crate::rules::read::LoadedRule;
-use crate::rules::schema::{Age, Condition, Explains, Relation, Releases, Rule, When};
+use crate::pattern::Wanted;
+use crate::read::LoadedRule;
+use crate::schema::{Age, Condition, Explains, Relation, Releases, Rule, When};
 
 pub fn check(checked: &mut Checked<'_>) {
     let rule = checked.rule;

@@ -9,9 +9,9 @@ use crate::log::parse::event::Event;
 use crate::log::parse::head::Level;
 use crate::log::parse::vocabulary::{Caller, ExitReason, Program, TlsChannel, TlsReason, TlsSide, TlsStep};
 use crate::log::sort::Sort as _;
-use crate::rules::nearest::hint;
-use crate::rules::pattern::{Wanted, compile};
-use crate::rules::schema::{Match, Rule};
+use crate::nearest::hint;
+use crate::pattern::{Wanted, compile};
+use crate::schema::{Match, Rule};
 
 /// Levels that a match may ask for.
 const LEVELS: [Level; 5] = [Level::Error, Level::Warning, Level::Note, Level::System, Level::Debug];
@@ -123,7 +123,7 @@ pub fn event<'a>(
             Wanted::AtLeast(None) | Wanted::Below(None) => {
                 checked.say(&at, "", &format!("'{wanted}' compares with something that is no number"));
             }
-            Wanted::Found { regex, .. } => {
+            Wanted::Found(regex) => {
                 if let Err(error) = compile(&regex.source) {
                     checked.say(&at, "", &format!("the regex can't be compiled: {error}"));
                 }

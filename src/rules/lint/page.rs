@@ -4,10 +4,10 @@ use std::cell::OnceCell;
 
 use toml::de::{DeTable, DeValue};
 
-use crate::rules::error::excerpt_at;
-use crate::rules::folder::text_of;
-use crate::rules::read::LoadedRule;
-use crate::rules::schema::Rule;
+use crate::error::excerpt_at;
+use crate::folder::text_of;
+use crate::read::LoadedRule;
+use crate::schema::Rule;
 
 /// One thing that is wrong with a rule.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,9 +2,9 @@
 
 use super::form::captured;
 use super::page::Checked;
-use crate::rules::nearest::hint;
-use crate::rules::placeholder::{FACTS, Piece, open_quote, pieces};
-use crate::rules::schema::{CaptureType, Rule};
+use crate::nearest::hint;
+use crate::placeholder::{FACTS, Piece, open_quote, pieces};
+use crate::schema::{CaptureType, Rule};
 
 pub fn check(checked: &mut Checked<'_>) {
     let known = Known::new(checked.rule);

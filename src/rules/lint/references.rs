@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use super::page::{Page, Remark};
-use crate::rules::nearest::hint;
-use crate::rules::read::LoadedRule;
-use crate::rules::schema::{Explains, Rule};
+use crate::nearest::hint;
+use crate::read::LoadedRule;
+use crate::schema::{Explains, Rule};
 
 pub fn check(rules: &[LoadedRule]) -> Vec<Remark> {
     let mut remarks = unique(rules);

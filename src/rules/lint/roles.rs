@@ -1,7 +1,7 @@
 //! What a rule of each role must have, so that a person can act on it and a test can hold it.
 
 use super::page::Checked;
-use crate::rules::schema::{Match, Remedy, Risk, Role, Source};
+use crate::schema::{Match, Remedy, Risk, Role, Source};
 
 pub fn check(checked: &mut Checked<'_>) {
     let rule = checked.rule;

@@ -3,7 +3,7 @@
 use toml::de::{DeTable, DeValue};
 
 use super::page::Checked;
-use crate::rules::shared::{FOLDER, KINDS, Pieces};
+use crate::shared::{FOLDER, KINDS, Pieces};
 
 /// Shorter texts may be written out: a name tells no more than they do.
 const WORTH_A_NAME: usize = 20;

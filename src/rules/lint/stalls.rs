@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use super::commands;
 use super::page::{Notes, Page, Remark};
-use crate::rules::nearest::hint;
-use crate::rules::placeholder::{Piece, pieces};
-use crate::rules::tables::condition::{Ask, Condition, Figure, Test};
-use crate::rules::tables::stall::{Of, PLACEHOLDERS, Sign, StallRule, Stalls};
+use crate::nearest::hint;
+use crate::placeholder::{Piece, pieces};
+use crate::tables::condition::{Ask, Condition, Figure, Test};
+use crate::tables::stall::{Of, PLACEHOLDERS, Sign, StallRule, Stalls};
 
 /// Checks what stands in one file, which may name the signs of `all`.
 pub fn of_stalls(page: Page, own: &Stalls, all: &Stalls) -> Vec<Remark> {
@@ -21,7 +21,7 @@ pub fn of_stalls(page: Page, own: &Stalls, all: &Stalls) -> Vec<Remark> {
         rule(&mut notes, &at, one, all);
         texts(&mut notes, &at, one);
     }
-    for id in own.disabled.iter().filter(|id| crate::rules::tables::stalls().stall.iter().all(|rule| rule.id != **id)) {
+    for id in own.disabled.iter().filter(|id| crate::tables::stalls().stall.iter().all(|rule| rule.id != **id)) {
         notes.say("disabled", id, &format!("there is no built-in rule '{id}'"));
     }
     notes.remarks

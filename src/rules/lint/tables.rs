@@ -8,16 +8,16 @@ use super::commands;
 use super::page::{Notes, Page, Remark};
 use super::roles::names_a_place;
 use super::stalls::of_stalls;
+use crate::command::looking;
 use crate::log::parse::event::Event;
-use crate::rules::command::looking;
-use crate::rules::nearest::hint;
-use crate::rules::read::LoadedRule;
-use crate::rules::schema::Risk;
-use crate::rules::tables::read::{
+use crate::nearest::hint;
+use crate::read::LoadedRule;
+use crate::schema::Risk;
+use crate::tables::read::{
     EVENTS, PATHS, PRACTICES, PROCEDURES, PROVIDER_OPTIONS, RELEASES, STALLS, TableFile, VARIABLES,
 };
-use crate::rules::tables::stall::Stalls;
-use crate::rules::tables::{EventText, KnownOption, Path, Practice, Procedure, Release, Stage};
+use crate::tables::stall::Stalls;
+use crate::tables::{EventText, KnownOption, Path, Practice, Procedure, Release, Stage};
 
 /// What tables may name.
 #[derive(Default)]

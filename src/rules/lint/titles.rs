@@ -1,8 +1,8 @@
 //! Titles name the nodes, and the same one as the cause.
 
 use super::page::Checked;
-use crate::rules::placeholder::{Piece, pieces};
-use crate::rules::schema::{Blame, Role};
+use crate::placeholder::{Piece, pieces};
+use crate::schema::{Blame, Role};
 
 /// Who reads these at night has to find out which machine is meant.
 const VAGUE: [&str; 7] = ["a peer", "the peer", "a node", "the node", "this node", "a member", "this host"];

@@ -6,7 +6,7 @@ use regex::{Regex, RegexBuilder};
 use serde::{Deserialize, Serialize};
 
 use crate::log::words::words;
-use crate::rules::nearest::hint;
+use crate::nearest::hint;
 
 words! {
     /// What is computed of a node. Shares are per cent, of what happened between two looks.

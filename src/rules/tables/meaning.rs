@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::rules::schema::{Risk, Severity, Source, Verify};
+use crate::schema::{Risk, Severity, Source, Verify};
 
 /// One practice. `{name}` in its texts is filled from the values of a finding.
 #[derive(Clone, Debug, Deserialize, Serialize)]

@@ -8,6 +8,7 @@ pub(super) mod read;
 mod release;
 pub mod stall;
 mod step;
+pub mod value;
 
 pub use meaning::{Application, Concept, EventText, Normal, Practice};
 pub use option::{KnownOption, Same, State};

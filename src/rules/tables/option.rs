@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use crate::node::configuration::value::Kind;
+use crate::tables::value::Kind;
 
 /// One key.
 #[derive(Clone, Debug, Deserialize)]

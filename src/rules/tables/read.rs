@@ -33,7 +33,7 @@ impl<T: DeserializeOwned> TableFile<T> {
     }
 
     pub fn text(&self) -> &str {
-        self.text.get_or_init(|| crate::rules::load::file(self.path))
+        self.text.get_or_init(|| crate::load::file(self.path))
     }
 
     /// What it holds, or what is wrong with it, with line and column.
@@ -193,7 +193,7 @@ mod tests {
     #[test]
     fn every_file_is_built_in() {
         let count = |folder| std::fs::read_dir(folder).expect("a folder").count();
-        assert_eq!(count("rules/tables/practices"), PRACTICES.len());
+        assert_eq!(count("../../rules/tables/practices"), PRACTICES.len());
         assert!(known_options().len() > 90);
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::condition::{Column, Condition};
-use crate::rules::schema::{Alternative, Remedy, Role, Severity, Source, Verify};
+use crate::schema::{Alternative, Remedy, Role, Severity, Source, Verify};
 
 /// The sign of a node whose commits stand.
 pub const HANGS: &str = "hangs";

@@ -2,7 +2,7 @@
 
 use crate::engine::check::finding::Finding;
 use crate::engine::check::node::Node;
-use crate::node::configuration::value::size;
+use crate::rules::tables::value::size;
 
 /// What the user expects of the cluster.
 #[derive(Clone, Copy, Debug, Default)]

@@ -2,8 +2,8 @@
 
 use crate::engine::check::finding::Finding;
 use crate::engine::check::node::Node;
-use crate::node::configuration::value::{seconds, switch};
 use crate::rules::tables::known_options;
+use crate::rules::tables::value::{seconds, switch};
 
 /// A peer that is silent for less than this, in seconds, may only be busy.
 const HASTY: f64 = 2.0;

@@ -1,6 +1,6 @@
 //! Whose snapshot it is: status variables carry no node name.
 
-use crate::engine::cluster::identity::id::{host_of, same_id};
+use crate::digest::cluster::identity::id::{host_of, same_id};
 use crate::node::status::Snapshot;
 
 /// A node that is known from elsewhere, as from a log or a configuration.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::names::{Known, name, told_name};
-use crate::engine::cluster::identity::id::host_of;
+use crate::digest::cluster::identity::id::host_of;
 use crate::log::sort::Sort as _;
 use crate::node::activity::session::Place;
 use crate::node::activity::{Activity, proxy_report};

@@ -1,9 +1,9 @@
 //! Which TLS files a configuration names, and for what.
 
 use super::{Expected, Purpose};
+use crate::digest::cluster::identity::id::host_of;
 use crate::engine::check::Node;
 use crate::engine::check::configuration::transfer::{Encryption, script_option};
-use crate::engine::cluster::identity::id::host_of;
 use crate::node::configuration::address::{is_any, is_loopback};
 use crate::node::configuration::load::FileLine;
 

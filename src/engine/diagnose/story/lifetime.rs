@@ -1,9 +1,9 @@
 //! The lives of the servers: start, how far each came, how it ended, the states it was in, restart loops.
 
 use super::telling::{clean, node_name, place, said, spot_of};
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::process::Process;
 use crate::document::story::{Lifetime, NodeLife, StateSpan};
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::process::Process;
 use crate::log::parse::event::Event;
 use crate::log::parse::vocabulary::Ending;
 use crate::log::sort::Sort as _;

@@ -1,7 +1,7 @@
 //! The story of the cluster as objects: lifetimes of servers, views, lost quorums, transfers, votes.
 //!
 //! Each is joined from all logs that tell of it. Everything rests on the events that the logs keep, which are the
-//! latest ones ([`crate::engine::cluster::track`]), so memory is bounded by these.
+//! latest ones ([`crate::digest::cluster::track`]), so memory is bounded by these.
 
 pub mod lifetime;
 mod telling;
@@ -9,9 +9,9 @@ pub mod transfer;
 pub mod view;
 pub mod vote;
 
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::whose::NamesById;
 use crate::document::story::Story;
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::whose::NamesById;
 pub(super) use telling::clean;
 pub use telling::{node_name, place};
 

@@ -1,12 +1,12 @@
 //! What all parts of the story tell in the same way: nodes, members, places, lines, and the order of events.
 
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::process::{Quote, Spot};
+use crate::digest::cluster::track::Tracked;
+use crate::digest::cluster::whose::NamesById;
 use crate::document::moment::Moment;
 use crate::document::printable::printable;
 use crate::document::story::{LogPosition, Said};
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::process::{Quote, Spot};
-use crate::engine::cluster::track::Tracked;
-use crate::engine::cluster::whose::NamesById;
 use crate::log::block::cited;
 use crate::log::parse::event::{Event, ViewMember};
 use crate::log::sort::Sort as _;

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, HashMap};
 use chrono::{NaiveDateTime, TimeDelta};
 
 use super::telling::{clean, in_order, node_name, place, said, spot_of};
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::track::Tracked;
 use crate::document::moment::Moment;
 use crate::document::story::{Confirmation, Failure, Transfer, TransferStep};
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::track::Tracked;
 use crate::log::parse::event::{Event, Gtid};
 use crate::log::parse::exit::{self, code_behind};
 use crate::log::parse::vocabulary::{Program, ScriptStep, SstMethod, TransferKind, TransferOutcome, TransferRole};
@@ -383,7 +383,7 @@ fn first_failure(logs: &[Log], draft: &Draft<'_>, facts: &Facts<'_>) -> Option<F
             (_, true) => TransferRole::Donor,
             _ => continue,
         };
-        for quote in &log.errors {
+        for quote in log.errors.iter() {
             let Some(at) = log.moment(quote.spot.time) else { continue };
             let during = draft.at.is_none_or(|asked| at >= asked)
                 && ended.is_none_or(|ended| at < ended + TimeDelta::seconds(1));

@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::{NaiveDateTime, TimeDelta};
 
 use super::telling::{in_order, names, node_name, place, spot_of};
+use crate::digest::cluster::log::Log;
+use crate::digest::cluster::track::Tracked;
+use crate::digest::cluster::whose::NamesById;
 use crate::document::moment::Moment;
 use crate::document::story::{Confirmation, QuorumLoss, View};
-use crate::engine::cluster::log::Log;
-use crate::engine::cluster::track::Tracked;
-use crate::engine::cluster::whose::NamesById;
 use crate::log::parse::event::Event;
 use crate::log::parse::vocabulary::ViewStatus;
 use crate::log::sort::Sort as _;
@@ -112,7 +112,7 @@ fn leaving(logs: &[Log]) -> BTreeSet<(usize, usize, u64)> {
     let mut found = BTreeSet::new();
     for (index, log) in logs.iter().enumerate() {
         let mut before: Option<&Tracked> = None;
-        for one in &log.track.events {
+        for one in log.track.events.iter() {
             let Event::GcommView { status, .. } = &one.event else { continue };
             match (status, before) {
                 (ViewStatus::Empty, Some(last)) if last.process == one.process && together(last.at, one.at) => {

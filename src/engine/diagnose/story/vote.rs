@@ -9,9 +9,9 @@ use chrono::{NaiveDateTime, TimeDelta};
 use compact_str::CompactString;
 
 use super::telling::{clean, in_order, node_name};
+use crate::digest::cluster::log::Log;
 use crate::document::moment::Moment;
 use crate::document::story::{Vote, Winner};
-use crate::engine::cluster::log::Log;
 use crate::log::parse::event::{Event, Id};
 use crate::log::sort::Sort as _;
 

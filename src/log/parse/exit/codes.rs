@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use crate::log::parse::vocabulary::ExitReason;
+use crate::parse::vocabulary::ExitReason;
 
 /// One row of the table.
 #[derive(Debug)]

@@ -1,6 +1,6 @@
 use super::*;
-use crate::log::parse::event::Gtid;
-use crate::log::parse::vocabulary::ComponentStatus;
+use crate::parse::event::Gtid;
+use crate::parse::vocabulary::ComponentStatus;
 
 const HISTORY: &str = "ab4561a0-e7d9-11f1-b1f2-4f1a549f113b";
 

@@ -1,8 +1,8 @@
 //! What a head consists of, and the pieces that both the server and the programs around it print.
 
 use super::origin::Origin;
-use crate::log::parse::stamp::{self, Parsed, Stamp};
-use crate::log::words::words;
+use crate::parse::stamp::{self, Parsed, Stamp};
+use crate::words::words;
 use memchr::memrchr;
 use nom::Parser;
 use nom::bytes::complete::{tag, take_while1};

@@ -2,7 +2,7 @@
 
 use super::origin;
 use super::parts::{Head, Level, Producer, level, plain, sst, trimmed};
-use crate::log::parse::stamp::{self, Parsed, Stamp};
+use crate::parse::stamp::{self, Parsed, Stamp};
 use memchr::memmem;
 use nom::Parser;
 use nom::branch::alt;

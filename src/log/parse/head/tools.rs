@@ -3,7 +3,7 @@
 
 use super::parts::{Head, Level, Producer, plain, sst, trimmed};
 use super::server::{safe, undated};
-use crate::log::parse::stamp::{self, Parsed};
+use crate::parse::stamp::{self, Parsed};
 use nom::Parser;
 use nom::branch::alt;
 use nom::bytes::complete::{tag, take, take_while, take_while_m_n};

@@ -1,5 +1,5 @@
 //! Where names, statements and passwords stand in the server's lines: the one table of it. Whoever wants to hide them
-//! asks here; what stands around the server's lines is known to [`crate::log::transport::wrapping`].
+//! asks here; what stands around the server's lines is known to [`crate::transport::wrapping`].
 //!
 //! Few strong means: forms of messages (`forms`), values behind keys such as `password` (`secrets`), statements by their
 //! shape (`statement`), and values that tell by their look what they are (`looks`).
@@ -8,6 +8,7 @@ pub mod common;
 mod forms;
 pub mod looks;
 mod part;
+mod pseudonym;
 mod secrets;
 pub mod statement;
 

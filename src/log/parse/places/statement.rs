@@ -6,8 +6,8 @@ use aho_corasick::AhoCorasick;
 use regex::bytes::Regex;
 
 use super::part::{Found, Part};
-use crate::log::parse::head::parse_head;
-use crate::log::transport::inner_head;
+use crate::parse::head::parse_head;
+use crate::transport::inner_head;
 
 /// How a statement begins: a verb and enough behind it to be no sentence of the server's.
 static SHAPE: LazyLock<Regex> = LazyLock::new(|| {

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use crate::log::parse::vocabulary::{TlsReason, TlsSide};
+use crate::parse::vocabulary::{TlsReason, TlsSide};
 
 /// Which of OpenSSL's lists has a reason; of two in one line, that of the earlier list says more.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -13,9 +13,9 @@ use smallvec::SmallVec;
 use super::fields::{Fields, ROOT};
 use super::rows::Table;
 use super::values::{is_title, pairs, time};
-use crate::log::parse::head::parse_head;
-use crate::log::transport::servers::{is_of_server, is_server};
-use crate::log::transport::{colour, syslog};
+use crate::parse::head::parse_head;
+use crate::transport::servers::{is_of_server, is_server};
+use crate::transport::{colour, syslog};
 
 const SEPARATORS: [u8; 6] = *b"\t|;, :";
 const MOST_COLUMNS: usize = 16;

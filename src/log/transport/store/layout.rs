@@ -9,12 +9,12 @@ use super::json::{self, Json};
 use super::rows::Table;
 use super::values::{pairs, unwrapped};
 use super::yaml;
-use crate::log::transport::ledger::trim_returns;
-use crate::log::transport::paste::Paste;
-use crate::log::transport::prefix::{Prefix, inner_head};
-use crate::log::transport::servers::{is_of_server, is_server};
-use crate::log::transport::table::Transport;
-use crate::log::transport::{colour, container, detect::detect, heading};
+use crate::transport::ledger::trim_returns;
+use crate::transport::paste::Paste;
+use crate::transport::prefix::{Prefix, inner_head};
+use crate::transport::servers::{is_of_server, is_server};
+use crate::transport::table::Transport;
+use crate::transport::{colour, container, detect::detect, heading};
 
 /// Lines that a tool may print before its export.
 const PREAMBLE: usize = 5;

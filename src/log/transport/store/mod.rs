@@ -20,7 +20,7 @@ mod yaml;
 use super::envelope::BYTE_ORDER_MARK;
 use super::ledger::{Decoded, Ledger};
 use super::servers::{self, Server};
-use crate::log::parse::stamp::Stamp;
+use crate::parse::stamp::Stamp;
 use layout::Layout;
 use roles::Roles;
 use rows::{LONGEST_ENTRY, Rows, Table};

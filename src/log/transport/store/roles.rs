@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use super::fields::{Field, Fields, ROOT};
 use super::rows::{Cell, Row, Rows};
 use super::values::{holds_head, time};
-use crate::log::parse::head::parse_head;
-use crate::log::parse::stamp::Stamp;
-use crate::log::sort::Sort as _;
+use crate::parse::head::parse_head;
+use crate::parse::stamp::Stamp;
+use crate::sort::Sort as _;
 
 /// Zones differ by whole quarters of an hour; in milliseconds.
 const QUARTER: i64 = 15 * 60 * 1000;

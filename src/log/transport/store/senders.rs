@@ -7,8 +7,8 @@ use super::label::{Hint, Label, Number};
 use super::roles::Entry;
 use super::study::{Part, Sighting, Study, Values};
 use super::values::holds_head;
-use crate::log::sort::Sort as _;
-use crate::log::transport::servers::{self, Server, note};
+use crate::sort::Sort as _;
+use crate::transport::servers::{self, Server, note};
 
 /// Servers of one export; and how many senders may be there before one that prints no line of a server is left out.
 pub(super) const MOST_SERVERS: usize = 256;

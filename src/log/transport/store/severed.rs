@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::fields::{Field, ROOT};
 use super::rows::{Row, Rows};
 use super::values::{holds_head, time};
-use crate::log::transport::servers::is_of_server;
+use crate::transport::servers::is_of_server;
 
 /// The fields that hold the parts of a line.
 #[derive(Clone, Copy, Debug)]

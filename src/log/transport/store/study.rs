@@ -8,9 +8,9 @@ use chrono::NaiveDateTime;
 
 use super::fields::{Field, Fields};
 use super::label::{Hint, Label, Number};
-use crate::log::parse::head::parse_head;
-use crate::log::parse::own::Own;
-use crate::log::sort::Sort as _;
+use crate::parse::head::parse_head;
+use crate::parse::own::Own;
+use crate::sort::Sort as _;
 
 /// Labels that are tried at all, and in pairs.
 const MOST_TRIED: usize = 48;

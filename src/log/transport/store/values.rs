@@ -6,11 +6,11 @@ use std::fmt;
 use chrono::NaiveDateTime;
 use serde::de::{Deserialize, Deserializer, Visitor};
 
-use crate::log::parse::head::parse_head;
-use crate::log::parse::stamp::{self, Stamp};
-use crate::log::transport::envelope::Envelope;
-use crate::log::transport::servers::{is_of_server, is_server};
-use crate::log::transport::{container, syslog};
+use crate::parse::head::parse_head;
+use crate::parse::stamp::{self, Stamp};
+use crate::transport::envelope::Envelope;
+use crate::transport::servers::{is_of_server, is_server};
+use crate::transport::{container, syslog};
 
 /// An entry of many lines may begin within a record.
 const FIRST_LINES: usize = 40;

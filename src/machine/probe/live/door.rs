@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::questions::bounded;
-use crate::engine::cluster::identity::id::host_of;
+use crate::digest::cluster::identity::id::host_of;
 use crate::machine::probe::access::User;
 use crate::machine::probe::client;
 use crate::machine::probe::peer::peers;

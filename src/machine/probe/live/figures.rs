@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::engine::cluster::identity::id::host_of;
+use crate::digest::cluster::identity::id::host_of;
 use crate::machine::probe::program::{self, Launch};
 use crate::machine::probe::{file, process, site};
 use crate::node::configuration::Provider;

@@ -1,0 +1,16 @@
+//! Raw lines of any wrapping to the server's own lines: node, time, level, typed events. Pure, and total: any bytes give
+//! records.
+
+#![forbid(unsafe_code)]
+
+pub mod block;
+pub mod index;
+mod lines;
+mod order;
+pub mod parse;
+mod seams;
+pub mod shelf;
+pub mod sort;
+pub mod transport;
+pub mod unwrap;
+pub mod words;

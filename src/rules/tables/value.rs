@@ -1,0 +1,140 @@
+//! Values as the provider reads them: switches, numbers, sizes, durations.
+
+/// What a value of `wsrep_provider_options` is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Kind {
+    Bool,
+    /// Also with a suffix, `0x1f`, or negative.
+    Integer,
+    Number,
+    /// Bytes, with K, M, G or T as powers of 1024.
+    Size,
+    SizeOrAuto,
+    /// ISO 8601 such as `PT5S`, or seconds.
+    Duration,
+    Path,
+    Text,
+}
+
+/// The provider does not take the text for a value of this kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct NotOfKind;
+
+impl Kind {
+    /// What to write, for a person.
+    pub fn words(self) -> &'static str {
+        match self {
+            Self::Bool => "yes or no",
+            Self::Integer => "a whole number",
+            Self::Number => "a number such as 0.5",
+            Self::Size => "a size such as 512M or 2G",
+            Self::SizeOrAuto => "auto or a size such as 512K",
+            Self::Duration => "a duration such as PT5S or PT0.5S",
+            Self::Path => "a path",
+            Self::Text => "a text",
+        }
+    }
+
+    /// Reads a text as the provider does. Numbers come as a measure to compare: bytes, seconds, 0 or 1.
+    ///
+    /// # Errors
+    /// The provider refuses the text.
+    pub fn read(self, text: &str) -> Result<Option<f64>, NotOfKind> {
+        let measure = match self {
+            Self::Path | Self::Text => return Ok(None),
+            Self::SizeOrAuto if text == "auto" => return Ok(None),
+            Self::Bool => switch(text).map(|on| f64::from(u8::from(on))),
+            Self::Integer | Self::Size | Self::SizeOrAuto => size(text).map(|bytes| bytes as f64),
+            Self::Number => text.parse().ok().filter(|number: &f64| number.is_finite()),
+            Self::Duration => seconds(text),
+        };
+        measure.map(Some).ok_or(NotOfKind)
+    }
+}
+
+/// Words for on and off that the provider knows.
+const ON: [&str; 8] = ["1", "y", "on", "yes", "yep", "true", "sure", "yeah"];
+const OFF: [&str; 7] = ["0", "n", "no", "off", "nope", "none", "false"];
+
+/// A switch of the provider. That of the server knows fewer words.
+pub fn switch(text: &str) -> Option<bool> {
+    let is = |words: &[&str]| words.iter().any(|word| word.eq_ignore_ascii_case(text));
+    if is(&ON) { Some(true) } else { is(&OFF).then_some(false) }
+}
+
+/// A whole number with K, M, G or T after it; too large ones stop at the largest.
+pub fn size(text: &str) -> Option<i64> {
+    let (number, power) = match text.as_bytes().last()?.to_ascii_lowercase() {
+        b'k' => (&text[..text.len() - 1], 1),
+        b'm' => (&text[..text.len() - 1], 2),
+        b'g' => (&text[..text.len() - 1], 3),
+        b't' => (&text[..text.len() - 1], 4),
+        _ => (text, 0),
+    };
+    let (sign, digits) = number.strip_prefix('-').map_or((1, number), |digits| (-1, digits));
+    if digits.starts_with(['+', '-']) {
+        return None;
+    }
+    let whole = match digits.strip_prefix("0x").or_else(|| digits.strip_prefix("0X")) {
+        Some(hex) => i64::from_str_radix(hex, 16).ok()?,
+        None => digits.parse::<i64>().ok()?,
+    };
+    Some(sign * whole.saturating_mul(1 << (10 * power)))
+}
+
+/// A duration in seconds: `P1DT2H3M4.5S`, or plain seconds.
+pub fn seconds(text: &str) -> Option<f64> {
+    let Some(period) = text.strip_prefix('P') else {
+        return text.parse().ok().filter(|seconds: &f64| seconds.is_finite() && *seconds >= 0.0);
+    };
+    let (days, time) = period.split_once('T').unwrap_or((period, ""));
+    const DAY: f64 = 86_400.0;
+    Some(
+        parts(days, &[('Y', 365.0 * DAY), ('M', 30.0 * DAY), ('D', DAY)])?
+            + parts(time, &[('H', 3600.0), ('M', 60.0), ('S', 1.0)])?,
+    )
+}
+
+/// Adds numbers with their units, which stand in this order.
+fn parts(text: &str, units: &[(char, f64)]) -> Option<f64> {
+    let mut rest = text;
+    let mut sum = 0.0;
+    for (unit, worth) in units {
+        if let Some((number, after)) = rest.split_once(*unit) {
+            sum += number.parse::<f64>().ok().filter(|number| number.is_finite() && *number >= 0.0)? * worth;
+            rest = after;
+        }
+    }
+    rest.is_empty().then_some(sum)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sizes() {
+        for (text, bytes) in [("128M", 128 << 20), ("4k", 4096), ("0x10", 16), ("-1", -1), ("9999999999T", i64::MAX)] {
+            assert_eq!(size(text), Some(bytes), "{text}");
+        }
+        for text in ["", "M", "8MB", "8 M", "lots", "1.5G", "--1", "0x", "é"] {
+            assert_eq!(size(text), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn durations() {
+        for (text, expected) in [("PT5S", 5.0), ("PT0.5S", 0.5), ("PT1M30S", 90.0), ("P1D", 86_400.0), ("6.5", 6.5)] {
+            assert_eq!(seconds(text), Some(expected), "{text}");
+        }
+        for text in ["5s", "pt5s", "5 seconds", "PT5", "PTS", "-1", "PT-1S", ""] {
+            assert_eq!(seconds(text), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn switches() {
+        assert_eq!([switch("YES"), switch("off"), switch("maybe"), switch("2")], [Some(true), Some(false), None, None]);
+    }
+}
