@@ -297,8 +297,8 @@ impl Bursts {
 
 #[inline(always)]
 fn continues(burst: &Burst, process: usize, time: Option<NaiveDateTime>) -> bool {
-    let silence = burst.last().instant().zip(time).map_or(0, |(before, now)| seconds_between(before, now));
-    burst.process == process && silence.abs() <= SILENCE
+    let is_near = |(before, now)| seconds_between(before, now).abs() <= SILENCE;
+    burst.process == process && burst.last().instant().zip(time).is_none_or(is_near)
 }
 
 #[cfg(test)]

@@ -305,6 +305,7 @@ impl<'a> Collector<'a> {
     fn add_event(&mut self, Asker { index, subject }: Asker, event: &Event, spot: Spot, text: &[u8]) {
         let table = self.table;
         self.add(subject as Subject, spot.file, spot.line, spot.time, text, || match text.len() {
+            _ if event.field_names().is_empty() => Captures::None,
             ..=KEPT_BYTES => Captures::Later(Pending::Event(index, Box::new(event.clone()))),
             _ => Captures::Ready(event_captures(&table.events[index as usize], event)),
         });

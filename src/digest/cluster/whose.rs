@@ -1,87 +1,79 @@
 //! Whose UUID or address something is, from the logs of one cluster.
 
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use chrono::NaiveDateTime;
+use smallvec::SmallVec;
 
-use super::hash::{HashMap, map_for};
+use super::hash::{HashMap, fingerprint};
 use super::identity::id;
 use super::log::Log;
 
 /// The names of all members by their ids, and who is where, for many questions. Everything is told by cluster.
 #[derive(Debug, Default)]
 pub struct NamesById<'a> {
-    /// Full UUIDs or short ids with their names, by first group; of two names the later one stands.
-    by_group: Lists<'a, (&'a str, &'a str)>,
+    logs: &'a [Log],
     /// The first log of each name.
     first: HashMap<&'a str, usize>,
-    /// The logs of a node, by its name and by the first group of its own ids.
-    logs_of: Lists<'a, usize>,
-    /// The logs that tell a host as their own, and those that saw a peer there.
-    owners: Lists<'a, usize>,
-    witnesses: Lists<'a, usize>,
-    /// When and where peers were last seen, by the first group of their id, and by their name.
-    ids_seen: Lists<'a, (&'a str, Sight<'a>)>,
-    names_seen: HashMap<(usize, &'a str), Sight<'a>>,
+    /// What tells the name of a full UUID or short id, by its first group; of two names the later one stands.
+    by_group: OnceCell<Lists<Telling>>,
+    // Most looks of `follow` ask for few of these.
+    places: OnceCell<Places>,
+    sights: OnceCell<Sights>,
 }
 
-/// By cluster and a text.
-type Lists<'a, T> = HashMap<(usize, &'a str), Vec<T>>;
+/// A log, and a place among the names that it knows or among its own ids.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Telling {
+    log: usize,
+    place: u16,
+    is_own: bool,
+}
 
-/// When and where.
-type Sight<'a> = (Option<NaiveDateTime>, &'a str);
+#[derive(Debug, Default)]
+struct Places {
+    /// The logs of a node, by its name and by the first group of its own ids.
+    logs_of: Lists<usize>,
+    /// The logs that tell a host as their own, and those that saw a peer there.
+    owners: Lists<usize>,
+    witnesses: Lists<usize>,
+}
+
+/// Where peers were seen, as a log and a place among its peers: by the first group of their id, and last by their name.
+#[derive(Debug, Default)]
+struct Sights {
+    of_ids: Lists<(usize, u16)>,
+    of_names: HashMap<u64, (usize, u16)>,
+}
+
+/// By the fingerprint of a cluster and a text.
+#[derive(Debug)]
+struct Lists<T>(HashMap<u64, SmallVec<[T; 2]>>);
+
+impl<T> Default for Lists<T> {
+    fn default() -> Self {
+        Self(HashMap::default())
+    }
+}
+
+impl<T: PartialEq> Lists<T> {
+    fn get(&self, cluster: usize, key: &str) -> &[T] {
+        self.0.get(&fingerprint((cluster, key))).map_or(&[], SmallVec::as_slice)
+    }
+
+    fn add(&mut self, cluster: usize, key: &str, item: T) {
+        let list = self.0.entry(fingerprint((cluster, key))).or_default();
+        if list.last() != Some(&item) {
+            list.push(item);
+        }
+    }
+}
 
 impl<'a> NamesById<'a> {
     pub fn new(logs: &'a [Log]) -> Self {
-        let ids = logs.first().map_or(0, |log| log.identity.names.iter().len());
-        let mut names =
-            Self { by_group: map_for(ids), logs_of: map_for(ids), ids_seen: map_for(ids), ..Self::default() };
-        for log in logs {
-            for (uuid, fact) in log.identity.names.iter() {
-                names.add(log, uuid, &fact.value);
-            }
-        }
-        for log in logs {
-            for own in log.identity.own_ids() {
-                names.add(log, &own.value, log.name());
-            }
-        }
-        for (index, log) in logs.iter().enumerate() {
-            names.add_places(index, log);
-        }
-        names
-    }
-
-    fn add(&mut self, log: &Log, id: &'a str, name: &'a str) {
-        let alike = self.by_group.entry((log.cluster, id::first_group(id))).or_default();
-        if alike.last() != Some(&(id, name)) {
-            alike.push((id, name));
-        }
-    }
-
-    fn add_places(&mut self, index: usize, log: &'a Log) {
-        self.first.entry(log.name()).or_insert(index);
-        let note = |list: &mut Vec<usize>| {
-            if list.last() != Some(&index) {
-                list.push(index);
-            }
-        };
-        let own_ids = log.identity.own_ids().map(|own| id::first_group(&own.value));
-        for key in own_ids.chain([log.name()]) {
-            note(self.logs_of.entry((log.cluster, key)).or_default());
-        }
-        for (_, fact) in log.identity.addresses.iter() {
-            note(self.owners.entry((log.cluster, &fact.value)).or_default());
-        }
-        for (host, fact) in log.identity.peers.iter() {
-            note(self.witnesses.entry((log.cluster, host)).or_default());
-            let seen = (fact.to(&log.clock), host);
-            self.ids_seen.entry((log.cluster, id::first_group(&fact.value))).or_default().push((&fact.value, seen));
-            if let Some(name) = self.of(log, &fact.value) {
-                let last = self.names_seen.entry((log.cluster, name)).or_insert(seen);
-                *last = seen.max(*last);
-            }
-        }
+        let first = logs.iter().enumerate().rev().map(|(index, log)| (log.name(), index)).collect();
+        Self { logs, first, ..Self::default() }
     }
 
     /// The first log of a node, in whatever cluster.
@@ -91,16 +83,76 @@ impl<'a> NamesById<'a> {
 
     /// The name of the member with this id in any of its forms, as a log of its cluster prints it.
     pub fn of(&self, log: &Log, id: &str) -> Option<&'a str> {
-        let alike = self.by_group.get(&(log.cluster, id::first_group(id)))?;
+        let alike = self.by_group().get(log.cluster, id::first_group(id));
         let is_form = |known: &str| id == known || id == id::first_group(known) || id::is_short_of(id, known);
-        alike.iter().rev().find(|(known, _)| is_form(known)).map(|(_, name)| *name)
+        alike.iter().rev().map(|one| self.told(*one)).find(|(known, _)| is_form(known)).map(|(_, name)| name)
     }
 
     /// Where the node with this name or id was seen last.
     fn last_host(&self, cluster: usize, node: &str) -> Option<&'a str> {
-        let alike = self.ids_seen.get(&(cluster, id::first_group(node))).into_iter().flatten();
-        let seen = alike.filter(|(id, _)| id::same_id(id, node)).map(|(_, seen)| seen);
-        seen.chain(self.names_seen.get(&(cluster, node))).max().map(|(_, host)| *host)
+        let Sights { of_ids, of_names } = self.sights();
+        let alike = of_ids.get(cluster, id::first_group(node)).iter().map(|one| self.sight(*one));
+        let named = of_names.get(&fingerprint((cluster, node))).map(|one| self.sight(*one));
+        alike.filter(|(.., id)| id::same_id(id, node)).chain(named).max().map(|(_, host, _)| host)
+    }
+
+    /// Id and name.
+    fn told(&self, Telling { log, place, is_own }: Telling) -> (&'a str, &'a str) {
+        let log = &self.logs[log];
+        let (uuid, fact) = if is_own { &log.identity.own_ids } else { &log.identity.names }.nth(place);
+        if is_own { (&fact.value, log.name()) } else { (uuid, &fact.value) }
+    }
+
+    /// When, where and who.
+    fn sight(&self, (log, place): (usize, u16)) -> (Option<NaiveDateTime>, &'a str, &'a str) {
+        let (host, fact) = self.logs[log].identity.peers.nth(place);
+        (fact.to(&self.logs[log].clock), host, &fact.value)
+    }
+
+    fn by_group(&self) -> &Lists<Telling> {
+        self.by_group.get_or_init(|| {
+            let mut all = Lists::default();
+            for is_own in [false, true] {
+                for (log, Log { identity, cluster, .. }) in self.logs.iter().enumerate() {
+                    for ((uuid, fact), place) in
+                        if is_own { &identity.own_ids } else { &identity.names }.iter().zip(0..)
+                    {
+                        let id = if is_own { &fact.value } else { uuid };
+                        all.add(*cluster, id::first_group(id), Telling { log, place, is_own });
+                    }
+                }
+            }
+            all
+        })
+    }
+
+    fn places(&self) -> &Places {
+        self.places.get_or_init(|| {
+            let mut all = Places::default();
+            for (index, log) in self.logs.iter().enumerate() {
+                let own_ids = log.identity.own_ids().map(|own| id::first_group(&own.value));
+                own_ids.chain([log.name()]).for_each(|key| all.logs_of.add(log.cluster, key, index));
+                log.identity.addresses.facts().for_each(|fact| all.owners.add(log.cluster, &fact.value, index));
+                log.identity.peers.iter().for_each(|(host, _)| all.witnesses.add(log.cluster, host, index));
+            }
+            all
+        })
+    }
+
+    fn sights(&self) -> &Sights {
+        self.sights.get_or_init(|| {
+            let mut all = Sights::default();
+            for (index, log) in self.logs.iter().enumerate() {
+                for ((_, fact), place) in log.identity.peers.iter().zip(0..) {
+                    all.of_ids.add(log.cluster, id::first_group(&fact.value), (index, place));
+                    if let Some(name) = self.of(log, &fact.value) {
+                        let last = all.of_names.entry(fingerprint((log.cluster, name))).or_insert((index, place));
+                        *last = std::cmp::max_by_key(*last, (index, place), |one| self.sight(*one));
+                    }
+                }
+            }
+            all
+        })
     }
 }
 
@@ -116,18 +168,17 @@ pub fn name_of_host(
         return None;
     }
     let cluster = logs.get(of)?.cluster;
-    let those = |list: &Lists<'_, usize>| list.get(&(cluster, host)).cloned().unwrap_or_default();
-    let owners = those(&names.owners).into_iter().map(|log| &logs[log]);
+    let owners = names.places().owners.get(cluster, host).iter().map(|&log| &logs[log]);
     let own = owners.filter_map(|log| Some((log.identity.owns_since(host, moment, &log.clock)?, log.name())));
-    let witnesses = || those(&names.witnesses).into_iter().map(|log| &logs[log]);
+    let witnesses = || names.places().witnesses.get(cluster, host).iter().map(|&log| &logs[log]);
     holder(own, moment).or_else(|| holder(told_names(names, witnesses(), host), moment)).map(str::to_owned)
 }
 
 /// The host at which a node, given by name or id, is to be found: its own log says so, else a peer's.
 pub fn host_of_node<'l>(names: &NamesById<'l>, logs: &'l [Log], of: usize, node: &str) -> Option<&'l str> {
     let cluster = logs.get(of)?.cluster;
-    let named = [node, id::first_group(node)].into_iter().filter_map(|key| names.logs_of.get(&(cluster, key)));
-    let named: BTreeSet<usize> = named.flatten().copied().collect();
+    let named = [node, id::first_group(node)].into_iter().flat_map(|key| names.places().logs_of.get(cluster, key));
+    let named: BTreeSet<usize> = named.copied().collect();
     let own = named.into_iter().map(|log| &logs[log]).filter(|log| log.name() == node || log.identity.is_own(node));
     own.flat_map(own_hosts).next().or_else(|| names.last_host(cluster, node))
 }

@@ -4,11 +4,13 @@
 //! as long as a block ends where a record ends.
 
 use std::ops::Range;
+use std::sync::LazyLock;
 
+use memchr::memmem::Finder;
 use smallvec::SmallVec;
 
-use super::asked::Asked;
 pub use super::asked::Asker;
+use super::asked::{Asked, Askers};
 use super::line::{Line, line_around, line_end};
 use super::memo::Memo;
 use super::scanner::{Scanner, Target};
@@ -75,6 +77,12 @@ pub struct Fulfilled {
 }
 
 impl Fulfilled {
+    #[inline(always)]
+    fn push(&mut self, askers: &[Asker]) {
+        self.of_events.push(self.signals.len()..self.signals.len() + askers.len());
+        self.signals.extend(askers.iter().copied());
+    }
+
     /// Those of the event with this index.
     pub fn by(&self, event: usize) -> &[Asker] {
         &self.signals[self.of_events[event].clone()]
@@ -86,8 +94,8 @@ impl Fulfilled {
 pub struct Scratch {
     literals: Vec<LiteralHit>,
     quiet: Quiet,
-    /// By trigger and message.
-    events: Memo<Option<Event>>,
+    /// By trigger, level and message.
+    events: Memo<Option<(Event, Askers)>>,
     asked: Asked,
 }
 
@@ -107,29 +115,19 @@ impl Scanner {
         let mut literals = std::mem::take(&mut scratch.literals);
         self.literals.hits(&block.text, &mut literals);
         let mut found = Found::new(self, &block, scratch, room);
-        let mut candidates = Candidates::default();
-        for &literal in &literals {
-            if literal.at as usize > found.lines.line.end {
-                found.finish_line(&mut candidates);
-                found.lines.go_to(literal.at as usize);
+        let (mut candidates, mut left) = (Candidates::default(), literals.as_slice());
+        while found.lines.next() {
+            while let [literal, rest @ ..] = left
+                && literal.at as usize <= found.lines.line.end
+            {
+                left = rest;
+                found.note(*literal, &mut candidates);
             }
-            match self.target(literal) {
-                Target::Counted(index) => {
-                    found.scratch.quiet.count(index, found.lines.line.end);
-                    candidates.explained = true;
-                }
-                Target::Signal(index) => candidates.add_signal(index),
-                Target::Trigger(index) => candidates.add_trigger(literal.at, index),
-                Target::Tls(index) => candidates.frame = Some(index.min(candidates.frame.unwrap_or(index))),
-                Target::Exit(index) => candidates.exit = Some(index.min(candidates.exit.unwrap_or(index))),
-                Target::Call => candidates.call = true,
-                Target::Level => candidates.level = true,
-            }
+            found.finish_line(&mut candidates);
         }
-        found.finish_line(&mut candidates);
         let Found { lines, hits, events, fulfilled, .. } = found;
         let (heads, first_stamp, last_stamp) = lines.edges();
-        let (lines, quiet) = (lines.count(), scratch.quiet.take());
+        let (lines, quiet) = (lines.count as u64, scratch.quiet.take());
         scratch.literals = literals;
         Scanned { hits, events, fulfilled, quiet, lines, heads, first_stamp, last_stamp, block }
     }
@@ -158,15 +156,39 @@ impl<'a> Found<'a> {
         Self { scanner, lines: Lines::new(block), scratch, hits, events, fulfilled }
     }
 
+    /// Takes in a literal of the line at hand.
+    #[inline(always)]
+    fn note(&mut self, literal: LiteralHit, candidates: &mut Candidates) {
+        let least = |known: Option<u32>, index: u32| Some(index.min(known.unwrap_or(index)));
+        match self.scanner.target(literal) {
+            Target::Counted(index) => {
+                candidates.explained = true;
+                return self.scratch.quiet.count(index, self.lines.line.end);
+            }
+            Target::Level => return candidates.level = true,
+            Target::Signal(index) => candidates.add_signal(index),
+            Target::Trigger(index) => candidates.add_trigger(literal.at, index),
+            Target::Tls(index) => candidates.frame = least(candidates.frame, index),
+            Target::Exit(index) => candidates.exit = least(candidates.exit, index),
+            Target::Call => candidates.call = true,
+        }
+        candidates.are_open = true;
+    }
+
     /// Decides about the line at hand. Most lines with literals are only to be counted.
     #[inline(always)]
     fn finish_line(&mut self, candidates: &mut Candidates) {
-        if candidates.are_worth_a_look() {
-            self.look_at(candidates);
+        if candidates.are_open || !candidates.explained {
+            candidates.level = candidates.level || self.lines.has_warning();
+            if candidates.are_open || candidates.level {
+                self.look_at(candidates);
+                candidates.clear();
+            }
         }
-        candidates.clear();
+        (candidates.level, candidates.explained) = (false, false);
     }
 
+    #[inline(never)]
     fn look_at(&mut self, candidates: &Candidates) {
         let range = self.lines.line.clone();
         let mut line = Line::new(&self.lines.block.text[range.clone()]);
@@ -204,10 +226,8 @@ impl<'a> Found<'a> {
         if signals.is_empty() && events.is_empty() && !must_explain {
             return;
         }
-        for event in &self.events[first_event..] {
-            let first = self.fulfilled.signals.len();
-            self.scratch.asked.add(&self.scanner.table, event, line.level(), &mut self.fulfilled.signals);
-            self.fulfilled.of_events.push(first..self.fulfilled.signals.len());
+        for event in &self.events[self.fulfilled.of_events.len()..] {
+            self.fulfilled.push(&self.scratch.asked.of(&self.scanner.table, event, line.level()));
         }
         let (number, outer) = self.lines.number();
         let own = line.head().and_then(|head| head.stamp);
@@ -227,7 +247,14 @@ impl<'a> Found<'a> {
                 None if trigger.continuation => &text[start..record_end(text, end)],
                 None => continue,
             };
-            if let Some(event) = self.scratch.events.get(index, message, || (trigger.parse)(message)) {
+            let (level, Scratch { events, asked, .. }) = (line.level(), &mut *self.scratch);
+            let with_askers = |event| {
+                let askers = asked.of(&self.scanner.table, &event, level);
+                (event, askers)
+            };
+            let number = index << 8 | level.map_or(0xff, |level| level as u32);
+            if let Some((event, askers)) = events.get(number, message, || (trigger.parse)(message).map(with_askers)) {
+                self.fulfilled.push(&askers);
                 return self.events.push(event);
             }
         }
@@ -333,6 +360,8 @@ struct Candidates {
     /// The same of exit codes.
     exit: Option<u32>,
     call: bool,
+    /// There is any of those above.
+    are_open: bool,
     level: bool,
     /// The line was counted, so nobody needs to be told of its level.
     explained: bool,
@@ -351,60 +380,57 @@ impl Candidates {
         }
     }
 
-    /// Most lines with literals are only to be counted.
-    #[inline(always)]
-    fn are_worth_a_look(&self) -> bool {
-        !self.signals.is_empty()
-            || !self.triggers.is_empty()
-            || self.frame.is_some()
-            || self.exit.is_some()
-            || self.call
-            || (self.level && !self.explained)
-    }
-
     fn clear(&mut self) {
         self.signals.clear();
         self.triggers.clear();
-        (self.frame, self.exit, self.call, self.level, self.explained) = (None, None, false, false, false);
+        (self.frame, self.exit, self.call, self.are_open) = (None, None, false, false);
     }
 }
 
 /// Line numbers and record times of a block, asked for in ascending order.
 struct Lines<'a> {
     block: &'a Block,
-    /// The line at hand, and how many stand above it.
+    /// The line at hand, and its place in the block, from 1 on.
     line: Range<usize>,
-    index: usize,
+    count: usize,
+    /// Where the search for a warning has stopped last.
+    warning: Option<usize>,
     /// The last hit line's start and time.
     known: Option<(usize, Option<Stamp>)>,
 }
 
 impl<'a> Lines<'a> {
     fn new(block: &'a Block) -> Self {
-        Self { block, line: 0..line_end(&block.text, 0), index: 0, known: None }
+        Self { block, line: 0..0, count: 0, warning: None, known: None }
     }
 
-    /// Goes on to the line that has this byte.
+    /// Goes on to the next line, if there is one.
     #[inline(always)]
-    fn go_to(&mut self, at: usize) {
-        while self.line.end < at {
-            self.line = self.line.end + 1..line_end(&self.block.text, self.line.end + 1);
-            self.index += 1;
+    fn next(&mut self) -> bool {
+        let start = self.line.end + usize::from(self.count > 0);
+        if start >= self.block.text.len() {
+            return false;
         }
+        (self.line, self.count) = (start..line_end(&self.block.text, start), self.count + 1);
+        true
+    }
+
+    /// This mark is not among the literals: most lines of a busy server have it, and are harmless by another one.
+    #[inline(always)]
+    fn has_warning(&mut self) -> bool {
+        static MARK: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new("[Warning]"));
+        let (text, Range { start, end }) = (&self.block.text, self.line.clone());
+        if self.warning < Some(start) {
+            self.warning = Some(MARK.find(&text[start..]).map_or(text.len(), |at| start + at));
+        }
+        self.warning < Some(end)
     }
 
     fn number(&self) -> (u64, Option<Stamp>) {
-        match self.block.inner.get(self.index) {
+        match self.block.inner.get(self.count - 1) {
             Some(inner) => (inner.raw_line, inner.outer),
-            None => (self.block.first_line + self.index as u64, None),
+            None => (self.block.first_line + (self.count - 1) as u64, None),
         }
-    }
-
-    fn count(&self) -> u64 {
-        let text = &self.block.text;
-        let below = memchr::memchr_iter(b'\n', &text[self.line.end..]).count();
-        let unfinished = u64::from(text.last().is_some_and(|last| *last != b'\n'));
-        (self.index + below) as u64 + unfinished
     }
 
     /// The time of a line that has none of its own: its record's where that is the moment its transport names, else

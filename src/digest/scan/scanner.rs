@@ -15,8 +15,8 @@ use crate::rules::load::COMMON;
 use crate::rules::schema::Role;
 use crate::rules::table::{COUNTED, Matcher, Table};
 
-/// Marks of lines that must be explained: the level words of server and garbd.
-const LEVEL_MARKS: [&str; 6] = ["[ERROR]", "[Warning]", "[FATAL]", " WARN: ", "ERROR: ", "FATAL: "];
+/// Marks of lines that must be explained: the level words of server and garbd, but for the commonest.
+const LEVEL_MARKS: [&str; 5] = ["[ERROR]", "[FATAL]", " WARN: ", "ERROR: ", "FATAL: "];
 
 /// The number of the first literal that is not of a rule.
 const MARKS: u32 = COUNTED / 2;

@@ -1,6 +1,6 @@
 //! Incidents: a long log divided by time, one root cause each, with all that came with it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use chrono::{NaiveDateTime, TimeDelta};
 
@@ -13,8 +13,8 @@ use crate::log::sort::Sort as _;
 use crate::rules::schema::{Role, Severity};
 use crate::rules::table::Subject;
 
-/// The same thing on several nodes within so many seconds is one incident.
-const AT_ONCE: i64 = 30;
+/// The same thing on several nodes within this time is one incident.
+const AT_ONCE: TimeDelta = TimeDelta::seconds(30);
 
 /// Incidents told: the latest ones.
 const MOST_INCIDENTS: usize = 200;
@@ -67,26 +67,24 @@ pub fn incidents(logs: &[Log], mut all: Vec<Occurrence>, titles: &[String]) -> V
     all.retain(|one| one.severity >= Severity::Warning);
     all.order_by_key(|one| (one.from, one.to, one.diagnosis));
     let mut groups: Vec<Group> = Vec::new();
-    let (causes, symptoms): (Vec<Occurrence>, Vec<Occurrence>) =
-        all.into_iter().partition(|one| one.role == Role::Cause);
-    for cause in causes {
-        match groups.iter_mut().rev().find(|group| group.is_near(&cause) && group.is_kin(&cause)) {
+    for cause in all.iter().filter(|one| one.role == Role::Cause) {
+        match groups.iter_mut().rev().find(|group| group.is_near(cause) && group.is_kin(cause)) {
             Some(group) => group.add(cause),
             None => groups.push(Group::new(cause)),
         }
     }
     // A symptom without a known cause belongs to what happens at the same time, on its node rather than elsewhere.
-    for symptom in symptoms {
+    for symptom in all.iter().filter(|one| one.role != Role::Cause) {
         let at = groups
             .iter()
-            .rposition(|group| group.is_near(&symptom) && group.is_kin(&symptom))
-            .or_else(|| groups.iter().rposition(|group| group.is_near(&symptom)));
+            .rposition(|group| group.is_near(symptom) && group.is_kin(symptom))
+            .or_else(|| groups.iter().rposition(|group| group.is_near(symptom)));
         match at {
             Some(at) => groups[at].add(symptom),
             None => groups.push(Group::new(symptom)),
         }
     }
-    groups.order_by_key(|group| (group.from, group.to, group.members.iter().map(|one| one.diagnosis).min()));
+    groups.order_by_key(|group| (group.from, group.to, group.diagnoses.iter().min().copied()));
     groups.drain(..groups.len().saturating_sub(MOST_INCIDENTS));
     (1..).zip(&groups).map(|(number, group)| group.incident(number, logs, titles)).collect()
 }
@@ -96,14 +94,21 @@ struct Group {
     to: Option<NaiveDateTime>,
     logs: BTreeSet<usize>,
     /// When each rule's findings began.
-    begins: BTreeMap<Subject, BTreeSet<Option<NaiveDateTime>>>,
-    members: Vec<Occurrence>,
+    begins: BTreeSet<(Subject, Option<NaiveDateTime>)>,
+    diagnoses: Vec<usize>,
+    symptoms: u64,
 }
 
 impl Group {
-    fn new(first: Occurrence) -> Self {
-        let mut group =
-            Self { from: None, to: None, logs: BTreeSet::new(), begins: BTreeMap::new(), members: Vec::new() };
+    fn new(first: &Occurrence) -> Self {
+        let mut group = Self {
+            from: None,
+            to: None,
+            logs: BTreeSet::new(),
+            begins: BTreeSet::new(),
+            diagnoses: Vec::new(),
+            symptoms: 0,
+        };
         group.add(first);
         group
     }
@@ -118,26 +123,25 @@ impl Group {
 
     /// On a common node, or the same thing on several nodes at once, such as a network that parts them all.
     fn is_kin(&self, one: &Occurrence) -> bool {
-        let at_once = |begins: &BTreeSet<Option<NaiveDateTime>>| match one.from {
-            Some(from) => {
-                let near = Some(from - TimeDelta::seconds(AT_ONCE))..=Some(from + TimeDelta::seconds(AT_ONCE));
-                begins.contains(&None) || begins.range(near).next().is_some()
-            }
-            None => !begins.is_empty(),
+        let begins = |from, to| self.begins.range((one.rule, from)..=(one.rule, to)).next().is_some();
+        let at_once = || match one.from {
+            Some(from) => begins(None, None) || begins(Some(from - AT_ONCE), Some(from + AT_ONCE)),
+            None => begins(None, Some(NaiveDateTime::MAX)),
         };
-        one.logs.iter().any(|log| self.logs.contains(log)) || self.begins.get(&one.rule).is_some_and(at_once)
+        one.logs.iter().any(|log| self.logs.contains(log)) || at_once()
     }
 
-    fn add(&mut self, one: Occurrence) {
+    fn add(&mut self, one: &Occurrence) {
         self.from = self.from.into_iter().chain(one.from).min();
         self.to = self.to.into_iter().chain(one.to).max();
         self.logs.extend(&one.logs);
-        self.begins.entry(one.rule).or_default().insert(one.from);
-        self.members.push(one);
+        self.begins.insert((one.rule, one.from));
+        self.diagnoses.push(one.diagnosis);
+        self.symptoms += one.symptoms;
     }
 
     fn incident(&self, number: usize, logs: &[Log], titles: &[String]) -> Incident {
-        let mut diagnoses: Vec<usize> = self.members.iter().map(|one| one.diagnosis).collect();
+        let mut diagnoses = self.diagnoses.clone();
         diagnoses.order();
         diagnoses.dedup();
         let root = diagnoses.first().copied().unwrap_or(0);
@@ -152,7 +156,7 @@ impl Group {
             title: titles.get(root).cloned().unwrap_or_default(),
             diagnoses: diagnoses.iter().map(|index| index + 1).collect(),
             nodes,
-            symptoms: self.members.iter().map(|one| one.symptoms).sum(),
+            symptoms: self.symptoms,
         }
     }
 }

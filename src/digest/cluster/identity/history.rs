@@ -120,6 +120,11 @@ impl History {
         self.index().iter().map(|place| self.fact(place))
     }
 
+    /// That at this place of [`Self::iter`].
+    pub fn nth(&self, place: u16) -> (&str, &Fact) {
+        self.fact(&self.index()[usize::from(place)])
+    }
+
     /// All facts, the oldest first.
     pub fn facts(&self) -> impl DoubleEndedIterator<Item = &Fact> {
         self.facts.iter().map(|(_, fact)| fact)

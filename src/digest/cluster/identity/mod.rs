@@ -50,7 +50,7 @@ pub struct Identity {
     last_joiner: Option<(String, Stamp)>,
     /// The name under which the node got a state transfer: Galera 3, and parts of logs, tell it in no other way.
     joined_as: Option<String>,
-    own_ids: History,
+    pub(super) own_ids: History,
     groups: History,
     /// The process with the latest own UUID has not ended yet.
     alive: bool,
