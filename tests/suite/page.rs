@@ -5,6 +5,8 @@ use std::fmt::Write as _;
 
 use crate::support::browser::{DESKTOP, PHONE, PHONE_WIDTH, View, chromium, measured};
 use crate::support::{Sandbox, assert_harmless, assert_recorded, sample};
+use galera_rca::document::Diagnosis;
+use galera_rca::report::{html, ticket::Ticket};
 use serde_json::{Value, json};
 
 /// A refused certificate, a killed server, transfers with several diagnoses, a refused bootstrap.
@@ -214,4 +216,32 @@ fn the_page_is_as_recorded() {
     let body = body.expect("a body").replace(env!("CARGO_PKG_VERSION"), "[version]").replace("><", ">\n<");
     let lines = body.lines().filter(|line| !line.starts_with("<footer>")).collect::<Vec<_>>();
     assert_recorded("bootstrap-wrong-node.html", &lines.join("\n"));
+}
+
+#[test]
+fn no_page_is_too_large_or_has_a_dead_link() {
+    let sandbox = Sandbox::new();
+    let file = sandbox.path("ticket.json");
+    sandbox.run_at_root(&["report", "-o", &file.to_string_lossy(), "samples/tls-untrusted-ca"]);
+    let mut ticket: Ticket = serde_json::from_slice(&std::fs::read(file).expect("written")).expect("a ticket");
+    let fits = |ticket: &Ticket, told: &[&str]| {
+        let mut page = Vec::new();
+        html::write(&mut page, ticket).expect("in memory");
+        let page = String::from_utf8(page).expect("UTF-8");
+        assert!(page.len() <= 300_000, "{} bytes", page.len());
+        told.iter().for_each(|words| assert!(page.contains(words), "{words}"));
+        for id in page.split(" href=\"#").skip(1).filter_map(|rest| rest.split('"').next()) {
+            assert!(page.contains(&format!(" id=\"{id}\"")), "{id}");
+        }
+    };
+    let all = &mut ticket.document;
+    all.diagnoses = (1..=600).map(|rank| Diagnosis { rank, ..all.diagnoses[0].clone() }).collect();
+    all.incidents = vec![all.incidents[0].clone(); 600];
+    all.incidents.iter_mut().rev().zip(1..).for_each(|(one, rank)| (one.root, one.number) = (rank, rank));
+    all.inputs = vec![all.inputs[0].clone(); 2000];
+    all.cluster.nodes = vec![all.cluster.nodes[0].clone(); 2000];
+    all.now = vec![all.now[0].clone(); 2000];
+    fits(&ticket, &["of 600 diagnoses", "of 600 incidents", "of 2000 nodes", "of 2000 logs", "way-out-1"]);
+    ticket.document.cluster.name = Some("<".repeat(100_000));
+    fits(&ticket, &["do not know the CA", "Left out: all else"]);
 }

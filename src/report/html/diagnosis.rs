@@ -5,6 +5,7 @@ use maud::{Markup, html};
 
 use super::anchors::Anchors;
 use super::first::{answers, command};
+use super::limits::{ITEMS, short, some};
 use super::words::{counted, cut, deciding, meaning, node, risk, severity, span, stage};
 use crate::document::{Alternative, Answer, Diagnosis, Evidence, EvidenceRole, Explained, Remedy, Verify};
 use crate::report::runbook::Runbook;
@@ -26,9 +27,9 @@ pub fn diagnosis(ticket: &Ticket, one: &Diagnosis, anchors: &Anchors<'_>, shrink
     html! {
         details.diagnosis #(format!("diagnosis-{}", one.rank)) open[one.rank == 1] {
             summary {
-                h3 { span.rank.(severity(one.severity)) { (one.rank) } (one.title) }
+                h3 { span.rank.(severity(one.severity)) { (one.rank) } (short(&one.title, shrink)) }
                 p.line {
-                    (severity(one.severity)) ", " (format!("{:.0} %", one.confidence * 100.0)) " sure, " (node(one)) ", "
+                    (severity(one.severity)) ", " (format!("{:.0} %", one.confidence * 100.0)) " sure, " (short(&node(one), shrink)) ", "
                     (span(one.first_seen, one.last_seen))
                     @if one.count > 1 { ", " (one.count) " times" }
                 }
@@ -38,12 +39,12 @@ pub fn diagnosis(ticket: &Ticket, one: &Diagnosis, anchors: &Anchors<'_>, shrink
                 a.incident id=(id) href={ "#" (id) } title="A link to this incident" { "Incident " (incident.number) }
             }
             @if let Some(recovery) = one.recovery() { p { (recovery) } }
-            p.cause { (one.cause) }
+            p.cause { (short(&one.cause, shrink)) }
             @if !one.why.is_empty() { p { b { "Why. " } (one.why) } }
             @if !one.impact.is_empty() { p { b { "Impact. " } (one.impact) } }
-            (evidence(ticket, one, anchors))
+            (evidence(one, anchors, shrink))
             @if is_whole {
-                (explained(&one.explains))
+                (explained(&one.explains, shrink))
                 @for settled in &one.settled { p.hint { (settled.sentence()) } }
                 (alternatives(&one.alternatives))
             }
@@ -61,11 +62,11 @@ pub fn diagnosis(ticket: &Ticket, one: &Diagnosis, anchors: &Anchors<'_>, shrink
 }
 
 /// Each excerpt stands with the first diagnosis that it proves; the others cite it.
-fn evidence(ticket: &Ticket, one: &Diagnosis, anchors: &Anchors<'_>) -> Markup {
-    let first = |excerpt: &&Excerpt| excerpt.lines.iter().flat_map(|line| &line.proves).min() == Some(&one.rank);
-    let own: Vec<&Excerpt> = ticket.excerpts.iter().filter(first).collect();
+fn evidence(one: &Diagnosis, anchors: &Anchors<'_>, shrink: usize) -> Markup {
+    let own = anchors.excerpts_of(one.rank);
     let shown = |proof: &Evidence| own.iter().any(|excerpt| has(excerpt, proof));
     let cited: Vec<&Evidence> = one.evidence.iter().filter(|proof| !shown(proof)).collect();
+    let (cited, uncited) = some(&cited, ITEMS, shrink, "cited lines");
     let decisive = |log: &&[&Excerpt]| {
         let mut proofs = one.evidence.iter().filter(|proof| proof.role == EvidenceRole::Decisive);
         proofs.any(|proof| log.iter().any(|excerpt| has(excerpt, proof)))
@@ -96,6 +97,7 @@ fn evidence(ticket: &Ticket, one: &Diagnosis, anchors: &Anchors<'_>) -> Markup {
                     }
                 }
             }
+            (uncited)
         }
     }
 }
@@ -122,7 +124,7 @@ fn lines(log: &[&Excerpt], one: &Diagnosis, anchors: &Anchors<'_>) -> Markup {
                         li id=[anchors.id(&excerpt.input, line.line)] data-line=(line.line) .proof[!line.proves.is_empty()] {
                             span.number { (line.line) }
                             (marked(&line.text, own))
-                            (marks(own, line, one))
+                            (marks(own, line, one, anchors))
                         }
                     }
                 }
@@ -132,28 +134,30 @@ fn lines(log: &[&Excerpt], one: &Diagnosis, anchors: &Anchors<'_>) -> Markup {
 }
 
 /// What a line says to this diagnosis, and which others it proves.
-fn marks(own: Option<&Evidence>, line: &ExcerptLine, one: &Diagnosis) -> Markup {
+fn marks(own: Option<&Evidence>, line: &ExcerptLine, one: &Diagnosis, anchors: &Anchors<'_>) -> Markup {
     html! {
         @if !line.proves.is_empty() {
             span.role {
                 @if let Some(proof) = own { (meaning(proof)) }
                 @for other in line.proves.iter().filter(|rank| **rank != one.rank) {
-                    " " a href=(format!("#diagnosis-{other}")) { "also " (other) }
+                    " " a href=(anchors.diagnosis(*other)) { "also " (other) }
                 }
             }
         }
     }
 }
 
-fn explained(list: &[Explained]) -> Markup {
+fn explained(list: &[Explained], shrink: usize) -> Markup {
+    let (list, more) = some(list, ITEMS, shrink, "symptoms");
     html! {
         @if !list.is_empty() {
             h4 { "Follows from it" }
             p.hint { "These symptoms are not problems of their own: they end when the cause is gone." }
             table {
                 thead { tr { th scope="col" { "Node" } th.count scope="col" { "Times" } th scope="col" { "Symptom" } } }
-                tbody { @for one in list { tr { td { (one.node) } td.count { (one.count) } td { (one.title) } } } }
+                tbody { @for one in list { tr { td { (one.node) } td.count { (one.count) } td { (short(&one.title, shrink)) } } } }
             }
+            (more)
         }
     }
 }

@@ -2,13 +2,14 @@
 
 use maud::{Markup, html};
 
-use super::words::{node, nothing_found, span, verdict};
+use super::limits::short;
+use super::words::{cut, node, nothing_found, span, verdict};
 use crate::document::{Diagnosis, Document, Verify};
 use crate::report::runbook::print::place;
 use crate::report::summary;
 use crate::report::ticket::{Redaction, Ticket};
 
-pub fn first_screen(ticket: &Ticket) -> Markup {
+pub fn first_screen(ticket: &Ticket, shrink: usize) -> Markup {
     let document = &ticket.document;
     let word = verdict(document.verdict);
     let first = document.diagnoses.first();
@@ -24,15 +25,15 @@ pub fn first_screen(ticket: &Ticket) -> Markup {
             }
             @match first {
                 Some(first) => {
-                    h1 { (first.title) }
-                    (now(document))
-                    p.cause { (first.cause) }
-                    (facts(first))
+                    h1 { (short(&first.title, shrink)) }
+                    (now(document, shrink))
+                    p.cause { (short(&first.cause, shrink)) }
+                    (facts(first, shrink))
                     @if let Some(verify) = first.verify.first() { (next(verify)) }
                 }
                 None => {
                     h1 { (summary::answer(document).as_deref().unwrap_or(nothing_found(document))) }
-                    (now(document))
+                    (now(document, shrink))
                     p.cause {
                         (document.inputs.iter().map(|input| input.lines).sum::<u64>()) " lines read"
                         @if !document.all_read() { "; not all could be read: see the notes on the logs" }
@@ -45,11 +46,26 @@ pub fn first_screen(ticket: &Ticket) -> Markup {
     }
 }
 
-fn now(document: &Document) -> Markup {
+/// Where nothing else fits: no list, no link, and each text is cut.
+pub fn alone(ticket: &Ticket) -> Markup {
+    let word = verdict(ticket.document.verdict);
+    html! {
+        header.first.(word) {
+            p.status { strong.verdict { (word) } (redaction(&ticket.redaction)) }
+            @match ticket.document.diagnoses.first() {
+                Some(first) => { h1 { (cut(&first.title, 400)) } p.cause { (cut(&first.cause, 4_000)) } }
+                None => h1 { (nothing_found(&ticket.document)) },
+            }
+            p.hint { "Left out: all else, which is too long for this page. The JSON report has it." }
+        }
+    }
+}
+
+fn now(document: &Document, shrink: usize) -> Markup {
     let each: Vec<String> = summary::each_node(document).collect();
     html! {
         @if !each.is_empty() {
-            p.now title=(each.join("; ")) { b { "Now: " } (summary::now(&document.now, document.ends())) }
+            p.now title=(short(&each.join("; "), shrink)) { b { "Now: " } (summary::now(&document.now, document.ends())) }
         }
     }
 }
@@ -68,10 +84,10 @@ fn parts(ticket: &Ticket) -> Markup {
     }
 }
 
-fn facts(first: &Diagnosis) -> Markup {
+fn facts(first: &Diagnosis, shrink: usize) -> Markup {
     html! {
         dl.facts {
-            div { dt { "Node" } dd { (node(first)) } }
+            div { dt { "Node" } dd { (short(&node(first), shrink)) } }
             div { dt { "Time in the log" } dd { (span(first.first_seen, first.last_seen)) } }
             @if let Some(recovery) = first.recovery() { div { dt { "Since then" } dd { (recovery) } } }
             div { dt { "Confidence" } dd { (format!("{:.0} %", first.confidence * 100.0)) } }

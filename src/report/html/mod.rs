@@ -5,6 +5,7 @@ mod diagnosis;
 #[cfg(feature = "page")]
 pub mod explain;
 mod first;
+mod limits;
 mod picture;
 mod tables;
 pub(crate) mod words;
@@ -26,16 +27,20 @@ const SCRIPT: &str = include_str!("page.js");
 /// What a ticket system takes and a phone opens.
 const MOST_BYTES: usize = 300_000;
 
+/// The last try, which has no picture, and one diagnosis with its way out.
+const SMALLEST: usize = 60;
+
 /// Writes the page. One of more than 0.3 MB is told in less detail, and says what it leaves out.
 ///
 /// # Errors
 /// Writing fails.
 pub fn write(out: &mut impl Write, ticket: &Ticket) -> io::Result<()> {
-    let fitting = [1, 2, 4, 8].into_iter().map(|shrink| page(ticket, shrink)).find(|page| page.0.len() <= MOST_BYTES);
-    out.write_all(fitting.unwrap_or_else(|| page(ticket, 20)).0.as_bytes())
+    let mut pages = [1, 2, 4, 8, 20, 30, SMALLEST].into_iter().map(|shrink| page(ticket, &view(ticket, shrink)));
+    let fitting = pages.find(|page| page.0.len() <= MOST_BYTES);
+    out.write_all(fitting.unwrap_or_else(|| page(ticket, &first::alone(ticket))).0.as_bytes())
 }
 
-fn page(ticket: &Ticket, shrink: usize) -> Markup {
+fn page(ticket: &Ticket, view: &Markup) -> Markup {
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -44,11 +49,11 @@ fn page(ticket: &Ticket, shrink: usize) -> Markup {
                 meta http-equiv="Content-Security-Policy" content=(policy());
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta name="referrer" content="no-referrer";
-                title { (title(&ticket.document)) " - Galera diagnosis" }
+                title { (words::cut(title(&ticket.document), 400)) " - Galera diagnosis" }
                 style { (PreEscaped(STYLE)) }
             }
             body {
-                (view(ticket, shrink))
+                (view)
                 script { (PreEscaped(SCRIPT)) }
             }
         }
@@ -67,7 +72,7 @@ pub fn title(document: &Document) -> &str {
 pub fn view(ticket: &Ticket, shrink: usize) -> Markup {
     let document = &ticket.document;
     html! {
-        (first::first_screen(ticket))
+        (first::first_screen(ticket, shrink))
         main { (body(ticket, shrink)) }
         footer {
             "Made by " (document.tool.name) " " (document.tool.version) " with " (document.tool.rules) " rules."
@@ -78,24 +83,31 @@ pub fn view(ticket: &Ticket, shrink: usize) -> Markup {
 
 fn body(ticket: &Ticket, shrink: usize) -> Markup {
     let document = &ticket.document;
-    let anchors = Anchors::of(ticket);
+    let anchors = Anchors::of(ticket, shrink);
+    let (diagnoses, more) = limits::some(&document.diagnoses, limits::DIAGNOSES, shrink, "diagnoses");
     html! {
         h2 #timeline { "What happened" (document.clock()) }
-        @if let Some(picture) = picture::picture(document, &anchors, shrink) {
+        @if shrink >= SMALLEST {
+            p.hint { "Left out: the picture." }
+        } @else if let Some(picture) = picture::picture(document, &anchors, shrink) {
             div.scroll tabindex="0" role="region" aria-label="Timeline" { (picture) }
             (legend())
+            @if document.story.nodes.len() > picture::MOST_LANES {
+                p.hint { "The picture shows " (picture::MOST_LANES) " of " (document.story.nodes.len()) " nodes." }
+            }
         }
         (tables::story(document, shrink))
         @if !document.diagnoses.is_empty() {
             h2 #diagnoses { "Diagnoses" }
-            @for one in &document.diagnoses { (diagnosis::diagnosis(ticket, one, &anchors, shrink)) }
+            @for one in diagnoses { (diagnosis::diagnosis(ticket, one, &anchors, shrink)) }
+            @if diagnoses.len() < document.diagnoses.len() { div #more-diagnoses { (more) } }
         }
         @if let Some(bootstrap) = &document.bootstrap { h2 #bootstrap { "Bootstrap" } p { (bootstrap.sentence()) } }
-        (tables::incidents(document))
-        (tables::missing(document))
+        (tables::incidents(document, &anchors, shrink))
+        (tables::missing(document, shrink))
         (tables::unexplained(document, shrink))
         (tables::nodes(document, shrink))
-        (tables::inputs(ticket))
+        (tables::inputs(ticket, shrink))
     }
 }
 

@@ -2,6 +2,8 @@
 
 use maud::{Markup, html};
 
+use super::anchors::Anchors;
+use super::limits::{ITEMS, ROWS, short, some};
 use super::picture::moment::{Clocks, length, millis};
 use super::words::{cut, size, span, time};
 use crate::document::story::NodeLife;
@@ -30,14 +32,15 @@ pub fn story(document: &Document, shrink: usize) -> Markup {
                 @if earlier > 0 { p.hint { (earlier) " earlier events are left out: the JSON report has them all." } }
                 table data-filter="events" {
                     thead { tr { th scope="col" { "Time of the cluster" } th scope="col" { "What stands out" } } }
-                    tbody { @for one in &all[earlier..] { tr { td.time { span data-at=[millis(one.at)] { (time(one.at)) } } td { (one.text) } } } }
+                    tbody { @for one in &all[earlier..] { tr { td.time { span data-at=[millis(one.at)] { (time(one.at)) } } td { (short(&one.text, shrink)) } } } }
                 }
             }
         }
     }
 }
 
-pub fn incidents(document: &Document) -> Markup {
+pub fn incidents(document: &Document, anchors: &Anchors<'_>, shrink: usize) -> Markup {
+    let (incidents, more) = some(&document.incidents, ROWS, shrink, "incidents");
     html! {
         @if document.incidents.len() > 1 {
             h2 #incidents { "Incidents" }
@@ -51,25 +54,31 @@ pub fn incidents(document: &Document) -> Markup {
                     }
                 }
                 tbody {
-                    @for one in &document.incidents {
+                    @for one in incidents {
                         tr {
                             td.time { span data-at=[millis(one.from)] { (span(one.from, one.to)) } }
-                            td { (one.nodes.join(", ")) }
-                            td { a href=(format!("#diagnosis-{}", one.root)) { (one.root) ". " (one.title) } }
+                            td { (short(&one.nodes.join(", "), shrink)) }
+                            td { a href=(anchors.diagnosis(one.root)) { (one.root) ". " (short(&one.title, shrink)) } }
                             td.count { (one.symptoms) }
                         }
                     }
                 }
             }
+            (more)
         }
     }
 }
 
 pub fn nodes(document: &Document, shrink: usize) -> Markup {
     let clocks = Clocks::of(&document.story);
+    let servers = Vec::from_iter(document.cluster.nodes.iter().filter(|node| is_server(node)));
+    let (servers, more) = some(&servers, ROWS, shrink, "nodes");
+    let restarted = Vec::from_iter(document.story.nodes.iter().filter(|node| node.lifetimes.len() > 1));
+    let (restarted, more_restarted) = some(&restarted, ROWS, shrink, "lists of starts");
+    let known = |name: &str| document.cluster.nodes.iter().find(|node| node.name == name);
     html! {
         h2 #nodes { "Nodes" }
-        @if let Some(mixture) = document.cluster.mixture() { p { (mixture) } }
+        @if let Some(mixture) = document.cluster.mixture() { p { (short(&mixture, shrink)) } }
         table {
             thead {
                 tr {
@@ -79,7 +88,7 @@ pub fn nodes(document: &Document, shrink: usize) -> Markup {
                 }
             }
             tbody {
-                @for node in document.cluster.nodes.iter().filter(|node| is_server(node)) {
+                @for node in servers {
                     tr {
                         th scope="row" {
                             (node.name)
@@ -89,7 +98,9 @@ pub fn nodes(document: &Document, shrink: usize) -> Markup {
                         td { (or_dash(&node.provider_version)) }
                         td.place {
                             (or_dash(&node.address))
-                            @for uuid in &node.uuids { br; span.checksum { (uuid) } }
+                            @let (uuids, more) = some(&node.uuids, ITEMS, shrink, "UUIDs");
+                            @for uuid in uuids { br; span.checksum { (uuid) } }
+                            (more)
                         }
                         td { (node.starts) }
                         td { (node.last_ending) }
@@ -98,7 +109,9 @@ pub fn nodes(document: &Document, shrink: usize) -> Markup {
                 }
             }
         }
-        @for life in &document.story.nodes { (lives(life, document.cluster.nodes.iter().find(|node| node.name == life.node), MOST_LIVES / shrink)) }
+        (more)
+        @for life in restarted { (lives(life, known(&life.node), (MOST_LIVES / shrink).max(1))) }
+        (more_restarted)
     }
 }
 
@@ -124,24 +137,22 @@ fn lives(node: &NodeLife, known: Option<&Node>, most: usize) -> Markup {
     let count = known.map_or(node.lifetimes.len(), |known| known.starts);
     let earlier = node.lifetimes.len().saturating_sub(most);
     html! {
-        @if node.lifetimes.len() > 1 {
-            details {
-                summary { "Servers of " (node.node) ": " (count) " starts" @if earlier > 0 { ", the last " (most) } }
-                table {
-                    thead {
-                        tr {
-                            @for head in ["Started", "Synced", "Ended", "How", "Last error"] { th scope="col" { (head) } }
-                        }
+        details {
+            summary { "Servers of " (node.node) ": " (count) " starts" @if earlier > 0 { ", the last " (most) } }
+            table {
+                thead {
+                    tr {
+                        @for head in ["Started", "Synced", "Ended", "How", "Last error"] { th scope="col" { (head) } }
                     }
-                    tbody {
-                        @for life in &node.lifetimes[earlier..] {
-                            tr {
-                                @for place in [&life.started, &life.synced, &life.ended] {
-                                    td.time { (place.as_ref().map_or_else(|| "-".to_owned(), |place| time(place.at))) }
-                                }
-                                td { (life.ending) @if let Some(detail) = &life.detail { ", " (cut(detail, MESSAGE)) } }
-                                td { @if let Some(error) = &life.last_error { code { (cut(&error.text, 200)) } } }
+                }
+                tbody {
+                    @for life in &node.lifetimes[earlier..] {
+                        tr {
+                            @for place in [&life.started, &life.synced, &life.ended] {
+                                td.time { (place.as_ref().map_or_else(|| "-".to_owned(), |place| time(place.at))) }
                             }
+                            td { (life.ending) @if let Some(detail) = &life.detail { ", " (cut(detail, MESSAGE)) } }
+                            td { @if let Some(error) = &life.last_error { code { (cut(&error.text, 200)) } } }
                         }
                     }
                 }
@@ -150,11 +161,13 @@ fn lives(node: &NodeLife, known: Option<&Node>, most: usize) -> Markup {
     }
 }
 
-pub fn missing(document: &Document) -> Markup {
+pub fn missing(document: &Document, shrink: usize) -> Markup {
+    let (missing, more) = some(&document.missing_evidence, ROWS, shrink, "wishes");
     html! {
         @if !document.missing_evidence.is_empty() {
             h2 #missing { "Not given, but would help" }
-            ul { @for one in &document.missing_evidence { li { b { (one.what) } ": " (one.why) } } }
+            ul { @for one in missing { li { b { (short(&one.what, shrink)) } ": " (short(&one.why, shrink)) } } }
+            (more)
         }
     }
 }
@@ -192,8 +205,10 @@ pub fn unexplained(document: &Document, shrink: usize) -> Markup {
     }
 }
 
-pub fn inputs(ticket: &Ticket) -> Markup {
+pub fn inputs(ticket: &Ticket, shrink: usize) -> Markup {
     let document = &ticket.document;
+    let (inputs, more) = some(&document.inputs, ROWS, shrink, "logs");
+    let (benign, more_benign) = some(&document.benign, ROWS, shrink, "kinds");
     html! {
         h2 #logs { "Logs" }
         table {
@@ -207,7 +222,7 @@ pub fn inputs(ticket: &Ticket) -> Markup {
                 }
             }
             tbody {
-                @for input in &document.inputs {
+                @for input in inputs {
                     @let stored = ticket.files.iter().find(|file| file.name == input.name);
                     tr {
                         th scope="row" { (input.node) }
@@ -228,13 +243,15 @@ pub fn inputs(ticket: &Ticket) -> Markup {
                 }
             }
         }
-        @if !document.benign.is_empty() {
+        (more)
+        @if !benign.is_empty() {
             details {
                 summary { "Harmless messages that were recognised" }
                 table {
                     thead { tr { th.count scope="col" { "Times" } th scope="col" { "Message" } } }
-                    tbody { @for one in &document.benign { tr { td.count { (one.count) } td { (one.title) } } } }
+                    tbody { @for one in benign { tr { td.count { (one.count) } td { (one.title) } } } }
                 }
+                (more_benign)
             }
         }
     }

@@ -95,7 +95,7 @@ impl Drawing<'_> {
                     @let (x, y) = (group.x.min(RIGHT - half), lane.top + 11.0);
                     @let area = Area { left: x - half, right: x + half, top: y - MARKER, bottom: y + MARKER };
                     @let _ = self.room.take(area);
-                    a.marker.(severity(first.severity)) href=(format!("#diagnosis-{}", first.rank)) {
+                    a.marker.(severity(first.severity)) href=(self.anchors.diagnosis(first.rank)) {
                         title { (told(group.items.iter().map(|one| format!("{}. {}", one.rank, one.title)))) }
                         line x1=(px(x)) x2=(px(x)) y1=(px(y)) y2=(px(lane.band())) {}
                         rect x=(px(area.left)) y=(px(area.top)) width=(px(half * 2.0)) height="16" rx="8" {}

@@ -13,6 +13,7 @@ use super::anchors::Anchors;
 use crate::document::Document;
 use axis::Axis;
 use draw::Drawing;
+pub use lanes::MOST_LANES;
 use moment::{Clocks, first_seen, millis};
 use room::{FIRST_LANE, LANE, LEFT, NAMES, RIGHT, Room, TAIL, WIDTH};
 
