@@ -239,6 +239,7 @@ const MAY: &[(&str, &str, &str)] = &[
     ("cli/follow/sinks/http.rs", "Agent::", "posts alerts to the URLs that the user has given"),
     ("cli/mcp/http.rs", "TcpListener", "serves assistants on an address of the machine itself"),
     ("cli/mcp/server.rs", "Command::new", "starts this very program for each call, without a shell"),
+    ("cli/open/screen.rs", "Command::new", "starts a fixed script that gives the terminal back after a crash"),
     ("cli/pager.rs", "Command::new", "starts the user's own pager; no text of a log is in its command"),
     ("machine/collect/shell.rs", "Command::new", "starts the user's own ssh, kubectl, docker or podman"),
     ("machine/probe/handshake.rs", "TcpStream", "asks the group port of a peer, once and briefly"),

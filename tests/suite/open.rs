@@ -313,3 +313,17 @@ fn no_keys_and_no_size_break_the_viewer() {
         }
     });
 }
+
+#[test]
+fn the_terminal_comes_back_after_signals_that_are_not_caught() {
+    let Some(tmux) = terminal() else { return };
+    let before = tmux.modes();
+    for name in ["SEGV", "ILL", "FPE", "KILL"] {
+        open(&tmux, "sh -c 'echo $$ > pid; exec galera-rca open node3.log'");
+        assert_ne!(tmux.modes(), before);
+        // Rust's own handler swallows the first SEGV that is only sent.
+        let kill = format!("while kill -{name} $(cat pid); do sleep 0.1; done");
+        Command::new("sh").current_dir(tmux.sandbox.path("")).args(["-c", &kill]).output().expect("sh runs");
+        tmux.wait(name, || (tmux.modes() == before).then_some(()));
+    }
+}

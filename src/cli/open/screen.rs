@@ -3,8 +3,10 @@
 //! Release builds abort on a panic and a signal unwinds nothing, so a destructor is not enough.
 
 use std::io::{self, Write};
+use std::os::unix::process::CommandExt as _;
+use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
-use std::sync::mpsc;
+use std::sync::{Mutex, mpsc};
 use std::thread;
 use std::time::Duration;
 
@@ -35,6 +37,12 @@ static IS_OURS: AtomicBool = AtomicBool::new(false);
 
 /// What the terminal shows is not known.
 static IS_SPOILED: AtomicBool = AtomicBool::new(false);
+
+/// The process that gives the terminal back where we can't: no safe code catches SEGV, ILL or FPE.
+static GUARD: Mutex<Option<Child>> = Mutex::new(None);
+
+/// Its pipe closes when we die. By then it is in the background, and a shell may have set modes of its own, which stay.
+const GUARDING: &str = r#"trap '' TTOU; read -r _; exec <&1; printf %s "$1"; [ "$(stty -g)" = "$2" ] && stty "$3""#;
 
 /// The alternate screen in raw mode, until this is dropped.
 pub struct Screen {
@@ -139,7 +147,9 @@ fn send(bytes: &[u8]) -> io::Result<()> {
 
 fn enter() -> io::Result<()> {
     let mut out = io::stdout().lock();
+    let before = modes();
     terminal::enable_raw_mode()?;
+    set_guard(guard(before).ok());
     IS_OURS.store(true, SeqCst);
     IS_SPOILED.store(true, SeqCst);
     execute!(out, EnterAlternateScreen, Hide, DisableLineWrap)
@@ -149,7 +159,36 @@ fn leave() {
     let _ = terminal::disable_raw_mode();
     let mut out = io::stdout().lock();
     if IS_OURS.swap(false, SeqCst) {
-        let _ = execute!(out, Print(anstyle::Reset), EnableLineWrap, LeaveAlternateScreen, Show);
+        let _ = execute!(out, Print(way_back()));
+        set_guard(None);
+    }
+}
+
+fn way_back() -> String {
+    let mut bytes = Vec::new();
+    let _ = execute!(bytes, Print(anstyle::Reset), EnableLineWrap, LeaveAlternateScreen, Show);
+    String::from_utf8_lossy(&bytes).into_owned()
+}
+
+/// In a group of its own, which a signal to our job does not reach.
+fn shell(script: &str) -> Command {
+    let mut shell = Command::new("/bin/sh");
+    shell.args(["-c", script, "sh"]).env_clear().env("PATH", "/usr/bin:/bin").stderr(Stdio::null()).process_group(0);
+    shell
+}
+
+fn modes() -> String {
+    let told = shell("stty -g").stdin(io::stdout()).output();
+    told.map(|told| String::from_utf8_lossy(&told.stdout).trim().to_owned()).unwrap_or_default()
+}
+
+fn guard(before: String) -> io::Result<Child> {
+    shell(GUARDING).args([way_back(), modes(), before]).stdin(Stdio::piped()).spawn()
+}
+
+fn set_guard(new: Option<Child>) {
+    if let Some(mut old) = GUARD.lock().ok().and_then(|mut guard| std::mem::replace(&mut *guard, new)) {
+        let _ = old.kill().and_then(|()| old.wait());
     }
 }
 
