@@ -11,7 +11,7 @@ use crate::document::moment::Moment;
 use crate::document::printable::printable;
 use crate::engine::follow::alerts::{Alert, Resolution};
 use crate::engine::follow::event::{Event, Summary, Told};
-use crate::engine::follow::state::NodeState;
+use crate::engine::follow::state::{NodeState, Presence};
 use crate::rules::schema::Severity;
 
 /// Writes one event.
@@ -167,7 +167,9 @@ pub fn metrics(states: &BTreeMap<String, NodeState>, alerts: &[Alert], health: &
     family("galera_rca_node_primary", "gauge", "1 when its view is that of a primary component.", &primary);
     let members = of_nodes(&|one| one.own_log.then(|| one.members.to_string()));
     family("galera_rca_node_members", "gauge", "Members of its latest view.", &members);
-    let seqno = of_nodes(&|one| one.seqno.map(|seqno| seqno.to_string()));
+    // Alerts take this metric as the sign that the node's own log has told a state; -1 is Galera's word for no position.
+    let none = |one: &NodeState| (one.own_log && one.state != Presence::Unknown).then_some(-1);
+    let seqno = of_nodes(&|one| one.seqno.or(none(one)).map(|seqno| seqno.to_string()));
     family("galera_rca_node_seqno", "gauge", "Position in the history when its state last changed.", &seqno);
     let open: Vec<_> = alerts.iter().map(|alert| (labels(alert), format!("{:.2}", alert.confidence))).collect();
     family("galera_rca_diagnosis", "gauge", "Confidence of each open diagnosis.", &open);

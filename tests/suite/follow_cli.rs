@@ -298,3 +298,14 @@ fn wrong_usage_is_told() {
     assert_eq!(compressed.code, 2);
     assert!(compressed.err.contains("is compressed"), "{}", compressed.err);
 }
+
+#[test]
+fn a_node_that_never_joined_has_the_metric_that_alerts_ask_for() {
+    let sandbox = Sandbox::new();
+    sandbox.write("node3.log", sample("tls-untrusted-ca/node3.log"));
+    sandbox.write("quiet.log", "2026-11-24  7:49:00 0 [Note] WSREP: nothing happens\n");
+    sandbox.run(&["follow", "--timeout", "1", "--metrics", "m.prom", "node3.log", "quiet.log"]);
+    let metrics = std::fs::read_to_string(sandbox.path("m.prom")).expect("written");
+    let seqnos = Vec::from_iter(metrics.lines().filter(|line| line.starts_with("galera_rca_node_seqno")));
+    assert_eq!(seqnos, ["galera_rca_node_seqno{node=\"node3\"} -1"]);
+}
