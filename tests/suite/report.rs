@@ -183,3 +183,15 @@ fn redaction_invents_no_node() {
     let page = String::from_utf8_lossy(&page);
     assert!(page.contains("node-3") && !page.contains("node-4") && !page.contains("node-5"), "{page}");
 }
+
+#[test]
+fn a_runbook_bootstraps_only_where_all_nodes_are_down() {
+    let steps = |logs| crate::support::tmux::flowing(&Sandbox::new().run_at_root(&["runbook", logs]).text());
+    let all = steps("samples/tls-untrusted-ca");
+    let at = |words| all.find(words).unwrap_or_else(|| panic!("{words}: {all}"));
+    assert!(at("All nodes are down") < at("Start the refused node"));
+    assert!(at("galera-rca bootstrap") < at("systemctl start"));
+    assert!(at("3. on node3: Confirm") < at("go on when: step 3, done again, no longer confirms the cause"));
+    let one = steps("samples/tls-untrusted-ca/node3.log");
+    assert!(one.contains("STEPS") && !one.contains("galera-rca bootstrap"), "{one}");
+}

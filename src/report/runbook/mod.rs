@@ -25,23 +25,56 @@ pub struct Runbook {
 
 /// The runbooks of all diagnoses that need action.
 pub fn runbooks(document: &Document) -> Vec<Runbook> {
-    let size = document.cluster.nodes.len();
     let serious = document.diagnoses.iter().filter(|one| one.severity >= Severity::Warning && !one.remedy.is_empty());
-    serious.map(|one| runbook(one, size)).collect()
+    serious.map(|one| runbook(one, document)).collect()
 }
 
-/// The runbook of one diagnosis in a cluster of so many known nodes.
-pub fn runbook(diagnosis: &Diagnosis, size: usize) -> Runbook {
+/// The runbook of one diagnosis of the document.
+pub fn runbook(diagnosis: &Diagnosis, document: &Document) -> Runbook {
+    let size = document.cluster.nodes.len();
+    // A log that knows no peer tells nothing of the cluster.
+    let all_down = document.now.len() > 1 && document.now.iter().all(|node| node.state.has_ended());
     let path = path_of(&diagnosis.category);
-    let mut steps: Vec<Step> = path.isolate.iter().map(|step| common(step, Stage::Isolate, diagnosis, size)).collect();
+    let mut steps = Vec::from_iter(all_down.then(hold_back));
+    steps.extend(path.isolate.iter().map(|step| common(step, Stage::Isolate, diagnosis, size)));
+    let first_check = steps.len() + 1;
     steps.extend(diagnosis.verify.iter().map(confirm));
-    steps.extend(fixes(diagnosis));
+    steps.extend(fixes(diagnosis, first_check));
     steps.extend(procedures().iter().filter(|one| one.rules.contains(&diagnosis.rule)).map(planned));
+    steps.extend(all_down.then(bootstrap));
     if needs_to_rejoin(diagnosis, &path) {
         steps.extend(path.rejoin.iter().map(|step| common(step, Stage::Rejoin, diagnosis, size)));
     }
     steps.extend(path.verify.iter().map(|step| common(step, Stage::Verify, diagnosis, size)));
     Runbook { diagnosis: diagnosis.rank, title: diagnosis.title.clone(), steps }
+}
+
+/// Rules and paths are written for a cluster that still runs.
+fn hold_back() -> Step {
+    Step {
+        stage: Stage::Isolate,
+        text: "All nodes are down when the logs end. If that is still so, none can join: put off each start, and \
+               whatever needs a running server, until the bootstrap below."
+            .to_owned(),
+        on: "every".to_owned(),
+        run: Vec::new(),
+        check: "you know of each node whether its server runs".to_owned(),
+        risk: Risk::None,
+    }
+}
+
+/// The wrong node loses data, so only `bootstrap` names one.
+fn bootstrap() -> Step {
+    Step {
+        stage: Stage::Rejoin,
+        text: "If still no node runs, bootstrap the one that this names, and no other. It prints the steps, also for \
+               the start of the others."
+            .to_owned(),
+        on: String::new(),
+        run: vec!["galera-rca bootstrap '<folder_with_the_logs_of_all_nodes>'".to_owned()],
+        check: "one node says Primary and Synced".to_owned(),
+        risk: Risk::Restart,
+    }
 }
 
 fn common(step: &CommonStep, stage: Stage, diagnosis: &Diagnosis, size: usize) -> Step {
@@ -72,10 +105,10 @@ fn confirm(verify: &Verify) -> Step {
 
 /// The remedy in the order of its rule. Its steps are alternatives or parts; the check after the last one is the
 /// diagnosis' own, turned round.
-fn fixes(diagnosis: &Diagnosis) -> Vec<Step> {
+fn fixes(diagnosis: &Diagnosis, first_check: usize) -> Vec<Step> {
     let last = diagnosis.remedy.len().saturating_sub(1);
     let check = |index: usize| match diagnosis.verify.first() {
-        Some(verify) if index == last => format!("no longer true: {}", verify.confirms),
+        Some(_) if index == last => format!("step {first_check}, done again, no longer confirms the cause"),
         _ => String::new(),
     };
     let steps = diagnosis.remedy.iter().enumerate().map(|(index, remedy)| Step {

@@ -80,7 +80,7 @@ impl Sheet {
                 explain::print::write(&mut out, answer, options).map(|()| "What this line means")
             }
             (Shows::Runbook, Some(one)) => {
-                let book = runbook::runbook(one, document.cluster.nodes.len());
+                let book = runbook::runbook(one, document);
                 runbook::print::write(&mut out, &book.title, "", &book.steps, options)
                     .map(|()| "Runbook: nothing is run")
             }
