@@ -20,7 +20,11 @@ pub struct Explain {
     /// A log line (in quotes), a term such as SST, the id of a rule or the kind of an event; - or nothing reads lines
     /// from standard input.
     #[arg(value_name = "LINE|TERM|RULE-ID|-", allow_hyphen_values = true)]
-    pub what: Vec<String>,
+    pub what: Option<String>,
+    /// More words of it.
+    // Apart from the first: a list that takes hyphens would take all options behind it, too.
+    #[arg(value_name = "WORD", allow_negative_numbers = true)]
+    pub more: Vec<String>,
     /// How to print.
     #[arg(long, value_enum, default_value_t = TextOrJson::Text)]
     pub format: TextOrJson,
@@ -52,9 +56,9 @@ pub fn explained(options: &Explain) -> Result<Answer> {
 }
 
 fn answer(scanner: &Scanner, options: &Explain) -> Result<Answer> {
-    let text = match options.what.as_slice() {
-        [] => standard_input()?,
-        [dash] if dash == "-" => standard_input()?,
+    let words = Vec::from_iter(options.what.iter().chain(&options.more).map(String::as_str));
+    let text = match words.as_slice() {
+        [] | ["-"] => standard_input()?,
         words => {
             let asked = words.join(" ");
             match explain::of_name(&scanner.table, &asked) {

@@ -195,3 +195,13 @@ fn options_may_stand_before_the_command_and_a_typo_is_told() {
     sandbox.write("reports", EXPIRED);
     assert_eq!(sandbox.run(&["--format", "json", "reports"]).json()["inputs"][0]["name"], "reports");
 }
+
+#[test]
+fn options_may_follow_the_words() {
+    let sandbox = Sandbox::new();
+    for words in [&["SST"][..], &["split", "brain"], &["-- Boot 1 --"], &["seqno", "-1"]] {
+        let behind = sandbox.run(&[&["explain"], words, &["--format", "json"]].concat());
+        assert_eq!(behind.json(), sandbox.run(&["explain", "--format", "json", &words.join(" ")]).json());
+    }
+    assert!(sandbox.run(&["explain", "SST", "--help"]).text().contains("Usage:"));
+}
