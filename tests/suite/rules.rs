@@ -573,3 +573,13 @@ fn the_published_schemas_are_current() {
         assert!(fs::read_to_string(file).is_ok_and(|text| text == out), "{file} is not what the code says");
     }
 }
+
+#[test]
+fn a_disabled_rule_may_still_be_named() {
+    let sandbox = crate::support::Sandbox::new();
+    sandbox.write(
+        "own/overrides.toml",
+        "[rule.login-refused]\nenabled = false\n[rule.gcache-overflowing]\nseverity = 'info'\n",
+    );
+    assert_eq!(sandbox.run(&["rules", "lint", "--rules", "own"]).text(), "0 remarks\n");
+}

@@ -108,7 +108,7 @@ pub fn run(options: &Rules) -> Result<u8> {
         RulesCommand::List { rules, area } => list(&mut out, &loaded(rules)?, &*all_stalls(rules)?, area.as_deref())?,
         RulesCommand::Show { id, rules } => show(&mut out, &loaded(rules)?, &*all_stalls(rules)?, id)?,
         RulesCommand::Lint { rules, healthy } => {
-            let of_rules = trial::lint(loaded(rules)?, healthy.as_deref())?;
+            let of_rules = trial::lint_beside(loaded(rules)?, load::embedded()?, healthy.as_deref())?;
             let of_stalls = trial::stall_examples(&*all_stalls(rules)?, &[]).failed;
             remarks(&mut out, &[of_rules, of_stalls, lint::of_tables(&load::embedded()?)].concat())?
         }

@@ -20,7 +20,23 @@ pub use stalls::stall_examples;
 /// # Errors
 /// A rule that can't be compiled, or a folder that can't be read.
 pub fn lint(rules: Vec<LoadedRule>, healthy: Option<&Path>) -> Result<Vec<Remark>, LintError> {
+    lint_beside(rules, Vec::new(), healthy)
+}
+
+/// The same where some of the `known` rules may be disabled: others may name those, but they are not tried.
+///
+/// # Errors
+/// As [`lint`].
+pub fn lint_beside(
+    mut rules: Vec<LoadedRule>,
+    mut known: Vec<LoadedRule>,
+    healthy: Option<&Path>,
+) -> Result<Vec<Remark>, LintError> {
+    let enabled = rules.len();
+    known.retain(|one| rules.iter().all(|other| other.rule.id != one.rule.id));
+    rules.append(&mut known);
     let mut remarks = of_rules(&rules)?;
+    rules.truncate(enabled);
     // A rule whose durations can't be read has no place in a table, and a remark already.
     let compiles = rules.into_iter().filter(durations_are_right).collect();
     let trial = Trial::new(compiles)?;
