@@ -518,3 +518,10 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_node_that_may_run_has_not_stopped_in_order() {
+    let ran = asked(&files([(21, 0), (-1, 0), (23, 0)]), &ALL);
+    let text = ran.text();
+    assert!(ran.code == 1 && text.contains("node2 may still run") && !text.contains("all nodes stopped"), "{text}");
+}

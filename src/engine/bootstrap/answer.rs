@@ -76,6 +76,18 @@ pub fn answer(evidence: Evidence) -> Answer {
     Answer { schema: SCHEMA, bootstrap: best.map(|node| node.name), refusals, nodes, sides, compare, steps }
 }
 
+const UNMARKED: &str = "all nodes stopped in order, but none is marked as the last one to leave";
+
+impl Answer {
+    /// A node without a position may have been the last one, so no mark is missed yet. It has a refusal of its own.
+    pub fn without_idle_doubt(mut self) -> Self {
+        if self.nodes.iter().any(|node| node.position.is_none()) {
+            self.refusals.retain(|one| one.doubt != UNMARKED);
+        }
+        self
+    }
+}
+
 /// Two histories of one cluster: each has writes that the other lacks.
 fn split(evidence: &Evidence) -> Option<Refusal> {
     let sides = &evidence.sides;
@@ -241,7 +253,7 @@ fn furthest<'a>(evidence: &'a Evidence, refusals: &mut Vec<Refusal>) -> Option<&
     let unmarked = with_data.iter().all(|(node, position)| position.clean && node.marked_safe == Some(false));
     if unmarked && !all_tell {
         refusals.push(Refusal::new(
-            "all nodes stopped in order, but none is marked as the last one to leave".to_owned(),
+            UNMARKED.to_owned(),
             "state files that were copied now, and those of any other node; or the logs of all nodes",
         ));
         return None;
