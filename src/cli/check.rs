@@ -11,7 +11,8 @@ use super::logs::{Analysis, Judging, Logs};
 use super::options::{Extent, Failing, Printing};
 use super::terminal::{self, EXIT_QUIET};
 use crate::digest::cluster::track;
-use crate::document::Document;
+use crate::document::printable::printable;
+use crate::document::{Document, MissingEvidence};
 use crate::engine::check::given::{Expectations, OptionFiles};
 use crate::engine::check::tls::{File, Files, Purpose, request};
 use crate::engine::session::{Problem, Reading, Session};
@@ -103,7 +104,19 @@ pub fn run(options: &Check) -> Result<u8> {
 
 /// Reads and judges all that is given.
 pub fn analysis(options: &Check) -> Result<Analysis> {
-    options.judging.analysis_with(track::FOR_DIAGNOSIS, |logs, session| sort(options, logs, session))
+    let mut analysis =
+        options.judging.analysis_with(track::FOR_DIAGNOSIS, |logs, session| sort(options, logs, session))?;
+    analysis.document.missing_evidence.extend(without_galera(&analysis.reading));
+    Ok(analysis)
+}
+
+/// That is no fault, but nearly nothing was checked. Who names a cluster and leaves Galera off has a finding.
+fn without_galera(Reading { given, logs, .. }: &Reading) -> impl Iterator<Item = MissingEvidence> {
+    let alone = given.nodes(logs, &Host).into_iter().filter(|node| !node.is_on() && node.cluster.members.is_empty());
+    alone.map(|node| MissingEvidence {
+        what: printable(format!("the Galera settings of {}", node.name).as_bytes()),
+        why: "Galera is not configured in these files (wsrep_on is not ON), so no cluster was checked".to_owned(),
+    })
 }
 
 fn print_diff(document: &Document) -> io::Result<()> {

@@ -235,6 +235,7 @@ fn the_default_of_debian_is_clean() {
         let text = String::from_utf8_lossy(&output.stdout);
         assert_eq!(output.status.code(), Some(0), "{text}");
         assert_eq!(text.contains("Galera is on, but there is no cluster yet"), wsrep_on, "{text}");
+        assert_eq!(text.contains("Galera is not configured"), !wsrep_on, "{text}");
     }
 }
 
