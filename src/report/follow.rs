@@ -6,6 +6,7 @@ use std::io::{self, Write};
 
 use anstyle::{AnsiColor, Style};
 
+use super::html::words::counted;
 use super::text::{Options, Page, severity_style, severity_word, wrap};
 use crate::document::moment::Moment;
 use crate::document::printable::printable;
@@ -53,8 +54,9 @@ impl<W: Write> Page<'_, W> {
     }
 
     fn summary(&mut self, summary: &Summary) -> io::Result<()> {
-        let gaps = if summary.gaps == 0 { "none missing".to_owned() } else { format!("{} gaps", summary.gaps) };
-        let text = format!("{} lines read, {gaps}, {} diagnoses open", summary.lines, summary.open.len());
+        let gaps = if summary.gaps == 0 { "none missing".to_owned() } else { counted(summary.gaps as usize, "gap") };
+        let (lines, open) = (counted(summary.lines as usize, "line"), summary.open.len());
+        let text = format!("{lines} read, {gaps}, {open} {} open", if open == 1 { "diagnosis" } else { "diagnoses" });
         self.headline(Style::new().bold(), &format!("{}  END", summary.at.clock()), &text)?;
         for (name, state) in &summary.nodes {
             let line = status(name, state, &summary.open, self.options);

@@ -839,11 +839,11 @@ fn the_examples_of_rules_are_tests() {
     assert_eq!(all.code, 0, "{}", all.text());
     assert!(all.text().contains(" 0 failed"), "{}", all.text());
     let one = quiet(sandbox.run(&["rules", "test", ERROR_RULE])).text();
-    assert!(one.starts_with("1 rules: "), "{one}");
+    assert!(one.starts_with("1 rule: "), "{one}");
     assert_eq!(sandbox.run(&["rules", "test", "no-such-rule"]).code, 2);
     sandbox.write("good/site-widget-broken.toml", RULE);
     let good = sandbox.run(&["rules", "test", "site-widget-broken", "--rules", "good"]);
-    assert_eq!((good.code, good.text().as_str()), (0, "1 rules: 2 examples passed, 0 failed\n"));
+    assert_eq!((good.code, good.text().as_str()), (0, "1 rule: 2 examples passed, 0 failed\n"));
     for (name, from, to) in [
         (
             "miss",

@@ -309,3 +309,9 @@ fn a_node_that_never_joined_has_the_metric_that_alerts_ask_for() {
     let seqnos = Vec::from_iter(metrics.lines().filter(|line| line.starts_with("galera_rca_node_seqno")));
     assert_eq!(seqnos, ["galera_rca_node_seqno{node=\"node3\"} -1"]);
 }
+
+#[test]
+fn one_diagnosis_is_no_plural() {
+    let text = Sandbox::new().run_with_input(&["follow", "-"], &sample("tls-untrusted-ca/node3.log")).text();
+    assert!(text.contains(" 1 diagnosis open"), "{text}");
+}

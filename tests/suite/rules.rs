@@ -537,7 +537,7 @@ fn test_counts_what_passed_and_failed() {
     let output =
         tool(folder.path()).args(["rules", "test", "own-symptom", "--rules"]).arg(folder.path()).assert().code(1);
     let out = String::from_utf8_lossy(&output.get_output().stdout).into_owned();
-    assert!(out.ends_with("1 rules: 1 examples passed, 1 failed\n"), "{out}");
+    assert!(out.ends_with("1 rule: 1 example passed, 1 failed\n"), "{out}");
 }
 
 #[test]

@@ -19,6 +19,7 @@ use crate::engine::trial;
 use crate::log::parse::errno::Errno;
 use crate::log::parse::event::Event;
 use crate::log::parse::tls;
+use crate::report::html::words::counted;
 use crate::rules::lint;
 use crate::rules::load;
 use crate::rules::nearest::nearest_few;
@@ -182,7 +183,7 @@ fn test(out: &mut impl Write, rules: Vec<LoadedRule>, stalls: &Stalls, ids: &[St
     for remark in &failed {
         writeln!(out, "{}", printable_lines(&format!("{}: {}", remark.file, remark.text)))?;
     }
-    writeln!(out, "{count} rules: {passed} examples passed, {} failed", failed.len())?;
+    writeln!(out, "{}: {} passed, {} failed", counted(count, "rule"), counted(passed, "example"), failed.len())?;
     Ok(if failed.is_empty() { EXIT_QUIET } else { EXIT_FOUND })
 }
 
