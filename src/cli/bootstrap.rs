@@ -22,6 +22,9 @@ use crate::report::{bootstrap, json};
 /// The name of the file with the saved state in a data directory.
 const SAVED: &str = "grastate.dat";
 
+const INPUTS: &str = "State files (grastate.dat), data directories, logs, folders or archives of them, or - for \
+                      standard input";
+
 /// The options of `bootstrap`.
 #[derive(Debug, Args)]
 #[command(
@@ -29,6 +32,8 @@ const SAVED: &str = "grastate.dat";
                         Examples:\n  galera-rca bootstrap --size 3 node1/grastate.dat node2/grastate.dat node3/grastate.dat\n  \
                         galera-rca bootstrap --node db1=db1.dat --node db2=db2.dat --node db3=db3.dat db1.log db2.log db3.log"
 )]
+#[command(mut_arg("inputs", |arg| arg.help(INPUTS)))]
+#[command(mut_arg("nodes", |arg| arg.help("Read FILE as the state file or log of node NAME")))]
 pub struct Bootstrap {
     #[command(flatten)]
     pub logs: Logs,

@@ -29,6 +29,9 @@ use crate::rules::tables::Release;
 /// Where these begin in a folder that was copied. All that are there are read.
 const ROOTS: [&str; 5] = ["my.cnf", "etc/my.cnf", "etc/mysql/my.cnf", "mysql/my.cnf", "mariadb.cnf"];
 
+const INPUTS: &str = "Option files, status snapshots, state files, logs, folders or archives of them, or - for \
+                      standard input (default: this machine's configuration)";
+
 /// The options of `check`.
 #[derive(Debug, Args)]
 #[command(
@@ -37,6 +40,8 @@ const ROOTS: [&str; 5] = ["my.cnf", "etc/my.cnf", "etc/mysql/my.cnf", "mysql/my.
                         galera-rca check --node db1=db1/my.cnf --node db2=db2/my.cnf --node db3=db3/my.cnf\n  \
                         galera-rca check --cert cert.pem --key key.pem --ca ca.pem --days 1"
 )]
+#[command(mut_arg("inputs", |arg| arg.help(INPUTS)))]
+#[command(mut_arg("nodes", |arg| arg.help("Read FILE as the configuration, status or log of node NAME")))]
 pub struct Check {
     #[command(flatten)]
     pub judging: Judging,

@@ -990,3 +990,11 @@ fn logs_without_any_time_are_judged() {
         assert!(first["first_seen"].is_null() && first["category"] == "tls", "{first:#}");
     }
 }
+
+#[test]
+fn help_names_the_inputs_that_are_no_logs() {
+    for (command, words) in [("check", "Option files"), ("bootstrap", "State files")] {
+        let help = Sandbox::new().run(&[command, "--help"]).text();
+        assert!(help.contains(words) && !help.contains("Log files"), "{help}");
+    }
+}
