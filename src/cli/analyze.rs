@@ -39,8 +39,8 @@ pub fn run(options: &Analyze) -> Result<u8> {
         }
         page.extend(options.printing.caption(&document.cluster, number, analyses.len()).bytes());
         options.printing.write(document, options.extent, &mut page)?;
-        secrets.iter().try_for_each(|secrets| options.redaction.release(&page, secrets))?;
     }
+    secrets.iter().try_for_each(|secrets| options.redaction.release(&page, secrets))?;
     options.printing.show(&page)?;
     let status = analyses.iter().map(|one| options.failing.status(&one.document)).max().unwrap_or_default();
     // The process ends now; giving back thousands of small texts takes longer than a small log.
