@@ -192,3 +192,23 @@ fn the_file_with_the_url_of_a_sink_is_not_taken_from_the_current_folder() {
     let ran = home.run("follow --timeout 0 node1.log");
     assert!(ran.code == 2 && ran.err.contains(".config/galera-rca/url"), "{}", ran.err);
 }
+
+#[test]
+fn an_assistant_gets_no_uuid_where_the_settings_say_so() {
+    let text = "2026-11-24  7:48:40 0 [ERROR] WSREP: never heard of ab4561a0-c8e1-11f1-8a2b-0242ac110002";
+    let client = serde_json::json!({ "name": "test", "version": "1" });
+    let hello = serde_json::json!({ "protocolVersion": "2025-06-18", "capabilities": {}, "clientInfo": client });
+    let sandbox = Sandbox::new();
+    for (tool, hides) in [("explain", false), ("explain", true), ("analyze", false), ("analyze", true)] {
+        let call = serde_json::json!({ "name": tool, "arguments": { "text": text } });
+        let lines = [
+            serde_json::json!({ "jsonrpc": "2.0", "id": 1, "method": "initialize", "params": hello }),
+            serde_json::json!({ "jsonrpc": "2.0", "method": "notifications/initialized" }),
+            serde_json::json!({ "jsonrpc": "2.0", "id": 2, "method": "tools/call", "params": call }),
+        ];
+        let settings = sandbox.write("own.toml", format!("redact-uuids = {hides}\n"));
+        let input = lines.map(|line| format!("{line}\n")).concat();
+        let told = ran(sandbox.command().env("GALERA_RCA_CONFIG", settings).arg("mcp").write_stdin(input)).text();
+        assert!(told.contains("never heard of") && told.contains("ab4561a0") != hides, "{tool}: {told}");
+    }
+}

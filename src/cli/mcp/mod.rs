@@ -50,6 +50,9 @@ pub struct Mcp {
     /// Write what each pseudonym stands for to FILE, readable only by you.
     #[arg(long, value_name = "FILE", value_parser = super::output::no_log)]
     redact_map: Option<PathBuf>,
+    /// Replace UUIDs, too.
+    #[arg(long)]
+    redact_uuids: bool,
     /// End a call that takes longer.
     #[arg(long, value_name = "SECONDS", default_value_t = 120)]
     timeout: u64,
@@ -92,6 +95,7 @@ fn policy(options: &Mcp) -> Result<Policy> {
         roots: real(&options.roots)?,
         rules: real(&options.rules.folders)?,
         redact: options.redact == Switch::On,
+        redact_uuids: options.redact_uuids,
     };
     if let Some(map) = &options.redact_map {
         let folder = real_folder(std::path::absolute(map)?.parent().unwrap_or(map))?;

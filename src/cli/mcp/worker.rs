@@ -36,6 +36,7 @@ pub struct Scope {
     pub roots: Vec<PathBuf>,
     pub rules: Vec<PathBuf>,
     pub redact: bool,
+    pub redact_uuids: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -169,7 +170,7 @@ impl Worker<'_> {
     fn explain(&mut self) -> Result<(Vec<Value>, Value)> {
         let text = self.call.one("text").context("there is nothing to explain: give text")?;
         let answer = explain::explained(&self.call.options(vec![text])?)?;
-        self.learn_text(Secrets::new(false));
+        self.learn_text(Secrets::new(self.call.scope.redact_uuids));
         Ok(paged(without_empty(json!(answer)), "messages"))
     }
 
@@ -216,7 +217,8 @@ impl Worker<'_> {
     /// Learns what is secret in all that was read, and fails where that was nothing.
     fn learn(&mut self, analyses: &[Analysis]) -> Result<()> {
         if self.call.scope.redact {
-            let mut secrets = secrets_of(analyses, &Redaction::default());
+            let redaction = Redaction { redact_uuids: self.call.scope.redact_uuids, ..Redaction::default() };
+            let mut secrets = secrets_of(analyses, &redaction);
             for Analysis { document, reading } in analyses {
                 secrets.add_given(reading, document);
                 let certificates = document.inputs.iter().filter(|input| input.format == "PEM");
