@@ -11,7 +11,8 @@ use super::logs::{Analysis, Judging, Logs};
 use super::options::{Extent, Failing, Printing};
 use super::terminal::{self, EXIT_QUIET};
 use crate::digest::cluster::track;
-use crate::document::Document;
+use crate::document::printable::printable;
+use crate::document::{Document, MissingEvidence};
 use crate::engine::check::given::{Expectations, OptionFiles};
 use crate::engine::check::tls::{File, Files, Purpose, request};
 use crate::engine::session::{Problem, Reading, Session};
@@ -28,6 +29,9 @@ use crate::rules::tables::Release;
 /// Where these begin in a folder that was copied. All that are there are read.
 const ROOTS: [&str; 5] = ["my.cnf", "etc/my.cnf", "etc/mysql/my.cnf", "mysql/my.cnf", "mariadb.cnf"];
 
+const INPUTS: &str = "Option files, status snapshots, state files, logs, folders or archives of them, or - for \
+                      standard input (default: this machine's configuration)";
+
 /// The options of `check`.
 #[derive(Debug, Args)]
 #[command(
@@ -36,6 +40,8 @@ const ROOTS: [&str; 5] = ["my.cnf", "etc/my.cnf", "etc/mysql/my.cnf", "mysql/my.
                         galera-rca check --node db1=db1/my.cnf --node db2=db2/my.cnf --node db3=db3/my.cnf\n  \
                         galera-rca check --cert cert.pem --key key.pem --ca ca.pem --days 1"
 )]
+#[command(mut_arg("inputs", |arg| arg.help(INPUTS)))]
+#[command(mut_arg("nodes", |arg| arg.help("Read FILE as the configuration, status or log of node NAME")))]
 pub struct Check {
     #[command(flatten)]
     pub judging: Judging,
@@ -103,7 +109,19 @@ pub fn run(options: &Check) -> Result<u8> {
 
 /// Reads and judges all that is given.
 pub fn analysis(options: &Check) -> Result<Analysis> {
-    options.judging.analysis_with(track::FOR_DIAGNOSIS, |logs, session| sort(options, logs, session))
+    let mut analysis =
+        options.judging.analysis_with(track::FOR_DIAGNOSIS, |logs, session| sort(options, logs, session))?;
+    analysis.document.missing_evidence.extend(without_galera(&analysis.reading));
+    Ok(analysis)
+}
+
+/// That is no fault, but nearly nothing was checked. Who names a cluster and leaves Galera off has a finding.
+fn without_galera(Reading { given, logs, .. }: &Reading) -> impl Iterator<Item = MissingEvidence> {
+    let alone = given.nodes(logs, &Host).into_iter().filter(|node| !node.is_on() && node.cluster.members.is_empty());
+    alone.map(|node| MissingEvidence {
+        what: printable(format!("the Galera settings of {}", node.name).as_bytes()),
+        why: "Galera is not configured in these files (wsrep_on is not ON), so no cluster was checked".to_owned(),
+    })
 }
 
 fn print_diff(document: &Document) -> io::Result<()> {

@@ -6,12 +6,13 @@ use std::io::{self, Write};
 
 use anstyle::{AnsiColor, Style};
 
+use super::html::words::counted;
 use super::text::{Options, Page, severity_style, severity_word, wrap};
 use crate::document::moment::Moment;
 use crate::document::printable::printable;
 use crate::engine::follow::alerts::{Alert, Resolution};
 use crate::engine::follow::event::{Event, Summary, Told};
-use crate::engine::follow::state::NodeState;
+use crate::engine::follow::state::{NodeState, Presence};
 use crate::rules::schema::Severity;
 
 /// Writes one event.
@@ -53,8 +54,9 @@ impl<W: Write> Page<'_, W> {
     }
 
     fn summary(&mut self, summary: &Summary) -> io::Result<()> {
-        let gaps = if summary.gaps == 0 { "none missing".to_owned() } else { format!("{} gaps", summary.gaps) };
-        let text = format!("{} lines read, {gaps}, {} diagnoses open", summary.lines, summary.open.len());
+        let gaps = if summary.gaps == 0 { "none missing".to_owned() } else { counted(summary.gaps as usize, "gap") };
+        let (lines, open) = (counted(summary.lines as usize, "line"), summary.open.len());
+        let text = format!("{lines} read, {gaps}, {open} {} open", if open == 1 { "diagnosis" } else { "diagnoses" });
         self.headline(Style::new().bold(), &format!("{}  END", summary.at.clock()), &text)?;
         for (name, state) in &summary.nodes {
             let line = status(name, state, &summary.open, self.options);
@@ -167,7 +169,9 @@ pub fn metrics(states: &BTreeMap<String, NodeState>, alerts: &[Alert], health: &
     family("galera_rca_node_primary", "gauge", "1 when its view is that of a primary component.", &primary);
     let members = of_nodes(&|one| one.own_log.then(|| one.members.to_string()));
     family("galera_rca_node_members", "gauge", "Members of its latest view.", &members);
-    let seqno = of_nodes(&|one| one.seqno.map(|seqno| seqno.to_string()));
+    // Alerts take this metric as the sign that the node's own log has told a state; -1 is Galera's word for no position.
+    let none = |one: &NodeState| (one.own_log && one.state != Presence::Unknown).then_some(-1);
+    let seqno = of_nodes(&|one| one.seqno.or(none(one)).map(|seqno| seqno.to_string()));
     family("galera_rca_node_seqno", "gauge", "Position in the history when its state last changed.", &seqno);
     let open: Vec<_> = alerts.iter().map(|alert| (labels(alert), format!("{:.2}", alert.confidence))).collect();
     family("galera_rca_diagnosis", "gauge", "Confidence of each open diagnosis.", &open);

@@ -839,11 +839,11 @@ fn the_examples_of_rules_are_tests() {
     assert_eq!(all.code, 0, "{}", all.text());
     assert!(all.text().contains(" 0 failed"), "{}", all.text());
     let one = quiet(sandbox.run(&["rules", "test", ERROR_RULE])).text();
-    assert!(one.starts_with("1 rules: "), "{one}");
+    assert!(one.starts_with("1 rule: "), "{one}");
     assert_eq!(sandbox.run(&["rules", "test", "no-such-rule"]).code, 2);
     sandbox.write("good/site-widget-broken.toml", RULE);
     let good = sandbox.run(&["rules", "test", "site-widget-broken", "--rules", "good"]);
-    assert_eq!((good.code, good.text().as_str()), (0, "1 rules: 2 examples passed, 0 failed\n"));
+    assert_eq!((good.code, good.text().as_str()), (0, "1 rule: 2 examples passed, 0 failed\n"));
     for (name, from, to) in [
         (
             "miss",
@@ -988,5 +988,13 @@ fn logs_without_any_time_are_judged() {
         let document = sandbox.run(&[&["--format", "json"], logs].concat()).json();
         let first = &document["diagnoses"][0];
         assert!(first["first_seen"].is_null() && first["category"] == "tls", "{first:#}");
+    }
+}
+
+#[test]
+fn help_names_the_inputs_that_are_no_logs() {
+    for (command, words) in [("check", "Option files"), ("bootstrap", "State files")] {
+        let help = Sandbox::new().run(&[command, "--help"]).text();
+        assert!(help.contains(words) && !help.contains("Log files"), "{help}");
     }
 }

@@ -537,7 +537,7 @@ fn test_counts_what_passed_and_failed() {
     let output =
         tool(folder.path()).args(["rules", "test", "own-symptom", "--rules"]).arg(folder.path()).assert().code(1);
     let out = String::from_utf8_lossy(&output.get_output().stdout).into_owned();
-    assert!(out.ends_with("1 rules: 1 examples passed, 1 failed\n"), "{out}");
+    assert!(out.ends_with("1 rule: 1 example passed, 1 failed\n"), "{out}");
 }
 
 #[test]
@@ -572,4 +572,14 @@ fn the_published_schemas_are_current() {
         let out = String::from_utf8_lossy(&output.get_output().stdout).into_owned();
         assert!(fs::read_to_string(file).is_ok_and(|text| text == out), "{file} is not what the code says");
     }
+}
+
+#[test]
+fn a_disabled_rule_may_still_be_named() {
+    let sandbox = crate::support::Sandbox::new();
+    sandbox.write(
+        "own/overrides.toml",
+        "[rule.login-refused]\nenabled = false\n[rule.gcache-overflowing]\nseverity = 'info'\n",
+    );
+    assert_eq!(sandbox.run(&["rules", "lint", "--rules", "own"]).text(), "0 remarks\n");
 }

@@ -19,6 +19,7 @@ use crate::engine::trial;
 use crate::log::parse::errno::Errno;
 use crate::log::parse::event::Event;
 use crate::log::parse::tls;
+use crate::report::html::words::counted;
 use crate::rules::lint;
 use crate::rules::load;
 use crate::rules::nearest::nearest_few;
@@ -108,7 +109,7 @@ pub fn run(options: &Rules) -> Result<u8> {
         RulesCommand::List { rules, area } => list(&mut out, &loaded(rules)?, &*all_stalls(rules)?, area.as_deref())?,
         RulesCommand::Show { id, rules } => show(&mut out, &loaded(rules)?, &*all_stalls(rules)?, id)?,
         RulesCommand::Lint { rules, healthy } => {
-            let of_rules = trial::lint(loaded(rules)?, healthy.as_deref())?;
+            let of_rules = trial::lint_beside(loaded(rules)?, load::embedded()?, healthy.as_deref())?;
             let of_stalls = trial::stall_examples(&*all_stalls(rules)?, &[]).failed;
             remarks(&mut out, &[of_rules, of_stalls, lint::of_tables(&load::embedded()?)].concat())?
         }
@@ -182,7 +183,7 @@ fn test(out: &mut impl Write, rules: Vec<LoadedRule>, stalls: &Stalls, ids: &[St
     for remark in &failed {
         writeln!(out, "{}", printable_lines(&format!("{}: {}", remark.file, remark.text)))?;
     }
-    writeln!(out, "{count} rules: {passed} examples passed, {} failed", failed.len())?;
+    writeln!(out, "{}: {} passed, {} failed", counted(count, "rule"), counted(passed, "example"), failed.len())?;
     Ok(if failed.is_empty() { EXIT_QUIET } else { EXIT_FOUND })
 }
 
