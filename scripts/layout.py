@@ -20,7 +20,7 @@ SECTIONS { .text.analysis : {
 # What no analysis of logs runs stands apart, also in a build whose inlining is not that of the list.
 ASIDE = """rmcp hyper http tokio futures jiff ureq rustls webpki 4ring asn1_rs der_parser x509 data_encoding toml winnow
 schemars saphyr ratatui crossterm crossbeam 6notify linemux indicatif comfy_table clap_complete clap_mangen
-galera_rca6report galera_rca7machine galera_rca4node 5rules4lint 6engine5check 6engine5stall 6engine5trial
+galera_rca6report galera_rca7machine galera_rca4node rules4lint 6engine5check 6engine5stall 6engine5trial
 6engine6verify 6engine6follow 6engine9bootstrap 3cli3mcp 3cli4open 3cli6follow 3cli5stall
 de..content 2de7content deserialize_any aho_corasick mpmc ring_core_ gimli rawzip base64 6tables fmt..Debug"""
 TAIL = "} .text.aside : { *(\n" + "".join(f".text.*{name}*\n" for name in ASIDE.split()) + ") } } INSERT BEFORE .text;\n"

@@ -78,7 +78,7 @@ pub fn answer(options: &Bootstrap, analysis: &Analysis) -> Result<Answer> {
     if let Some(second) = analysis.reading.given.saved.iter().find(|saved| !nodes.insert(&saved.name)) {
         bail!("two state files are of {}; say whose they are: --node NAME=FILE", second.name);
     }
-    Ok(analysis.reading.bootstrap(options.size.map(usize::from), &options.without, file_id).without_idle_doubt())
+    Ok(analysis.reading.bootstrap(options.size.map(usize::from), &options.without, file_id))
 }
 
 fn feed_state_files(given: Logs, session: &mut Session<'_>) -> Result<Logs> {

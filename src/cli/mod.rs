@@ -37,7 +37,7 @@ use std::io;
 use std::process::ExitCode;
 
 use clap::error::{ContextKind, ErrorKind};
-use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use terminal::{EXIT_QUIET, EXIT_TROUBLE};
 
@@ -110,7 +110,11 @@ pub fn main() -> ExitCode {
 }
 
 fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let (parser, mut words) = (Cli::command(), collect::as_plugin(Vec::from_iter(arguments)));
+    let mut words = collect::as_plugin(Vec::from_iter(arguments));
+    if let Some(options) = plain_analysis(&words) {
+        return ended(analyze::run(&options));
+    }
+    let parser = Cli::command();
     let ordered = arguments::commands_first(&parser, words.get_mut(1..).unwrap_or_default());
     if let Err(error) = ordered.and_then(|()| config::apply(&parser, &mut words)) {
         terminal::complain(&format!("{error:#}"));
@@ -121,7 +125,7 @@ fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Err(error) if asks_to_redact(&error) => {
             terminal::complain(
                 "this command can't replace names and addresses, so nothing is shown; give it logs that `galera-rca redact` has \
-                 written",
+                 written; for what `follow` sends there is --redact-sinks",
             );
             return ExitCode::from(EXIT_TROUBLE);
         }
@@ -134,7 +138,7 @@ fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
             return ExitCode::from(EXIT_QUIET);
         }
     };
-    let done = match cli.command {
+    ended(match cli.command {
         Some(Command::Analyze(options)) => analyze::run(&options),
         Some(Command::Collect(options)) => collect::run(options),
         Some(Command::Open(options)) => open::run(&options),
@@ -157,7 +161,22 @@ fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Some(Command::Manual(options)) => manual::run(&options, Cli::command()),
         Some(Command::Complete { line }) => completions::complete(&line, Cli::command()),
         None => analyze::run(&cli.analyze),
-    };
+    })
+}
+
+/// The commonest line: it names logs that are there, and no setting adds to it. To declare the other commands would be
+/// a third of its start.
+fn plain_analysis(words: &[OsString]) -> Option<analyze::Analyze> {
+    let words = &words[usize::from(words.get(1)? == "analyze")..];
+    if words[1..].iter().filter_map(|word| word.to_str()).any(|word| word == "help" || Command::has_subcommand(word)) {
+        return None;
+    }
+    let parser = Some(analyze::Analyze::augment_args(clap::Command::new(""))).filter(config::is_empty)?;
+    let options = analyze::Analyze::from_arg_matches(&parser.try_get_matches_from(words).ok()?).ok()?;
+    options.judging.logs.inputs.first().is_none_or(|path| path.exists()).then_some(options)
+}
+
+fn ended(done: anyhow::Result<u8>) -> ExitCode {
     match done {
         Ok(code) => ExitCode::from(code),
         Err(error) if is_closed_pipe(&error) => ExitCode::from(EXIT_QUIET),

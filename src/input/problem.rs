@@ -109,9 +109,10 @@ pub enum InputProblem {
 
     /// Lines over the limit, of which the head was kept. A note.
     #[error(
-        "{}: {lines} lines over 1 MiB, the first is line {first}; their heads were analysed, \
+        "{}: {lines} line{} over 1 MiB, the first is line {first}; their heads were analysed, \
          {dropped} bytes were skipped",
-        shown(path)
+        shown(path),
+        if *lines == 1 { "" } else { "s" }
     )]
     LongLines { path: PathBuf, lines: u64, first: u64, dropped: u64 },
 }

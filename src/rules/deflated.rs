@@ -3,9 +3,10 @@
 //! Shared with `build.rs`.
 
 use std::borrow::Cow;
-use std::io::{self, Read as _, Write as _};
+use std::io::{self, Write as _};
+use std::sync::{LazyLock, Mutex, PoisonError};
 
-use flate2::{Compress, Compression, Decompress};
+use flate2::{Compress, Compression, Decompress, FlushDecompress, Status};
 use serde::{Deserialize, Serialize};
 
 use super::packed::{DAMAGED, Slices};
@@ -46,10 +47,17 @@ impl Deflated {
 
     /// The text with this index, which must be there.
     pub fn get(&self, index: usize) -> String {
-        let (packed, mut state) = (self.texts.get(index), Decompress::new(false));
+        /// One for all: it is allocated with an alignment, and glibc does not give the hole of one to the next.
+        static STATE: LazyLock<Mutex<Decompress>> = LazyLock::new(|| Mutex::new(Decompress::new(false)));
+        let (packed, mut state) = (self.texts.get(index), STATE.lock().unwrap_or_else(PoisonError::into_inner));
+        state.reset(false);
         state.set_dictionary(&self.dictionary).expect(DAMAGED);
-        let mut text = String::with_capacity(5 * packed.len());
-        flate2::bufread::ZlibDecoder::new_with_decompress(packed, state).read_to_string(&mut text).expect(DAMAGED);
-        text
+        let (mut text, mut status) = (Vec::new(), Status::Ok);
+        while status == Status::Ok {
+            text.reserve(5 * packed.len());
+            let rest = &packed[state.total_in() as usize..];
+            status = state.decompress_vec(rest, &mut text, FlushDecompress::None).expect(DAMAGED);
+        }
+        String::from_utf8(text).ok().filter(|_| status == Status::StreamEnd).expect(DAMAGED)
     }
 }

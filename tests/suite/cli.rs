@@ -672,7 +672,7 @@ fn a_very_long_line_is_cut_and_told() {
     for format in FORMATS {
         let ran = sandbox.run(&["node1.log", "--format", format]);
         assert_eq!(ran.code, 1, "{}", ran.err);
-        assert!(ran.err.contains("1 lines over 1 MiB, the first is line 455"), "{}", ran.err);
+        assert!(ran.err.contains("1 line over 1 MiB, the first is line 455"), "{}", ran.err);
         assert_harmless(&ran.out, format);
         assert!(ran.out.len() < 1 << 20, "{format}: {} bytes", ran.out.len());
         assert!(ran.text().contains(ERROR_RULE) || format == "text");

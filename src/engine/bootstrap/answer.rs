@@ -76,18 +76,6 @@ pub fn answer(evidence: Evidence) -> Answer {
     Answer { schema: SCHEMA, bootstrap: best.map(|node| node.name), refusals, nodes, sides, compare, steps }
 }
 
-const UNMARKED: &str = "all nodes stopped in order, but none is marked as the last one to leave";
-
-impl Answer {
-    /// A node without a position may have been the last one, so no mark is missed yet. It has a refusal of its own.
-    pub fn without_idle_doubt(mut self) -> Self {
-        if self.nodes.iter().any(|node| node.position.is_none()) {
-            self.refusals.retain(|one| one.doubt != UNMARKED);
-        }
-        self
-    }
-}
-
 /// Two histories of one cluster: each has writes that the other lacks.
 fn split(evidence: &Evidence) -> Option<Refusal> {
     let sides = &evidence.sides;
@@ -252,8 +240,12 @@ fn furthest<'a>(evidence: &'a Evidence, refusals: &mut Vec<Refusal>) -> Option<&
     // be old, or another node was the last: only the logs of all nodes rule that out.
     let unmarked = with_data.iter().all(|(node, position)| position.clean && node.marked_safe == Some(false));
     if unmarked && !all_tell {
+        // A node without a position may have been the last one, and has a refusal of its own.
+        if evidence.nodes.iter().any(|node| node.position.is_none()) {
+            return None;
+        }
         refusals.push(Refusal::new(
-            UNMARKED.to_owned(),
+            "all nodes stopped in order, but none is marked as the last one to leave".to_owned(),
             "state files that were copied now, and those of any other node; or the logs of all nodes",
         ));
         return None;

@@ -68,17 +68,19 @@ pub fn fold(table: &Table, logs: &[Log], nodes: &Nodes, findings: &[Finding]) ->
 }
 
 /// Where the findings are.
-struct Places {
+struct Places<'a> {
+    bursts: Vec<Option<&'a Burst>>,
     /// Of each rule, in order of log.
     of_rules: Vec<Vec<usize>>,
     /// Of each server process in each log.
     of_processes: BTreeMap<(usize, usize), Vec<usize>>,
 }
 
-impl Places {
-    fn new(logs: &[Log], findings: &[Finding]) -> Self {
+impl<'a> Places<'a> {
+    fn new(logs: &'a [Log], findings: &[Finding]) -> Self {
         let rules = findings.iter().map(|finding| finding.rule + 1).max().unwrap_or_default();
-        let mut places = Self { of_rules: vec![Vec::new(); rules], of_processes: BTreeMap::new() };
+        let bursts = findings.iter().map(|finding| finding.burst(logs)).collect();
+        let mut places = Self { bursts, of_rules: vec![Vec::new(); rules], of_processes: BTreeMap::new() };
         for (index, finding) in findings.iter().enumerate() {
             let process = finding.burst(logs).map_or(0, |burst| burst.process);
             places.of_rules[finding.rule].push(index);
@@ -120,12 +122,13 @@ impl Places {
 fn explained_here(
     logs: &[Log],
     findings: &[Finding],
-    places: &Places,
+    places: &Places<'_>,
     cause: &Finding,
     (explains, rules): (&CompiledExplains, &[Subject]),
 ) -> Vec<usize> {
     let Some(burst) = cause.burst(logs) else { return Vec::new() };
-    let reached = |effect: &usize| findings[*effect].burst(logs).is_some_and(|effect| reaches(burst, effect, explains));
+    let reaches = reach(burst, explains);
+    let reached = |effect: &usize| places.bursts[*effect].is_some_and(&reaches);
     match explains.node {
         Relation::Same => {
             // A process has few findings, a long log has many of each rule.
@@ -142,14 +145,13 @@ fn explained_here(
 }
 
 /// Does a cause reach so far in its own log?
-fn reaches(cause: &Burst, effect: &Burst, explains: &CompiledExplains) -> bool {
+fn reach(cause: &Burst, explains: &CompiledExplains) -> impl Fn(&Burst) -> bool {
     let reach = TimeDelta::seconds(explains.within.unwrap_or(SAME_PROCESS_REACH));
-    let times = (cause.first.instant(), cause.last().instant(), effect.first.instant(), effect.last().instant());
-    match times {
-        (Some(from), Some(to), Some(effect_from), Some(effect_to)) => {
-            effect_to >= from - TimeDelta::seconds(SLACK) && effect_from <= to + reach
-        }
-        _ => cause.shares_process(effect),
+    let span = |burst: &Burst| burst.first.instant().zip(burst.last().instant());
+    let within = span(cause).map(|(from, to)| (from - TimeDelta::seconds(SLACK), to + reach));
+    move |effect| match within.zip(span(effect)) {
+        Some(((since, until), (from, to))) => to >= since && from <= until,
+        None => cause.shares_process(effect),
     }
 }
 

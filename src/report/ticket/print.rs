@@ -122,13 +122,15 @@ fn write_runbook(out: &mut Vec<u8>, runbook: &Runbook) -> io::Result<()> {
             writeln!(out, "\n**{}**\n", stage_name(step.stage))?;
         }
         number += 1;
+        // What belongs to an item stands below its text.
+        let margin = " ".repeat(format!("{number}. ").len());
         let on = if step.on.is_empty() { String::new() } else { format!(" (on {})", escaped(&step.on)) };
         writeln!(out, "{number}. {}{on}{}", escaped(&step.text), risk(step.risk))?;
         for command in &step.run {
-            writeln!(out, "\n{}\n", indented(&fenced(command)))?;
+            writeln!(out, "\n{}\n", indented(&fenced(command), &margin))?;
         }
         if !step.check.is_empty() {
-            writeln!(out, "   - go on when: {}", escaped(&step.check))?;
+            writeln!(out, "{margin}- go on when: {}", escaped(&step.check))?;
         }
     }
     writeln!(out)
@@ -145,8 +147,8 @@ pub(super) fn stage_name(stage: Stage) -> &'static str {
     }
 }
 
-fn indented(block: &str) -> String {
-    block.lines().map(|line| format!("   {line}")).collect::<Vec<_>>().join("\n")
+fn indented(block: &str, margin: &str) -> String {
+    block.lines().map(|line| format!("{margin}{line}")).collect::<Vec<_>>().join("\n")
 }
 
 fn write_excerpts(out: &mut Vec<u8>, ticket: &Ticket, most: usize) -> io::Result<()> {

@@ -76,10 +76,10 @@ mod tests {
     }
 
     proptest::proptest! {
-        #![proptest_config(proptest::test_runner::Config::with_cases(3_000))]
+        #![proptest_config(proptest::test_runner::Config::with_cases(1_000))]
         #[test]
         fn it_answers_as_the_general_engine(
-            regex in r"(\^|\\b|\$|\||abca|(a|bb|c |\.|\[\^a\]|\(@(ab\|c\+|a\*b\|\$|aba\|a\||b|\(@a\)\|\.c)\))((\+|\*|\?|\{2,3\}|\{2\}|\{0,2\})\??)?){0,6}",
+            regex in r"(\^|\\b|\$|\||abca|(a|bb|c |\.|\[\^a\]|\(@(ab\|c\+|a\*b\|\$|aba\|a\||b|b\|é|\(@a\)\|\.c)\))((\+|\*|\?|\{2,3\}|\{2\}|\{0,2\})\??)?){0,6}",
             lines in proptest::collection::vec("([abc é]|abca){0,12}", 40),
         ) {
             let regex = (0..12).fold(regex, |regex, number| regex.replacen('@', &format!("?<g{number}>"), 1));

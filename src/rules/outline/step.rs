@@ -145,6 +145,11 @@ impl Steps {
             HirKind::Concat(parts) => return parts.iter().try_for_each(|part| self.add(part)),
             HirKind::Alternation(branches) => return self.add_either(branches),
             HirKind::Literal(Literal(bytes)) => Step::Text(bytes.clone()),
+            // The parser makes a class of `(?::|：)`.
+            HirKind::Class(Class::Unicode(class)) if !class.is_ascii() => {
+                let letters = class.iter().flat_map(|range| range.start()..=range.end()).take(MOST_STEPS);
+                return self.add_either(&Vec::from_iter(letters.map(|one| Hir::literal(one.to_string().into_bytes()))));
+            }
             HirKind::Class(_) => Step::Run { of: Bytes::of(hir)?.into(), least: 1, most: 1, greedy: true },
             HirKind::Repetition(many @ Repetition { min, max, greedy, sub }) => match Bytes::of(sub) {
                 Some(of) => Step::Run { of: of.into(), least: *min, most: max.unwrap_or(u32::MAX), greedy: *greedy },

@@ -92,10 +92,9 @@ impl Identity {
 
     /// Names of all members of its views.
     pub fn members(&self) -> BTreeSet<&str> {
-        // Hundreds of facts have a few names; `collect` would sort them all.
-        let mut names = BTreeSet::new();
-        names.extend(self.names.facts().map(|fact| fact.value.as_str()));
-        names
+        // Hundreds of facts have a few names; only these are sorted.
+        let mut names = super::hash::HashSet::default();
+        self.names.facts().map(|fact| fact.value.as_str()).filter(|name| names.insert(*name)).collect()
     }
 
     /// The names that this log tells for a full UUID or short id, in order of UUID.
