@@ -171,7 +171,7 @@ fn plain_analysis(words: &[OsString]) -> Option<analyze::Analyze> {
     if words[1..].iter().filter_map(|word| word.to_str()).any(|word| word == "help" || Command::has_subcommand(word)) {
         return None;
     }
-    let parser = Some(analyze::Analyze::augment_args(clap::Command::new(""))).filter(config::is_empty)?;
+    let parser = Some(analyze::Analyze::augment_args(clap::Command::default())).filter(config::is_empty)?;
     let options = analyze::Analyze::from_arg_matches(&parser.try_get_matches_from(words).ok()?).ok()?;
     options.judging.logs.inputs.first().is_none_or(|path| path.exists()).then_some(options)
 }
