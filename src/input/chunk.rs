@@ -61,7 +61,9 @@ pub struct CutLine {
 pub struct ChunkReader<R> {
     reader: R,
     limits: Limits,
+    /// What stands behind `filled` is old: to wipe it before each read would cost more than the read.
     buffer: Vec<u8>,
+    filled: usize,
     /// Where the unfinished last line of the buffer begins.
     line_start: usize,
     /// Bytes of that line left out so far.
@@ -91,6 +93,7 @@ impl<R: Read> ChunkReader<R> {
             reader,
             limits,
             buffer: Vec::new(),
+            filled: 0,
             line_start: 0,
             dropping: 0,
             cuts: Vec::new(),
@@ -110,56 +113,60 @@ impl<R: Read> ChunkReader<R> {
     pub fn next_chunk(&mut self) -> io::Result<Option<Chunk>> {
         // The buffer that came back last is still in the processor's cache.
         if let Some(mut spare) = self.spare.pop() {
-            spare.extend_from_slice(&self.buffer);
+            spare.resize(spare.len().max(self.filled), 0);
+            spare[..self.filled].copy_from_slice(self.text());
             self.buffer = spare;
         }
         while !self.ended && !self.can_cut() {
             self.read_more();
         }
-        if self.buffer.is_empty() {
+        if self.filled == 0 {
             return self.failure.take().map_or(Ok(None), Err);
         }
-        let end = if self.can_cut() { self.cut_place() } else { self.buffer.len() };
+        let end = if self.can_cut() { self.cut_place() } else { self.filled };
         Ok(Some(self.give_out(end)))
     }
 
     /// Gives a buffer back, so that the next chunk needs no new memory.
-    pub fn recycle(&mut self, mut bytes: Vec<u8>) {
+    pub fn recycle(&mut self, bytes: Vec<u8>) {
         /// More are only waiting for a moment that never comes.
         const SPARES: usize = 4;
         if self.spare.len() < SPARES {
-            bytes.clear();
             self.spare.push(bytes);
         }
+    }
+
+    fn text(&self) -> &[u8] {
+        &self.buffer[..self.filled]
     }
 
     /// A full block, with a newline that is followed by something: so no chunk but the last is
     /// given out before it is known that another one follows.
     fn can_cut(&self) -> bool {
-        let Some((_, before_last)) = self.buffer.split_last() else {
+        let Some((_, before_last)) = self.text().split_last() else {
             return false;
         };
-        self.buffer.len() >= self.limits.block
+        self.filled >= self.limits.block
             && self.line_start > 0
-            && (self.line_start < self.buffer.len() || memrchr(b'\n', before_last).is_some())
+            && (self.line_start < self.filled || memrchr(b'\n', before_last).is_some())
     }
 
     fn read_more(&mut self) {
-        let old = self.buffer.len();
+        let old = self.filled;
         let missing = self.limits.block.saturating_sub(old);
         let want = if missing == 0 { self.limits.read } else { missing.min(self.limits.read) };
         self.reserve(old + want);
         // Room is filled with zeros before it is read into, and a small log would pay for pages that it does not need.
         let want = if self.offset == 0 { want.min(FIRST_READ.max(old / 4)) } else { want };
-        self.buffer.resize(old + want, 0);
+        self.buffer.resize(self.buffer.len().max(old + want), 0);
         let got = loop {
-            match self.reader.read(&mut self.buffer[old..]) {
+            match self.reader.read(&mut self.buffer[old..old + want]) {
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 result => break result,
             }
         };
         let count = *got.as_ref().unwrap_or(&0);
-        self.buffer.truncate(old + count);
+        self.filled += count;
         self.ended = count == 0;
         self.failure = got.err();
         self.close_line(old);
@@ -181,13 +188,14 @@ impl<R: Read> ChunkReader<R> {
     /// Takes account of the bytes from `new` on: ends the unfinished line at its newline, cuts it
     /// when it is too long, and finds the line that is unfinished now.
     fn close_line(&mut self, new: usize) {
-        let end = self.buffer.len();
-        let newline = memchr::memchr(b'\n', &self.buffer[new..]).map(|at| new + at);
+        let end = self.filled;
+        let newline = memchr::memchr(b'\n', &self.text()[new..]).map(|at| new + at);
         let keep = self.line_start + self.limits.line;
         let line_end = newline.unwrap_or(end);
         let excess = line_end.saturating_sub(keep);
         if excess > 0 {
-            self.buffer.drain(keep..line_end);
+            self.buffer.copy_within(line_end..end, keep);
+            self.filled -= excess;
             self.dropping += excess as u64;
         }
         if newline.is_none() {
@@ -197,7 +205,7 @@ impl<R: Read> ChunkReader<R> {
             self.cuts.push((self.line_start, self.dropping));
             self.dropping = 0;
         }
-        if let Some(last) = memrchr(b'\n', &self.buffer) {
+        if let Some(last) = memrchr(b'\n', self.text()) {
             self.line_start = last + 1;
         }
     }
@@ -205,18 +213,19 @@ impl<R: Read> ChunkReader<R> {
     /// Where the chunk ends: before the last line that looks like the start of a record, else
     /// before the last line. Only right after [`can_cut`](Self::can_cut) said so.
     fn cut_place(&self) -> usize {
-        let before_last = self.buffer.len() - 1;
+        let before_last = self.filled - 1;
         let from = before_last.saturating_sub(self.limits.search);
         memrchr_iter(b'\n', &self.buffer[from..before_last])
             .map(|at| from + at + 1)
             .find(|next| self.buffer[*next].is_ascii_digit())
             .or_else(|| memrchr(b'\n', &self.buffer[..before_last]).map(|at| at + 1))
-            .unwrap_or(self.buffer.len())
+            .unwrap_or(self.filled)
     }
 
     /// Parts the buffer at `end` into a chunk and what is carried over.
     fn give_out(&mut self, end: usize) -> Chunk {
-        let carry = self.buffer[end..].to_vec();
+        let carry = self.text()[end..].to_vec();
+        self.filled = carry.len();
         self.buffer.truncate(end);
         let bytes = std::mem::replace(&mut self.buffer, carry);
         let first_line = self.next_line;
@@ -225,7 +234,7 @@ impl<R: Read> ChunkReader<R> {
         self.next_line += memchr_iter(b'\n', &bytes).count() as u64;
         self.offset += bytes.len() as u64 + dropped;
         self.line_start = self.line_start.saturating_sub(end);
-        let last = self.ended && self.buffer.is_empty();
+        let last = self.ended && self.filled == 0;
         Chunk { bytes, first_line, offset, cut_lines, last }
     }
 
