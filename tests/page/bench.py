@@ -1,6 +1,6 @@
-"""bench.py LOG…: the page from the drop to the report, against GALERA_RCA (a release build) with one thread."""
+"""bench.py LOG…: the page from the drop to the painted report, against GALERA_RCA (an optimised build) with one thread."""
 
-import os
+import statistics
 import subprocess
 import sys
 import time
@@ -9,35 +9,37 @@ from pathlib import Path
 from driver import PROGRAM, Tab, chromium
 
 LOGS = [Path(path).resolve() for path in sys.argv[1:]]
+PAIRS = 7
 
-
-def measured(work, processor):
-    began, used = time.monotonic(), processor()
-    work()
-    return f"{time.monotonic() - began:.2f} s, processor {processor() - used:.2f} s"
+# By the page's own clock: the driver looks for a report only twice a second.
+WATCH = """() => void (window.took = new Promise((resolve) => {
+    let began;
+    addEventListener("drop", () => began = performance.now(), true);
+    const painted = () => requestAnimationFrame(() => setTimeout(() => resolve((performance.now() - began) / 1000)));
+    new MutationObserver(painted).observe(byId("report"), { childList: true });
+}))"""
 
 
 def program():
-    subprocess.run([PROGRAM, "--threads", "1", "--format", "json", *LOGS], capture_output=True)
+    began = time.monotonic()
+    subprocess.run([PROGRAM, "--threads", "1", "--format", "json", *LOGS], stdout=subprocess.DEVNULL)
+    return time.monotonic() - began
 
 
-def processes(browser):
-    return browser.new_browser_cdp_session().send("SystemInfo.getProcessInfo")["processInfo"]
-
-
-def workers_seconds(browser):
-    """The time of the worker's thread, which other load on the machine changes little."""
-    threads = [thread for one in processes(browser) for thread in Path(f"/proc/{one['id']}/task").glob("*/stat")]
-    fields = [text.rsplit(")")[-1].split() for text in map(Path.read_text, threads) if "DedicatedWorker" in text]
-    return sum(int(one[11]) + int(one[12]) for one in fields) / os.sysconf("SC_CLK_TCK")
+def pair(browser):
+    tab = Tab(browser)
+    tab.page.evaluate("compiled.then(() => new Promise((rested) => setTimeout(rested, 1500)))")
+    tab.page.evaluate(WATCH)
+    own = program()
+    tab.drop(*LOGS)
+    page = tab.page.evaluate("took")
+    memory = tab.page.workers[-1].evaluate("wasi.memory.buffer.byteLength") / 1e6
+    tab.context.close()
+    return own, page, page / own, memory
 
 
 with chromium() as browser:
-    for _ in range(2):
-        print("program:", measured(program, lambda: sum(os.times()[2:4])))
-        tab = Tab(browser)
-        tab.page.evaluate("compiled.then(() => null)")
-        took = measured(lambda: tab.judge(*LOGS), lambda: sum(one["cpuTime"] for one in processes(browser)))
-        memory = tab.page.workers[-1].evaluate("wasi.memory.buffer.byteLength") / 1e6
-        print(f"page:    {took}, of that the worker {workers_seconds(browser):.2f} s; memory of the engine {memory:.0f} MB")
-        tab.context.close()
+    seen = zip(*(pair(browser) for _ in range(PAIRS)))
+    for what, values in zip(["program, s", "page, s", "ratio (aim 4)", "memory of the engine, MB"], seen):
+        low, middle, high = statistics.quantiles(values, method="inclusive")
+        print(f"{what}: {middle:.2f} ({low:.2f}–{high:.2f})")

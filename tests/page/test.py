@@ -209,6 +209,17 @@ class Page(unittest.TestCase):
             tab.press("Escape", "Escape")
             expect(tab("#report code:focus")).to_be_visible()
 
+    def test_a_long_file_is_read_whole_by_browsers_that_can_wait_and_by_others(self):
+        log = self.write("node1.log", filler(300_000) + NODE1)
+        older = self.write("older.html", PAGE.read_bytes().replace(b'"Suspending" in WebAssembly', b"false"))
+        for page, waits in (PAGE, True), (older, False):
+            tab = self.tab(address=page.as_uri())
+            tab.judge(log)
+            self.assertEqual(tab.page.workers[-1].evaluate("CAN_WAIT"), waits)
+            self.same_as_program(tab, [log])
+            tab("#report .proof code:has(mark)").first.press("Enter")
+            expect(tab.selected()).to_contain_text(DECIDING)
+
     def test_links_wait_for_their_logs(self):
         tab = self.tab("#incident-1")
         expect(tab("#awaited")).to_be_visible()

@@ -9,17 +9,24 @@ const ROOT_DESCRIPTOR = 3;
 // Each read is a round trip to the browser, so a file that is read on and on is read further and further ahead.
 const LEAST_AHEAD = 128 << 10, MOST_AHEAD = 4 << 20;
 
+// Where a browser lets the engine wait for a promise, a long file comes as a stream: in half of the time, and while the
+// engine works.
+const CAN_WAIT = "Suspending" in WebAssembly;
+
 class Wasi {
   memory = null;
-  input = new Uint8Array();
   output = [];
   errors = [];
+  #input;
   #root = new Map();
   #open = new Map([[ROOT_DESCRIPTOR, { entry: this.#root }]]);
   #next = ROOT_DESCRIPTOR + 1;
 
   /** `onRead(path, end)` is told up to which byte a file was read. */
   constructor(onRead) { this.onRead = onRead; }
+
+  /** The bytes of standard input. */
+  set input(bytes) { this.#input = { entry: { size: bytes.length }, at: 0, from: 0, ahead: bytes }; }
 
   /** Takes a Map from paths to Blobs. A folder is a Map from names to folders and Blobs. */
   mount(files) {
@@ -33,7 +40,8 @@ class Wasi {
     // Addresses come signed.
     const unsigned = (value) => typeof value === "number" ? value >>> 0 : value;
     const call = (_, name) => (...values) => name in this ? this[name](...values.map(unsigned)) ?? 0 : ERRNO.nosys;
-    return { wasi_snapshot_preview1: new Proxy({}, { get: call }) };
+    const get = (_, name) => CAN_WAIT && name === "fd_read" ? new WebAssembly.Suspending(call(_, name)) : call(_, name);
+    return { wasi_snapshot_preview1: new Proxy({}, { get }) };
   }
 
   get #view() { return new DataView(this.memory.buffer); }
@@ -59,30 +67,41 @@ class Wasi {
     this.#put64(out + 32, entry.size);
   }
 
-  #read(file, most) {
-    const end = file.from + file.ahead.length;
-    if (file.at >= file.entry.size) return [];
-    if (file.at < file.from || file.at >= end) {
-      const length = Math.max(LEAST_AHEAD, file.at === end ? Math.min(4 * file.ahead.length, MOST_AHEAD) : 0);
-      file.ahead = new Uint8Array(new FileReaderSync().readAsArrayBuffer(file.entry.slice(file.at, file.at + length)));
-      file.from = file.at;
-      this.onRead(file.path, file.from + file.ahead.length);
-    }
-    const piece = file.ahead.subarray(file.at - file.from).subarray(0, most);
-    file.at += piece.length;
-    return piece;
+  /** Brings the bytes from `file.at` on into `file.ahead`. Gives a promise where they come from a stream. */
+  #fetch(file) {
+    const goesOn = file.at === file.from + file.ahead.length;
+    const length = Math.max(LEAST_AHEAD, goesOn ? Math.min(4 * file.ahead.length, MOST_AHEAD) : 0);
+    const take = (bytes) => {
+      [file.ahead, file.from] = [bytes, file.at];
+      this.onRead(file.path, file.at + bytes.length);
+    };
+    if (!goesOn) this.#endStream(file);
+    if (CAN_WAIT && length === MOST_AHEAD) file.stream ??= file.entry.slice(file.at).stream().getReader({ mode: "byob" });
+    if (file.stream) return file.stream.read(new Uint8Array(file.ahead.buffer)).then(({ value }) => take(value));
+    take(new Uint8Array(new FileReaderSync().readAsArrayBuffer(file.entry.slice(file.at, file.at + length))));
+  }
+
+  #endStream(file) {
+    file?.stream?.cancel().catch(() => {});
+    delete file?.stream;
   }
 
   fd_read(descriptor, list, count, out) {
-    const buffer = this.#buffer(list, count), file = this.#open.get(descriptor);
-    if (file?.entry instanceof Map) return ERRNO.isdir;
-    try {
-      const piece = descriptor === 0 ? this.input.subarray(0, buffer.length) : this.#read(file, buffer.length);
-      if (descriptor === 0) this.input = this.input.subarray(piece.length);
+    const file = descriptor === 0 ? this.#input : this.#open.get(descriptor);
+    if (file.entry instanceof Map) return ERRNO.isdir;
+    const give = () => {
+      const buffer = this.#buffer(list, count), piece = file.ahead.subarray(file.at - file.from).subarray(0, buffer.length);
       buffer.set(piece);
+      file.at += piece.length;
       this.#put32(out, piece.length);
+      return 0;
+    };
+    if (file.at >= file.entry.size) return this.#put32(out, 0);
+    if (file.at >= file.from && file.at < file.from + file.ahead.length) return give();
+    // Browsers refuse a file that has changed since it was chosen.
+    try {
+      return this.#fetch(file)?.then(give, () => ERRNO.io) ?? give();
     } catch {
-      // Browsers refuse a file that has changed since it was chosen.
       return ERRNO.io;
     }
   }
@@ -124,6 +143,11 @@ class Wasi {
     this.#put32(out, this.#next++);
   }
 
+  fd_close(descriptor) {
+    this.#endStream(this.#open.get(descriptor));
+    this.#open.delete(descriptor);
+  }
+
   fd_fdstat_get(descriptor, out) {
     this.#bytes(out, 24).fill(0).fill(255, 8)[0] = this.#open.get(descriptor)?.entry instanceof Map ? FOLDER : FILE;
   }
@@ -136,7 +160,6 @@ class Wasi {
 
   fd_prestat_dir_name(_, at) { this.#view.setUint8(at, "/".charCodeAt(0)); }
   fd_tell(descriptor, out) { return this.fd_seek(descriptor, 0, 1, out); }
-  fd_close(descriptor) { this.#open.delete(descriptor); }
   fd_filestat_get(descriptor, out) { return this.#describe(this.#open.get(descriptor)?.entry, out); }
   path_filestat_get(descriptor, _, at, length, out) { return this.#describe(this.#find(descriptor, at, length), out); }
   path_readlink(descriptor, at, length) { return this.#find(descriptor, at, length) ? ERRNO.inval : ERRNO.noent; }
