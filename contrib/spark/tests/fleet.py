@@ -81,9 +81,12 @@ def digests(judged):
     return {cluster: digest for _, cluster, digest in sorted(rows)}
 
 
+def rows(spark, folder):
+    return spark.read.schema(SCHEMA).parquet(*(str(folder / wave) for wave in WAVES))
+
+
 def archive(spark, folder):
-    logs = spark.read.schema(SCHEMA).parquet(*(str(folder / wave) for wave in WAVES))
-    return digests(judge(logs, PROGRAM))
+    return digests(judge(rows(spark, folder), PROGRAM))
 
 
 def stream(spark, files, work, retention=None):

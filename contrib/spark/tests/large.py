@@ -12,6 +12,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import fleet
+import pandas as pd
 import psutil
 import pyspark
 
@@ -87,6 +88,12 @@ def compare(found, expected):
     assert not wrong, f"{len(wrong)} of {len(expected)} differ from direct runs: {wrong[:10]}"
 
 
+def idle(spark, folder):
+    """The way of `judge` through Spark and pandas with nothing to do, which no function can undercut."""
+    logs = fleet.rows(spark, folder).groupBy("cluster")
+    logs.applyInPandas(lambda rows: pd.DataFrame({"lines": [len(rows)]}), "lines long").collect()
+
+
 def generated(folder, size):
     expected = {}
     for first in range(0, size, CLUSTERS_IN_A_FILE):
@@ -109,6 +116,8 @@ def main(work, size):
         for part, wanted in reversed(fleets):
             with measured("archive", len(wanted)):
                 compare(fleet.archive(spark, part), wanted)
+        with measured("Spark alone: the same groups, only counted", size):
+            idle(spark, folder)
         with measured("stream, early lines", size):
             fleet.stream(spark, (folder / "early").iterdir(), work)
         with measured("stream restarted, late lines, an executor killed", size), losing_an_executor(spark, partitions):
