@@ -87,6 +87,7 @@ fn hole(inside: &str) -> Option<Piece<'_>> {
 /// ```
 /// use galera_rca_rules::placeholder::general;
 /// assert_eq!(general("{node} refuses the donor {donor|}"), "The node refuses the donor");
+/// assert_eq!(general("The donor {node} refuses the login"), "The donor refuses the login");
 /// ```
 pub fn general(title: &str) -> String {
     let mut out = String::new();
@@ -104,6 +105,9 @@ pub fn general(title: &str) -> String {
 /// Goes on with the words for an unknown value: no words leave no gap, and the first ones begin a sentence.
 pub fn push_words(sentence: &mut String, words: &str) {
     const ARTICLES: [&str; 5] = ["a ", "an ", "another ", "one ", "the "];
+    // "The donor {node}" has said who is meant.
+    let is_named = ["donor ", "joiner ", "arbitrator ", " node "].iter().any(|role| sentence.ends_with(role));
+    let words = if is_named && ["this node", "the node", "the peer"].contains(&words) { "" } else { words };
     if words.is_empty() {
         sentence.truncate(sentence.trim_end().len());
     }

@@ -220,6 +220,14 @@ class Page(unittest.TestCase):
             tab("#report .proof code:has(mark)").first.press("Enter")
             expect(tab.selected()).to_contain_text(DECIDING)
 
+    def test_a_long_file_that_is_cut_while_it_is_read_is_not_judged_as_whole(self):
+        log = self.write("node1.log", NODE1 * 6000)
+        tab = self.tab()
+        tab.page.expose_function("cut", lambda: log.write_bytes(b"") and None)
+        tab.page.evaluate("void new MutationObserver(() => byId('bar').value > 0.04 && cut()).observe(byId('bar'), { attributes: true })")
+        tab.drop(log)
+        expect(tab("#trouble")).to_contain_text("cannot be read")
+
     def test_links_wait_for_their_logs(self):
         tab = self.tab("#incident-1")
         expect(tab("#awaited")).to_be_visible()

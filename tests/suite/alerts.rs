@@ -64,6 +64,28 @@ fn analyze_and_follow_give_the_same_ids_wherever_the_logs_lie() {
 }
 
 #[test]
+fn a_stop_opens_no_alert_that_the_next_lines_could_refute() {
+    let sandbox = Sandbox::new();
+    let write = |lines: [usize; 3]| {
+        for (node, lines) in ["node1.log", "node2.log", "node3.log"].into_iter().zip(lines) {
+            let text = String::from_utf8(sample(&format!("kill9-one-restart/{node}"))).expect("UTF-8");
+            sandbox.write(node, text.split_inclusive('\n').take(lines).collect::<String>());
+        }
+    };
+    let rules = |options: &str| {
+        let line = format!("follow --from start --format ndjson --timeout 0 {options} node1.log node2.log node3.log");
+        let told = events(&ran(sandbox.command().args(line.split_whitespace())).text());
+        Vec::from_iter(of_type(&told, "opened").iter().map(|one| one["rule"].to_string()))
+    };
+    // Two nodes are about to stop in order, and their peer's log is ahead of theirs.
+    write([524, 432, 459]);
+    assert!(rules("").concat().contains("died"), "who can't go on says all that it has");
+    assert!(!rules("--state state").concat().contains("died"));
+    write([usize::MAX; 3]);
+    assert!(!rules("--state state").concat().contains("died"));
+}
+
+#[test]
 fn an_id_is_made_as_the_page_says_and_a_later_incident_has_another() {
     let sandbox = Sandbox::new();
     let id = |times: &[&str], options: &[&str]| {

@@ -77,10 +77,15 @@ fn written(folder: &TempDir, name: &str, text: &str) -> String {
 
 /// Cases of a laboratory whose fault stands in the configuration of one node: what was changed there, what must be found,
 /// and how bad it is.
-const FAULTS: [(&str, &str, Severity); 33] = [
+const FAULTS: [(&str, &str, Severity); 38] = [
     ("evs.no_such_option=1", "provider-option-unknown", Severity::Critical),
     ("evs.suspect_timeout=5 seconds", "provider-option-bad-value", Severity::Critical),
     ("gcache.size=lots", "provider-option-bad-value", Severity::Critical),
+    ("repl.max_ws_size=1G", "provider-option-bad-value", Severity::Critical),
+    ("gcs.fc_limit=08", "provider-option-bad-value", Severity::Critical),
+    ("evs.inactive_timeout=PT1.5M", "provider-option-bad-value", Severity::Critical),
+    ("evs.inactive_timeout=PT15000MS", "provider-duration-in-minutes", Severity::Error),
+    ("wsrep_on = TRUE", "wsrep-on-skips-recovery", Severity::Warning),
     ("evs.inactive_timeout=PT2S", "evs-timeouts-contradict", Severity::Warning),
     ("evs.keepalive_period=PT3S", "evs-timeouts-refused", Severity::Critical),
     ("pc.weight=300", "provider-option-out-of-range", Severity::Critical),

@@ -186,7 +186,7 @@ fn go_on(watch: &mut Watch<'_>, options: &Follow, wake: &Wake) -> Result<u8> {
         watch.tell_problems()?;
         wake.wait(watch.rest());
     };
-    watch.finish()?;
+    watch.finish(state.is_some())?;
     let unsaved = close(watch, state);
     for problem in unsaved.into_iter().chain(watch.listener.finish()) {
         terminal::complain(&problem);

@@ -60,6 +60,8 @@ pub struct Watch<'a> {
     /// When it was last looked for changes.
     told: Instant,
     met: bool,
+    /// This run ends, and the next one will read on: what waits for more lines is left to that.
+    hands_over: bool,
     gaps: u64,
 }
 
@@ -110,6 +112,7 @@ impl<'a> Watch<'a> {
             next_look: Instant::now(),
             told: Instant::now(),
             met: false,
+            hands_over: false,
             gaps: 0,
         }
     }
@@ -167,7 +170,7 @@ impl<'a> Watch<'a> {
             states: &known,
             now,
             hold: &|rule| hold(table, rule),
-            is_last: self.has_ended(),
+            is_last: self.has_ended() && !self.hands_over,
         };
         let mut events: Vec<Event> = changes(&self.progress.nodes, &known, time(now)).map(Event::State).collect();
         let before = self.stalls();
@@ -288,11 +291,13 @@ impl<'a> Watch<'a> {
     }
 
     /// Judges what is left and tells where everything stands.
-    pub fn finish(&mut self) -> Result<()> {
+    pub fn finish(&mut self, is_state_kept: bool) -> Result<()> {
+        self.hands_over = is_state_kept && !self.has_ended();
         let mut words = Vec::new();
         for log in &mut self.logs {
+            let is_growing = self.hands_over && log.is_growing();
             log.finish(&mut self.session, &mut words);
-            self.session.set_growing(&log.input, false);
+            self.session.set_growing(&log.input, is_growing);
         }
         self.tell_words(words)?;
         self.judge();

@@ -72,6 +72,8 @@ class Wasi {
     const goesOn = file.at === file.from + file.ahead.length;
     const length = Math.max(LEAST_AHEAD, goesOn ? Math.min(4 * file.ahead.length, MOST_AHEAD) : 0);
     const take = (bytes) => {
+      // The stream of a file that is cut meanwhile just ends.
+      if (!bytes?.length) throw new Error("the file has changed");
       [file.ahead, file.from] = [bytes, file.at];
       this.onRead(file.path, file.at + bytes.length);
     };

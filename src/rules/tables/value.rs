@@ -5,8 +5,10 @@
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
     Bool,
-    /// Also with a suffix, `0x1f`, or negative.
+    /// Also with a suffix, `0x1f`, or negative; octal where it begins with 0.
     Integer,
+    /// Nothing but decimal digits.
+    Digits,
     Number,
     /// Bytes, with K, M, G or T as powers of 1024.
     Size,
@@ -27,6 +29,7 @@ impl Kind {
         match self {
             Self::Bool => "yes or no",
             Self::Integer => "a whole number",
+            Self::Digits => "a whole number in digits, without K, M or G",
             Self::Number => "a number such as 0.5",
             Self::Size => "a size such as 512M or 2G",
             Self::SizeOrAuto => "auto or a size such as 512K",
@@ -46,6 +49,7 @@ impl Kind {
             Self::SizeOrAuto if text == "auto" => return Ok(None),
             Self::Bool => switch(text).map(|on| f64::from(u8::from(on))),
             Self::Integer | Self::Size | Self::SizeOrAuto => size(text).map(|bytes| bytes as f64),
+            Self::Digits => text.parse::<i64>().ok().map(|number| number as f64),
             Self::Number => text.parse().ok().filter(|number: &f64| number.is_finite()),
             Self::Duration => seconds(text),
         };
@@ -78,7 +82,7 @@ pub fn size(text: &str) -> Option<i64> {
     }
     let whole = match digits.strip_prefix("0x").or_else(|| digits.strip_prefix("0X")) {
         Some(hex) => i64::from_str_radix(hex, 16).ok()?,
-        None => digits.parse::<i64>().ok()?,
+        None => i64::from_str_radix(digits, if digits.starts_with('0') { 8 } else { 10 }).ok()?,
     };
     Some(sign * whole.saturating_mul(1 << (10 * power)))
 }
@@ -89,6 +93,8 @@ pub fn seconds(text: &str) -> Option<f64> {
         return text.parse().ok().filter(|seconds: &f64| seconds.is_finite() && *seconds >= 0.0);
     };
     let (days, time) = period.split_once('T').unwrap_or((period, ""));
+    // `PT500MS` is 500 minutes and no seconds.
+    let time = time.strip_suffix('S').filter(|rest| rest.ends_with('M')).unwrap_or(time);
     const DAY: f64 = 86_400.0;
     Some(
         parts(days, &[('Y', 365.0 * DAY), ('M', 30.0 * DAY), ('D', DAY)])?
@@ -96,13 +102,14 @@ pub fn seconds(text: &str) -> Option<f64> {
     )
 }
 
-/// Adds numbers with their units, which stand in this order.
+/// Adds numbers with their units, which stand in this order. Only seconds have a fraction.
 fn parts(text: &str, units: &[(char, f64)]) -> Option<f64> {
     let mut rest = text;
     let mut sum = 0.0;
     for (unit, worth) in units {
         if let Some((number, after)) = rest.split_once(*unit) {
-            sum += number.parse::<f64>().ok().filter(|number| number.is_finite() && *number >= 0.0)? * worth;
+            let is_number = number.bytes().all(|byte| byte.is_ascii_digit() || (byte == b'.' && *unit == 'S'));
+            sum += number.parse::<f64>().ok().filter(|number| is_number && number.is_finite())? * worth;
             rest = after;
         }
     }
@@ -118,6 +125,7 @@ mod tests {
         for (text, bytes) in [("128M", 128 << 20), ("4k", 4096), ("0x10", 16), ("-1", -1), ("9999999999T", i64::MAX)] {
             assert_eq!(size(text), Some(bytes), "{text}");
         }
+        assert_eq!([size("0100"), size("0"), size("08M")], [Some(64), Some(0), None]);
         for text in ["", "M", "8MB", "8 M", "lots", "1.5G", "--1", "0x", "é"] {
             assert_eq!(size(text), None, "{text}");
         }
@@ -128,6 +136,7 @@ mod tests {
         for (text, expected) in [("PT5S", 5.0), ("PT0.5S", 0.5), ("PT1M30S", 90.0), ("P1D", 86_400.0), ("6.5", 6.5)] {
             assert_eq!(seconds(text), Some(expected), "{text}");
         }
+        assert_eq!([seconds("PT500MS"), seconds("PT1.5M"), seconds("P1.5D")], [Some(30_000.0), None, None]);
         for text in ["5s", "pt5s", "5 seconds", "PT5", "PTS", "-1", "PT-1S", ""] {
             assert_eq!(seconds(text), None, "{text}");
         }

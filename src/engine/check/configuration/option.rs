@@ -4,6 +4,7 @@ use crate::engine::check::finding::Finding;
 use crate::engine::check::node::Node;
 use crate::node::configuration::provider::ProviderOption;
 use crate::rules::nearest::nearest_few;
+use crate::rules::tables::value::Kind;
 use crate::rules::tables::{KnownOption, State, known_options};
 
 /// A key is shorter than this; comparing longer ones with all known keys takes time for nothing.
@@ -103,6 +104,14 @@ fn wrong_value(node: &Node, option: &ProviderOption, known: &KnownOption) -> Opt
     };
     if known.kind.read(&option.value).is_err() {
         return finding("provider-option-bad-value", known.kind.words());
+    }
+    if known.kind == Kind::Duration
+        && let Some(Ok(number)) =
+            option.value.strip_prefix("PT").and_then(|rest| Some(rest.strip_suffix("MS")?.parse::<u32>()))
+    {
+        let meant = Some(format!("PT{}S", f64::from(number) / 1000.0)).filter(|meant| known.allows(meant));
+        let one = of_option(node, "provider-duration-in-minutes", option).text("minutes", number);
+        return Some(one.change(&option.key, meant.as_deref().or(known.default.as_deref())));
     }
     if known.allows(&option.value) { None } else { finding("provider-option-out-of-range", &known.range()) }
 }

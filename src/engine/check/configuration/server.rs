@@ -14,6 +14,7 @@ pub fn findings(node: &Node) -> Vec<Finding> {
     found.extend(switch_not_understood(node));
     found.extend(runs_alone(node));
     if node.is_member() {
+        found.extend(recovery_skipped(node));
         found.extend(binlog_format(node));
         found.extend(autoinc_lock_mode(node));
         found.extend(storage_engine(node));
@@ -48,6 +49,11 @@ fn unknown(node: &Node, setting: &Setting) -> Option<Finding> {
 fn switch_not_understood(node: &Node) -> Option<Finding> {
     let setting = node.server.get("wsrep_on").filter(|setting| switch(&setting.value).is_none())?;
     Some(Finding::new("wsrep-on-not-understood", &node.name).of([setting]).text("value", &setting.value))
+}
+
+fn recovery_skipped(node: &Node) -> Option<Finding> {
+    let setting = node.server.get("wsrep_on").filter(|one| one.loose || one.value.eq_ignore_ascii_case("true"))?;
+    Some(Finding::new("wsrep-on-skips-recovery", &node.name).of([setting]))
 }
 
 /// Without a word in its log the server runs alone when one of `wsrep_on` and `wsrep_provider` is missing.
