@@ -91,6 +91,8 @@ fn a_crash_is_told_whole_until_the_server_is_back() {
         let crash = watch.told(rule, "node1");
         cluster.nodes[0].bootstrap();
         watch.resolved(crash, "node1");
+        // The provider is synced before InnoDB is up, and a server that crashes in between may never end.
+        cluster.nodes[0].wait_until_synced();
     }
     let text = reading.assert_whole();
     for words in ["got signal 6 ;", "got signal 11 ;", "Server version: ", "Attempting backtrace", "Core pattern: "] {
