@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::frequency::{SLOTS, STEP, slot};
 use super::literal::SHORTEST;
-use super::packed::{Slices, number};
+use super::packed::{Slices, begins_with, number};
 
 /// Bytes of the window around a gram, and those of them that stand before it.
 const WINDOW: usize = 16;
@@ -173,15 +173,6 @@ impl Grams {
             }
         }
     }
-}
-
-/// As `starts_with`. Literals that share a key mostly differ at an end, and for short ones the ends are all.
-#[inline(always)]
-fn begins_with(text: &[u8], literal: &[u8]) -> bool {
-    let Some(text) = text.get(..literal.len()) else { return false };
-    let ends =
-        |bytes: &[u8]| Some((u64::from_le_bytes(*bytes.first_chunk()?), u64::from_le_bytes(*bytes.last_chunk()?)));
-    ends(text) == ends(literal) && (matches!(literal.len(), 8..=16) || text == literal)
 }
 
 /// The tile whose first place is this byte. At the ends of the text it is a copy, with any bytes around it.

@@ -75,6 +75,23 @@ impl<T: AsRef<[u8]>> FromIterator<T> for Slices {
     }
 }
 
+/// As `starts_with`, without a call for short texts. Those that are mistaken for each other mostly differ at an end.
+#[inline(always)]
+pub(super) fn begins_with(text: &[u8], start: &[u8]) -> bool {
+    #[inline(always)]
+    fn ends<const N: usize>(bytes: &[u8]) -> Option<([u8; N], [u8; N])> {
+        Some((*bytes.first_chunk()?, *bytes.last_chunk()?))
+    }
+    let Some(text) = text.get(..start.len()) else { return false };
+    match start.len() {
+        0 => true,
+        length @ 1..4 => [0, length / 2, length - 1].iter().all(|&at| text[at] == start[at]),
+        4..8 => ends::<4>(text) == ends(start),
+        8..16 => ends::<8>(text) == ends(start),
+        length => ends::<16>(text) == ends(start) && (length <= 32 || text == start),
+    }
+}
+
 /// Values known by their index, each decoded when it is first asked for.
 pub struct Records<T> {
     /// Empty where all came as values.

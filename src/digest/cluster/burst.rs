@@ -1,6 +1,7 @@
 //! Bursts: hits of one subject that belong together, because no long silence and no restart lies between them.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 use chrono::NaiveDateTime;
 use compact_str::CompactString;
@@ -30,10 +31,12 @@ pub struct Hit {
     at: Option<NaiveDateTime>,
     /// The line, shortened if long.
     pub text: Vec<u8>,
-    /// Named parts of the line or fields of the event; none for the last hit of a burst.
-    pub captures: Box<[(CompactString, CompactString)]>,
+    captures: Option<Values>,
     pending: Option<Pending>,
 }
+
+/// Names and values. Tens of thousands may be kept, most of them a few bytes long, and equal to those before.
+type Values = Arc<[(CompactString, CompactString)]>;
 
 /// What gives the captures, while they are not yet taken: most bursts of a long log are forgotten before anyone asks.
 #[derive(Clone, Debug, PartialEq)]
@@ -75,6 +78,11 @@ impl Hit {
         self.at
     }
 
+    /// Named parts of the line or fields of the event; none for the last hit of a burst.
+    pub fn captures(&self) -> &[(CompactString, CompactString)] {
+        self.captures.as_deref().unwrap_or_default()
+    }
+
     /// Order within one log: files are in time order.
     pub fn place(&self) -> (usize, u64) {
         (self.file, self.line)
@@ -96,16 +104,15 @@ impl Hit {
     fn become_seen(&mut self, seen: Seen<'_>, captures: Captures) {
         self.move_to(seen);
         (self.captures, self.pending) = match captures {
-            Captures::None => (Box::default(), None),
-            Captures::Ready(captures) => (compact(captures), None),
-            Captures::Later(pending) => (Box::default(), Some(pending)),
+            Captures::None => (None, None),
+            Captures::Ready(captures) => (compact(&captures), None),
+            Captures::Later(pending) => (None, Some(pending)),
         };
     }
 }
 
-/// Tens of thousands may be kept, most of them a few bytes long.
-fn compact(captures: Vec<(String, String)>) -> Box<[(CompactString, CompactString)]> {
-    captures.iter().map(|(name, value)| (name.into(), value.into())).collect()
+fn compact(captures: &[(String, String)]) -> Option<Values> {
+    (!captures.is_empty()).then(|| captures.iter().map(|(name, value)| (name.into(), value.into())).collect())
 }
 
 /// Hits of one subject within one server process.
@@ -179,6 +186,8 @@ pub struct Bursts {
     pub forgotten: u64,
     /// Behind the first burst, which stays, where in a full list the oldest one stands.
     oldest: usize,
+    /// That of the latest burst, which is seldom in the processor's cache when another process has begun.
+    process: usize,
     /// The last hits of the server process at hand, as many as the threshold asks for.
     recent: VecDeque<NaiveDateTime>,
 }
@@ -206,8 +215,9 @@ impl Bursts {
         let (keep, time) = (self.keep, seen.time.map(|stamp| stamp.instant()));
         self.is_open = true;
         let captures = || if keep.captures { captures() } else { Captures::None };
+        let is_same_process = std::mem::replace(&mut self.process, process) == process;
         let is_dense = match self.latest() {
-            Some(burst) if continues(burst, process, time) => {
+            Some(burst) if is_same_process && is_near(burst, time) => {
                 // Several forms of one rule may know a line, each with captures of its own.
                 burst.count += u64::from(burst.last().place() != (seen.file, seen.line));
                 if keep.samples && burst.samples.len() < SAMPLES {
@@ -220,9 +230,9 @@ impl Bursts {
                     .move_to(Seen { text: if keep.samples { seen.text } else { &[] }, ..seen });
                 burst.dense
             }
-            over => {
+            _ => {
                 // A threshold may span silences, but no restart.
-                if over.is_some_and(|over| over.process != process) {
+                if !is_same_process {
                     self.recent.clear();
                 }
                 self.next().begin(process, seen, captures());
@@ -287,18 +297,24 @@ impl Bursts {
             latest.rotate_left(self.oldest);
         }
         (self.oldest, self.is_open) = (0, false);
-        for hit in self.list.iter_mut().flat_map(|burst| std::iter::once(&mut burst.first).chain(&mut burst.samples)) {
-            if let Some(pending) = hit.pending.take() {
-                hit.captures = compact(captures(pending, &hit.text));
+        let mut known: Vec<Option<Values>> = Vec::new();
+        for burst in &mut self.list {
+            // What was kept to be used again makes room for the diagnosis.
+            burst.last.take_if(|_| burst.count < 2);
+            burst.samples.shrink_to_fit();
+            for hit in std::iter::once(&mut burst.first).chain(&mut burst.samples) {
+                let Some(pending) = hit.pending.take() else { continue };
+                let values = compact(&captures(pending, &hit.text));
+                hit.captures = known.iter().find(|known| **known == values).cloned().unwrap_or(values);
+                known.push(hit.captures.clone());
             }
         }
     }
 }
 
 #[inline(always)]
-fn continues(burst: &Burst, process: usize, time: Option<NaiveDateTime>) -> bool {
-    let is_near = |(before, now)| seconds_between(before, now).abs() <= SILENCE;
-    burst.process == process && burst.last().instant().zip(time).is_none_or(is_near)
+fn is_near(burst: &Burst, time: Option<NaiveDateTime>) -> bool {
+    burst.last().instant().zip(time).is_none_or(|(before, now)| seconds_between(before, now).abs() <= SILENCE)
 }
 
 #[cfg(test)]
@@ -344,13 +360,13 @@ mod tests {
     fn a_line_counts_once_and_keeps_the_captures_of_all_forms() {
         let bursts = added([(1, 1), (1, 1), (2, 1)], true);
         assert_eq!(bursts.list[0].count, 2);
-        assert_eq!(bursts.list[0].samples.iter().map(|hit| hit.captures.len()).collect::<Vec<_>>(), [1, 1]);
+        assert_eq!(bursts.list[0].samples.iter().map(|hit| hit.captures().len()).collect::<Vec<_>>(), [1, 1]);
     }
 
     #[test]
     fn captures_are_taken_at_the_end_of_hits_that_are_shown() {
         let captures = |samples| {
-            added((1..=4).zip([1; 4]), samples).list[0].hits().map(|hit| hit.captures.len()).collect::<Vec<_>>()
+            added((1..=4).zip([1; 4]), samples).list[0].hits().map(|hit| hit.captures().len()).collect::<Vec<_>>()
         };
         assert_eq!(captures(true), [1, 1, 1, 0]);
         assert_eq!(captures(false), [0, 0]);

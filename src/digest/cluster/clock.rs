@@ -76,11 +76,11 @@ pub fn align(logs: &[Vec<&Anchor>]) -> Vec<Clock> {
         return clocks;
     }
     let shared = Shared::new(logs);
-    let mut sets = Sets::new(logs.len());
+    let (mut sets, mut times) = (Sets::new(logs.len()), vec![None; shared.names]);
     join_by_anchors(logs, &mut sets);
     for group in sets.members().into_iter().filter(|group| group.len() > 1) {
         let Some(&reference) = group.iter().max_by_key(|&&log| (shared.sums[log], Reverse(log))) else { continue };
-        solve(logs, &shared, reference, &mut clocks);
+        solve(logs, &shared, reference, &mut clocks, &mut times);
         settle(&group, &mut clocks);
     }
     clocks
@@ -108,26 +108,35 @@ struct Shared {
     partners: Vec<Vec<(usize, usize)>>,
     /// For each log the sum over all other logs.
     sums: Vec<usize>,
+    /// For each anchor of each log the number of its name, and how many names there are.
+    numbers: Vec<Vec<u32>>,
+    names: usize,
 }
 
 impl Shared {
     fn new(logs: &[Vec<&Anchor>]) -> Self {
-        let mut partners = vec![Vec::new(); logs.len()];
+        let mut known: HashMap<u64, u32> = map_for(logs.first().map_or(0, Vec::len));
+        let mut number = |anchor: &&Anchor| {
+            let next = known.len() as u32;
+            *known.entry(anchor.name).or_insert(next)
+        };
+        let numbers: Vec<Vec<u32>> = logs.iter().map(|anchors| anchors.iter().map(&mut number).collect()).collect();
+        let (names, mut partners) = (known.len(), vec![Vec::new(); logs.len()]);
         // The first logs that know an anchor, and how many know it.
-        let mut holders: HashMap<u64, (SmallVec<[usize; 4]>, usize)> = map_for(logs.first().map_or(0, Vec::len));
+        let mut holders: Vec<(SmallVec<[u32; 4]>, usize)> = vec![Default::default(); names];
         let mut counts = vec![0; logs.len()];
-        for (log, anchors) in logs.iter().enumerate() {
+        for (log, own) in numbers.iter().enumerate() {
             let mut met = Vec::new();
-            for anchor in anchors {
-                let (first, all) = holders.entry(anchor.name).or_default();
-                for &other in &*first {
+            for &number in own {
+                let (first, all) = &mut holders[number as usize];
+                for other in first.iter().map(|other| *other as usize) {
                     if counts[other] == 0 {
                         met.push(other);
                     }
                     counts[other] += 1;
                 }
                 if first.len() < MOST_PARTNERS {
-                    first.push(log);
+                    first.push(log as u32);
                 }
                 *all += 1;
             }
@@ -137,26 +146,34 @@ impl Shared {
                 partners[other].push((log, count));
             }
         }
-        let others = |anchor: &&Anchor| holders.get(&anchor.name).map_or(0, |(_, all)| all - 1);
-        let sums = logs.iter().map(|anchors| anchors.iter().map(others).sum()).collect();
-        Self { partners, sums }
+        let sums = numbers.iter().map(|own| own.iter().map(|number| holders[*number as usize].1 - 1).sum()).collect();
+        Self { partners, sums, numbers, names }
     }
 }
 
+/// The anchors of a log, and their numbers.
+type Numbered<'a> = (&'a [&'a Anchor], &'a [u32]);
+
+/// Room for the time of each number; empty between two uses.
+type Times = [Option<NaiveDateTime>];
+
 /// Own time and (other - own) seconds for each shared anchor, in order of own time; `clock` corrects the other's.
-fn differences(own: &[&Anchor], other: &[&Anchor], clock: &Clock) -> Vec<(NaiveDateTime, f64)> {
-    let times: HashMap<u64, NaiveDateTime> =
-        other.iter().rev().map(|anchor| (anchor.name, clock.correct(anchor.time))).collect();
-    let seconds =
-        |own, other: NaiveDateTime| if own == other { 0.0 } else { other.signed_duration_since(own).as_seconds_f64() };
-    let mut found: Vec<(NaiveDateTime, f64)> =
-        own.iter().filter_map(|anchor| Some((anchor.time, seconds(anchor.time, *times.get(&anchor.name)?)))).collect();
+fn differences(own: Numbered<'_>, other: Numbered<'_>, clock: &Clock, times: &mut Times) -> Vec<(NaiveDateTime, f64)> {
+    for (anchor, &number) in other.0.iter().zip(other.1).rev() {
+        times[number as usize] = Some(clock.correct(anchor.time));
+    }
+    let difference = |(anchor, &number): (&&Anchor, &u32)| {
+        let (own, other) = (anchor.time, times[number as usize]?);
+        Some((own, if own == other { 0.0 } else { other.signed_duration_since(own).as_seconds_f64() }))
+    };
+    let mut found: Vec<_> = own.0.iter().zip(own.1).filter_map(difference).collect();
+    other.1.iter().for_each(|&number| times[number as usize] = None);
     found.order_by(|left, right| left.0.cmp(&right.0).then(left.1.total_cmp(&right.1)));
     found
 }
 
 /// Walks from the reference to all logs of its group, each time to the one with the most shared anchors.
-fn solve(logs: &[Vec<&Anchor>], shared: &Shared, reference: usize, clocks: &mut [Clock]) {
+fn solve(logs: &[Vec<&Anchor>], shared: &Shared, reference: usize, clocks: &mut [Clock], times: &mut Times) {
     let anchors = shared.sums[reference];
     clocks[reference] = Clock { segments: vec![Segment { from: NaiveDateTime::MIN, add: 0.0, spread: 0.0, anchors }] };
     let ways = |from: usize| shared.partners[from].iter().map(move |&(to, count)| (count, Reverse(to), Reverse(from)));
@@ -164,7 +181,8 @@ fn solve(logs: &[Vec<&Anchor>], shared: &Shared, reference: usize, clocks: &mut 
     while let Some((_, Reverse(next), Reverse(from))) = open.pop() {
         // Each log that is solved has a segment.
         if clocks[next].segments.is_empty() {
-            clocks[next] = Clock { segments: segments(&differences(&logs[next], &logs[from], &clocks[from])) };
+            let [own, other] = [next, from].map(|log| (&*logs[log], &*shared.numbers[log]));
+            clocks[next] = Clock { segments: segments(&differences(own, other, &clocks[from], times)) };
             open.extend(ways(next));
         }
     }
@@ -179,7 +197,13 @@ struct Part {
 
 impl Part {
     fn add(&mut self, seconds: f64) {
-        let place = self.seconds.partition_point(|known| known.total_cmp(&seconds).is_le());
+        let is_before = |known: &f64| known.total_cmp(&seconds).is_le();
+        // Nearly all are equal.
+        let place = if self.seconds.last().is_some_and(is_before) {
+            self.seconds.len()
+        } else {
+            self.seconds.partition_point(is_before)
+        };
         self.seconds.insert(place, seconds);
     }
 

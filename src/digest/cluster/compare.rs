@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::{NaiveDateTime, TimeDelta};
 
 use super::clock::align;
-use super::collect::{Collector, take_captures};
+use super::collect::{Collector, catch_up};
 use super::founders::{SecondFounder, second_founders};
 use super::hash::HashMap;
 use super::identity::id::{first_group, same_id};
@@ -40,6 +40,7 @@ pub fn compare(mut collectors: Vec<Collector<'_>>) -> Vec<Log> {
 
 fn compare_all(mut collectors: Vec<Collector<'_>>) -> Vec<Log> {
     for collector in &mut collectors {
+        collector.log.track.finish(collector.room);
         let last = collector.log.last_time;
         collector.log.identity.close(last);
         collector.judge_order();
@@ -48,7 +49,7 @@ fn compare_all(mut collectors: Vec<Collector<'_>>) -> Vec<Log> {
     put_together(&mut collectors.iter_mut().map(|collector| &mut collector.log).collect::<Vec<_>>());
     join_founders(&mut collectors);
     conclude(&mut collectors);
-    take_captures(&mut collectors);
+    catch_up(&mut collectors);
     let mut logs: Vec<Log> = collectors.into_iter().map(|collector| collector.log).collect();
     logs.iter_mut().for_each(Log::correct_times);
     logs
@@ -183,11 +184,13 @@ impl<'a> Ends<'a> {
 struct Losses<'a>(BTreeMap<(usize, &'a str), NaiveDateTime>);
 
 impl<'a> Losses<'a> {
-    fn new(logs: impl Iterator<Item = &'a Log>) -> Self {
-        let mut losses = Self::default();
-        for (log, tracked) in logs.flat_map(|log| log.track.events.iter().map(move |tracked| (log, tracked))) {
+    /// Those before the end of each log tell nothing, and are left out.
+    fn new(logs: impl Iterator<Item = &'a Log> + Clone) -> Self {
+        let (mut losses, first_end) = (Self::default(), logs.clone().filter_map(Log::ends).min());
+        let views = |log: &'a Log| log.track.of_kinds(&["gcomm-view"]).into_iter().map(move |(_, view)| (log, view));
+        for (log, tracked) in logs.flat_map(views) {
             let Event::GcommView { left, partitioned, .. } = &tracked.event else { continue };
-            let Some(at) = log.moment(tracked.time) else { continue };
+            let Some(at) = log.moment(tracked.time).filter(|at| Some(*at) > first_end) else { continue };
             for member in left.iter().chain(partitioned) {
                 let last = losses.0.entry((log.cluster, &member.uuid)).or_insert(at);
                 *last = at.max(*last);
@@ -200,7 +203,7 @@ impl<'a> Losses<'a> {
     ///
     /// A node without work prints nothing for days, but one that is cut off tells it as its peers do.
     fn are_after(&self, log: &Log) -> bool {
-        let Some(ends) = log.ends() else { return false };
+        let Some(ends) = log.ends().filter(|_| !self.0.is_empty()) else { return false };
         log.identity.own_ids().any(|own| {
             let alike = self.0.range((log.cluster, first_group(&own.value))..);
             let mut alike = alike

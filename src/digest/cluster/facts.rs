@@ -39,6 +39,9 @@ const FROM_OPTIONS: &[(&str, &str)] = &[
     ("ist.recv_addr", "ist_address"),
 ];
 
+/// How these options begin: a list is long, and is searched once for each.
+const OPTION_STARTS: [&str; 3] = ["socket.ssl_", "base_", "ist.recv_addr"];
+
 /// Facts that the look of a file's first lines tells: mark, fact.
 const FROM_MARKS: &[(&str, &str)] =
     &[("] [MY-0", "mysql_lines"), ("] [Entrypoint]", "entrypoint_lines"), (" INFO  ==> ", "entrypoint_lines")];
@@ -60,13 +63,16 @@ impl Facts {
 
     /// Takes in what an event tells.
     pub fn observe(&mut self, event: &Event) {
-        type Row = (&'static str, &'static str, &'static str);
-        /// By [`Event::number`].
-        static OF_KINDS: LazyLock<Vec<Vec<&Row>>> = LazyLock::new(|| {
-            Event::KINDS.iter().map(|(kind, _)| FROM_FIELDS.iter().filter(|(of, ..)| of == kind).collect()).collect()
+        /// By [`Event::number`] the places of fields, each with its fact.
+        static OF_KINDS: LazyLock<Vec<Vec<(usize, &str)>>> = LazyLock::new(|| {
+            let of_kind = |(kind, fields): &(&str, &[&str])| {
+                let rows = FROM_FIELDS.iter().filter(|(of, ..)| of == kind);
+                rows.filter_map(|(_, field, fact)| Some((fields.iter().position(|one| one == field)?, *fact))).collect()
+            };
+            Event::KINDS.iter().map(of_kind).collect()
         });
-        for (_, field, fact) in &OF_KINDS[event.number()] {
-            if let Some(value) = event.field(field) {
+        for (place, fact) in &OF_KINDS[event.number()] {
+            if let Some(value) = event.field_at(*place) {
                 self.set(fact, &told(fact, &value));
             }
         }
@@ -92,8 +98,8 @@ impl Facts {
     }
 
     fn observe_options(&mut self, options: &OptionList) {
-        for (name, fact) in FROM_OPTIONS {
-            for (_, value) in options.beginning(name).filter(|(option, _)| option == name) {
+        for (option, value) in OPTION_STARTS.iter().flat_map(|start| options.beginning(start)) {
+            if let Some((_, fact)) = FROM_OPTIONS.iter().find(|(name, _)| *name == option) {
                 self.set(fact, value);
             }
         }
@@ -101,7 +107,11 @@ impl Facts {
 
     fn set(&mut self, fact: &'static str, value: &str) {
         let value = value.trim();
-        match self.values.iter_mut().find(|(known, _)| *known == fact) {
+        match self
+            .values
+            .iter_mut()
+            .find(|(known, _)| known.as_bytes().last() == fact.as_bytes().last() && *known == fact)
+        {
             _ if value.is_empty() => {}
             Some((_, known)) => value.clone_into(known),
             None => self.values.push((fact, value.to_owned())),

@@ -237,14 +237,14 @@ impl Log {
     /// When a peer's log says that a primary component lost this node or let it go, after a moment in the time of the
     /// cluster.
     pub fn last_loss(&self, peer: &Self, after: NaiveDateTime) -> Option<NaiveDateTime> {
-        let loss = |tracked: &Tracked| {
+        let loss = |(_, tracked): (usize, &Tracked)| {
             let Event::GcommView { status: ViewStatus::Primary, left, partitioned, .. } = &tracked.event else {
                 return None;
             };
             let is_lost = || left.iter().chain(partitioned).any(|member| self.identity.is_own(&member.uuid));
             peer.moment(tracked.time).filter(|at| *at > after && self.cluster == peer.cluster && is_lost())
         };
-        peer.track.events.iter().filter_map(loss).max()
+        peer.track.of_kinds(&["gcomm-view"]).into_iter().filter_map(loss).max()
     }
 
     /// When the log ends, in the time of the cluster.

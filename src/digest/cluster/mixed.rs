@@ -1,22 +1,24 @@
 //! A "server" that is two at one time: lines of several nodes with nothing that tells whose each is.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use super::identity::history::Fact;
-use super::identity::id::first_group;
 use super::log::Log;
 
 /// Two names or two UUIDs that the log has as its own at one time.
 pub fn two_at_once(log: &Log) -> Option<(&Fact, &Fact)> {
-    let names: Vec<&Fact> = log.identity.own_names().collect();
-    let mut ids: Vec<&Fact> = log.identity.own_ids().collect();
-    ids.dedup_by_key(|fact| first_group(&fact.value));
-    let by_name = taking_turns(log, &names, |name| name).or_else(|| one_below_the_other(&names));
-    by_name.or_else(|| taking_turns(log, &ids, first_group))
+    let (names, named): (Vec<_>, Vec<_>) =
+        log.identity.own_names.marked().map(|(marks, fact)| (marks.value, fact)).unzip();
+    let mut ids: Vec<_> = log.identity.own_ids.marked().map(|(marks, fact)| (marks.id, fact)).collect();
+    ids.dedup_by_key(|(id, _)| *id);
+    let (ids, identified): (Vec<_>, Vec<_>) = ids.into_iter().unzip();
+    let by_name = taking_turns(log, &named, &names).or_else(|| one_below_the_other(&named));
+    by_name.or_else(|| taking_turns(log, &identified, &ids))
 }
 
-/// The first is back after another one, and no server has started since that.
-fn taking_turns<'a>(log: &Log, facts: &[&'a Fact], core: fn(&str) -> &str) -> Option<(&'a Fact, &'a Fact)> {
+/// The first is back after another one, and no server has started since that. `cores` tell who each fact is of.
+fn taking_turns<'a>(log: &Log, facts: &[&'a Fact], cores: &[u64]) -> Option<(&'a Fact, &'a Fact)> {
     /// A cluster has no more members that could speak in between.
     const TURN: usize = 9;
     /// Seconds by which the clocks of members may differ. What goes back further is another excerpt.
@@ -24,14 +26,15 @@ fn taking_turns<'a>(log: &Log, facts: &[&'a Fact], core: fn(&str) -> &str) -> Op
     /// One of so many changes is a return. Fewer are chance, where UUIDs were made up or blanked out.
     const SHARE: usize = 6;
     let place = |fact: &Fact| (fact.first.spot.file, fact.first.spot.line);
-    let starts: BTreeSet<_> = log.processes.iter().filter_map(|one| one.started).map(|at| (at.file, at.line)).collect();
+    let starts = LazyCell::new(|| {
+        BTreeSet::from_iter(log.processes.iter().filter_map(|one| one.started).map(|at| (at.file, at.line)))
+    });
     let follows = |one: &Fact, next: &Fact| {
         let times = one.last.zip(next.first.spot.time);
         let is_later = times.is_some_and(|(one, next)| (next.instant() - one.instant()).num_seconds() >= -SKEW);
         is_later && place(one).0 == place(next).0 && place(one) < place(next)
     };
     let is_remembered = |fact: &Fact| log.forgotten_processes == 0 || starts.range(..place(fact)).next().is_some();
-    let cores: Vec<&str> = facts.iter().map(|fact| core(&fact.value)).collect();
     let turn = |index: usize| {
         let (other, again) = (facts[index - 1], facts[index]);
         let first = facts[(0..index - 1).rev().take(TURN).find(|one| cores[*one] == cores[index])?];

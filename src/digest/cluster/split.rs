@@ -248,10 +248,11 @@ impl<'a> Lineage<'a> {
     pub fn of(log: &'a Log) -> Self {
         let mut lineage = Self::default();
         for tracked in log.track.events.iter() {
-            if let Some(at) = log.moment(tracked.time) {
+            let at = log.moment(tracked.time);
+            if let Some(at) = at {
                 lineage.take_time(tracked, at);
             }
-            lineage.take_data(&tracked.event, tracked.process, log.moment(tracked.time));
+            lineage.take_data(&tracked.event, tracked.process, at);
         }
         let processes = log.forgotten_processes + log.processes.len();
         if let Some(span) = lineage.spans.last_mut().filter(|span| span.process + 1 == processes) {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use chrono::NaiveDateTime;
 use smallvec::SmallVec;
 
-use super::hash::{HashMap, fingerprint};
+use super::hash::{HashMap, fingerprint, map_for};
 use super::identity::id;
 use super::log::Log;
 
@@ -26,7 +26,7 @@ pub struct NamesById<'a> {
 /// A log, and a place among the names that it knows or among its own ids.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Telling {
-    log: usize,
+    log: u32,
     place: u16,
     is_own: bool,
 }
@@ -47,9 +47,9 @@ struct Sights {
     of_names: HashMap<u64, (usize, u16)>,
 }
 
-/// By the fingerprint of a cluster and a text.
+/// By a cluster and the fingerprint of a text.
 #[derive(Debug)]
-struct Lists<T>(HashMap<u64, SmallVec<[T; 2]>>);
+struct Lists<T>(HashMap<(usize, u64), SmallVec<[T; 4]>>);
 
 impl<T> Default for Lists<T> {
     fn default() -> Self {
@@ -59,11 +59,15 @@ impl<T> Default for Lists<T> {
 
 impl<T: PartialEq> Lists<T> {
     fn get(&self, cluster: usize, key: &str) -> &[T] {
-        self.0.get(&fingerprint((cluster, key))).map_or(&[], SmallVec::as_slice)
+        self.0.get(&(cluster, fingerprint(key))).map_or(&[], SmallVec::as_slice)
     }
 
     fn add(&mut self, cluster: usize, key: &str, item: T) {
-        let list = self.0.entry(fingerprint((cluster, key))).or_default();
+        self.add_marked(cluster, fingerprint(key), item);
+    }
+
+    fn add_marked(&mut self, cluster: usize, key: u64, item: T) {
+        let list = self.0.entry((cluster, key)).or_default();
         if list.last() != Some(&item) {
             list.push(item);
         }
@@ -98,7 +102,7 @@ impl<'a> NamesById<'a> {
 
     /// Id and name.
     fn told(&self, Telling { log, place, is_own }: Telling) -> (&'a str, &'a str) {
-        let log = &self.logs[log];
+        let log = &self.logs[log as usize];
         let (uuid, fact) = if is_own { &log.identity.own_ids } else { &log.identity.names }.nth(place);
         if is_own { (&fact.value, log.name()) } else { (uuid, &fact.value) }
     }
@@ -111,14 +115,12 @@ impl<'a> NamesById<'a> {
 
     fn by_group(&self) -> &Lists<Telling> {
         self.by_group.get_or_init(|| {
-            let mut all = Lists::default();
+            let mut all = Lists(map_for(self.logs.first().map_or(0, |log| 2 * log.identity.names.iter().len())));
             for is_own in [false, true] {
-                for (log, Log { identity, cluster, .. }) in self.logs.iter().enumerate() {
-                    for ((uuid, fact), place) in
-                        if is_own { &identity.own_ids } else { &identity.names }.iter().zip(0..)
-                    {
-                        let id = if is_own { &fact.value } else { uuid };
-                        all.add(*cluster, id::first_group(id), Telling { log, place, is_own });
+                for (Log { identity, cluster, .. }, log) in self.logs.iter().zip(0..) {
+                    let history = if is_own { &identity.own_ids } else { &identity.names };
+                    for (marks, place) in history.marks_by_subject().zip(0..) {
+                        all.add_marked(*cluster, marks.id, Telling { log, place, is_own });
                     }
                 }
             }

@@ -39,16 +39,15 @@ pub struct Asked {
 #[derive(Debug)]
 struct Conditions {
     signals: Vec<Asker>,
-    /// The fields that any of them looks at.
-    fields: Vec<&'static str>,
+    /// The places of the fields that any of them looks at.
+    fields: Vec<usize>,
     /// None asks for more than the kind.
     take_all: bool,
 }
 
 impl Asked {
-    /// All that an event in a line of this level fulfils, in order.
-    pub fn of(&mut self, table: &Table, event: &Event, level: Option<Level>) -> Askers {
-        let mut out = Askers::new();
+    /// Adds all that an event in a line of this level fulfils, in order.
+    pub fn of(&mut self, table: &Table, event: &Event, level: Option<Level>, out: &mut Vec<Asker>) {
         if self.kinds.is_empty() {
             self.kinds.resize_with(Event::KINDS.len(), || None);
         }
@@ -56,14 +55,14 @@ impl Asked {
             self.kinds[event.number()].get_or_insert_with(|| conditions(table, event))
         {
             if *take_all {
-                out.extend_from_slice(signals);
+                signals.iter().for_each(|signal| out.push(*signal));
                 continue;
             }
             self.values.clear();
             self.values.push(level.map_or(u8::MAX, |level| level as u8));
-            for name in fields {
+            for place in fields {
                 // No text has these two bytes.
-                self.values.extend_from_slice(event.field(name).as_deref().map_or(&[0xfe], str::as_bytes));
+                self.values.extend_from_slice(event.field_at(*place).as_deref().map_or(&[0xfe], str::as_bytes));
                 self.values.push(0xff);
             }
             let with = |bits: u64, signal: &Asker| {
@@ -75,17 +74,17 @@ impl Asked {
                 bits &= bits - 1;
             }
         }
-        out
     }
 }
 
 fn conditions(table: &Table, event: &Event) -> Vec<Conditions> {
     let together = |indexes: &[usize]| {
         let all = || indexes.iter().map(|&index| &table.events[index]);
-        let is_asked = |name: &&str| all().any(|one| one.fields.iter().any(|(asked, _)| asked == name));
+        let is_asked =
+            |place: &usize| all().any(|one| one.fields.iter().any(|(asked, _)| asked == event.field_names()[*place]));
         Conditions {
             signals: indexes.iter().map(|&index| Asker::of(table, index)).collect(),
-            fields: event.field_names().iter().copied().filter(is_asked).collect(),
+            fields: (0..event.field_names().len()).filter(is_asked).collect(),
             take_all: all().all(|one| one.fields.is_empty() && one.levels.is_empty()),
         }
     };

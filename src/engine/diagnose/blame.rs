@@ -57,10 +57,10 @@ fn captured_peer(names: &NamesById<'_>, table: &Table, logs: &[Log], finding: &F
     let types = &table.rule(finding.rule)?.rule.captures;
     let burst = finding.burst(logs)?;
     let moment = burst.first.instant();
-    let captures = burst.hits().flat_map(|hit| &hit.captures);
+    let captures = burst.hits().flat_map(|hit| hit.captures());
     // A line that every member prints may name the one that prints it.
     if let Some((_, member)) =
-        burst.first.captures.iter().find(|(name, _)| types.get(name.as_str()) == Some(&CaptureType::Node))
+        burst.first.captures().iter().find(|(name, _)| types.get(name.as_str()) == Some(&CaptureType::Node))
     {
         let log = &logs[finding.log];
         return Some(if log.is_of(member) { log.name() } else { member }.to_owned());

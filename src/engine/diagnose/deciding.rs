@@ -13,7 +13,7 @@ const MARKED: usize = 20;
 
 /// Of a line that was taken as an event; nothing where the whole message decides.
 pub fn of_event(hit: &Hit, text: &str) -> String {
-    let values = REASONS.iter().filter_map(|reason| hit.captures.iter().find(|(name, _)| name == reason));
+    let values = REASONS.iter().filter_map(|reason| hit.captures().iter().find(|(name, _)| name == reason));
     values.map(|(_, value)| printable(value.as_bytes())).find(|value| text.contains(value)).unwrap_or_default()
 }
 

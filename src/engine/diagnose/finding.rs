@@ -314,8 +314,8 @@ impl Nodes {
 /// Do both tell of the same thing, where the condition asks for that? Only the hits that a burst keeps can tell.
 fn agree(finding: &Burst, other: &Burst, condition: &CompiledCondition) -> bool {
     let Some(name) = &condition.same else { return true };
-    let mut own = finding.hits().flat_map(|hit| &hit.captures).filter(|(known, _)| known == name);
-    own.any(|capture| other.hits().any(|hit| hit.captures.contains(capture)))
+    let mut own = finding.hits().flat_map(|hit| hit.captures()).filter(|(known, _)| known == name);
+    own.any(|capture| other.hits().any(|hit| hit.captures().contains(capture)))
 }
 
 /// Are two bursts of one log on the right sides of each other in time?

@@ -45,7 +45,8 @@ pub fn hearsay<'a>(table: &Table, logs: &'a [Log], names: &NamesById<'a>) -> Hea
     let mut all = Hearsay::new();
     for log in logs {
         let searches: Vec<&Burst> = searches(table, log).collect();
-        for (index, line) in log.track.events.iter().enumerate() {
+        let telling = ["member-synced", "transfer-requested", "no-donor", "gcomm-view", "quorum"];
+        for (index, line) in log.track.of_kinds(&telling) {
             let Some(at) = line.at else { continue };
             let mut note = |name: &'a str, state| {
                 if !log.is_of(name) {
@@ -127,7 +128,7 @@ pub fn has_searched(table: &Table, log: &Log) -> bool {
 /// Does a peer look for this node after its log ends? A living one would tell of the broken link, too.
 pub fn is_sought(table: &Table, log: &Log, peer: &Log) -> bool {
     let later = searches(table, peer).flat_map(Burst::hits).filter(|hit| hit.instant() > log.ends());
-    peer.cluster == log.cluster && later.flat_map(|hit| &hit.captures).any(|(_, value)| log.identity.is_own(value))
+    peer.cluster == log.cluster && later.flat_map(|hit| hit.captures()).any(|(_, value)| log.identity.is_own(value))
 }
 
 fn searches<'a>(table: &'a Table, log: &'a Log) -> impl Iterator<Item = &'a Burst> {

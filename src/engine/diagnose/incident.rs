@@ -1,7 +1,5 @@
 //! Incidents: a long log divided by time, one root cause each, with all that came with it.
 
-use std::collections::BTreeSet;
-
 use chrono::{NaiveDateTime, TimeDelta};
 
 use super::finding::Finding;
@@ -92,23 +90,25 @@ pub fn incidents(logs: &[Log], mut all: Vec<Occurrence>, titles: &[String]) -> V
 struct Group {
     from: Option<NaiveDateTime>,
     to: Option<NaiveDateTime>,
-    logs: BTreeSet<usize>,
+    /// In order, as `begins` are. A long log has thousands of groups of one or two, for which a tree is ten times as large.
+    logs: Vec<usize>,
     /// When each rule's findings began.
-    begins: BTreeSet<(Subject, Option<NaiveDateTime>)>,
+    begins: Vec<(Subject, Option<NaiveDateTime>)>,
     diagnoses: Vec<usize>,
     symptoms: u64,
 }
 
+/// Into its place, unless it is there.
+fn insert<T: Ord>(all: &mut Vec<T>, one: T) {
+    if let Err(place) = all.binary_search(&one) {
+        all.insert(place, one);
+    }
+}
+
 impl Group {
     fn new(first: &Occurrence) -> Self {
-        let mut group = Self {
-            from: None,
-            to: None,
-            logs: BTreeSet::new(),
-            begins: BTreeSet::new(),
-            diagnoses: Vec::new(),
-            symptoms: 0,
-        };
+        let mut group =
+            Self { from: None, to: None, logs: Vec::new(), begins: Vec::new(), diagnoses: Vec::new(), symptoms: 0 };
         group.add(first);
         group
     }
@@ -123,19 +123,22 @@ impl Group {
 
     /// On a common node, or the same thing on several nodes at once, such as a network that parts them all.
     fn is_kin(&self, one: &Occurrence) -> bool {
-        let begins = |from, to| self.begins.range((one.rule, from)..=(one.rule, to)).next().is_some();
+        let begins = |from, to| {
+            let first = self.begins.get(self.begins.partition_point(|begin| *begin < (one.rule, from)));
+            first.is_some_and(|first| *first <= (one.rule, to))
+        };
         let at_once = || match one.from {
             Some(from) => begins(None, None) || begins(Some(from - AT_ONCE), Some(from + AT_ONCE)),
             None => begins(None, Some(NaiveDateTime::MAX)),
         };
-        one.logs.iter().any(|log| self.logs.contains(log)) || at_once()
+        one.logs.iter().any(|log| self.logs.binary_search(log).is_ok()) || at_once()
     }
 
     fn add(&mut self, one: &Occurrence) {
         self.from = self.from.into_iter().chain(one.from).min();
         self.to = self.to.into_iter().chain(one.to).max();
-        self.logs.extend(&one.logs);
-        self.begins.insert((one.rule, one.from));
+        one.logs.iter().for_each(|&log| insert(&mut self.logs, log));
+        insert(&mut self.begins, (one.rule, one.from));
         self.diagnoses.push(one.diagnosis);
         self.symptoms += one.symptoms;
     }

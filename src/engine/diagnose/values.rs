@@ -216,7 +216,7 @@ impl<'a> Values<'a> {
 
     fn capture(&self, name: &str) -> Option<&str> {
         let burst = self.finding.burst(self.logs)?;
-        let all = burst.hits().flat_map(|hit| &hit.captures);
+        let all = burst.hits().flat_map(|hit| hit.captures());
         let value = all.filter(|(capture, _)| capture == name).map(|(_, value)| value.as_str()).next()?;
         // The group prints its members as `0.0 (db1)`.
         let is_node = self.compiled.rule.captures.get(name) == Some(&CaptureType::Node);

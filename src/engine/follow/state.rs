@@ -83,7 +83,8 @@ pub fn states(logs: &[Log]) -> BTreeMap<String, NodeState> {
 
 fn own(log: &Log) -> NodeState {
     let mut now = NodeState { state: Presence::Unknown, own_log: true, ..NodeState::default() };
-    for tracked in log.track.events.iter() {
+    let start = log.track.of_kinds(&["server-start"]).last().map_or(0, |(place, _)| *place);
+    for tracked in log.track.events.range(start..usize::MAX) {
         match &tracked.event {
             Event::ServerStart { .. } => {
                 now = NodeState { state: Presence::Starting, since: tracked.at, own_log: true, ..NodeState::default() };
@@ -112,7 +113,7 @@ fn of_others(log: &Log) -> BTreeMap<&str, NodeState> {
     let told = |state, since| NodeState { state, since, ..NodeState::default() };
     // A joiner prints the views that it missed, too: who comes back in them is long synced.
     let mut joins = false;
-    for tracked in log.track.events.iter() {
+    for (_, tracked) in log.track.of_kinds(&["shift", "member-synced", "server-view"]) {
         match &tracked.event {
             Event::Shift { to, .. } => joins = *to == MemberState::Joiner,
             Event::MemberSynced { name, .. } => {

@@ -60,7 +60,7 @@ impl Trial {
         let outcome = self.run(text);
         let hits = outcome.logs.iter().flat_map(|log| log.bursts_of(rule)).flat_map(|burst| burst.hits());
         let kept =
-            hits.map(|hit| hit.captures.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect());
+            hits.map(|hit| hit.captures().iter().map(|(name, value)| (name.to_string(), value.to_string())).collect());
         kept.chain(self.lines(rule, text)).any(|got: Vec<_>| given(&got))
     }
 

@@ -49,19 +49,18 @@ pub fn all(message: &[u8]) -> AllSaid {
         found.push(said);
         return found;
     }
-    let mut in_word = false;
-    for (at, byte) in message.iter().enumerate().take(REACH) {
-        let was_in_word = std::mem::replace(&mut in_word, is_of_word(*byte));
-        if in_word && !was_in_word {
-            let (before, rest) = message.split_at(at);
-            if rest.starts_with(QUERY) {
-                break;
-            }
-            let read = if byte.is_ascii_digit() { number(before, rest) } else { words(before, rest) };
-            if let Some((errno, spelling)) = read {
-                found.push(Said { errno, spelling, at });
-            }
+    let (mut at, reach) = (0, message.len().min(REACH));
+    while let Some(gap) = message[at..reach].iter().position(|byte| is_of_word(*byte)) {
+        at += gap;
+        let (before, rest) = message.split_at(at);
+        if rest.starts_with(QUERY) {
+            break;
         }
+        let read = if rest[0].is_ascii_digit() { number(before, rest) } else { words(before, rest) };
+        if let Some((errno, spelling)) = read {
+            found.push(Said { errno, spelling, at });
+        }
+        at += message[at..reach].iter().take_while(|byte| is_of_word(**byte)).count();
     }
     if found.len() > 1 && found.iter().any(|one| one.spelling == Spelling::Words) {
         found.retain(|one| matches!(one.spelling, Spelling::Words | Spelling::Quoted));
@@ -89,7 +88,15 @@ fn only_clause(message: &[u8]) -> Option<Said> {
 
 #[inline(always)]
 fn is_of_word(byte: u8) -> bool {
-    byte.is_ascii_alphanumeric() || byte == b'_' || !byte.is_ascii()
+    static OF_WORD: [bool; 256] = {
+        let (mut all, mut byte) = ([true; 256], 0_u8);
+        while byte.is_ascii() {
+            all[byte as usize] = byte.is_ascii_alphanumeric() || byte == b'_';
+            byte += 1;
+        }
+        all
+    };
+    OF_WORD[usize::from(byte)]
 }
 
 fn words(before: &[u8], text: &[u8]) -> Option<(Errno, Spelling)> {

@@ -263,10 +263,17 @@ macro_rules! events {
             /// the line did not print and a name that this kind does not have give `None`.
             #[must_use]
             pub fn field(&self, name: &str) -> Option<Cow<'_, str>> {
+                self.field_at(self.field_names().iter().position(|own| *own == name)?)
+            }
+
+            /// The same of the field that has this place among the [`Self::field_names`].
+            #[must_use]
+            pub fn field_at(&self, place: usize) -> Option<Cow<'_, str>> {
                 match self {
-                    $( Self::$variant $({ $( $field ),* })? => match name {
-                        $( $( field_name!($field $($name)?) => $field.value(), )* )?
-                        _ => None,
+                    $( Self::$variant $({ $( $field ),* })? => {
+                        let values: &[&dyn Value] = &[ $( $( $field ),* )? ];
+                        let value: &dyn Value = *values.get(place)?;
+                        value.value()
                     } ),*
                 }
             }

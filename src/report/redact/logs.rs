@@ -119,7 +119,7 @@ impl Secrets {
         let hits = log.subjects().into_iter().flat_map(|subject| log.bursts_of(subject)).flat_map(|burst| burst.hits());
         for hit in hits {
             self.read_lines(&hit.text);
-            for (name, value) in &hit.captures {
+            for (name, value) in hit.captures() {
                 self.add_field(name, value);
             }
         }

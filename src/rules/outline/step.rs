@@ -23,6 +23,7 @@ pub enum Step {
         least: u32,
         most: u32,
         greedy: bool,
+        end: RunEnd,
     },
     /// Goes on here, else at the step with this index.
     Fork(usize),
@@ -32,6 +33,16 @@ pub enum Step {
     Border(Border),
     /// More rounds than are written out.
     Beyond,
+}
+
+/// How the end of a run is found soonest.
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
+pub enum RunEnd {
+    /// All bytes but these go on: `.`, `[^']`, `[^\r\n]`.
+    At(u8, u8),
+    /// All visible letters of ASCII go on, so whole words of them are passed: `\S`.
+    BehindVisible,
+    ByteByByte,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
@@ -73,13 +84,26 @@ impl Bytes {
         Self(std::array::from_fn(|word| self.0[word] | other.0[word]))
     }
 
+    fn times(self, least: u32, most: u32, greedy: bool) -> Step {
+        let end = match Vec::from_iter((0..=u8::MAX).filter(|byte| !self.has(*byte)))[..] {
+            _ if most < 8 => RunEnd::ByteByByte,
+            [one] => RunEnd::At(one, one),
+            [one, other] => RunEnd::At(one, other),
+            _ if (b'!'..=0x7f).all(|byte| self.has(byte)) => RunEnd::BehindVisible,
+            _ => RunEnd::ByteByByte,
+        };
+        Step::Run { of: self.into(), least, most, greedy, end }
+    }
+
     /// How many of the first bytes of a text are of these.
     #[inline(always)]
-    pub fn run(&self, text: &[u8]) -> usize {
-        const DOT: [i32; 8] = [!(1 << b'\n'), -1, -1, -1, -1, -1, -1, -1];
-        let end =
-            if self.0 == DOT { memchr::memchr(b'\n', text) } else { text.iter().position(|byte| !self.has(*byte)) };
-        end.unwrap_or(text.len())
+    pub fn run(&self, text: &[u8], end: RunEnd) -> usize {
+        let sure = match end {
+            RunEnd::At(one, other) => return memchr::memchr2(one, other, text).unwrap_or(text.len()),
+            RunEnd::BehindVisible => visible(text),
+            RunEnd::ByteByByte => 0,
+        };
+        text[sure..].iter().position(|byte| !self.has(*byte)).map_or(text.len(), |more| sure + more)
     }
 
     #[inline(always)]
@@ -102,6 +126,21 @@ impl Bytes {
         };
         Some(class.iter().flat_map(|range| range.start()..=range.end()).fold(Self::default(), Self::with))
     }
+}
+
+/// How many of the first bytes are from `!` to DEL; the last seven may be left out.
+#[inline(always)]
+fn visible(text: &[u8]) -> usize {
+    const EACH: u64 = u64::MAX / 0xff;
+    let mut length = 0;
+    for word in text.as_chunks().0.iter().copied().map(u64::from_le_bytes) {
+        let others = (word.wrapping_sub(EACH * u64::from(b'!')) | word) & (EACH * 0x80);
+        if others != 0 {
+            return length + others.trailing_zeros() as usize / 8;
+        }
+        length += 8;
+    }
+    length
 }
 
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
@@ -150,9 +189,9 @@ impl Steps {
                 let letters = class.iter().flat_map(|range| range.start()..=range.end()).take(MOST_STEPS);
                 return self.add_either(&Vec::from_iter(letters.map(|one| Hir::literal(one.to_string().into_bytes()))));
             }
-            HirKind::Class(_) => Step::Run { of: Bytes::of(hir)?.into(), least: 1, most: 1, greedy: true },
+            HirKind::Class(_) => Bytes::of(hir)?.times(1, 1, true),
             HirKind::Repetition(many @ Repetition { min, max, greedy, sub }) => match Bytes::of(sub) {
-                Some(of) => Step::Run { of: of.into(), least: *min, most: max.unwrap_or(u32::MAX), greedy: *greedy },
+                Some(of) => of.times(*min, max.unwrap_or(u32::MAX), *greedy),
                 None => return self.add_rounds(many),
             },
             HirKind::Look(Look::Start) => Step::Border(Border::Start),

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use super::super::packed::begins_with;
 use super::lead::Lead;
 use super::step::{Step, Undecided};
 
@@ -69,13 +70,18 @@ impl<'a> Walk<'a> {
             let rest = &self.line[at..];
             index += 1;
             match step {
-                Step::Text(text) if rest.first() == text.first() && rest.starts_with(text) => at += text.len(),
+                Step::Text(text) if begins_with(rest, text) => at += text.len(),
                 Step::Border(border) if border.is_at(self.line, at) => {}
                 Step::Text(_) | Step::Border(_) => return Ok(None),
-                Step::Run { of, least, most, greedy } => {
-                    let length = of.run(&rest[..rest.len().min(*most as usize)]);
+                Step::Run { of, least, most, greedy, end } => {
+                    let length = of.run(&rest[..rest.len().min(*most as usize)], *end);
                     self.spend(length)?;
-                    return self.go_from_any(index, at.saturating_add(*least as usize)..at + length + 1, *greedy);
+                    let places = at.saturating_add(*least as usize)..at + length + 1;
+                    // In `[^']*'` nothing but the end of the run can be right.
+                    if places.is_empty() || (places.len() > 1 && self.wanted(index).is_none_or(|byte| of.has(*byte))) {
+                        return self.go_from_any(index, places, *greedy);
+                    }
+                    at += length;
                 }
                 Step::Fork(other) if self.wanted(index).is_some_and(|byte| rest.first() != Some(byte)) => {
                     index = *other
@@ -109,14 +115,26 @@ impl<'a> Walk<'a> {
 
     #[inline(always)]
     fn go_from_any(&mut self, index: usize, mut places: Range<usize>, greedy: bool) -> End {
-        let wanted = self.wanted(index);
-        while let Some(at) = if greedy { places.next_back() } else { places.next() } {
-            if (wanted.is_none() || self.line.get(at) == wanted)
-                && let Some(end) = self.go(index, at)?
-            {
+        let wanted = self.wanted(index).copied();
+        while let Some(at) = next_place(self.line, &mut places, wanted, greedy) {
+            if let Some(end) = self.go(index, at)? {
                 return Ok(Some(end));
             }
         }
         Ok(None)
     }
+}
+
+/// Takes the last or the first of the places at which a wanted byte stands.
+#[inline(always)]
+fn next_place(line: &[u8], places: &mut Range<usize>, wanted: Option<u8>, last: bool) -> Option<usize> {
+    if let Some(byte) = wanted {
+        let (from, part) = (places.start, line.get(places.start..places.end.min(line.len()))?);
+        if last {
+            places.end = from + memchr::memrchr(byte, part)? + 1;
+        } else {
+            places.start += memchr::memchr(byte, part)?;
+        }
+    }
+    if last { places.next_back() } else { places.next() }
 }

@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 use chrono::NaiveDateTime;
 use compact_str::CompactString;
 
+use super::id::first_group;
 use crate::cluster::clock::Clock;
 use crate::cluster::hash::fingerprint;
 use crate::cluster::process::Quote;
@@ -40,6 +41,14 @@ impl Fact {
     }
 }
 
+/// Fingerprints of a fact.
+#[derive(Clone, Copy, Debug)]
+pub struct Marks {
+    pub value: u64,
+    /// Of the first group of the id that it is about: its subject, or without one its value.
+    pub id: u64,
+}
+
 /// The values that each subject had, in order.
 #[derive(Clone, Debug, Default)]
 pub struct History {
@@ -47,6 +56,8 @@ pub struct History {
     facts: Queue<(CompactString, Fact)>,
     /// For each fact a hash of its subject: to go through these is faster than to keep an order.
     hashes: VecDeque<u16>,
+    /// For each fact; those who go through all of them need not touch the texts.
+    marks: VecDeque<Marks>,
     /// The places of the facts in order of subject and age, once somebody has asked.
     index: OnceLock<Box<[u16]>>,
 }
@@ -62,10 +73,13 @@ impl History {
     }
 
     fn add(&mut self, subject: &str, fact: Fact) {
+        let id = first_group(if subject.is_empty() { &fact.value } else { subject });
+        self.marks.push_back(Marks { value: fingerprint(&fact.value), id: fingerprint(id) });
         self.facts.push((subject.into(), fact));
         self.hashes.push_back(fingerprint(subject) as u16);
         if self.facts.keep(MOST_FACTS) > 0 {
             self.hashes.pop_front();
+            self.marks.pop_front();
         }
         self.index.take();
     }
@@ -118,6 +132,16 @@ impl History {
     /// All facts with their subjects, in order of subject.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = (&str, &Fact)> + DoubleEndedIterator {
         self.index().iter().map(|place| self.fact(place))
+    }
+
+    /// The marks of [`Self::iter`].
+    pub fn marks_by_subject(&self) -> impl Iterator<Item = Marks> {
+        self.index().iter().map(|place| self.marks[usize::from(*place)])
+    }
+
+    /// [`Self::facts`] with their marks.
+    pub fn marked(&self) -> impl Iterator<Item = (Marks, &Fact)> {
+        self.marks.iter().copied().zip(self.facts())
     }
 
     /// That at this place of [`Self::iter`].

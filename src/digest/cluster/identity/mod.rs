@@ -45,7 +45,7 @@ pub struct Identity {
     pub addresses: History,
     /// The node was a member of a primary component.
     pub primary: bool,
-    own_names: History,
+    pub(super) own_names: History,
     /// The joiner that the group named last (empty for several), and when; kept while the node's own name is unknown.
     last_joiner: Option<(String, Stamp)>,
     /// The name under which the node got a state transfer: Galera 3, and parts of logs, tell it in no other way.
@@ -94,7 +94,7 @@ impl Identity {
     pub fn members(&self) -> BTreeSet<&str> {
         // Hundreds of facts have a few names; only these are sorted.
         let mut names = super::hash::HashSet::default();
-        self.names.facts().map(|fact| fact.value.as_str()).filter(|name| names.insert(*name)).collect()
+        self.names.marked().filter(|(marks, _)| names.insert(marks.value)).map(|(_, fact)| &*fact.value).collect()
     }
 
     /// The names that this log tells for a full UUID or short id, in order of UUID.
