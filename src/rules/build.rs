@@ -43,9 +43,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     // Ordinary logs tell which literals are rare.
     let logs = files_below(Path::new("samples/healthy"), "log")?;
     let mut healthy = logs.iter().map(fs::read).collect::<Result<_, _>>()?;
-    let others = add_harmless(Path::new("rules"), &pieces, &mut healthy);
+    add_harmless(Path::new("rules"), &pieces, &mut healthy);
     let mut known = rules::frequency::Frequencies::default();
-    for text in healthy.iter().chain(&others) {
+    for text in &healthy {
         known.add(text);
     }
     let mut packed = Vec::new();
@@ -107,21 +107,16 @@ fn write(name: &str, bytes: &[u8]) -> Result<(), Box<dyn std::error::Error>> {
     Ok(fs::write(Path::new(&env::var("OUT_DIR")?).join(name), bytes)?)
 }
 
-/// Harmless messages fill logs in the field far more than those of a lab, so each counts as many. Gives the other
-/// examples: words that many rules know are common, too.
-fn add_harmless(folder: &Path, pieces: &rules::shared::Pieces<'_>, texts: &mut Vec<Vec<u8>>) -> Vec<Vec<u8>> {
+/// Harmless messages fill logs in the field far more than those of a lab, so each counts as many.
+fn add_harmless(folder: &Path, pieces: &rules::shared::Pieces<'_>, texts: &mut Vec<Vec<u8>>) {
     const TIMES: usize = 40;
     let known = rules::frequency::Frequencies::default();
     // What can't be read is reported when it is read for good.
     let files = rules::folder::rule_files(folder).into_iter().flatten();
     let readable = files.filter_map(|path| rules::folder::read(&path, &known, pieces).ok());
-    let mut others = Vec::new();
-    for LoadedRule { rule, .. } in readable {
-        let (all, times) =
-            if rule.role == rules::schema::Role::Benign { (&mut *texts, TIMES) } else { (&mut others, 1) };
-        all.extend(rule.examples.iter().map(|example| format!("{}\n", example.log).repeat(times).into_bytes()));
+    for one in readable.filter(|one| one.rule.role == rules::schema::Role::Benign) {
+        texts.extend(one.rule.examples.iter().map(|example| format!("{}\n", example.log).repeat(TIMES).into_bytes()));
     }
-    others
 }
 
 /// In order of their paths.
