@@ -203,6 +203,18 @@ mod tests {
     }
 
     #[test]
+    fn each_byte_of_a_start_is_compared() {
+        for length in 0..40 {
+            let start = vec![b'a'; length];
+            assert!(begins_with(&start, &start) && begins_with(&[b'a'; 40], &start));
+            for other in 0..length {
+                let text: Vec<u8> = (0..40).map(|at| if at == other { b'b' } else { b'a' }).collect();
+                assert!(!begins_with(&text, &start) && !begins_with(&start[..other], &start));
+            }
+        }
+    }
+
+    #[test]
     fn only_what_is_asked_for_is_decoded_and_each_is_completed_once() {
         let bytes = postcard::to_allocvec(&Records::from(vec![1, 2, 3_u32])).expect("numbers");
         let mut records: Records<u32> = postcard::from_bytes(bytes.leak()).expect("the same");

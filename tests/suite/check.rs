@@ -295,8 +295,9 @@ const DIFFERENCES: [(&str, &str, &str); 10] = [
 #[test]
 fn nodes_are_compared() {
     let folder = TempDir::new().expect("a folder");
-    let same = cluster(&folder, "wsrep_slave_threads = 2");
-    assert_eq!(serious(&same), Vec::<&str>::new());
+    for same in ["wsrep_slave_threads = 2", "innodb_page_size = 016384", "lower_case_table_names = 00"] {
+        assert_eq!(serious(&cluster(&folder, same)), Vec::<&str>::new(), "{same}");
+    }
     for (change, id, node) in DIFFERENCES {
         let document = cluster(&folder, change);
         let one = found(&document, id);

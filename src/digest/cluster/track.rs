@@ -299,6 +299,31 @@ mod tests {
         track.note(&mut event, None, 0, Spot { file: 0, line, time: stamp(second) }, FOR_TIMELINE);
     }
 
+    proptest::proptest! {
+        #[test]
+        fn messages_that_wait_give_the_same_story(steps in proptest::collection::vec(0..30_u8, 0..120)) {
+            let room = Room { events: 5, links: 0 };
+            let (mut at_once, mut later) = (Track::default(), Track::default());
+            for (step, line) in steps.into_iter().zip(1..) {
+                let shift = format!("Shifting JOINED -> SYNCED (TO: {line}){}", " ".repeat(if step == 0 { 3_000 } else { 0 }));
+                let text = if step % 3 == 1 { "gcomm: connected" } else { &shift };
+                let trigger = TRIGGERS.iter().position(|one| text.starts_with(one.literal)).expect("it has one");
+                let event = || (TRIGGERS[trigger].parse)(text.as_bytes()).expect("an event");
+                let spot = Spot { file: 0, line, time: stamp(step.into()) };
+                at_once.note(&mut event(), None, 0, spot, room);
+                later.note(&mut event(), Some((trigger as u32, text.as_bytes())), 0, spot, room);
+                if step == 1 {
+                    later.finish(room);
+                }
+            }
+            later.finish(room);
+            let told = |track: &Track| format!("{:?}", (track.in_order(), track.forgotten, track.of_kinds(&["shift"])));
+            assert_eq!(told(&later), told(&at_once));
+            let shifts = later.events.iter().filter(|one| one.event.kind() == "shift");
+            assert!(shifts.map(|one| one.line).eq(later.of_kinds(&["shift"]).iter().map(|(_, one)| one.line)));
+        }
+    }
+
     #[test]
     fn links_are_folded_and_do_not_displace_the_story() {
         let mut track = Track::default();

@@ -115,7 +115,10 @@ fn variable(nodes: &[&Node], name: &str, default: &str) -> Option<Finding> {
 /// `16k` and `16384`, `1` and `ON` are the same.
 fn normal(value: &str) -> String {
     let word = || switch(value).map(i64::from);
-    size(value).or_else(word).map_or_else(|| value.to_owned(), |number| number.to_string())
+    // Unlike the provider, the server reads no octal numbers.
+    let digits = value.trim_start_matches('0');
+    let decimal = if digits.starts_with(|first: char| first.is_ascii_digit()) { digits } else { value };
+    size(decimal).or_else(word).map_or_else(|| value.to_owned(), |number| number.to_string())
 }
 
 /// Values that must be different on each node.

@@ -97,6 +97,22 @@ mod tests {
         }
     }
 
+    proptest::proptest! {
+        #[test]
+        fn long_runs_end_where_the_general_engine_ends_them(
+            run in r"(\\S|\.|\[\^'\]|\[\^'x\]|\\w)(\*|\+|\{3,20\})\??",
+            next in r"('| |x|xy|\\d|\$)",
+            lines in proptest::collection::vec(r"at [!-~]{0,20}[ \t\x7f'é]?[x-z1']{0,20}[ é]?", 40),
+        ) {
+            let regex = format!("at (?<run>{run}){next}");
+            let (outline, whole) = (outline(&regex).expect("plain"), pattern::compile(&regex).expect("right"));
+            for line in lines.iter().map(String::as_bytes) {
+                assert_eq!(outline.find(line), Ok(pattern::find(&whole, line)));
+                assert_eq!(outline.matches(line), Ok(whole.is_match(line)));
+            }
+        }
+    }
+
     #[test]
     fn a_line_with_very_many_ways_is_decided() {
         let (outline, line) = (outline(r"from .*to .*at \d").expect("plain"), "from to at ".repeat(5_000));
