@@ -6,6 +6,7 @@ mod lives;
 mod times;
 
 use chrono::NaiveDateTime;
+use smallvec::SmallVec;
 
 use super::burst::{Bursts, Captures, Keep, Pending, Seen};
 use super::identity::{self, id};
@@ -21,7 +22,7 @@ use crate::log::parse::vocabulary::Ending;
 use crate::log::transport::InnerLine;
 use crate::rules::schema::Role;
 use crate::rules::table::{Subject, Table};
-use crate::scan::block::{Asker, Fulfilled, HitLine, Message, Scanned};
+use crate::scan::block::{Asker, Fulfilled, HitLine, Scanned};
 pub use crate::scan::line::event_matches;
 use capture::tells;
 pub use capture::{captures_of, event_captures};
@@ -181,10 +182,7 @@ impl<'a> Collector<'a> {
             self.take_event(file, line, event, time, record, wanted);
             if wanted {
                 let spot = Spot { file, line: line.number, time };
-                let message = line.message.as_ref().filter(|_| index == 0).map(|Message { trigger, range }| {
-                    (*trigger, &record.text[range.start - above.len()..range.end - above.len()])
-                });
-                self.log.track.note(event, message, self.process(), spot, self.room);
+                self.log.track.note(event, self.process(), spot, self.room);
             }
         }
         if !wanted {
@@ -287,7 +285,8 @@ impl<'a> Collector<'a> {
 
     /// Counts an event that was concluded after all logs were read.
     pub fn conclude(&mut self, event: &Event, place: (usize, u64), time: Option<Stamp>, text: &[u8]) {
-        let line = HitLine { number: place.1, stamp: time, ..HitLine::default() };
+        let line =
+            HitLine { number: place.1, range: 0..0, stamp: time, level: None, signals: SmallVec::new(), events: 0..0 };
         if self.window.contains(time) {
             self.match_event(place.0, &line, event, time, text);
         }
@@ -354,10 +353,7 @@ fn no_bursts(table: &Table, subject: Subject) -> Shared<Box<Bursts>> {
     Shared::Own(Box::new(Bursts::new(keep.unwrap_or_default())))
 }
 
-/// Reads the captures and events that are still to be read. More may come after it.
-pub fn catch_up(collectors: &mut [Collector<'_>]) {
-    for one in collectors {
-        one.log.track.finish(one.room);
-        capture::finish(one.table, &mut one.log);
-    }
+/// Takes the captures that are still to be taken. More may come after it.
+pub fn take_captures(collectors: &mut [Collector<'_>]) {
+    collectors.iter_mut().for_each(|one| capture::finish(one.table, &mut one.log));
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::{NaiveDateTime, TimeDelta};
 
 use super::clock::align;
-use super::collect::{Collector, catch_up};
+use super::collect::{Collector, take_captures};
 use super::founders::{SecondFounder, second_founders};
 use super::hash::HashMap;
 use super::identity::id::{first_group, same_id};
@@ -40,7 +40,6 @@ pub fn compare(mut collectors: Vec<Collector<'_>>) -> Vec<Log> {
 
 fn compare_all(mut collectors: Vec<Collector<'_>>) -> Vec<Log> {
     for collector in &mut collectors {
-        collector.log.track.finish(collector.room);
         let last = collector.log.last_time;
         collector.log.identity.close(last);
         collector.judge_order();
@@ -49,7 +48,7 @@ fn compare_all(mut collectors: Vec<Collector<'_>>) -> Vec<Log> {
     put_together(&mut collectors.iter_mut().map(|collector| &mut collector.log).collect::<Vec<_>>());
     join_founders(&mut collectors);
     conclude(&mut collectors);
-    catch_up(&mut collectors);
+    take_captures(&mut collectors);
     let mut logs: Vec<Log> = collectors.into_iter().map(|collector| collector.log).collect();
     logs.iter_mut().for_each(Log::correct_times);
     logs

@@ -14,7 +14,6 @@ use super::process::Spot;
 use super::shared::{Queue, Shared};
 use crate::log::parse::event::Event;
 use crate::log::parse::stamp::Stamp;
-use crate::log::parse::trigger::TRIGGERS;
 use crate::log::parse::vocabulary::ViewStatus;
 use crate::log::sort::Sort as _;
 
@@ -37,9 +36,6 @@ const LINKS_BACK: usize = 32;
 
 /// Seconds of silence after which an equal link event begins anew.
 const LINK_SILENCE: i64 = 60;
-
-/// A longer message does not wait as text.
-const LONGEST_WAITING: usize = 2 << 10;
 
 /// Anchors kept per log: the latest ones.
 const MOST_ANCHORS: usize = 2_000;
@@ -103,43 +99,16 @@ pub struct Track {
     links: Queue<Tracked>,
     /// Older events that are no longer kept.
     pub forgotten: u64,
-    /// Later than all `events`, until [`Track::finish`]: the older ones, and the latest.
-    waiting: [Messages; 2],
     anchors: Shared<VecDeque<Anchor>>,
     names: Shared<HashSet<u64>>,
 }
 
-/// Events as the messages that gave them. Of a long log nearly all are forgotten, which costs nothing in this form.
-#[derive(Clone, Debug, Default)]
-struct Messages {
-    text: Vec<u8>,
-    all: Vec<Waiting>,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Waiting {
-    spot: Spot,
-    process: usize,
-    /// Index into [`TRIGGERS`].
-    trigger: u32,
-    /// Of its message.
-    length: u32,
-}
-
-impl Tracked {
-    fn new(event: Event, process: usize, Spot { file, line, time }: Spot) -> Self {
-        Self { file, line, process, time, at: time.map(|time| time.instant()), event, count: 1, last: time }
-    }
-}
-
 impl Track {
     /// Remembers a moment that other logs have too.
-    #[inline(always)]
     pub fn note_anchor_of(&mut self, event: &Event, time: Option<Stamp>) {
-        let Some((name, time)) = anchor_name(event).zip(time) else { return };
-        if self.anchors.back().is_some_and(|last| last.name == name) || self.names.contains(&name) {
+        let Some((name, time)) = anchor_name(event).zip(time).filter(|(name, _)| !self.names.contains(name)) else {
             return;
-        }
+        };
         if self.anchors.len() >= MOST_ANCHORS
             && let Some(oldest) = self.anchors.pop_front()
         {
@@ -150,9 +119,7 @@ impl Track {
     }
 
     /// Takes in an event, in order; where there is no room, the oldest are forgotten. One that is kept is taken away.
-    /// `message` is the trigger and the text that gave it.
-    #[inline(always)]
-    pub fn note(&mut self, event: &mut Event, message: Option<(u32, &[u8])>, process: usize, spot: Spot, room: Room) {
+    pub fn note(&mut self, event: &mut Event, process: usize, spot: Spot, room: Room) {
         /// By [`Event::number`].
         static SORTED: LazyLock<Vec<(bool, bool)>> = LazyLock::new(|| {
             Event::KINDS.iter().map(|(kind, _)| (LINKS.contains(kind), LEFT_OUT.contains(kind))).collect()
@@ -162,74 +129,17 @@ impl Track {
         if most == 0 || is_left_out || (link && self.repeats(event, spot.time)) {
             return;
         }
-        let is_full = self.events.len() >= most || !self.waiting[1].all.is_empty();
-        match message.filter(|(_, text)| !link && is_full && text.len() <= LONGEST_WAITING) {
-            Some((trigger, text)) => {
-                self.wait(Waiting { spot, process, trigger, length: text.len() as u32 }, text, most)
+        if !link {
+            if self.kinds.len() >= most {
+                self.kinds.pop_front();
             }
-            None => self.keep(event, process, spot, link, room),
+            self.kinds.push_back(event.number() as u8);
         }
-    }
-
-    #[inline(never)]
-    fn keep(&mut self, event: &mut Event, process: usize, spot: Spot, link: bool, room: Room) {
-        let tracked = Tracked::new(std::mem::replace(event, Event::NonPrimary), process, spot);
-        if link {
-            self.links.push(tracked);
-            self.forgotten += self.links.keep(room.links) as u64;
-        } else {
-            self.finish(room);
-            self.push(tracked, room);
-        }
-    }
-
-    fn push(&mut self, tracked: Tracked, room: Room) {
-        self.kinds.push_back(tracked.event.number() as u8);
-        self.events.push(tracked);
-        self.forget_beyond(room.events);
-    }
-
-    fn forget_beyond(&mut self, most: usize) {
-        let over = self.events.keep(most);
-        self.kinds.drain(..over);
-        self.forgotten += over as u64;
-    }
-
-    /// The events of these kinds, each with its place among all.
-    pub fn of_kinds(&self, kinds: &[&str]) -> Vec<(usize, &Tracked)> {
-        let wanted: Vec<bool> = Event::KINDS.iter().map(|(kind, _)| kinds.contains(kind)).collect();
-        debug_assert_eq!(wanted.iter().filter(|is| **is).count(), kinds.len(), "{kinds:?}");
-        let places = self.kinds.iter().enumerate().filter(|(_, kind)| wanted[usize::from(**kind)]);
-        places.map(|(place, _)| (place, &self.events[place])).collect()
-    }
-
-    #[inline(always)]
-    fn wait(&mut self, one: Waiting, text: &[u8], most: usize) {
-        if self.waiting[1].all.len() >= most {
-            self.forget_beyond(0);
-            self.waiting.swap(0, 1);
-            self.forgotten += self.waiting[1].all.drain(..).len() as u64;
-            self.waiting[1].text.clear();
-        }
-        let latest = &mut self.waiting[1];
-        latest.all.push(one);
-        latest.text.extend_from_slice(text);
-    }
-
-    /// Makes events of the messages that wait. More may come after it.
-    pub fn finish(&mut self, room: Room) {
-        if self.waiting[1].all.is_empty() {
-            return;
-        }
-        for Messages { text, all } in std::mem::take(&mut self.waiting) {
-            let mut rest = text.as_slice();
-            for Waiting { spot, process, trigger, length } in all {
-                let message = rest.split_off(..length as usize).unwrap_or_default();
-                if let Some(event) = (TRIGGERS[trigger as usize].parse)(message) {
-                    self.push(Tracked::new(event, process, spot), room);
-                }
-            }
-        }
+        let events = if link { &mut self.links } else { &mut self.events };
+        let (Spot { file, line, time }, event) = (spot, std::mem::replace(event, Event::NonPrimary));
+        let at = time.map(|time| time.instant());
+        events.push(Tracked { file, line, process, time, at, event, count: 1, last: time });
+        self.forgotten += events.keep(most) as u64;
     }
 
     /// Counts a link event with an equal one of late, if there is one.
@@ -247,6 +157,14 @@ impl Track {
         known.count += 1;
         known.last = time;
         true
+    }
+
+    /// The events of these kinds, each with its place among all.
+    pub fn of_kinds(&self, kinds: &[&str]) -> Vec<(usize, &Tracked)> {
+        let wanted: Vec<bool> = Event::KINDS.iter().map(|(kind, _)| kinds.contains(kind)).collect();
+        debug_assert_eq!(wanted.iter().filter(|is| **is).count(), kinds.len(), "{kinds:?}");
+        let places = self.kinds.iter().enumerate().filter(|(_, kind)| wanted[usize::from(**kind)]);
+        places.map(|(place, _)| (place, &self.events[place])).collect()
     }
 
     /// The story with its links, in the order of the log.
@@ -296,32 +214,18 @@ mod tests {
     }
 
     fn note(track: &mut Track, mut event: Event, line: u64, second: i64) {
-        track.note(&mut event, None, 0, Spot { file: 0, line, time: stamp(second) }, FOR_TIMELINE);
+        track.note(&mut event, 0, Spot { file: 0, line, time: stamp(second) }, FOR_TIMELINE);
     }
 
-    proptest::proptest! {
-        #[test]
-        fn messages_that_wait_give_the_same_story(steps in proptest::collection::vec(0..30_u8, 0..120)) {
-            let room = Room { events: 5, links: 0 };
-            let (mut at_once, mut later) = (Track::default(), Track::default());
-            for (step, line) in steps.into_iter().zip(1..) {
-                let shift = format!("Shifting JOINED -> SYNCED (TO: {line}){}", " ".repeat(if step == 0 { 3_000 } else { 0 }));
-                let text = if step % 3 == 1 { "gcomm: connected" } else { &shift };
-                let trigger = TRIGGERS.iter().position(|one| text.starts_with(one.literal)).expect("it has one");
-                let event = || (TRIGGERS[trigger].parse)(text.as_bytes()).expect("an event");
-                let spot = Spot { file: 0, line, time: stamp(step.into()) };
-                at_once.note(&mut event(), None, 0, spot, room);
-                later.note(&mut event(), Some((trigger as u32, text.as_bytes())), 0, spot, room);
-                if step == 1 {
-                    later.finish(room);
-                }
-            }
-            later.finish(room);
-            let told = |track: &Track| format!("{:?}", (track.in_order(), track.forgotten, track.of_kinds(&["shift"])));
-            assert_eq!(told(&later), told(&at_once));
-            let shifts = later.events.iter().filter(|one| one.event.kind() == "shift");
-            assert!(shifts.map(|one| one.line).eq(later.of_kinds(&["shift"]).iter().map(|(_, one)| one.line)));
+    #[test]
+    fn kinds_are_found_among_what_is_still_kept() {
+        let mut track = Track::default();
+        for line in 1..=100 {
+            let mut event = [Event::Connected, Event::SelfLeave, timeout(line)][line % 3].clone();
+            track.note(&mut event, 0, Spot { file: 0, line: line as u64, time: None }, Room { events: 5, links: 2 });
         }
+        let found = track.of_kinds(&["connected"]);
+        assert_eq!(Vec::from_iter(found.iter().map(|(place, one)| (*place, one.line))), [(1, 96), (3, 99)]);
     }
 
     #[test]

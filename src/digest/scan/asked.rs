@@ -46,8 +46,9 @@ struct Conditions {
 }
 
 impl Asked {
-    /// Adds all that an event in a line of this level fulfils, in order.
-    pub fn of(&mut self, table: &Table, event: &Event, level: Option<Level>, out: &mut Vec<Asker>) {
+    /// All that an event in a line of this level fulfils, in order.
+    pub fn of(&mut self, table: &Table, event: &Event, level: Option<Level>) -> Askers {
+        let mut out = Askers::new();
         if self.kinds.is_empty() {
             self.kinds.resize_with(Event::KINDS.len(), || None);
         }
@@ -74,6 +75,7 @@ impl Asked {
                 bits &= bits - 1;
             }
         }
+        out
     }
 }
 

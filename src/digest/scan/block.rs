@@ -12,10 +12,10 @@ use smallvec::SmallVec;
 pub use super::asked::Asker;
 use super::asked::{Asked, Askers};
 use super::line::{Line, line_around, line_end};
-use super::memo::{Look, Memo};
+use super::memo::Memo;
 use super::scanner::{Scanner, Target};
 use crate::log::parse::event::Event;
-use crate::log::parse::head::{Heads, Level, Producer, parse_head};
+use crate::log::parse::head::{Level, Producer, parse_head};
 use crate::log::parse::stamp::Stamp;
 use crate::log::parse::trigger::TRIGGERS;
 use crate::log::parse::{call, exit, tls};
@@ -28,7 +28,7 @@ const RECORD_LINES: usize = 400;
 const RECORD_BYTES: usize = 64 << 10;
 
 /// A line that matched something, or that must be explained.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct HitLine {
     pub number: u64,
     /// Where the line stands in the block's text, without its newline.
@@ -41,17 +41,6 @@ pub struct HitLine {
     pub signals: SmallVec<[u32; 4]>,
     /// Its events among those of the block: that of its message first, then failures of TLS, programs and calls.
     pub events: Range<usize>,
-    /// What gives the event of its message once more.
-    pub message: Option<Message>,
-}
-
-/// A text that the parser of a trigger has read.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Message {
-    /// Index into [`TRIGGERS`].
-    pub trigger: u32,
-    /// Where it stands in the block's text.
-    pub range: Range<usize>,
 }
 
 /// What a block held.
@@ -84,15 +73,19 @@ impl Scanned {
 #[derive(Debug, Default)]
 pub struct Fulfilled {
     signals: Vec<Asker>,
-    /// Where those of each event end.
-    ends: Vec<usize>,
+    of_events: Vec<Range<usize>>,
 }
 
 impl Fulfilled {
-    /// Those of the event with this index.
     #[inline(always)]
+    fn push(&mut self, askers: &[Asker]) {
+        self.of_events.push(self.signals.len()..self.signals.len() + askers.len());
+        self.signals.extend(askers.iter().copied());
+    }
+
+    /// Those of the event with this index.
     pub fn by(&self, event: usize) -> &[Asker] {
-        &self.signals[self.ends.get(event.wrapping_sub(1)).copied().unwrap_or(0)..self.ends[event]]
+        &self.signals[self.of_events[event].clone()]
     }
 }
 
@@ -103,7 +96,6 @@ pub struct Scratch {
     quiet: Quiet,
     /// By trigger, level and message.
     events: Memo<Option<(Event, Askers)>>,
-    heads: Heads,
     asked: Asked,
 }
 
@@ -157,7 +149,7 @@ impl<'a> Found<'a> {
         hits.clear();
         events.clear();
         fulfilled.signals.clear();
-        fulfilled.ends.clear();
+        fulfilled.of_events.clear();
         if scratch.quiet.places.is_empty() {
             scratch.quiet.places = vec![0; scanner.table.signals.len()];
         }
@@ -199,11 +191,10 @@ impl<'a> Found<'a> {
     #[inline(never)]
     fn look_at(&mut self, candidates: &Candidates) {
         let range = self.lines.line.clone();
-        let text = &self.lines.block.text[range.clone()];
-        if is_shell_trace(text) {
+        let mut line = Line::new(&self.lines.block.text[range.clone()]);
+        if is_shell_trace(line.text) {
             return;
         }
-        let mut line = Line::with_head(text, self.scratch.heads.parse(text));
         let mut signals: SmallVec<[u32; 4]> = SmallVec::new();
         let mut explained = candidates.explained;
         for &signal in &candidates.signals {
@@ -219,14 +210,12 @@ impl<'a> Found<'a> {
             }
         }
         let first_event = self.events.len();
-        let message = self.add_event(&candidates.triggers, &mut line);
+        self.add_event(&candidates.triggers, &mut line);
         if let Some(frame) = candidates.frame {
             // That a start has failed is half the message where the reason stands behind it.
             let is_tail = !signals.is_empty() && signals.iter().all(|&signal| self.scanner.leaves_reason_open(signal));
             let known = (explained && !is_tail) || self.events.len() > first_event;
-            if let Some(event) = tls::failed(line.matched(), frame as usize, known) {
-                self.push(event, line.level());
-            }
+            self.events.extend(tls::failed(line.matched(), frame as usize, known));
         }
         // Each member prints the error of each voter, whose system is another.
         if !matches!(self.events.get(first_event), Some(Event::Vote { .. })) {
@@ -237,64 +226,38 @@ impl<'a> Found<'a> {
         if signals.is_empty() && events.is_empty() && !must_explain {
             return;
         }
+        for event in &self.events[self.fulfilled.of_events.len()..] {
+            self.fulfilled.push(&self.scratch.asked.of(&self.scanner.table, event, line.level()));
+        }
         let (number, outer) = self.lines.number();
         let own = line.head().and_then(|head| head.stamp);
         let stamp = own.or_else(|| self.lines.borrowed_stamp(range.start, outer));
         self.lines.known = Some((range.start, stamp));
-        self.hits.push(HitLine { number, range, stamp, level: line.level(), signals, events, message });
+        self.hits.push(HitLine { number, range, stamp, level: line.level(), signals, events });
     }
 
     /// The event of a line: it is one message, so the first event found is the only one.
-    fn add_event(&mut self, triggers: &[(u32, u32)], line: &mut Line<'_>) -> Option<Message> {
+    fn add_event(&mut self, triggers: &[(u32, u32)], line: &mut Line<'_>) {
         let (text, whole, Range { start, end }) = (&self.lines.block.text, line.text, self.lines.line.clone());
         for &(_, index) in triggers {
             let trigger = &TRIGGERS[index as usize];
-            let range = match line.head().map(|head| (head, start + offset_in(whole, head.message))) {
-                Some((head, from)) if head.producer == Producer::SstScript => from..from + head.message.len(),
-                Some((_, from)) => from..record_end(text, end),
-                None if trigger.continuation => start..record_end(text, end),
+            let message = match line.head() {
+                Some(head) if head.producer == Producer::SstScript => head.message,
+                Some(head) => &text[start + offset_in(whole, head.message)..record_end(text, end)],
+                None if trigger.continuation => &text[start..record_end(text, end)],
                 None => continue,
             };
-            if self.read(index, &text[range.clone()], line.level()) {
-                return Some(Message { trigger: index, range });
+            let (level, Scratch { events, asked, .. }) = (line.level(), &mut *self.scratch);
+            let with_askers = |event| {
+                let askers = asked.of(&self.scanner.table, &event, level);
+                (event, askers)
+            };
+            let number = index << 8 | level.map_or(0xff, |level| level as u32);
+            if let Some((event, askers)) = events.get(number, message, || (trigger.parse)(message).map(with_askers)) {
+                self.fulfilled.push(&askers);
+                return self.events.push(event);
             }
         }
-        None
-    }
-
-    /// Adds the event that the parser of a trigger finds in a message, if any.
-    #[inline(always)]
-    fn read(&mut self, trigger: u32, message: &[u8], level: Option<Level>) -> bool {
-        let Self { events, fulfilled, scratch: Scratch { events: memo, asked, .. }, scanner, .. } = self;
-        let first = fulfilled.signals.len();
-        let place = match memo.look(trigger << 8 | level.map_or(0xff, |level| level as u32), message) {
-            Look::Known(None) => return false,
-            Look::Known(Some((event, askers))) => {
-                events.extend_from_slice(std::slice::from_ref(event));
-                askers.iter().for_each(|asker| fulfilled.signals.push(*asker));
-                fulfilled.ends.push(fulfilled.signals.len());
-                return true;
-            }
-            Look::Again(place) => Some(place),
-            Look::New => None,
-        };
-        let event = (TRIGGERS[trigger as usize].parse)(message);
-        if let Some(event) = &event {
-            asked.of(&scanner.table, event, level, &mut fulfilled.signals);
-        }
-        if let Some(place) = place {
-            place.fill(event.clone().map(|event| (event, fulfilled.signals[first..].into())));
-        }
-        let Some(event) = event else { return false };
-        fulfilled.ends.push(fulfilled.signals.len());
-        events.push(event);
-        true
-    }
-
-    fn push(&mut self, event: Event, level: Option<Level>) {
-        self.scratch.asked.of(&self.scanner.table, &event, level, &mut self.fulfilled.signals);
-        self.fulfilled.ends.push(self.fulfilled.signals.len());
-        self.events.push(event);
     }
 
     /// An exit code or an errno can stand in any line. One that no rule asks for explains nothing, and is dropped.
@@ -303,13 +266,13 @@ impl<'a> Found<'a> {
         if let Some(event) = candidates.exit.and_then(|frame| exit::exited(text, frame as usize))
             && self.scanner.is_asked_for(&event, line)
         {
-            self.push(event, line.level());
+            self.events.push(event);
         }
         if (candidates.call || (candidates.level && (!known || line.level() == Some(Level::Error))))
             && let Some(event) = call::failed(text, line.head(), known)
             && self.scanner.is_asked_for(&event, line)
         {
-            self.push(event, line.level());
+            self.events.push(event);
         }
     }
 }
@@ -338,7 +301,6 @@ fn offset_in(line: &[u8], part: &[u8]) -> usize {
 }
 
 /// Where the record that has the line ending here ends: before the next line that begins a record.
-#[inline(always)]
 fn record_end(text: &[u8], line_end: usize) -> usize {
     let limit = text.len().min(line_end.saturating_add(RECORD_BYTES));
     let mut end = line_end;

@@ -23,14 +23,7 @@ impl<'a> Line<'a> {
         Self { text, head: None, errnos: None }
     }
 
-    /// For who has read the head.
-    #[inline(always)]
-    pub(super) fn with_head(text: &'a [u8], head: Option<Head<'a>>) -> Self {
-        Self { text, head: Some(head), errnos: None }
-    }
-
     /// The part that expressions see.
-    #[inline(always)]
     pub fn matched(&self) -> &'a [u8] {
         &self.text[..self.text.len().min(MATCHED_BYTES)]
     }
@@ -45,7 +38,6 @@ impl<'a> Line<'a> {
     }
 
     /// The level of that head.
-    #[inline(always)]
     pub fn level(&mut self) -> Option<Level> {
         self.head().and_then(|head| head.level)
     }

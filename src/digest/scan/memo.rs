@@ -1,6 +1,6 @@
 //! Answers that were computed of late. A log says the same again and again.
 
-use std::hash::{BuildHasher, Hasher};
+use std::hash::BuildHasher;
 
 use smallvec::SmallVec;
 
@@ -32,66 +32,28 @@ struct Known<T> {
     answer: T,
 }
 
-/// What is known of a question.
-pub enum Look<'a, T> {
-    Known(&'a T),
-    /// It has come before, and its answer is worth a place.
-    Again(Place<'a, T>),
-    /// What comes only once, as most lines with a UUID do, displaces nothing.
-    New,
-}
-
-/// Where an answer goes.
-pub struct Place<'a, T> {
-    slot: &'a mut Slot<T>,
-    number: u32,
-    text: &'a [u8],
-}
-
-impl<T> Place<'_, T> {
-    /// The answer must depend on nothing but the number and the text.
-    pub fn fill(self, answer: T) {
-        self.slot.hash = self.slot.other;
-        self.slot.known = Some(Box::new(Known { number: self.number, text: SmallVec::from_slice(self.text), answer }));
-    }
-}
-
-impl<T> Memo<T> {
+impl<T: Clone> Memo<T> {
+    /// What `compute` gives, which must depend on nothing but the number and the text.
     #[inline(always)]
-    pub fn look<'a>(&'a mut self, number: u32, text: &'a [u8]) -> Look<'a, T> {
+    pub fn get(&mut self, number: u32, text: &[u8], compute: impl FnOnce() -> T) -> T {
         if text.len() > LONGEST {
-            return Look::New;
+            return compute();
         }
         if self.slots.is_empty() {
             self.slots.resize_with(SLOTS, || Slot { hash: 0, other: 0, known: None });
         }
-        let mut hasher = foldhash::fast::FixedState::with_seed(number.into()).build_hasher();
-        hasher.write(text);
-        let hash = hasher.finish() as u32;
+        let hash = foldhash::fast::FixedState::default().hash_one((number, text)) as u32;
         let slot = &mut self.slots[hash as usize % SLOTS];
-        if slot.hash == hash && slot.known.as_ref().is_some_and(|known| known.number == number && *known.text == *text)
-        {
-            slot.known.as_ref().map_or(Look::New, |known| Look::Known(&known.answer))
-        } else if std::mem::replace(&mut slot.other, hash) == hash {
-            Look::Again(Place { slot, number, text })
-        } else {
-            Look::New
+        match &slot.known {
+            Some(known) if slot.hash == hash && known.number == number && *known.text == *text => known.answer.clone(),
+            // What comes only once, as most lines with a UUID do, displaces nothing.
+            _ if std::mem::replace(&mut slot.other, hash) != hash => compute(),
+            _ => {
+                slot.hash = hash;
+                let known = Known { number, text: SmallVec::from_slice(text), answer: compute() };
+                slot.known.insert(Box::new(known)).answer.clone()
+            }
         }
-    }
-}
-
-impl<T: Copy> Memo<T> {
-    /// What `compute` gives.
-    #[inline(always)]
-    pub fn get(&mut self, number: u32, text: &[u8], compute: impl FnOnce() -> T) -> T {
-        let place = match self.look(number, text) {
-            Look::Known(answer) => return *answer,
-            Look::Again(place) => Some(place),
-            Look::New => None,
-        };
-        let answer = compute();
-        place.into_iter().for_each(|place| place.fill(answer));
-        answer
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::reading::Problem;
-use crate::digest::cluster::collect::{Collector, catch_up};
+use crate::digest::cluster::collect::{Collector, take_captures};
 use crate::digest::cluster::log::{File, Log};
 use crate::digest::cluster::recent::MOST_LOGS;
 use crate::digest::scan::block::{Scanned, Scratch};
@@ -137,7 +137,7 @@ impl<'a> Intake<'a> {
 
     /// Does once what each look would do anew.
     pub fn prepare(&mut self) {
-        catch_up(&mut self.servers);
+        take_captures(&mut self.servers);
         self.logs().for_each(Log::share);
     }
 

@@ -1,8 +1,8 @@
-//! Several threads that each read, scan and, in order, collect.
+//! Several threads that each read and scan; the first one also collects, in order.
 //!
-//! There is no thread that only reads or only collects: whoever needs a block reads the next one, and the threads
-//! collect in turn. So all processors are used, the blocks in flight are few, and nearly all memory is freed by the
-//! thread that took it.
+//! There is no thread that only reads or only collects: whoever needs a block reads the next one. So all processors are
+//! used, and the blocks in flight are few. What is known of a log stays in the cache of one processor, and in the
+//! memory of the thread that will judge it.
 
 use std::collections::BTreeMap;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
@@ -45,60 +45,57 @@ impl Gather<'_, '_> {
 }
 
 /// What the threads share.
-pub struct Workers<'a, 'r> {
+pub struct Workers<'a> {
     scanner: &'a Scanner,
     /// Blocks that may wait for an earlier one.
     most_waiting: usize,
     feed: Mutex<(u64, Steps<'a>)>,
-    order: Mutex<Order<'a, 'r>>,
-    /// Told when blocks were collected.
-    collected: Condvar,
-    /// For each thread a result whose room it can use again. A thread gets back its own, since freeing what another
+    order: Mutex<Order>,
+    /// Told when a step was handed in or collected.
+    changed: Condvar,
+    /// For each thread results whose room it can use again. A thread gets back its own, since freeing what another
     /// one has allocated holds up both.
-    spare: Vec<Mutex<Option<Scanned>>>,
+    spare: Vec<Mutex<Vec<Scanned>>>,
 }
 
 /// Scanned steps on their way to be collected.
-struct Order<'a, 'r> {
+#[derive(Default)]
+struct Order {
     /// With the thread that scanned it.
     waiting: BTreeMap<u64, (usize, Done)>,
     next: u64,
-    /// Taken by the thread that is collecting.
-    gather: Option<Gather<'a, 'r>>,
     /// A thread panicked: nobody may wait for its block.
     broken: bool,
 }
 
-impl<'a, 'r> Workers<'a, 'r> {
+impl<'a> Workers<'a> {
     /// Runs all steps of the feed, on this thread and `threads - 1` others.
-    pub fn run(scanner: &'a Scanner, feed: Steps<'a>, gather: Gather<'a, 'r>, threads: usize) {
-        let order = Order { waiting: BTreeMap::new(), next: 0, gather: Some(gather), broken: false };
-        let workers = Self {
+    pub fn run(scanner: &'a Scanner, feed: Steps<'a>, mut gather: Gather<'_, '_>, threads: usize) {
+        let workers = &Self {
             scanner,
             most_waiting: threads,
             feed: Mutex::new((0, feed)),
-            order: Mutex::new(order),
-            collected: Condvar::new(),
+            order: Mutex::default(),
+            changed: Condvar::new(),
             spare: (0..threads).map(|_| Mutex::default()).collect(),
         };
         std::thread::scope(|scope| {
             for thread in 1..threads {
-                let workers = &workers;
-                scope.spawn(move || workers.work(thread));
+                scope.spawn(move || workers.work(thread, None));
             }
-            workers.work(0);
+            workers.work(0, Some(&mut gather));
         });
     }
 
-    fn work(&self, thread: usize) {
+    fn work(&self, thread: usize, mut gather: Option<&mut Gather<'_, '_>>) {
         let _watch = Watch(self);
         let mut scratch = Scratch::default();
-        loop {
-            let mut room = lock(&self.spare[thread]).take().unwrap_or_default();
+        let all = loop {
+            let mut room = lock(&self.spare[thread]).pop().unwrap_or_default();
             let (number, step) = {
                 let mut feed = lock(&self.feed);
                 feed.1.recycle(std::mem::take(&mut room.block.text));
-                let Some(step) = feed.1.next() else { break };
+                let Some(step) = feed.1.next() else { break feed.0 };
                 feed.0 += 1;
                 (feed.0 - 1, step)
             };
@@ -108,45 +105,42 @@ impl<'a, 'r> Workers<'a, 'r> {
                 }
                 Step::End { log, file, end } => Done::End { log, file, end },
             };
-            if !self.hand_in(number, thread, done) {
+            lock(&self.order).waiting.insert(number, (thread, done));
+            self.tell();
+            if !self.wait_until(gather.as_deref_mut(), &|order| order.waiting.len() <= self.most_waiting) {
                 return;
             }
-        }
-        drop(self.collect(lock(&self.order)));
+        };
+        self.wait_until(gather, &|order| order.next == all);
     }
 
-    /// Leaves the step to be collected in order. False when there is no use in going on.
-    ///
-    /// The first thread collects whenever it comes by, the others only when too much waits: what is known of a log
-    /// then stays in the cache of one processor.
-    fn hand_in(&self, number: u64, thread: usize, done: Done) -> bool {
+    /// Who has the `gather` collects what is due meanwhile. False when there is no use in going on.
+    fn wait_until(&self, mut gather: Option<&mut Gather<'_, '_>>, is_reached: &dyn Fn(&Order) -> bool) -> bool {
         let mut order = lock(&self.order);
-        order.waiting.insert(number, (thread, done));
-        if thread == 0 || order.waiting.len() > self.most_waiting {
-            order = self.collect(order);
-        }
-        while order.waiting.len() > self.most_waiting && !order.broken {
-            order = self.collected.wait(order).unwrap_or_else(PoisonError::into_inner);
-        }
-        !order.broken
-    }
-
-    /// Collects the steps that are due, unless another thread is at it.
-    fn collect<'o>(&'o self, mut order: MutexGuard<'o, Order<'a, 'r>>) -> MutexGuard<'o, Order<'a, 'r>> {
-        let Some(mut gather) = order.gather.take() else { return order };
         loop {
             let due = order.next;
-            let Some((thread, done)) = order.waiting.remove(&due) else { break };
-            order.next += 1;
-            drop(order);
-            if let Some(spare) = gather.take(done) {
-                *lock(&self.spare[thread]) = Some(spare);
+            if let Some(gather) = &mut gather
+                && let Some((thread, done)) = order.waiting.remove(&due)
+            {
+                order.next += 1;
+                drop(order);
+                self.tell();
+                let spare = gather.take(done);
+                lock(&self.spare[thread]).extend(spare);
+                order = lock(&self.order);
+            } else if order.broken || is_reached(&order) {
+                return !order.broken;
+            } else {
+                order = self.changed.wait(order).unwrap_or_else(PoisonError::into_inner);
             }
-            order = lock(&self.order);
         }
-        order.gather = Some(gather);
-        self.collected.notify_all();
-        order
+    }
+
+    /// That is a call to the system, even where nobody waits.
+    fn tell(&self) {
+        if self.spare.len() > 1 {
+            self.changed.notify_all();
+        }
     }
 }
 
@@ -156,13 +150,13 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 /// Frees the waiting threads when this one panics.
-struct Watch<'w, 'a, 'r>(&'w Workers<'a, 'r>);
+struct Watch<'w, 'a>(&'w Workers<'a>);
 
-impl Drop for Watch<'_, '_, '_> {
+impl Drop for Watch<'_, '_> {
     fn drop(&mut self) {
         if std::thread::panicking() {
             lock(&self.0.order).broken = true;
-            self.0.collected.notify_all();
+            self.0.changed.notify_all();
         }
     }
 }

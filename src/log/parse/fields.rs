@@ -2,6 +2,8 @@
 //!
 //! All of them read bytes and never look at the message around them.
 
+use std::borrow::Cow;
+
 use compact_str::CompactString;
 use nom::branch::alt;
 use nom::bytes::complete::{take_until, take_while1};
@@ -17,34 +19,20 @@ pub(super) type Parsed<'a, T> = IResult<&'a [u8], T>;
 
 /// Text at this edge is lossy: names and paths may hold any bytes.
 pub(super) fn text(bytes: &[u8]) -> CompactString {
-    term(bytes)
+    trimmed(bytes).as_ref().into()
 }
 
 /// One word of a set that keeps what it does not know.
 pub(super) fn term<T: for<'a> From<&'a str>>(bytes: &[u8]) -> T {
-    let mut room = Room([0; 48]);
-    match (bytes, room.text(bytes)) {
-        ([b'!'..=b'~', .., b'!'..=b'~'], Some(text)) => text.into(),
-        _ => String::from_utf8_lossy(bytes).trim().into(),
-    }
+    trimmed(bytes).as_ref().into()
 }
 
-/// The check of UTF-8 goes word by word where a text begins and ends with a whole word, else byte by byte.
-#[repr(align(8))]
-struct Room([u8; 48]);
-
-impl Room {
-    #[inline(never)]
-    fn text<'a>(&'a mut self, bytes: &'a [u8]) -> Option<&'a str> {
-        let Some(part) = self.0.get_mut(..bytes.len()) else { return str::from_utf8(bytes).ok() };
-        part.copy_from_slice(bytes);
-        str::from_utf8(&self.0).ok()?.get(..bytes.len())
+fn trimmed(bytes: &[u8]) -> Cow<'_, str> {
+    match (str::from_utf8(bytes), bytes) {
+        (Ok(text), [b'!'..=b'~', .., b'!'..=b'~']) => text.into(),
+        (Ok(text), _) => text.trim().into(),
+        (Err(_), _) => String::from_utf8_lossy(bytes).trim().to_owned().into(),
     }
-}
-
-/// As nom's, which calls a search for each byte.
-pub(super) fn is_not<'a>(ends: &'static str) -> impl Fn(&'a [u8]) -> Parsed<'a, &'a [u8]> + Copy {
-    move |input| first(input, Some(run(input, |byte| ends.bytes().all(|end| end != byte))).filter(|length| *length > 0))
 }
 
 /// As nom's, which compares byte by byte.
@@ -119,11 +107,8 @@ fn id(input: &[u8], is_length: impl Fn(&usize) -> bool) -> Parsed<'_, Id> {
         }
         all
     };
-    let is_of_id = |byte: u8| OF_ID[usize::from(byte)];
-    let is_whole = |word: &&[u8; 4]| word.iter().fold(true, |all, byte| all & is_of_id(*byte));
-    let sure = 4 * input.as_chunks().0.iter().take_while(is_whole).count();
-    let (rest, digits) = first(input, Some(sure + run(&input[sure..], is_of_id)).filter(is_length))?;
-    Ok((rest, Room([0; 48]).text(digits).unwrap_or_default().into()))
+    let (rest, digits) = first(input, Some(run(input, |byte| OF_ID[usize::from(byte)])).filter(is_length))?;
+    Ok((rest, str::from_utf8(digits).unwrap_or_default().into()))
 }
 
 /// A seqno; -1 where there is none.
@@ -217,8 +202,7 @@ pub(super) fn split_last<'a>(bytes: &'a [u8], mark: &[u8]) -> Option<(&'a [u8], 
 /// The first place of a few bytes in about a line: `memmem` takes longer to prepare than this to search.
 pub fn find_near(text: &[u8], wanted: &[u8]) -> Option<usize> {
     let Some(first) = wanted.first() else { return Some(0) };
-    memchr::memchr_iter(*first, text)
-        .find(|at| text.get(*at..at + wanted.len()).is_some_and(|part| part.last() == wanted.last() && part == wanted))
+    memchr::memchr_iter(*first, text).find(|at| text[*at..].starts_with(wanted))
 }
 
 /// The first place of `mark`, as the parts before and after it.

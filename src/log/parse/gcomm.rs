@@ -5,6 +5,7 @@
 use compact_str::CompactString;
 use nom::Parser;
 use nom::branch::alt;
+use nom::bytes::complete::is_not;
 use nom::character::complete::{char, u32 as number32, u64 as number64};
 use nom::combinator::{map, opt, recognize, value, verify};
 use nom::multi::many0;
@@ -13,8 +14,8 @@ use nom::sequence::{delimited, preceded, separated_pair, terminated};
 use super::errno;
 use super::event::{Event, Id, ViewMember};
 use super::fields::{
-    Failed, Parsed, address, after, blank, is_not, line_text, link, period, quoted, read, short_id, split_first, tag,
-    term, text, word,
+    Failed, Parsed, address, after, blank, line_text, link, period, quoted, read, short_id, split_first, tag, term,
+    text, word,
 };
 use super::vocabulary::ViewStatus;
 

@@ -6,7 +6,7 @@
 use compact_str::CompactString;
 use nom::Parser;
 use nom::branch::alt;
-use nom::bytes::complete::take_until;
+use nom::bytes::complete::{is_not, take_until};
 use nom::character::complete::{char, hex_digit1, i32 as signed, u32 as number32};
 use nom::combinator::{eof, map, opt, value};
 use nom::sequence::{delimited, preceded, separated_pair, terminated};
@@ -14,8 +14,8 @@ use nom::sequence::{delimited, preceded, separated_pair, terminated};
 use super::errno;
 use super::event::{Event, Gtid};
 use super::fields::{
-    Failed, Parsed, after, arrow, gtid, is_not, line_text, member, member_index, name, name_before, number, quoted,
-    read, rows, seqno, split_first, split_last, tag, term, text, uuid, yes_or_no,
+    Failed, Parsed, after, arrow, gtid, line_text, member, member_index, name, name_before, number, quoted, read, rows,
+    seqno, split_first, split_last, tag, term, text, uuid, yes_or_no,
 };
 use super::vocabulary::{ExchangeStep, MemberState, TransferOutcome, TransferRole, VoteStep};
 

@@ -12,32 +12,8 @@ mod tools;
 #[cfg(test)]
 mod tests;
 
-use super::stamp::{self, Stamp};
 pub use origin::Origin;
 pub use parts::{Head, Level, Producer};
-
-/// Reads the heads of lines in a row as [`parse_head`] does; a time that the line before had is not read again.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Heads {
-    /// `2026-11-24  7:43:17 `, and what it says.
-    last: Option<([u8; 20], Stamp)>,
-}
-
-impl Heads {
-    #[inline(always)]
-    pub fn parse<'a>(&mut self, line: &'a [u8]) -> Option<Head<'a>> {
-        if let Some(time @ [.., b':', _, _, b' ']) = line.first_chunk::<20>() {
-            if self.last.is_none_or(|(known, _)| known != *time) {
-                let read = stamp::iso(time).ok().filter(|(rest, _)| rest.len() == 1);
-                self.last = read.map(|(_, stamp)| (*time, stamp));
-            }
-            if let Some(head) = self.last.and_then(|(_, stamp)| server::numbered(stamp, &line[time.len() - 1..])) {
-                return Some(head);
-            }
-        }
-        parse_head(line)
-    }
-}
 
 /// Reads the head of one line (without its line feed), or says that the line begins no record.
 ///

@@ -7,7 +7,7 @@ use compact_str::CompactString;
 use memchr::memmem::Finder;
 use nom::Parser;
 use nom::branch::alt;
-use nom::bytes::complete::take_until;
+use nom::bytes::complete::{is_not, take_until};
 use nom::character::complete::{char, i32 as signed, i64 as signed64, u32 as number32, u64 as number64};
 use nom::combinator::{map, opt, rest, value};
 use nom::multi::count;
@@ -16,8 +16,8 @@ use nom::sequence::{delimited, preceded, separated_pair, terminated};
 use super::event::{Event, Gtid, ViewMember};
 use super::exit::{self, code_behind};
 use super::fields::{
-    Parsed, address, after, arrow, blank, gtid, is_not, line, line_text, number, quoted, read, rows, seqno,
-    seqno_range, split_first, split_last, tag, term, text, uuid, word,
+    Parsed, address, after, arrow, blank, gtid, line, line_text, number, quoted, read, rows, seqno, seqno_range,
+    split_first, split_last, tag, term, text, uuid, word,
 };
 use super::vocabulary::{JoinerStep, Program, ScriptStep, SstMethod, TransferKind, TransferOutcome, TransferRole};
 

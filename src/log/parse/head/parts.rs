@@ -114,20 +114,19 @@ pub(super) const fn plain(producer: Producer, message: &[u8]) -> Head<'_> {
 }
 
 /// `[Note]`, with the three common words first.
-#[inline(always)]
+#[inline]
 pub(super) fn level(input: &[u8]) -> Parsed<'_, Level> {
     match input {
         [b'[', b'N', b'o', b't', b'e', b']', rest @ ..] => Ok((rest, Level::Note)),
         [b'[', b'E', b'R', b'R', b'O', b'R', b']', rest @ ..] => Ok((rest, Level::Error)),
         [b'[', b'W', b'a', b'r', b'n', b'i', b'n', b'g', b']', rest @ ..] => Ok((rest, Level::Warning)),
-        _ => any_level(input),
+        _ => {
+            let (rest, word) =
+                delimited(tag(&b"["[..]), take_while1(|byte: u8| byte.is_ascii_alphabetic()), tag(&b"]"[..]))
+                    .parse(input)?;
+            Level::from_word(word).map_or(Err(nom::Err::Error(())), |level| Ok((rest, level)))
+        }
     }
-}
-
-fn any_level(input: &[u8]) -> Parsed<'_, Level> {
-    let word = take_while1(|byte: u8| byte.is_ascii_alphabetic());
-    let (rest, word) = delimited(tag(&b"["[..]), word, tag(&b"]"[..])).parse(input)?;
-    Level::from_word(word).map_or(Err(nom::Err::Error(())), |level| Ok((rest, level)))
 }
 
 /// `WSREP_SST: [INFO] text (20261124 07:41:08.123)`; the script puts its time at the end.

@@ -41,21 +41,15 @@ pub(super) fn undated(line: &[u8]) -> Option<Head<'_>> {
 /// What follows an ISO date.
 #[inline]
 fn modern(stamp: Stamp, rest: &[u8]) -> Option<Head<'_>> {
-    numbered(stamp, rest).or_else(|| {
-        utc_crash(rest)
-            .or_else(|| garbd(rest))
-            .or_else(|| safe(rest))
-            .or_else(|| innodb(rest))
-            .or_else(|| sst(rest.trim_ascii_start()))
-            .map(|head| Head { stamp: head.stamp.or(Some(stamp)), ..head })
-    })
-}
-
-/// The same where a thread and a level stand there.
-#[inline(always)]
-pub(super) fn numbered(stamp: Stamp, rest: &[u8]) -> Option<Head<'_>> {
-    let (text, (thread, level)) = thread_and_level(rest).ok()?;
-    Some(server(Some(stamp), thread, Some(level), text))
+    if let Ok((text, (thread, level))) = thread_and_level(rest) {
+        return Some(server(Some(stamp), thread, Some(level), text));
+    }
+    utc_crash(rest)
+        .or_else(|| garbd(rest))
+        .or_else(|| safe(rest))
+        .or_else(|| innodb(rest))
+        .or_else(|| sst(rest.trim_ascii_start()))
+        .map(|head| Head { stamp: head.stamp.or(Some(stamp)), ..head })
 }
 
 /// ` 0 [Note] `, ` 140249688164096 [Warning] `, ` [Note] ` (docker entrypoint).

@@ -1,6 +1,6 @@
 //! One line of each generation and program, the borders between them, and the promise never to panic.
 
-use super::{Head, Heads, Level, Producer, parse_head};
+use super::{Head, Level, Producer, parse_head};
 use proptest::prelude::*;
 
 /// Level, producer, subsystem, thread, stamp and message in one line, so that a table of cases stays readable.
@@ -377,17 +377,6 @@ proptest! {
     #[test]
     fn near_heads_do_not_make_it_panic(line in r"[0-9TWZ :./+\-\[\]()a-zA-Z]{0,60}") {
         let _ = parse_head(line.as_bytes());
-    }
-
-    #[test]
-    fn heads_in_a_row_are_those_of_each_line_alone(lines in proptest::collection::vec(
-        r"2026-0[23]-(28|30)[ T]( 7|07|7):43:1[78](\.5|Z)? ( ?\d{0,2} ?\[(Note|ERROR|x)\]| INFO:|mysqld_safe)? (WSREP: )?a?",
-        60,
-    )) {
-        let mut heads = Heads::default();
-        for line in lines.iter().flat_map(|line| [line.as_bytes(); 2]) {
-            prop_assert_eq!(heads.parse(line), parse_head(line));
-        }
     }
 
     #[test]

@@ -64,7 +64,6 @@ fn first_spelt(text: &[u8]) -> Option<(&'static Entry, &[u8])> {
     let slots = SPELLINGS.as_slice();
     text.array_windows().enumerate().find_map(|(at, first)| {
         let near = slots[slot(*first)].iter().filter(|(own, _)| own.as_bytes().first_chunk() == Some(first));
-        let near = near.filter(|(own, _)| text.get(at + own.len() - 1) == own.as_bytes().last());
         let found = near.filter_map(|(own, one)| Some((*one, text[at..].strip_prefix(own.as_bytes())?)));
         found.min_by_key(|(_, rest)| rest.len())
     })
