@@ -10,6 +10,7 @@ use std::{env, fs};
 #[allow(dead_code, reason = "the build uses only the reading half of these modules")]
 #[path = "."]
 mod rules {
+    pub mod by_name;
     pub mod deflated;
     pub mod duration;
     pub mod error;

@@ -130,7 +130,7 @@ struct Override {
 fn apply_overrides(rules: &mut BTreeMap<String, LoadedRule>, path: &Path) -> Result<(), RuleError> {
     let text = text_of(path)?;
     let wrong = |problem| RuleError::Wrong { path: path.to_path_buf(), problem };
-    let overrides: Overrides = toml::from_str(&text).map_err(|error| wrong(error.to_string()))?;
+    let overrides: Overrides = super::by_name::from_toml(&text).map_err(|error| wrong(error.to_string()))?;
     for (id, change) in overrides.rule {
         let Some(found) = rules.get_mut(&id) else {
             return Err(wrong(format!("there is no rule '{id}'{}", excerpt(&text, &id))));

@@ -6,6 +6,7 @@
 
 use galera_rca_log as log;
 
+pub mod by_name;
 pub mod claim;
 pub mod command;
 pub mod deflated;

@@ -38,7 +38,7 @@ impl<T: DeserializeOwned> TableFile<T> {
 
     /// What it holds, or what is wrong with it, with line and column.
     pub fn read(&self) -> Result<&T, &toml::de::Error> {
-        self.read.get_or_init(|| toml::from_str(self.text())).as_ref()
+        self.read.get_or_init(|| crate::by_name::from_toml(self.text())).as_ref()
     }
 
     /// The file is part of the program, not an input, and lint has read it. To go on with an empty table would call a
