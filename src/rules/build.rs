@@ -34,6 +34,10 @@ use rules::deflated::Deflated;
 use rules::packed::Slices;
 use rules::read::LoadedRule;
 
+/// A test holds them to the types. The code that makes them would be ten times their size.
+const SCHEMAS: [&str; 4] =
+    ["rules/schema.json", "docs/diagnosis.schema.json", "docs/report.schema.json", "docs/follow.schema.json"];
+
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed=../../rules");
     println!("cargo::rerun-if-changed=../../samples/healthy");
@@ -84,6 +88,11 @@ fn pack(mut all: Vec<LoadedRule>, common: &[u8]) -> Result<(), Box<dyn std::erro
             names.push(path.display().to_string());
             texts.push(fs::read(path)?);
         }
+    }
+    for path in SCHEMAS {
+        println!("cargo::rerun-if-changed=../../{path}");
+        names.push(path.to_owned());
+        texts.push(fs::read(path)?);
     }
     // The page has 3 MB at most, and no use for what only a user's own rules and the lint need.
     if cfg!(all(feature = "page", not(feature = "program"))) {

@@ -22,7 +22,7 @@ static TABLE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/table.bin"));
 /// Their prose, a [`Deflated`] text of JSON each.
 static PROSE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/prose.bin"));
 
-/// Names and [`Deflated`] texts: the rest of the rules, and the files of shared pieces and tables.
+/// Names and [`Deflated`] texts: the rest of the rules, and the files of shared pieces, tables and schemas.
 static FILES: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/files.bin"));
 
 /// What the embedded rules are about, for lines that none of them knows.
@@ -36,7 +36,7 @@ fn files() -> (Slices, Deflated) {
 }
 
 /// The text of a built-in file, such as `rules/tables/events.toml`.
-pub(super) fn file(path: &str) -> String {
+pub fn file(path: &str) -> String {
     let (paths, texts) = files();
     texts.get(paths.position(path).expect(DAMAGED))
 }

@@ -1,6 +1,6 @@
 //! The shape of a rule file: serde types for `rules/<area>/<id>.toml`, nothing else.
 //!
-//! The same types are read by `build.rs` (embedded rules), by the loader (user rules) and by `rules schema`
+//! The same types are read by `build.rs` (embedded rules), by the loader (user rules) and by the test of `rules/schema.json`
 //! (published JSON Schema), so that the three can't disagree.
 //! `docs/rules.md` explains each key by example.
 

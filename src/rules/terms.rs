@@ -88,8 +88,8 @@ struct VocabularyFile {
 
 /// The build reads it first, so a fault in the file ends the build and never the program.
 static VOCABULARY: LazyLock<Vocabulary> = LazyLock::new(|| {
-    let file: VocabularyFile =
-        super::by_name::from_toml(include_str!("../../rules/tables/vocabulary.toml")).expect("rules/tables/vocabulary.toml");
+    let file: VocabularyFile = super::by_name::from_toml(include_str!("../../rules/tables/vocabulary.toml"))
+        .expect("rules/tables/vocabulary.toml");
     let whole = |phrase: &String| match said(phrase)[..] {
         [term] | [_, _, term] => term,
         _ => panic!("rules/tables/vocabulary.toml: '{phrase}' must have one or two words that count"),

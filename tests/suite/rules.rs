@@ -556,21 +556,26 @@ fn hits_of_a_symptom_count_for_a_cause_where_its_own_threshold_holds() {
     assert!(claims(2) && !claims(1));
 }
 
-/// Make them anew with `cargo run -- rules schema > rules/schema.json` and
-/// `cargo run -- rules schema --of diagnosis > docs/diagnosis.schema.json`, the same with `--of report` for
-/// `docs/report.schema.json` and `--of event` for `docs/follow.schema.json`.
+/// The program embeds these files.
 #[test]
 fn the_published_schemas_are_current() {
+    use galera_rca::{document::Document, engine::follow::event::Event, report::ticket::Ticket};
+    use schemars::schema_for;
+
     let home = TempDir::new().expect("a temporary folder");
-    for (arguments, file) in [
-        (&["rules", "schema"][..], "rules/schema.json"),
-        (&["rules", "schema", "--of", "diagnosis"][..], "docs/diagnosis.schema.json"),
-        (&["rules", "schema", "--of", "report"][..], "docs/report.schema.json"),
-        (&["rules", "schema", "--of", "event"][..], "docs/follow.schema.json"),
+    for (of, file, schema) in [
+        (&[][..], "rules/schema.json", galera_rca::rules::schema::of_files()),
+        (&["--of", "diagnosis"], "docs/diagnosis.schema.json", schema_for!(Document)),
+        (&["--of", "report"], "docs/report.schema.json", schema_for!(Ticket)),
+        (&["--of", "event"], "docs/follow.schema.json", schema_for!(Event)),
     ] {
-        let output = tool(home.path()).args(arguments).assert().success();
-        let out = String::from_utf8_lossy(&output.get_output().stdout).into_owned();
-        assert!(fs::read_to_string(file).is_ok_and(|text| text == out), "{file} is not what the code says");
+        let current = serde_json::to_string_pretty(&schema).expect("JSON") + "\n";
+        if !fs::read_to_string(file).is_ok_and(|text| text == current) {
+            let new = concat!(env!("CARGO_TARGET_TMPDIR"), "/schema.json");
+            fs::write(new, current).expect("a file");
+            panic!("{file} is not what the code says; if the code is right: cp {new} {file}");
+        }
+        tool(home.path()).args(["rules", "schema"]).args(of).assert().success().stdout(current);
     }
 }
 

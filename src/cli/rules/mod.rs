@@ -12,9 +12,7 @@ use clap::{Args, Subcommand, ValueEnum};
 
 use super::options::{RulesFolders, all_stalls, loaded, table};
 use super::terminal::{EXIT_FOUND, EXIT_QUIET};
-use crate::document::Document;
 use crate::document::printable::printable;
-use crate::engine::follow;
 use crate::engine::trial;
 use crate::log::parse::errno::Errno;
 use crate::log::parse::event::Event;
@@ -25,7 +23,7 @@ use crate::rules::load;
 use crate::rules::nearest::nearest_few;
 use crate::rules::placeholder::general;
 use crate::rules::read::LoadedRule;
-use crate::rules::schema::{Role, of_files};
+use crate::rules::schema::Role;
 use crate::rules::table::{Matcher, Signal, Table};
 use crate::rules::tables::practice;
 use crate::rules::tables::stall::Stalls;
@@ -255,12 +253,12 @@ fn events(out: &mut impl Write) -> Result<u8> {
 }
 
 fn schema(out: &mut impl Write, of: SchemaOf) -> Result<u8> {
-    let schema = match of {
-        SchemaOf::Rule => of_files(),
-        SchemaOf::Diagnosis => schemars::schema_for!(Document),
-        SchemaOf::Report => schemars::schema_for!(crate::report::ticket::Ticket),
-        SchemaOf::Event => schemars::schema_for!(follow::event::Event),
+    let path = match of {
+        SchemaOf::Rule => "rules/schema.json",
+        SchemaOf::Diagnosis => "docs/diagnosis.schema.json",
+        SchemaOf::Report => "docs/report.schema.json",
+        SchemaOf::Event => "docs/follow.schema.json",
     };
-    writeln!(out, "{}", serde_json::to_string_pretty(&schema)?)?;
+    out.write_all(load::file(path).as_bytes())?;
     Ok(EXIT_QUIET)
 }
