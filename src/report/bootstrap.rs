@@ -14,7 +14,7 @@ use crate::engine::bootstrap::answer::Answer;
 ///
 /// # Errors
 /// Writing fails.
-pub fn write(out: &mut impl Write, answer: &Answer, options: Options) -> io::Result<()> {
+pub fn write(out: &mut dyn Write, answer: &Answer, options: Options) -> io::Result<()> {
     let mut page = Page { out, options };
     match &answer.bootstrap {
         Some(name) => {

@@ -11,7 +11,7 @@ use crate::engine::catalogue::{Count, Coverage, Judged};
 ///
 /// # Errors
 /// Writing fails.
-pub fn text(out: &mut impl Write, coverage: &Coverage, all: bool) -> io::Result<()> {
+pub fn text(out: &mut dyn Write, coverage: &Coverage, all: bool) -> io::Result<()> {
     writeln!(out, "{}", table(&coverage.counts))?;
     for one in &coverage.too_wide {
         let (rule, component) = (printable(one.rule.as_bytes()), printable(one.component.as_bytes()));
@@ -30,7 +30,7 @@ pub fn text(out: &mut impl Write, coverage: &Coverage, all: bool) -> io::Result<
     Ok(())
 }
 
-fn message(out: &mut impl Write, one: &Judged) -> io::Result<()> {
+fn message(out: &mut dyn Write, one: &Judged) -> io::Result<()> {
     let by = if one.by.is_empty() { String::new() } else { format!("  <= {}", one.by.join(", ")) };
     let source = if one.source.is_empty() { String::new() } else { format!("  ({})", one.source) };
     let line = format!("{}{source}{by}", one.template);

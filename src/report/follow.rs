@@ -19,7 +19,7 @@ use crate::rules::schema::Severity;
 ///
 /// # Errors
 /// Writing fails.
-pub fn write(out: &mut impl Write, event: &Event, options: Options) -> io::Result<()> {
+pub fn write(out: &mut dyn Write, event: &Event, options: Options) -> io::Result<()> {
     let mut page = Page { out, options };
     match event {
         Event::Opened(told) => page.opened(told),

@@ -12,7 +12,7 @@ use crate::document::printable::printable;
 ///
 /// # Errors
 /// Writing fails.
-pub fn write(out: &mut impl Write, document: &impl Serialize) -> io::Result<()> {
+pub fn write(out: &mut dyn Write, document: &impl Serialize) -> io::Result<()> {
     serde_json::to_writer_pretty(Shown(out), document)?;
     out.write_all(b"\n")
 }
@@ -21,7 +21,7 @@ pub fn write(out: &mut impl Write, document: &impl Serialize) -> io::Result<()> 
 ///
 /// # Errors
 /// Writing fails.
-pub fn write_each<T: Serialize>(out: &mut impl Write, all: &[T]) -> io::Result<()> {
+pub fn write_each<T: Serialize>(out: &mut dyn Write, all: &[T]) -> io::Result<()> {
     all.iter().try_for_each(|one| {
         serde_json::to_writer(Shown(out), one)?;
         out.write_all(b"\n")
@@ -42,7 +42,7 @@ pub fn one_line(one: &impl Serialize) -> serde_json::Result<String> {
 ///
 /// # Errors
 /// Writing fails.
-pub fn write_lines(out: &mut impl Write, document: &Document) -> io::Result<()> {
+pub fn write_lines(out: &mut dyn Write, document: &Document) -> io::Result<()> {
     let summary = json!({
         "schema": document.schema,
         "tool": document.tool,
@@ -80,16 +80,16 @@ struct Line<'a, T> {
     value: &'a T,
 }
 
-fn line<T: Serialize>(out: &mut impl Write, r#type: &'static str, value: &T) -> io::Result<()> {
+fn line<T: Serialize>(out: &mut dyn Write, r#type: &'static str, value: &T) -> io::Result<()> {
     serde_json::to_writer(Shown(out), &Line { r#type, value })?;
     out.write_all(b"\n")
 }
 
 /// JSON escapes control characters by itself, and leaves everything else as it is. So what nobody sees is written here
 /// as in the other reports.
-struct Shown<'a, W>(&'a mut W);
+struct Shown<'a>(&'a mut dyn Write);
 
-impl<W: Write> Write for Shown<'_, W> {
+impl Write for Shown<'_> {
     fn write(&mut self, piece: &[u8]) -> io::Result<usize> {
         if piece.iter().all(|byte| *byte < 0x7f) {
             return self.0.write(piece);

@@ -12,7 +12,7 @@ use crate::rules::schema::{Risk, Severity};
 ///
 /// # Errors
 /// Writing fails.
-pub fn write(out: &mut impl Write, document: &Document) -> io::Result<()> {
+pub fn write(out: &mut dyn Write, document: &Document) -> io::Result<()> {
     write_head(out, document)?;
     if let Some(mixture) = document.cluster.mixture() {
         writeln!(out, "{}\n", escaped(&mixture))?;
@@ -37,7 +37,7 @@ pub fn write(out: &mut impl Write, document: &Document) -> io::Result<()> {
 }
 
 /// The verdict, and where each node stands.
-pub(super) fn write_head(out: &mut impl Write, document: &Document) -> io::Result<()> {
+pub(super) fn write_head(out: &mut dyn Write, document: &Document) -> io::Result<()> {
     let recovered = if document.recovered { " (recovered)" } else { "" };
     writeln!(out, "# Galera diagnosis: {}{recovered}\n", verdict(document.verdict))?;
     if document.now.is_empty() {
@@ -57,11 +57,11 @@ fn verdict(verdict: Verdict) -> &'static str {
     }
 }
 
-pub(super) fn write_bootstrap(out: &mut impl Write, document: &Document) -> io::Result<()> {
+pub(super) fn write_bootstrap(out: &mut dyn Write, document: &Document) -> io::Result<()> {
     document.bootstrap.iter().try_for_each(|one| writeln!(out, "## Bootstrap\n\n{}\n", escaped(&one.sentence())))
 }
 
-pub(super) fn write_incidents(out: &mut impl Write, document: &Document) -> io::Result<()> {
+pub(super) fn write_incidents(out: &mut dyn Write, document: &Document) -> io::Result<()> {
     if document.incidents.len() < 2 {
         return Ok(());
     }
@@ -80,7 +80,7 @@ pub(super) fn write_incidents(out: &mut impl Write, document: &Document) -> io::
     writeln!(out)
 }
 
-pub(super) fn write_story(out: &mut impl Write, document: &Document) -> io::Result<()> {
+pub(super) fn write_story(out: &mut dyn Write, document: &Document) -> io::Result<()> {
     let all = document.story.highlights();
     if all.is_empty() {
         return Ok(());
@@ -106,7 +106,7 @@ pub(super) fn nothing_found(document: &Document) -> String {
     }
 }
 
-pub(super) fn write_diagnosis(out: &mut impl Write, diagnosis: &Diagnosis) -> io::Result<()> {
+pub(super) fn write_diagnosis(out: &mut dyn Write, diagnosis: &Diagnosis) -> io::Result<()> {
     writeln!(out, "## {}. {}\n", diagnosis.rank, escaped(&diagnosis.title))?;
     writeln!(
         out,
@@ -162,7 +162,7 @@ pub(super) fn write_diagnosis(out: &mut impl Write, diagnosis: &Diagnosis) -> io
     Ok(())
 }
 
-fn write_evidence(out: &mut impl Write, diagnosis: &Diagnosis) -> io::Result<()> {
+fn write_evidence(out: &mut dyn Write, diagnosis: &Diagnosis) -> io::Result<()> {
     writeln!(out, "**Evidence**\n")?;
     for line in &diagnosis.evidence {
         let role = match line.role {
@@ -177,7 +177,7 @@ fn write_evidence(out: &mut impl Write, diagnosis: &Diagnosis) -> io::Result<()>
     writeln!(out)
 }
 
-fn write_checks(out: &mut impl Write, diagnosis: &Diagnosis) -> io::Result<()> {
+fn write_checks(out: &mut dyn Write, diagnosis: &Diagnosis) -> io::Result<()> {
     for verify in &diagnosis.verify {
         writeln!(out, "**Check** on {}:\n\n{}\n", escaped(&verify.on), fenced(&verify.run))?;
         for other in verify.others.iter().filter(|_| verify.answer.is_none()) {
@@ -210,7 +210,7 @@ fn write_checks(out: &mut impl Write, diagnosis: &Diagnosis) -> io::Result<()> {
     Ok(())
 }
 
-fn write_answer(out: &mut impl Write, answer: Option<&Answer>) -> io::Result<()> {
+fn write_answer(out: &mut dyn Write, answer: Option<&Answer>) -> io::Result<()> {
     let Some(answer) = answer else { return Ok(()) };
     writeln!(out, "- **{}**: {}", answer.says.word(), escaped(&answer.why))?;
     if !answer.output.is_empty() {
@@ -219,7 +219,7 @@ fn write_answer(out: &mut impl Write, answer: Option<&Answer>) -> io::Result<()>
     Ok(())
 }
 
-fn write_remedy(out: &mut impl Write, diagnosis: &Diagnosis) -> io::Result<()> {
+fn write_remedy(out: &mut dyn Write, diagnosis: &Diagnosis) -> io::Result<()> {
     if diagnosis.remedy.is_empty() {
         return Ok(());
     }
@@ -234,7 +234,7 @@ fn write_remedy(out: &mut impl Write, diagnosis: &Diagnosis) -> io::Result<()> {
     writeln!(out)
 }
 
-fn write_corrections(out: &mut impl Write, document: &Document) -> io::Result<()> {
+fn write_corrections(out: &mut dyn Write, document: &Document) -> io::Result<()> {
     for one in &document.corrections {
         writeln!(out, "## All corrections for {}\n\n{}\n", escaped(&one.node), fenced(&one.diff.join("\n")))?;
         one.cautions().try_for_each(|caution| writeln!(out, "{}\n", escaped(&caution)))?;
@@ -242,7 +242,7 @@ fn write_corrections(out: &mut impl Write, document: &Document) -> io::Result<()
     Ok(())
 }
 
-pub(super) fn write_unexplained(out: &mut impl Write, document: &Document) -> io::Result<()> {
+pub(super) fn write_unexplained(out: &mut dyn Write, document: &Document) -> io::Result<()> {
     if document.unexplained.is_empty() {
         return Ok(());
     }
@@ -258,7 +258,7 @@ pub(super) fn write_unexplained(out: &mut impl Write, document: &Document) -> io
     writeln!(out)
 }
 
-pub(super) fn write_missing(out: &mut impl Write, document: &Document) -> io::Result<()> {
+pub(super) fn write_missing(out: &mut dyn Write, document: &Document) -> io::Result<()> {
     if document.missing_evidence.is_empty() {
         return Ok(());
     }
@@ -269,7 +269,7 @@ pub(super) fn write_missing(out: &mut impl Write, document: &Document) -> io::Re
     writeln!(out)
 }
 
-fn write_inputs(out: &mut impl Write, document: &Document) -> io::Result<()> {
+fn write_inputs(out: &mut dyn Write, document: &Document) -> io::Result<()> {
     writeln!(out, "## Inputs\n\n| node | log | format | lines | from | to | notes |\n|---|---|---|---|---|---|---|")?;
     for input in &document.inputs {
         let time = |time| Moment::written_or(time, "-");

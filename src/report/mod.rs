@@ -1,4 +1,4 @@
-//! The document for people and programs. Writes to `impl Write`, never to the terminal itself.
+//! The document for people and programs. Writes to `dyn Write`, never to the terminal itself.
 
 pub mod bootstrap;
 pub mod brief;

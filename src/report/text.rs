@@ -52,7 +52,7 @@ const PROOF_ROWS: usize = 4;
 ///
 /// # Errors
 /// Writing fails.
-pub fn write(out: &mut impl Write, document: &Document, options: Options) -> io::Result<()> {
+pub fn write(out: &mut dyn Write, document: &Document, options: Options) -> io::Result<()> {
     let mut page = Page { out, options };
     let terms = &mut Terms::default();
     match document.diagnoses.split_first() {
@@ -82,7 +82,7 @@ pub fn write(out: &mut impl Write, document: &Document, options: Options) -> io:
 ///
 /// # Errors
 /// Writing fails.
-pub fn write_one(out: &mut impl Write, document: &Document, one: &Diagnosis, options: Options) -> io::Result<()> {
+pub fn write_one(out: &mut dyn Write, document: &Document, one: &Diagnosis, options: Options) -> io::Result<()> {
     let mut page = Page { out, options };
     page.headline(severity_style(one.severity), severity_word(one.severity), &one.title)?;
     page.in_full(document, one, &mut Terms::default())?;

@@ -16,7 +16,7 @@ use crate::machine::probe::program::Launch;
 /// # Errors
 /// Writing fails.
 pub fn write_plan(
-    out: &mut impl Write,
+    out: &mut dyn Write,
     document: &Document,
     checks: &[(Check, Vec<Launch>)],
     options: Options,

@@ -21,7 +21,7 @@ pub const SCHEMA: &str = "galera-rca/brief/1";
 ///
 /// # Errors
 /// Writing fails.
-pub fn write(out: &mut impl Write, document: &Document) -> io::Result<()> {
+pub fn write(out: &mut dyn Write, document: &Document) -> io::Result<()> {
     writeln!(out, "{}", budget::fitted(&untrusted::marked(brief(document, 0))))
 }
 

@@ -12,7 +12,7 @@ use crate::rules::tables::Concept;
 ///
 /// # Errors
 /// Writing fails.
-pub fn write(out: &mut impl Write, answer: &Answer, options: Options) -> io::Result<()> {
+pub fn write(out: &mut dyn Write, answer: &Answer, options: Options) -> io::Result<()> {
     let mut page = Page { out, options };
     answer.concept.map_or(Ok(()), |concept| page.concept(concept))?;
     for (index, message) in answer.messages.iter().enumerate() {

@@ -34,7 +34,7 @@ const SMALLEST: usize = 60;
 ///
 /// # Errors
 /// Writing fails.
-pub fn write(out: &mut impl Write, ticket: &Ticket) -> io::Result<()> {
+pub fn write(out: &mut dyn Write, ticket: &Ticket) -> io::Result<()> {
     let mut pages = [1, 2, 4, 8, 20, 30, SMALLEST].into_iter().map(|shrink| page(ticket, &view(ticket, shrink)));
     let fitting = pages.find(|page| page.0.len() <= MOST_BYTES);
     out.write_all(fitting.unwrap_or_else(|| page(ticket, &first::alone(ticket))).0.as_bytes())

@@ -13,7 +13,7 @@ use crate::rules::tables::Step;
 ///
 /// # Errors
 /// Writing fails.
-pub fn write(out: &mut impl Write, title: &str, when: &str, all: &[Step], options: Options) -> io::Result<()> {
+pub fn write(out: &mut dyn Write, title: &str, when: &str, all: &[Step], options: Options) -> io::Result<()> {
     let mut page = Page { out, options };
     page.headline(AnsiColor::Green.on_default().bold(), "RUNBOOK", &clean(title))?;
     if !when.is_empty() {
@@ -26,7 +26,7 @@ pub fn write(out: &mut impl Write, title: &str, when: &str, all: &[Step], option
 ///
 /// # Errors
 /// Writing fails.
-pub fn list(out: &mut impl Write, procedures: &[Procedure], options: Options) -> io::Result<()> {
+pub fn list(out: &mut dyn Write, procedures: &[Procedure], options: Options) -> io::Result<()> {
     let mut page = Page { out, options };
     for procedure in procedures {
         page.headline(AnsiColor::Cyan.on_default(), &procedure.id, &procedure.title)?;

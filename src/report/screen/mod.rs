@@ -27,7 +27,7 @@ const OTHERS: usize = 4;
 ///
 /// # Errors
 /// Writing fails.
-pub fn write(out: &mut impl Write, document: &Document, options: Options) -> io::Result<()> {
+pub fn write(out: &mut dyn Write, document: &Document, options: Options) -> io::Result<()> {
     let mut screen = Screen { document, sheet: Sheet::new(options) };
     let newer = summary::newer_than_faults(document);
     // A note is no answer to somebody who was paged.

@@ -13,6 +13,7 @@ use crate::log::transport::Folded;
 use crate::log::transport::store::SAMPLE;
 use crate::log::unwrap::read_whole;
 use crate::report::redact::Secrets;
+use crate::rules::by_name;
 
 /// A longer line is cut in an excerpt: a statement can have megabytes.
 const LONGEST_LINE: usize = 2_000;
@@ -74,9 +75,19 @@ pub fn redacted(mut ticket: Ticket, secrets: &mut Secrets) -> serde_json::Result
     for line in ticket.excerpts.iter().flat_map(|excerpt| &excerpt.lines) {
         secrets.read(&line.text);
     }
-    let mut redacted = secrets.redact_all(&ticket)?;
-    redacted.document.mark_like(&ticket.document);
-    Ok(Ticket { redaction: Redaction { done: true, replaced: secrets.replaced() }, ..redacted })
+    // Part by part: to read it as one would compile the reading of a document a second time.
+    let mut all = secrets.redact_value(serde_json::to_value(&ticket)?);
+    let (files, excerpts) = (by_name::read(all["files"].take())?, by_name::read(all["excerpts"].take())?);
+    let runbooks = by_name::read(all["runbooks"].take())?;
+    let mut document: Document = by_name::read(all)?;
+    document.mark_like(&ticket.document);
+    Ok(Ticket {
+        document,
+        files,
+        excerpts,
+        runbooks,
+        redaction: Redaction { done: true, replaced: secrets.replaced() },
+    })
 }
 
 /// Whether a raw line of this file can't be understood by itself and those above it.

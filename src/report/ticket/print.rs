@@ -38,7 +38,7 @@ const EXTENTS: [Extent; 5] = [
 ///
 /// # Errors
 /// Writing fails.
-pub fn write(out: &mut impl Write, ticket: &Ticket) -> io::Result<()> {
+pub fn write(out: &mut dyn Write, ticket: &Ticket) -> io::Result<()> {
     let mut shortest = Vec::new();
     for extent in EXTENTS {
         shortest.clear();

@@ -23,7 +23,7 @@ const NARROWEST: usize = 17;
 ///
 /// # Errors
 /// Writing fails.
-pub fn write_text(out: &mut impl Write, timeline: &Timeline, options: Options) -> io::Result<()> {
+pub fn write_text(out: &mut dyn Write, timeline: &Timeline, options: Options) -> io::Result<()> {
     for node in timeline.nodes.iter().filter(|node| node.clock_correction.abs() >= 2.0) {
         writeln!(
             out,
@@ -38,7 +38,7 @@ pub fn write_text(out: &mut impl Write, timeline: &Timeline, options: Options) -
     if width < NARROWEST { write_list(out, timeline, options) } else { write_columns(out, timeline, options, width) }
 }
 
-fn write_columns(out: &mut impl Write, timeline: &Timeline, options: Options, width: usize) -> io::Result<()> {
+fn write_columns(out: &mut dyn Write, timeline: &Timeline, options: Options, width: usize) -> io::Result<()> {
     let names: Vec<&str> = timeline.nodes.iter().map(|node| node.name.as_str()).collect();
     let head: Vec<String> = names.iter().map(|name| fitted(&shortened(name, width), width)).collect();
     writeln!(out, "{}", format!("{:TIME$}{}", "", head.join(" ")).trim_end())?;
@@ -57,7 +57,7 @@ fn write_columns(out: &mut impl Write, timeline: &Timeline, options: Options, wi
 }
 
 /// A transfer between two columns as an arrow, all else as words in the node's column.
-fn write_row(out: &mut impl Write, row: &Row, column: usize, grid: &Grid, options: Options) -> io::Result<()> {
+fn write_row(out: &mut dyn Write, row: &Row, column: usize, grid: &Grid, options: Options) -> io::Result<()> {
     let words = words(row);
     let mut clock = clock(row);
     let rest = match arrow(row, &words, grid) {
@@ -84,7 +84,7 @@ fn write_row(out: &mut impl Write, row: &Row, column: usize, grid: &Grid, option
     Ok(())
 }
 
-fn write_list(out: &mut impl Write, timeline: &Timeline, options: Options) -> io::Result<()> {
+fn write_list(out: &mut dyn Write, timeline: &Timeline, options: Options) -> io::Result<()> {
     let longest = timeline.nodes.iter().map(|node| node.name.chars().count()).max().unwrap_or(0).min(16);
     let mut day = None;
     for row in &timeline.rows {
@@ -106,7 +106,7 @@ fn write_list(out: &mut impl Write, timeline: &Timeline, options: Options) -> io
     Ok(())
 }
 
-fn write_day(out: &mut impl Write, row: &Row, day: &mut Option<NaiveDate>) -> io::Result<()> {
+fn write_day(out: &mut dyn Write, row: &Row, day: &mut Option<NaiveDate>) -> io::Result<()> {
     if let Some(today) = row.at.map(Moment::day).filter(|today| *day != Some(*today)) {
         *day = Some(today);
         writeln!(out, "{today}")?;

@@ -14,7 +14,7 @@ const WHAT: usize = 9;
 ///
 /// # Errors
 /// Writing fails.
-pub fn write_text(out: &mut impl Write, answer: &Cards, options: Options) -> io::Result<()> {
+pub fn write_text(out: &mut dyn Write, answer: &Cards, options: Options) -> io::Result<()> {
     for (index, card) in answer.nodes.iter().enumerate() {
         if index > 0 {
             writeln!(out)?;
@@ -24,7 +24,7 @@ pub fn write_text(out: &mut impl Write, answer: &Cards, options: Options) -> io:
     Ok(())
 }
 
-fn write_card(out: &mut impl Write, card: &Card, options: Options) -> io::Result<()> {
+fn write_card(out: &mut dyn Write, card: &Card, options: Options) -> io::Result<()> {
     let name = card.name.as_deref().unwrap_or("a node that no log names");
     let name = if options.color { paint(Style::new().bold(), name) } else { name.to_owned() };
     writeln!(out, "{name}")?;
@@ -43,7 +43,7 @@ fn write_card(out: &mut impl Write, card: &Card, options: Options) -> io::Result
     Ok(())
 }
 
-fn write_row(out: &mut impl Write, what: &str, row: &FactRow, options: Options) -> io::Result<()> {
+fn write_row(out: &mut dyn Write, what: &str, row: &FactRow, options: Options) -> io::Result<()> {
     field(out, what, &row.value, options)?;
     let place = format!("{}{}:{}", span(row), row.input, row.line);
     // The line number stands at its end, so it is never cut.
@@ -51,7 +51,7 @@ fn write_row(out: &mut impl Write, what: &str, row: &FactRow, options: Options) 
     if row.text.is_empty() { Ok(()) } else { faint(out, &row.text, options) }
 }
 
-fn field(out: &mut impl Write, what: &str, value: &str, options: Options) -> io::Result<()> {
+fn field(out: &mut dyn Write, what: &str, value: &str, options: Options) -> io::Result<()> {
     let lines = textwrap::wrap(value, options.width.saturating_sub(WHAT).max(20));
     for (index, line) in lines.iter().enumerate() {
         writeln!(out, "{:WHAT$}{line}", if index == 0 { what } else { "" })?;
@@ -65,7 +65,7 @@ fn room(options: Options) -> usize {
 }
 
 /// One line below its fact, cut at the width.
-fn faint(out: &mut impl Write, text: &str, options: Options) -> io::Result<()> {
+fn faint(out: &mut dyn Write, text: &str, options: Options) -> io::Result<()> {
     let room = room(options);
     let mut line: String = text.chars().take(room).collect();
     if text.chars().count() > room {
