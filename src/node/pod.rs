@@ -7,9 +7,10 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, NaiveDateTime};
 use memchr::memmem;
-use saphyr_parser::{Event, Parser};
+use saphyr_parser::Event;
 
 use crate::log::sort::Sort as _;
+use crate::log::transport::store::yaml;
 
 /// What operators and charts call the container of the server. Those beside it may end without harm.
 pub const SERVER_CONTAINERS: [&str; 7] = ["mariadb", "pxc", "mariadb-galera", "galera", "mysql", "database", "db"];
@@ -148,7 +149,7 @@ impl Level {
 /// The objects of YAML or JSON, one at a time. Aliases are not followed, so nothing grows.
 fn objects(text: &str, take: &mut dyn FnMut(&Object)) {
     let (mut open, mut object) = (Vec::<Level>::new(), Object::default());
-    for (event, span) in Parser::new_from_str(text).map_while(Result::ok) {
+    for (event, span) in yaml::events(text).map_while(Result::ok) {
         match (&event, open.last_mut()) {
             (Event::Scalar(key, ..), Some(map)) if !map.is_list && map.key.is_none() => map.key = Some(key.to_string()),
             (Event::Scalar(value, ..), Some(level)) => object.set(&level.next(), value, span.start.line() as u64),

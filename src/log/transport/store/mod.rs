@@ -15,7 +15,7 @@ mod senders;
 mod severed;
 mod study;
 mod values;
-mod yaml;
+pub mod yaml;
 
 use super::envelope::BYTE_ORDER_MARK;
 use super::ledger::{Decoded, Ledger};

@@ -1,7 +1,7 @@
 //! YAML with a document for each entry, as `gcloud logging read` prints unless it is asked for another format.
 
 use memchr::memmem;
-use saphyr_parser::{Event, Parser};
+use saphyr_parser::{Event, Parser, ScanError, Span};
 
 use super::fields::{Field, ROOT};
 use super::rows::Table;
@@ -43,10 +43,16 @@ pub(super) fn read(input: &[u8], last: bool, table: &mut Table) -> usize {
     start
 }
 
+/// For all who read YAML: the parser is generic, and would be compiled into each crate that makes one.
+#[inline(never)]
+pub fn events(text: &str) -> Box<dyn Iterator<Item = Result<(Event<'_>, Span), ScanError>> + '_> {
+    Box::new(Parser::new_from_str(text))
+}
+
 /// Aliases are not followed, so nothing grows.
 fn add(document: &str, table: &mut Table) -> Option<()> {
     let (mut open, above) = (Vec::<Level>::new(), table.line.saturating_sub(1));
-    for parsed in Parser::new_from_str(document) {
+    for parsed in events(document) {
         let (event, span) = parsed.ok()?;
         table.line = above + span.start.line() as u64;
         match (&event, open.last_mut()) {
