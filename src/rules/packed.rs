@@ -6,6 +6,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::sync::OnceLock;
 
+use lz4_flex::block::{compress_prepend_size_with_dict, decompress_size_prepended_with_dict};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -75,10 +76,44 @@ impl<T: AsRef<[u8]>> FromIterator<T> for Slices {
     }
 }
 
+/// Short strings of bytes, each compressed by LZ4, which needs no tables and so unpacks one as fast as it is decoded.
+#[derive(Default, Deserialize, Serialize)]
+struct Compressed {
+    /// Some of the items, to which all may refer. Empty where they are stored as they are.
+    #[serde(borrow)]
+    dictionary: Cow<'static, [u8]>,
+    items: Slices,
+}
+
+impl Compressed {
+    /// Fewer bytes than these are not worth it.
+    const LEAST: usize = 100 << 10;
+
+    /// One of so many items is part of the dictionary.
+    const SAMPLED: usize = 32;
+
+    fn new(items: &[Vec<u8>]) -> Self {
+        // The page is compressed as a whole, which gains more where its parts are not.
+        if cfg!(feature = "page") || items.iter().map(Vec::len).sum::<usize>() < Self::LEAST {
+            return Self { items: items.iter().collect(), ..Self::default() };
+        }
+        let dictionary: Vec<u8> = items.iter().step_by(Self::SAMPLED).flatten().copied().collect();
+        let items = items.iter().map(|item| compress_prepend_size_with_dict(item, &dictionary)).collect();
+        Self { dictionary: dictionary.into(), items }
+    }
+
+    fn get(&self, index: usize) -> Cow<'_, [u8]> {
+        match (self.items.get(index), &*self.dictionary) {
+            (item, []) => item.into(),
+            (item, dictionary) => decompress_size_prepended_with_dict(item, dictionary).expect(DAMAGED).into(),
+        }
+    }
+}
+
 /// Values known by their index, each decoded when it is first asked for.
 pub struct Records<T> {
     /// Empty where all came as values.
-    encoded: Slices,
+    encoded: Compressed,
     decoded: Vec<OnceLock<Box<T>>>,
     complete: fn(&mut T),
 }
@@ -124,7 +159,7 @@ impl<T: DeserializeOwned> Records<T> {
 
     #[cold]
     fn decode(&self, index: usize) -> Box<T> {
-        let mut value = postcard::from_bytes(self.encoded.get(index)).expect(DAMAGED);
+        let mut value = postcard::from_bytes(&self.encoded.get(index)).expect(DAMAGED);
         (self.complete)(&mut value);
         Box::new(value)
     }
@@ -141,7 +176,7 @@ impl<T: DeserializeOwned> std::ops::Index<usize> for Records<T> {
 
 impl<T> Default for Records<T> {
     fn default() -> Self {
-        Self { encoded: Slices::default(), decoded: Vec::new(), complete: |_| () }
+        Self { encoded: Compressed::default(), decoded: Vec::new(), complete: |_| () }
     }
 }
 
@@ -159,15 +194,15 @@ impl<T: DeserializeOwned + fmt::Debug> fmt::Debug for Records<T> {
 
 impl<T: DeserializeOwned + Serialize> Serialize for Records<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let encoded: postcard::Result<Slices> = self.iter().map(postcard::to_allocvec).collect();
-        encoded.map_err(serde::ser::Error::custom)?.serialize(serializer)
+        let encoded: postcard::Result<Vec<_>> = self.iter().map(postcard::to_allocvec).collect();
+        Compressed::new(&encoded.map_err(serde::ser::Error::custom)?).serialize(serializer)
     }
 }
 
 impl<'de: 'static, T> Deserialize<'de> for Records<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let encoded = Slices::deserialize(deserializer)?;
-        Ok(Self { decoded: (0..encoded.len()).map(|_| OnceLock::new()).collect(), encoded, complete: |_| () })
+        let encoded = Compressed::deserialize(deserializer)?;
+        Ok(Self { decoded: (0..encoded.items.len()).map(|_| OnceLock::new()).collect(), encoded, complete: |_| () })
     }
 }
 
