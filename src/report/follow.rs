@@ -44,7 +44,7 @@ pub fn write(out: &mut dyn Write, event: &Event, options: Options) -> io::Result
     }
 }
 
-impl<W: Write> Page<'_, W> {
+impl Page<'_> {
     fn line(&mut self, at: Moment, text: &str) -> io::Result<()> {
         const INDENT: usize = 10;
         for (index, line) in wrap(text, self.options.width.saturating_sub(INDENT)).iter().enumerate() {

@@ -91,12 +91,12 @@ pub fn write_one(out: &mut dyn Write, document: &Document, one: &Diagnosis, opti
 }
 
 /// Labelled, wrapped lines on a terminal.
-pub(super) struct Page<'a, W: Write> {
-    pub(super) out: &'a mut W,
+pub(super) struct Page<'a> {
+    pub(super) out: &'a mut dyn Write,
     pub(super) options: Options,
 }
 
-impl<W: Write> Page<'_, W> {
+impl Page<'_> {
     fn nothing_found(&mut self, document: &Document, terms: &mut Terms) -> io::Result<()> {
         self.headline(verdict_style(document), summary::word(document), &summary::nothing_found(document))?;
         self.now(document, terms)?;

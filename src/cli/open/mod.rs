@@ -1,25 +1,18 @@
 //! `galera-rca open`: the diagnoses beside their logs, on the whole terminal.
 
+#[cfg(feature = "complete")]
 mod keeper;
+#[cfg(feature = "complete")]
 mod live;
+#[cfg(feature = "complete")]
 mod screen;
+#[cfg(feature = "complete")]
+mod show;
 
-use std::io::{self, IsTerminal};
-use std::sync::mpsc::{self, Receiver};
-use std::time::Duration;
-
-use anyhow::{Context, Result, ensure};
 use clap::Args;
-use crossterm::event::{self, Event};
 
-use super::logs::{Analysis, Judging};
-use super::options;
-use super::terminal::{self, Color, EXIT_TROUBLE, Terminal};
-use crate::digest::scan::scanner::Scanner;
-use crate::input::tail::{Poke, TICK, Wake};
-use crate::report::tui::{Request, Viewer};
-use live::Live;
-use screen::Screen;
+use super::logs::Judging;
+use super::terminal::Color;
 
 /// The options of `open`.
 #[derive(Debug, Args)]
@@ -38,71 +31,12 @@ pub struct Open {
     pub color: Color,
 }
 
-/// Runs until the user quits, and gives the exit status.
-pub fn run(options: &Open) -> Result<u8> {
-    ensure!(
-        io::stdout().is_terminal() && std::env::var_os("TERM").is_none_or(|term| term != "dumb"),
-        "open needs a terminal (ssh -t, kubectl exec -it); for a pipe or a file use: galera-rca --full LOG…"
-    );
-    let rules = Scanner::new(options::whole_table(&options.judging.rules)?)?;
-    let wake = Wake::new(Vec::new());
-    let mut live = Live::read(&rules, &options.judging, &wake.poke())?;
-    while live.waits_for_pipe() {
-        wake.wait(TICK);
-        live.read_on();
-    }
-    let Analysis { document, reading } = live.look();
-    reading.problems.iter().for_each(|problem| terminal::complain(&problem.text));
-    if live.is_drained() && document.diagnoses.is_empty() && reading.logs.iter().all(|log| log.index.rows() == 0) {
-        terminal::complain("there is no line of a log to show");
-        return Ok(EXIT_TROUBLE);
-    }
-    let problem = document.inputs.iter().flat_map(|input| &input.problems).next().cloned();
-    let mut viewer = Viewer::new(&rules, document, reading.logs);
-    viewer.tell(&problem.unwrap_or_default());
-    let color = terminal::options(&Terminal { color: options.color, width: None }).color;
-    show(&mut viewer, &mut live, &wake, color).context("cannot use the terminal")?;
-    Ok(terminal::status(viewer.document().grounds.outcome(false)))
-}
+#[cfg(feature = "complete")]
+pub use show::run;
 
-fn show(viewer: &mut Viewer<'_>, live: &mut Live<'_>, wake: &Wake, color: bool) -> io::Result<()> {
-    let mut screen = Screen::take(color)?;
-    let events = events(wake.poke())?;
-    loop {
-        let mut has_changed = viewer.work() || screen.is_stale()?;
-        for event in events.try_iter() {
-            has_changed = true;
-            let Event::Key(key) = event? else {
-                screen.forget();
-                continue;
-            };
-            match viewer.press(key) {
-                Some(Request::Quit) => return Ok(()),
-                Some(Request::Suspend) => screen.suspend()?,
-                Some(Request::Repaint) => screen.forget(),
-                Some(Request::Copy(text)) => screen.copy(&text)?,
-                None => {}
-            }
-        }
-        if let Some(word) = live.read_on() {
-            viewer.tell(&word);
-            has_changed = true;
-        }
-        if live.is_due() {
-            let Analysis { document, reading } = live.look();
-            viewer.update(document, reading.logs);
-            has_changed = true;
-        }
-        if has_changed {
-            screen.paint(|buffer| viewer.draw(buffer))?;
-        }
-        wake.wait(if has_changed { Duration::ZERO } else { TICK });
-    }
-}
-
-/// Keys and changes of size. They come from the terminal itself, so standard input may be a log.
-fn events(poke: Poke) -> io::Result<Receiver<io::Result<Event>>> {
-    let (sender, events) = mpsc::sync_channel(256);
-    std::thread::Builder::new().spawn(move || while sender.send(event::read()).is_ok() && poke.poke() {})?;
-    Ok(events)
+#[cfg(not(feature = "complete"))]
+pub fn run(_: &Open) -> anyhow::Result<u8> {
+    anyhow::bail!(
+        "this build was made without the feature `complete`, and has no `open`; use: cargo run --release -- open"
+    )
 }

@@ -4,21 +4,17 @@
 //! replaced files and full queues, and there may be none to have. So a tick passes always.
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, Sender, SyncSender, TrySendError, channel, sync_channel};
 use std::thread;
 use std::time::Duration;
 
-use linemux::MuxedEvents;
 use thiserror::Error;
 
 use crate::input::problem::shown;
 
 /// Longest time between two looks.
 pub const TICK: Duration = Duration::from_millis(200);
-
-/// How often paths that could not be watched are tried again.
-const RETRY: Duration = Duration::from_secs(1);
 
 /// Why [`Wake::wait`] returned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -76,7 +72,7 @@ impl Wake {
         let poke = Poke(sender);
         if !paths.is_empty() {
             let (poke, tell_failure) = (poke.clone(), tell.clone());
-            let run = move || run(MuxedEvents::new, &paths, &poke, &tell);
+            let run = move || notify(&paths, &poke, &tell);
             let spawned = thread::Builder::new().name("wake".to_owned()).spawn(run);
             if let Err(error) = spawned {
                 let _ = tell_failure.send(WakeProblem::Unavailable { error });
@@ -107,66 +103,95 @@ impl Wake {
     }
 }
 
-fn run(start: impl FnOnce() -> io::Result<MuxedEvents>, paths: &[PathBuf], poke: &Poke, tell: &Sender<WakeProblem>) {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
-    let watched = runtime.and_then(|runtime| {
-        let events = start()?;
-        runtime.block_on(watch(events, paths, poke, tell));
-        Ok(())
-    });
-    if let Err(error) = watched {
-        let _ = tell.send(WakeProblem::Unavailable { error });
-    }
+#[cfg(not(feature = "complete"))]
+fn notify(_: &[PathBuf], _: &Poke, tell: &Sender<WakeProblem>) {
+    let _ = tell.send(WakeProblem::Unavailable { error: io::Error::other("built without the feature `complete`") });
 }
 
-/// Takes events from their queue as they come, whoever waits for them: the queue has no bound.
-async fn watch(mut events: MuxedEvents, paths: &[PathBuf], poke: &Poke, tell: &Sender<WakeProblem>) {
-    let mut told = vec![false; paths.len()];
-    loop {
-        for (path, told) in paths.iter().zip(&mut told) {
-            if let Err(error) = add(&mut events, path).await
-                && !std::mem::replace(told, true)
-            {
-                let _ = tell.send(WakeProblem::NotWatched { path: path.clone(), error });
-            }
-        }
-        let again = tokio::time::sleep(RETRY).deadline();
-        // A timeout is told like an event: one look too many, and it shows when nobody waits any more.
-        let mut waiting = true;
-        while waiting {
-            match tokio::time::timeout_at(again, events.next_event()).await {
-                Ok(Ok(Some(_)) | Err(_)) => {}
-                // It watches nothing, and would say so at once again and again.
-                Ok(Ok(None)) => tokio::time::sleep_until(again).await,
-                Err(_) => waiting = false,
-            }
-            if !poke.poke() {
-                return;
-            }
-        }
-    }
-}
+#[cfg(feature = "complete")]
+use notifications::notify;
 
-/// Watching a file twice does nothing, so this is also how lost ones are found again.
-async fn add(events: &mut MuxedEvents, path: &Path) -> io::Result<()> {
-    events.add_file(path).await.map(drop)
-}
+#[cfg(feature = "complete")]
+mod notifications {
+    use std::path::Path;
 
-#[cfg(test)]
-mod tests {
+    use linemux::MuxedEvents;
+
     use super::*;
 
-    #[test]
-    fn without_notifications_it_is_said_once() {
-        let (sender, _woken) = sync_channel(1);
-        let (tell, problems) = channel();
-        let used_up = || Err(io::Error::other("Too many open files"));
-        run(used_up, &[PathBuf::from("error.log")], &Poke(sender), &tell);
-        drop(tell);
-        let problems: Vec<String> = problems.iter().map(|problem| problem.to_string()).collect();
-        assert_eq!(
-            problems,
-            ["no file notifications (Too many open files); files are looked at five times a second instead"]
-        );
+    /// How often paths that could not be watched are tried again.
+    const RETRY: Duration = Duration::from_secs(1);
+
+    pub fn notify(paths: &[PathBuf], poke: &Poke, tell: &Sender<WakeProblem>) {
+        run(MuxedEvents::new, paths, poke, tell);
+    }
+
+    fn run(
+        start: impl FnOnce() -> io::Result<MuxedEvents>,
+        paths: &[PathBuf],
+        poke: &Poke,
+        tell: &Sender<WakeProblem>,
+    ) {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
+        let watched = runtime.and_then(|runtime| {
+            let events = start()?;
+            runtime.block_on(watch(events, paths, poke, tell));
+            Ok(())
+        });
+        if let Err(error) = watched {
+            let _ = tell.send(WakeProblem::Unavailable { error });
+        }
+    }
+
+    /// Takes events from their queue as they come, whoever waits for them: the queue has no bound.
+    async fn watch(mut events: MuxedEvents, paths: &[PathBuf], poke: &Poke, tell: &Sender<WakeProblem>) {
+        let mut told = vec![false; paths.len()];
+        loop {
+            for (path, told) in paths.iter().zip(&mut told) {
+                if let Err(error) = add(&mut events, path).await
+                    && !std::mem::replace(told, true)
+                {
+                    let _ = tell.send(WakeProblem::NotWatched { path: path.clone(), error });
+                }
+            }
+            let again = tokio::time::sleep(RETRY).deadline();
+            // A timeout is told like an event: one look too many, and it shows when nobody waits any more.
+            let mut waiting = true;
+            while waiting {
+                match tokio::time::timeout_at(again, events.next_event()).await {
+                    Ok(Ok(Some(_)) | Err(_)) => {}
+                    // It watches nothing, and would say so at once again and again.
+                    Ok(Ok(None)) => tokio::time::sleep_until(again).await,
+                    Err(_) => waiting = false,
+                }
+                if !poke.poke() {
+                    return;
+                }
+            }
+        }
+    }
+
+    /// Watching a file twice does nothing, so this is also how lost ones are found again.
+    async fn add(events: &mut MuxedEvents, path: &Path) -> io::Result<()> {
+        events.add_file(path).await.map(drop)
+    }
+
+    #[cfg(test)]
+    mod tests {
+        use super::*;
+
+        #[test]
+        fn without_notifications_it_is_said_once() {
+            let (sender, _woken) = sync_channel(1);
+            let (tell, problems) = channel();
+            let used_up = || Err(io::Error::other("Too many open files"));
+            run(used_up, &[PathBuf::from("error.log")], &Poke(sender), &tell);
+            drop(tell);
+            let problems: Vec<String> = problems.iter().map(|problem| problem.to_string()).collect();
+            assert_eq!(
+                problems,
+                ["no file notifications (Too many open files); files are looked at five times a second instead"]
+            );
+        }
     }
 }

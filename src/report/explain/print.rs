@@ -27,7 +27,7 @@ pub fn write(out: &mut dyn Write, answer: &Answer, options: Options) -> io::Resu
     Ok(())
 }
 
-impl<W: Write> Page<'_, W> {
+impl Page<'_> {
     fn concept(&mut self, concept: &Concept) -> io::Result<()> {
         self.section(&concept.names.join(", "))?;
         self.field("MEANS", &concept.means)?;

@@ -36,7 +36,7 @@ pub fn list(out: &mut dyn Write, procedures: &[Procedure], options: Options) -> 
 }
 
 /// Numbered steps, each with its commands and what must hold before the next one.
-pub(in crate::report) fn steps<W: Write>(page: &mut Page<'_, W>, label: &str, steps: &[Step]) -> io::Result<()> {
+pub(in crate::report) fn steps(page: &mut Page<'_>, label: &str, steps: &[Step]) -> io::Result<()> {
     for (index, step) in steps.iter().enumerate() {
         let on = if step.on.is_empty() { String::new() } else { format!("on {}: ", clean(&place(&step.on))) };
         let text = format!("{}. {on}{}{}", index + 1, clean(&step.text), risk_mark(step.risk));
