@@ -9,7 +9,7 @@ use chrono::{NaiveDateTime, TimeDelta};
 use super::now::NodeNow;
 use super::{Diagnosis, Document, Grounds, Says, Verdict};
 use crate::log::parse::head::Level;
-use crate::log::sort::Sort as _;
+use crate::log::sort::{Inserted as _, Sort as _};
 use crate::rules::schema::{Role, Severity};
 
 /// So much quiet parts two incidents. A server that waits for disk space says so every ten minutes
@@ -166,7 +166,7 @@ pub fn rank<T>(all: &mut Vec<T>, diagnosis: impl Fn(&mut T) -> &mut Diagnosis) -
     let mut ordered: Vec<_> = all.drain(..).map(|mut one| (order(diagnosis(&mut one), &incidents), one)).collect();
     ordered.order_by(|left, right| left.0.cmp(&right.0));
     all.extend(ordered.into_iter().map(|(_, one)| one));
-    all.iter_mut().zip(1..).map(|(one, rank)| (std::mem::replace(&mut diagnosis(one).rank, rank), rank)).collect()
+    all.iter_mut().zip(1..).map(|(one, rank)| (std::mem::replace(&mut diagnosis(one).rank, rank), rank)).inserted()
 }
 
 /// How much something asks for attention, the most first.

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use super::folder::file_name;
 use super::name::LogName;
 use super::problem::InputProblem;
-use crate::log::sort::Sort as _;
+use crate::log::sort::{Inserted as _, Sort as _};
 
 /// One file to be read.
 #[derive(Debug, Clone)]
@@ -93,7 +93,7 @@ fn read_inner_numbers(members: &mut [Member]) {
         .iter()
         .filter(|member| member.name.number == 0 && member.name.date.is_none())
         .map(Member::log)
-        .collect();
+        .inserted();
     for member in members.iter_mut().filter(|member| member.file.rotates) {
         if let Some(inner) = member.name.inner_number()
             && current.contains(&(member.folder.clone(), inner.base.clone()))

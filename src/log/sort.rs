@@ -38,6 +38,18 @@ impl<T> Sort<T> for [T] {
     }
 }
 
+/// For `BTreeMap` and `BTreeSet`, whose `collect` sorts by the standard sort.
+pub trait Inserted: Iterator + Sized {
+    /// As `collect`, item by item.
+    fn inserted<C: Default + Extend<Self::Item>>(self) -> C {
+        let mut all = C::default();
+        all.extend(self);
+        all
+    }
+}
+
+impl<I: Iterator> Inserted for I {}
+
 /// For each place, where the item stands that belongs there; nothing where all are in order.
 #[inline(never)]
 fn places(count: usize, compare: &mut dyn FnMut(usize, usize) -> Ordering) -> Vec<usize> {

@@ -30,6 +30,12 @@ mod rules {
     pub mod terms;
 }
 
+#[allow(dead_code, reason = "as above")]
+#[path = "../log"]
+mod log {
+    pub mod sort;
+}
+
 use rules::deflated::Deflated;
 use rules::packed::Slices;
 use rules::read::LoadedRule;

@@ -11,6 +11,7 @@ use super::frequency::Frequencies;
 use super::read::{LoadedRule, from_text};
 use super::schema::Severity;
 use super::shared::{self, Pieces, SharedFile};
+use crate::log::sort::{Inserted as _, Sort as _};
 
 /// The file with a user's rules for stalls.
 pub const STALLS: &str = "stalls.toml";
@@ -32,7 +33,7 @@ pub fn rule_files(folder: &Path) -> Result<Vec<PathBuf>, RuleError> {
             found.push(path);
         }
     }
-    found.sort();
+    found.order();
     Ok(found)
 }
 
@@ -56,7 +57,7 @@ pub fn shared_in(rules: &Path) -> Result<Vec<SharedFile>, RuleError> {
     let mut paths: Vec<PathBuf> =
         entries.map_err(|error| unreadable(&folder, error))?.iter().map(fs::DirEntry::path).collect();
     paths.retain(|path| shared::is_shared(path) && path.extension().is_some_and(|extension| extension == "toml"));
-    paths.sort();
+    paths.order();
     paths.into_iter().map(|path| Ok(SharedFile { text: text_of(&path)?.into(), path })).collect()
 }
 
@@ -87,7 +88,7 @@ pub fn extend(
     folders: &[PathBuf],
 ) -> Result<Vec<LoadedRule>, RuleError> {
     let mut rules: BTreeMap<String, LoadedRule> =
-        embedded.into_iter().map(|rule| (rule.rule.id.clone(), rule)).collect();
+        embedded.into_iter().map(|rule| (rule.rule.id.clone(), rule)).inserted();
     for folder in folders {
         shared.extend(shared_in(folder)?);
         let pieces = Pieces::new(&shared)?;
@@ -161,6 +162,6 @@ pub fn cases(folder: &Path) -> Result<Vec<PathBuf>, RuleError> {
     if cases.is_empty() {
         cases.push(folder.to_path_buf());
     }
-    cases.sort();
+    cases.order();
     Ok(cases)
 }

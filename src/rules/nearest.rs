@@ -1,5 +1,7 @@
 //! The known word that a misspelled one is nearest to.
 
+use crate::log::sort::Sort as _;
+
 /// The known word that takes the fewest letters to get to; the first of several.
 pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     known.into_iter().min_by_key(|one| distance(word, one))
@@ -13,7 +15,7 @@ pub fn misspelt<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Opt
 /// The nearest of the known words, nearest first; of equally near ones the first by letter.
 pub fn nearest_few<'a>(word: &str, known: impl IntoIterator<Item = &'a str>, most: usize) -> Vec<&'a str> {
     let mut near: Vec<(usize, &str)> = known.into_iter().map(|one| (distance(one, word), one)).collect();
-    near.sort_unstable();
+    near.order();
     near.into_iter().take(most).map(|(_, one)| one).collect()
 }
 

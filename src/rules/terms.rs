@@ -7,6 +7,8 @@ use std::sync::LazyLock;
 
 use serde::Deserialize;
 
+use crate::log::sort::Inserted as _;
+
 /// Words that tell nothing.
 const SMALL: [&str; 23] = [
     "the", "an", "of", "to", "is", "in", "for", "on", "at", "by", "be", "it", "or", "and", "with", "from", "this",
@@ -36,7 +38,7 @@ pub enum Span {
 pub fn terms(text: &str) -> BTreeSet<Term> {
     let said = said(text);
     let senses: Vec<Term> = said.iter().filter_map(|term| VOCABULARY.senses.get(term).copied()).collect();
-    said.into_iter().chain(senses).collect()
+    said.into_iter().chain(senses).inserted()
 }
 
 /// The area of the rules to which a term belongs, where it tells one.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::identity::history::Fact;
 use super::identity::id::first_group;
 use super::log::Log;
+use crate::log::sort::Inserted as _;
 
 /// Two names or two UUIDs that the log has as its own at one time.
 pub fn two_at_once(log: &Log) -> Option<(&Fact, &Fact)> {
@@ -24,7 +25,8 @@ fn taking_turns<'a>(log: &Log, facts: &[&'a Fact], core: fn(&str) -> &str) -> Op
     /// One of so many changes is a return. Fewer are chance, where UUIDs were made up or blanked out.
     const SHARE: usize = 6;
     let place = |fact: &Fact| (fact.first.spot.file, fact.first.spot.line);
-    let starts: BTreeSet<_> = log.processes.iter().filter_map(|one| one.started).map(|at| (at.file, at.line)).collect();
+    let starts: BTreeSet<_> =
+        log.processes.iter().filter_map(|one| one.started).map(|at| (at.file, at.line)).inserted();
     let follows = |one: &Fact, next: &Fact| {
         let times = one.last.zip(next.first.spot.time);
         let is_later = times.is_some_and(|(one, next)| (next.instant() - one.instant()).num_seconds() >= -SKEW);

@@ -13,7 +13,7 @@ use crate::digest::cluster::log::Log;
 use crate::digest::cluster::whose::NamesById;
 use crate::document::moment::Moment;
 use crate::engine::diagnose::story::node_name;
-use crate::log::sort::Sort as _;
+use crate::log::sort::{Inserted as _, Sort as _};
 use crate::node::state_file::{NO_HISTORY, SavedState};
 
 /// The name that an arbitrator has unless it is given another one.
@@ -82,7 +82,7 @@ pub fn evidence(given: &Given<'_>) -> Evidence {
 
     let all: Vec<&Log> = by_name.values().flatten().copied().collect();
     let seen = sightings(&all, &names, &called);
-    let mut lives: BTreeMap<String, Life> = by_name.iter().map(|(name, logs)| (name.clone(), life(logs))).collect();
+    let mut lives: BTreeMap<String, Life> = by_name.iter().map(|(name, logs)| (name.clone(), life(logs))).inserted();
     for (name, life) in &mut lives {
         if let Some(sighting) = seen.get(name) {
             outdate(life, sighting);
@@ -138,7 +138,7 @@ fn called(logs: &[Log]) -> BTreeMap<String, String> {
         let here = node_name(log);
         log.identity.own_names().map(|fact| (fact.value.clone(), here.clone())).collect::<Vec<_>>()
     };
-    logs.iter().rev().flat_map(own).collect()
+    logs.iter().rev().flat_map(own).inserted()
 }
 
 /// The same log under two names is of one node: of the first.

@@ -31,7 +31,7 @@ use crate::document::{
 use crate::log::block::cited;
 use crate::log::parse::stamp::Stamp;
 use crate::log::parse::vocabulary::Ending;
-use crate::log::sort::Sort as _;
+use crate::log::sort::{Inserted as _, Sort as _};
 use crate::rules::load::told;
 use crate::rules::placeholder::general;
 use crate::rules::schema::{Role, Rule, Severity};
@@ -392,7 +392,7 @@ fn cluster_keys(logs: &[Log]) -> BTreeMap<usize, String> {
         let (label, name) = all.entry(log.cluster).or_default();
         (*label, *name) = (log.cluster_label.as_deref().max(*label), log.facts.get("cluster_name").max(*name));
     }
-    all.into_iter().map(|(cluster, (label, name))| (cluster, clean(&cluster_key(label, name)))).collect()
+    all.into_iter().map(|(cluster, (label, name))| (cluster, clean(&cluster_key(label, name)))).inserted()
 }
 
 fn cluster(logs: &[Log]) -> Cluster {
@@ -401,7 +401,7 @@ fn cluster(logs: &[Log]) -> Cluster {
     names.dedup();
     // The backup program has logs of its own.
     let backups: BTreeMap<&str, &str> =
-        logs.iter().filter_map(|log| Some((log.name(), log.facts.get("backup_version")?))).collect();
+        logs.iter().filter_map(|log| Some((log.name(), log.facts.get("backup_version")?))).inserted();
     let mut nodes: Vec<Node> = logs.iter().map(|log| node(log, backups.get(log.name()).copied())).collect();
     nodes.order_by(|left, right| left.name.cmp(&right.name));
     let label = logs.first().and_then(|log| log.cluster_label.as_deref());

@@ -10,7 +10,7 @@ use crate::digest::cluster::process::{Process, Spot};
 use crate::document::now::State;
 use crate::log::parse::stamp::Stamp;
 use crate::log::parse::vocabulary::Ending;
-use crate::log::sort::Sort as _;
+use crate::log::sort::{Inserted as _, Sort as _};
 use crate::rules::schema::Rule;
 
 /// A node that breaks down so soon after a fault did not stand it.
@@ -133,7 +133,7 @@ impl<'a> Services<'a> {
             .without_log
             .iter()
             .filter(|(node, words)| concerns_others && node.0 == cluster && words.iter().any(is_then));
-        let mut all: BTreeMap<_, _> = blamed.chain(absent.map(|(node, _)| *node)).map(|node| (node, None)).collect();
+        let mut all: BTreeMap<_, _> = blamed.chain(absent.map(|(node, _)| *node)).map(|node| (node, None)).inserted();
         let mut signs: Vec<Sign> = fault.signs.iter().chain(&fault.consequences).copied().collect();
         signs.order_by_key(|sign| (sign.at, sign.place));
         all.extend(signs.into_iter().map(|sign| ((cluster, self.logs[sign.log].name()), Some(sign))));

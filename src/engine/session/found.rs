@@ -11,7 +11,7 @@ use crate::engine::check::gaps::Gap;
 use crate::engine::check::given::{Given, OptionFiles, Surroundings};
 use crate::engine::check::tls::File;
 use crate::log::parse::event::Event;
-use crate::log::sort::Sort as _;
+use crate::log::sort::{Inserted as _, Sort as _};
 use crate::node::layout::GAPS;
 
 /// The small files in the folder of a node.
@@ -60,7 +60,7 @@ impl Found {
         let log = self.log_among(logs);
         let name = log.map(Log::name).or(self.name.as_deref());
         let named = |source| Some((source, name?.to_owned()));
-        let nodes: BTreeMap<String, String> = self.texts.sources().into_iter().filter_map(named).collect();
+        let nodes: BTreeMap<String, String> = self.texts.sources().into_iter().filter_map(named).inserted();
         let known = given.configurations.len();
         let unread = self.texts.sort_into(given, &nodes);
         let mut servers = given.configurations.split_off(known);

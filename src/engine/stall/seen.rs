@@ -8,7 +8,7 @@ use crate::digest::cluster::identity::id::host_of;
 use crate::engine::check::status::change::{looks, seconds_between};
 use crate::engine::check::status::names::own_address;
 use crate::engine::check::status::owners::Owned;
-use crate::log::sort::Sort as _;
+use crate::log::sort::{Inserted as _, Sort as _};
 use crate::log::words::words;
 use crate::node::activity::Activity;
 use crate::node::activity::session::{Lock, Process, Transaction, Wait};
@@ -220,7 +220,7 @@ fn sessions(activity: &Activity) -> Vec<Session> {
         Some(list) => list.iter().collect(),
         None => monitored().map(|(_, process)| process).collect(),
     };
-    let mut all: BTreeMap<u64, Session> = processes.into_iter().map(|one| (one.id, Session::bare(one))).collect();
+    let mut all: BTreeMap<u64, Session> = processes.into_iter().map(|one| (one.id, Session::bare(one))).inserted();
     let mut owners = BTreeMap::new();
     for open in activity.transactions.last().into_iter().flatten().chain(monitored().map(|(open, _)| open)) {
         let Some(session) = all.get_mut(&open.connection) else { continue };

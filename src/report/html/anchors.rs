@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::limits::{DIAGNOSES, ITEMS, most};
 use crate::document::story::LogPosition;
-use crate::log::sort::Sort as _;
+use crate::log::sort::{Inserted as _, Sort as _};
 use crate::report::ticket::Ticket;
 use crate::report::ticket::excerpt::Excerpt;
 
@@ -33,7 +33,7 @@ impl<'a> Anchors<'a> {
         }
         let number = |input: &str| inputs.get(input).copied().unwrap_or_default();
         let lines = excerpts.iter().flat_map(|(_, one)| one.lines.iter().map(|line| (number(&one.input), line.line)));
-        let lines = lines.collect();
+        let lines = lines.inserted();
         Self { inputs, lines, excerpts, last_rank }
     }
 

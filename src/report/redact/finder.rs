@@ -6,7 +6,7 @@ use aho_corasick::AhoCorasick;
 
 use super::book::{Book, TEXT_BYTES, Whole};
 use super::ordinary::is_ordinary;
-use crate::log::sort::Sort as _;
+use crate::log::sort::{Inserted as _, Sort as _};
 
 /// By so many bytes of its beginning a text is looked for; what follows is compared, since quotes are cut.
 const STEM: usize = 32;
@@ -50,13 +50,13 @@ impl Finder {
         let mut stems: Vec<&str> = Vec::new();
         let mut needles = Vec::new();
         let sorted: BTreeMap<String, usize> =
-            book.values().map(|(value, subject)| (value.to_owned(), subject)).collect();
+            book.values().map(|(value, subject)| (value.to_owned(), subject)).inserted();
         for (value, &subject) in &sorted {
             stems.push(value);
             needles.push(Needle::Name { subject, labels: book.kind(subject).labels(), ordinary: is_ordinary(value) });
         }
         let texts: BTreeMap<String, Whole> =
-            book.texts().map(|(text, whole)| (text.to_ascii_lowercase(), whole)).collect();
+            book.texts().map(|(text, whole)| (text.to_ascii_lowercase(), whole)).inserted();
         let beginnings: BTreeSet<&str> = texts.keys().map(|text| &text[..text.floor_char_boundary(STEM)]).collect();
         for beginning in beginnings {
             stems.push(beginning);

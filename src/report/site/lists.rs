@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::article::{Article, HOME, Item, Kind, Link, slug};
+use crate::log::sort::Inserted as _;
 use crate::rules::tables::concepts;
 
 /// The area, and the folder, of typed events.
@@ -48,7 +49,7 @@ pub fn areas(known: &[Article]) -> Vec<Article> {
         let Link { to: path, note: lead, .. } = area(name);
         let mut page = Article { path, title, lead, ..Article::default() };
         let of_area = || known.iter().filter(|one| one.area == name);
-        for kind in of_area().map(|one| one.kind).collect::<BTreeSet<Kind>>() {
+        for kind in of_area().map(|one| one.kind).inserted::<BTreeSet<Kind>>() {
             page.add(
                 kind.words().1,
                 vec![Item::Links(of_area().filter(|one| one.kind == kind).map(Article::link).collect())],
@@ -56,7 +57,13 @@ pub fn areas(known: &[Article]) -> Vec<Article> {
         }
         page
     };
-    known.iter().map(|one| (area(&one.area).title, &*one.area)).collect::<BTreeSet<_>>().into_iter().map(list).collect()
+    known
+        .iter()
+        .map(|one| (area(&one.area).title, &*one.area))
+        .inserted::<BTreeSet<_>>()
+        .into_iter()
+        .map(list)
+        .collect()
 }
 
 pub fn home(areas: &[Article]) -> Article {

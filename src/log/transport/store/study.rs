@@ -10,7 +10,7 @@ use super::fields::{Field, Fields};
 use super::label::{Hint, Label, Number};
 use crate::parse::head::parse_head;
 use crate::parse::own::Own;
-use crate::sort::Sort as _;
+use crate::sort::{Inserted as _, Sort as _};
 
 /// Labels that are tried at all, and in pairs.
 const MOST_TRIED: usize = 48;
@@ -232,7 +232,7 @@ impl<'a> Study<'a> {
             changes += usize::from(own.replace(new).is_some_and(|old| old != new));
             all.insert((new, server));
         }
-        let uuids: BTreeSet<u64> = owners.iter().map(|(uuid, _)| *uuid).collect();
+        let uuids: BTreeSet<u64> = owners.iter().map(|(uuid, _)| *uuid).inserted();
         Fit { faults: changes + owners.len() - uuids.len(), names: names.len(), servers: selves.len() }
     }
 }
