@@ -6,7 +6,7 @@
 use std::fmt;
 
 use serde::Deserialize;
-use serde::de::{DeserializeOwned, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
+use serde::de::{DeserializeOwned, DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Unexpected, Visitor};
 
 /// As [`toml::from_str`].
 ///
@@ -66,6 +66,10 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Fields<V> {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, fields: A) -> Result<V::Value, A::Error> {
+        // TOML hands a date over as a map. The optimiser knows this answer, and leaves the rest out for dates.
+        if std::any::type_name::<A>().starts_with("toml_datetime") {
+            return Err(A::Error::invalid_type(Unexpected::Other("date"), &self));
+        }
         self.0.visit_map(ByName(fields))
     }
 }
@@ -77,7 +81,7 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for ByName<V> {
         self.0.expecting(out)
     }
 
-    fn visit_none<E: serde::de::Error>(self) -> Result<V::Value, E> {
+    fn visit_none<E: Error>(self) -> Result<V::Value, E> {
         self.0.visit_none()
     }
 
@@ -119,5 +123,39 @@ impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for ByName<S> {
 
     fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<S::Value, D::Error> {
         self.0.deserialize(ByName(from))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[derive(Debug, Deserialize, PartialEq)]
+    #[serde(deny_unknown_fields)]
+    struct Tree {
+        number: u8,
+        one: Option<Box<Tree>>,
+        #[serde(default)]
+        more: Vec<Tree>,
+    }
+
+    #[test]
+    fn values_and_errors_are_those_of_the_deserializer() {
+        for rest in
+            ["", "one.number = 2", "[[more]]\nnumber = 3", "[[more]]", "one = 1", "more = 1", "one.numbre = 2", "["]
+        {
+            let text = format!("number = 1\n{rest}");
+            assert_eq!(from_toml::<Tree>(&text), toml::from_str(&text));
+        }
+        let value = serde_json::json!({ "number": 1, "one": null, "more": [{ "number": 2 }] });
+        assert_eq!(read::<Tree, _>(value.clone()).expect("a tree"), serde_json::from_value(value).expect("a tree"));
+    }
+
+    #[test]
+    fn a_list_or_a_date_is_no_struct() {
+        for (value, kind) in [("[1]", "sequence"), ("2026-01-01", "date")] {
+            let error = from_toml::<Tree>(&format!("number = 1\none = {value}")).expect_err("no tree");
+            assert_eq!(error.message(), format!("invalid type: {kind}, expected struct Tree"));
+        }
     }
 }

@@ -132,7 +132,7 @@ fn read_prose(rule: &mut Rule, number: Option<usize>) {
 }
 
 fn unpack<T: DeserializeOwned>(json: &str) -> T {
-    super::by_name::read(&mut serde_json::Deserializer::from_slice(json.as_bytes())).expect(DAMAGED)
+    serde_json::from_slice(json.as_bytes()).expect(DAMAGED)
 }
 
 #[cfg(test)]
