@@ -7,9 +7,10 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
+use super::arguments::Mcp;
 use super::server::{self, Policy, Server};
 use super::worker::{self, Scope};
-use super::{Mcp, http, protocol};
+use super::{http, protocol};
 use crate::cli::options;
 use crate::cli::secrets::Switch;
 use crate::cli::terminal::{self, EXIT_QUIET};

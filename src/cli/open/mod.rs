@@ -1,5 +1,6 @@
 //! `galera-rca open`: the diagnoses beside their logs, on the whole terminal.
 
+mod arguments;
 #[cfg(feature = "complete")]
 mod keeper;
 #[cfg(feature = "complete")]
@@ -9,28 +10,7 @@ mod screen;
 #[cfg(feature = "complete")]
 mod show;
 
-use clap::Args;
-
-use super::logs::Judging;
-use super::terminal::Color;
-
-/// The options of `open`.
-#[derive(Debug, Args)]
-#[command(
-    after_help = "Keys: Enter into the log, p next proof, < cause, > consequence, Tab next node, / search, x explain, \
-                        c copy the command, r runbook, F follow, ? all keys, q quit. Nothing is run.\n\n\
-                        Exit status: 0 after q, 2 wrong usage, no terminal, or an input that could not be read.\n\n\
-                        Examples:\n  galera-rca open node1.log node2.log node3.log\n  \
-                        journalctl -f -n all -u mariadb | galera-rca open"
-)]
-pub struct Open {
-    #[command(flatten)]
-    pub judging: Judging,
-    /// Use colour: auto looks for NO_COLOR.
-    #[arg(long, value_enum, default_value_t = Color::Auto)]
-    pub color: Color,
-}
-
+pub use arguments::Open;
 #[cfg(feature = "complete")]
 pub use show::run;
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use crossterm::event::{self, Event};
 
-use super::Open;
+use super::arguments::Open;
 use super::live::Live;
 use super::screen::Screen;
 use crate::cli::logs::Analysis;
