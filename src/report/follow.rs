@@ -19,7 +19,7 @@ use crate::rules::schema::Severity;
 ///
 /// # Errors
 /// Writing fails.
-pub fn write(out: &mut impl Write, event: &Event, options: Options) -> io::Result<()> {
+pub fn write(out: &mut dyn Write, event: &Event, options: Options) -> io::Result<()> {
     let mut page = Page { out, options };
     match event {
         Event::Opened(told) => page.opened(told),
@@ -44,7 +44,7 @@ pub fn write(out: &mut impl Write, event: &Event, options: Options) -> io::Resul
     }
 }
 
-impl<W: Write> Page<'_, W> {
+impl Page<'_> {
     fn line(&mut self, at: Moment, text: &str) -> io::Result<()> {
         const INDENT: usize = 10;
         for (index, line) in wrap(text, self.options.width.saturating_sub(INDENT)).iter().enumerate() {

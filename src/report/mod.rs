@@ -1,4 +1,4 @@
-//! The document for people and programs. Writes to `impl Write`, never to the terminal itself.
+//! The document for people and programs. Writes to `dyn Write`, never to the terminal itself.
 
 pub mod bootstrap;
 pub mod brief;
@@ -21,7 +21,7 @@ mod terms;
 pub mod text;
 pub mod ticket;
 pub mod timeline;
-#[cfg(feature = "program")]
+#[cfg(feature = "complete")]
 pub mod tui;
 #[cfg(feature = "program")]
 pub mod verify;

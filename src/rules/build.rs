@@ -10,6 +10,7 @@ use std::{env, fs};
 #[allow(dead_code, reason = "the build uses only the reading half of these modules")]
 #[path = "."]
 mod rules {
+    pub mod by_name;
     pub mod deflated;
     pub mod duration;
     pub mod error;
@@ -29,9 +30,19 @@ mod rules {
     pub mod terms;
 }
 
+#[allow(dead_code, reason = "as above")]
+#[path = "../log"]
+mod log {
+    pub mod sort;
+}
+
 use rules::deflated::Deflated;
 use rules::packed::Slices;
 use rules::read::LoadedRule;
+
+/// A test holds them to the types. The code that makes them would be ten times their size.
+const SCHEMAS: [&str; 4] =
+    ["rules/schema.json", "docs/diagnosis.schema.json", "docs/report.schema.json", "docs/follow.schema.json"];
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed=../../rules");
@@ -83,6 +94,11 @@ fn pack(mut all: Vec<LoadedRule>, common: &[u8]) -> Result<(), Box<dyn std::erro
             names.push(path.display().to_string());
             texts.push(fs::read(path)?);
         }
+    }
+    for path in SCHEMAS {
+        println!("cargo::rerun-if-changed=../../{path}");
+        names.push(path.to_owned());
+        texts.push(fs::read(path)?);
     }
     // The page has 3 MB at most, and no use for what only a user's own rules and the lint need.
     if cfg!(all(feature = "page", not(feature = "program"))) {

@@ -12,7 +12,7 @@ use crate::rules::tables::Concept;
 ///
 /// # Errors
 /// Writing fails.
-pub fn write(out: &mut impl Write, answer: &Answer, options: Options) -> io::Result<()> {
+pub fn write(out: &mut dyn Write, answer: &Answer, options: Options) -> io::Result<()> {
     let mut page = Page { out, options };
     answer.concept.map_or(Ok(()), |concept| page.concept(concept))?;
     for (index, message) in answer.messages.iter().enumerate() {
@@ -27,7 +27,7 @@ pub fn write(out: &mut impl Write, answer: &Answer, options: Options) -> io::Res
     Ok(())
 }
 
-impl<W: Write> Page<'_, W> {
+impl Page<'_> {
     fn concept(&mut self, concept: &Concept) -> io::Result<()> {
         self.section(&concept.names.join(", "))?;
         self.field("MEANS", &concept.means)?;
