@@ -61,9 +61,7 @@ impl Grams {
     /// # Errors
     /// A literal shorter than [`SHORTEST`].
     pub fn new(mut all: Vec<(&str, u32)>, common: &[u8]) -> Result<Self, LiteralError> {
-        if let Some((wrong, _)) = all.iter().find(|(literal, _)| literal.len() < SHORTEST) {
-            return Err(LiteralError((*wrong).to_owned()));
-        }
+        Self::check(&all)?;
         // The shortest have the least choice, so they choose first.
         all.sort_unstable_by_key(|&(literal, number)| (literal.len(), literal, number));
         all.dedup();
@@ -98,6 +96,15 @@ impl Grams {
         }
         let entries = Slices::grouped(buckets, &entries);
         Ok(Self { reaches: choice.reaches.into(), keys: keys.into(), entries, literals: literals.into() })
+    }
+
+    /// Can they be indexed?
+    ///
+    /// # Errors
+    /// As [`Self::new`].
+    pub fn check(all: &[(&str, u32)]) -> Result<(), LiteralError> {
+        let wrong = all.iter().find(|(literal, _)| literal.len() < SHORTEST);
+        wrong.map_or(Ok(()), |(wrong, _)| Err(LiteralError((*wrong).to_owned())))
     }
 
     /// What it was made of.

@@ -1,29 +1,39 @@
 //! All literals that a scanner looks for: those of the rules, which the build has indexed, and those of the code.
 //!
-//! A short log is searched for each in turn. For a long one it pays to make one index of both.
+//! A few lines are searched for each literal of the code, a short log by an index of these, and for a long one it pays
+//! to make one index of all.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use crate::rules::frequency::slot;
-use crate::rules::grams::{Grams, LiteralHit};
+use crate::rules::grams::{Grams, LiteralError, LiteralHit};
 use crate::rules::load::COMMON;
+
+/// A search for each literal of the code through so many bytes costs less than their index.
+const FEW: usize = 2 << 10;
 
 /// The second search through so many bytes costs about as much as the one index.
 const APART: usize = 8 << 20;
 
-/// Two indexes that are searched as one.
+/// Both kinds, searched as one.
 #[derive(Debug)]
 pub struct Literals {
-    parts: [Grams; 2],
+    of_rules: Grams,
+    of_code: Vec<(&'static str, u32)>,
+    /// The index of `of_code`, and that of all.
+    apart: OnceLock<Option<Grams>>,
     joined: OnceLock<Grams>,
-    /// Bytes that were searched without it.
+    /// Bytes that were searched without the latter.
     searched: AtomicUsize,
 }
 
 impl Literals {
-    pub fn new(parts: [Grams; 2]) -> Self {
-        Self { parts, joined: OnceLock::new(), searched: AtomicUsize::new(0) }
+    /// # Errors
+    /// As [`Grams::new`].
+    pub fn new(of_rules: Grams, of_code: Vec<(&'static str, u32)>) -> Result<Self, LiteralError> {
+        Grams::check(&of_code)?;
+        Ok(Self { of_rules, of_code, apart: OnceLock::new(), joined: OnceLock::new(), searched: AtomicUsize::new(0) })
     }
 
     /// All places of `text` where literals stand. Those that do not overlap come in order.
@@ -32,10 +42,21 @@ impl Literals {
         if let Some(joined) = self.joined.get() {
             return joined.find(text, out);
         }
-        self.parts.iter().for_each(|part| part.find(text, out));
+        let before = self.searched.fetch_add(text.len(), Ordering::Relaxed);
+        let index = || self.apart.get_or_init(|| Grams::new(self.of_code.clone(), COMMON).ok()).as_ref();
+        match (before + text.len() > FEW).then(index).flatten() {
+            Some(index) => index.find(text, out),
+            None => {
+                for &(literal, number) in &self.of_code {
+                    let from = |start: usize| Some(start + memchr::memmem::find(&text[start..], literal.as_bytes())?);
+                    let places = std::iter::successors(from(0), |at| from(at + 1));
+                    out.extend(places.map(|at| LiteralHit { at: at as u32, number }));
+                }
+            }
+        }
+        self.of_rules.find(text, out);
         out.sort_unstable();
         // One thread crosses the mark; the others go on meanwhile.
-        let before = self.searched.fetch_add(text.len(), Ordering::Relaxed);
         if (before..before + text.len()).contains(&APART) {
             self.join(text);
         }
@@ -45,7 +66,7 @@ impl Literals {
     fn join(&self, sample: &[u8]) {
         let mut common = COMMON.to_vec();
         sample.array_windows().map(slot).for_each(|slot| common[slot] = common[slot].saturating_add(1));
-        if let Ok(joined) = Grams::new(self.parts.iter().flat_map(Grams::all).collect(), &common) {
+        if let Ok(joined) = Grams::new([self.of_rules.all(), self.of_code.clone()].concat(), &common) {
             self.joined.get_or_init(|| joined);
         }
     }
@@ -55,18 +76,21 @@ impl Literals {
 mod tests {
     use super::*;
     use crate::rules::frequency::STEP;
-    use crate::rules::grams::LiteralError;
     use crate::rules::literal::SHORTEST;
 
     /// More places than the search looks at together.
     const TILE: usize = 4 << 10;
 
-    /// The places of the literals in their list, in the order of the text; the same apart and joined.
+    /// The places of the literals in their list, in the order of the text; the same in each way to search.
     fn in_order(literals: &[&str], text: &str) -> Result<Vec<usize>, LiteralError> {
-        let (of_rules, more) = literals.iter().copied().zip(0..).partition(|(_, index)| index % 2 == 0);
-        let search = Literals::new([Grams::new(of_rules, COMMON)?, Grams::new(more, COMMON)?]);
-        let (mut apart, mut joined) = (Vec::new(), Vec::new());
+        let lasting = literals.iter().map(|literal| &*(*literal).to_owned().leak());
+        let (of_rules, more) = lasting.zip(0..).partition(|(_, index)| index % 2 == 0);
+        let search = Literals::new(Grams::new(of_rules, COMMON)?, more)?;
+        let (mut first, mut apart, mut joined) = (Vec::new(), Vec::new(), Vec::new());
+        search.hits(text.as_bytes(), &mut first);
+        search.searched.store(FEW, Ordering::Relaxed);
         search.hits(text.as_bytes(), &mut apart);
+        assert_eq!(first, apart);
         search.join(text.as_bytes());
         search.hits(text.as_bytes(), &mut joined);
         assert!(joined.is_sorted_by(|one, next| one.at < next.at + literals[next.number as usize].len() as u32));
@@ -150,6 +174,6 @@ mod tests {
 
     #[test]
     fn short_literals_are_refused() {
-        assert!(in_order(&["12345"], "").is_err());
+        assert!(in_order(&["12345"], "").is_err() && in_order(&["123456", ""], "").is_err());
     }
 }

@@ -9,7 +9,7 @@ use crate::log::parse::event::Event;
 use crate::log::parse::tls::FRAMES;
 use crate::log::parse::trigger::{TRIGGERS, Trigger};
 use crate::log::parse::{call, exit};
-use crate::rules::grams::{Grams, LiteralError, LiteralHit};
+use crate::rules::grams::{LiteralError, LiteralHit};
 use crate::rules::literal::SHORTEST;
 use crate::rules::load::COMMON;
 use crate::rules::schema::Role;
@@ -66,7 +66,7 @@ impl Scanner {
             .chain(LEVEL_MARKS.map(|mark| (mark, Target::Level)))
             .unzip();
         let of_rules = table.literals.take().map_or_else(|| table.index_literals(COMMON), Ok)?;
-        let literals = Literals::new([of_rules, Grams::new(texts.into_iter().zip(MARKS..).collect(), COMMON)?]);
+        let literals = Literals::new(of_rules, texts.into_iter().zip(MARKS..).collect())?;
         Ok(Self { table, literals, marks })
     }
 
