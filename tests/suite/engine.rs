@@ -119,7 +119,8 @@ fn the_fast_engine_finds_what_the_naive_loop_finds_whatever_the_block_size() {
 fn the_frame_of_a_view_is_found_behind_each_head() {
     let (scanner, signs) = (scanner(), "=".repeat(48));
     let rows = "View:\n  id: ce7b9535-e7da-11f1-a359-aace47ddf325:16\n  status: primary\n  final: no\n  own_index: -1\n  members(0):";
-    for head in ["WSREP: ", "[MY-000000] [WSREP] ", "[MY-000000] [WSREP] L: ", ""] {
+    for head in ["WSREP: ", "[MY-000000] [WSREP] ", "[MY-000000] [WSREP] L: ", "[MY-000000] [Galera] ", "WSREP:  ", ""]
+    {
         let scanned =
             scanner.scan_text(format!("2026-11-24  7:43:17 2 [Note] {head}{signs}\n{rows}\n{signs}=\n").into());
         assert_eq!(Vec::from_iter(scanned.events.iter().map(|event| event.kind())), ["server-view"], "{head}");

@@ -123,12 +123,8 @@ pub const TRIGGERS: &[Trigger] = &[
     any_line("responds to vote on ", gcs::vote),
     head("Votes over ", gcs::vote_result),
     for_rules("Flow-control interval: [", gcs::flow_interval, "flow-interval"),
-    // The frame of a view opens with 48 equals signs; its first word, `View:`, is too short to search for. The signs
-    // alone would be found at each of their places.
-    head("REP: ===", wsrep::server_view),
-    head("REP] ===", wsrep::server_view),
-    head("] L: ===", wsrep::server_view),
-    head("ote] ===", wsrep::server_view),
+    // The frame of a view opens with 48 equals signs; its first word, `View:`, is too short to search for.
+    head("================================================", wsrep::server_view),
     head("New cluster view: global state: ", wsrep::cluster_view),
     head("Server status change ", wsrep::status_change),
     head(" connected to cluster at position ", wsrep::server_connected),

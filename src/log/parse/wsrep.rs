@@ -26,7 +26,7 @@ use super::vocabulary::{JoinerStep, Program, ScriptStep, SstMethod, TransferKind
 /// and is `None`.
 pub fn server_view(message: &[u8]) -> Option<Event> {
     static MEMBERS: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new("members("));
-    let signs = message.iter().position(|byte| *byte != b'=').filter(|signs| *signs >= 48)?;
+    let signs = message.iter().position(|byte| *byte != b'=')?;
     let frame = message[signs..].trim_ascii_start().strip_prefix(b"View:")?;
     let (head, rest) = frame.split_at(MEMBERS.find(frame)?);
     let (mut id, mut status, mut is_final, mut own_index) = (None, None, None, None);
