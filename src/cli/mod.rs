@@ -205,3 +205,11 @@ fn asks_to_redact(error: &clap::Error) -> bool {
     let argument = error.get(ContextKind::InvalidArg);
     error.kind() == ErrorKind::UnknownArgument && argument.is_some_and(|name| name.to_string() == "--redact")
 }
+
+/// The answer to a command that `cargo quick` does not build.
+#[cfg(not(feature = "complete"))]
+fn left_out(command: &str) -> anyhow::Error {
+    anyhow::anyhow!(
+        "this build was made without the feature `complete`, and has no `{command}`; use: cargo run --release -- {command}"
+    )
+}

@@ -23,7 +23,5 @@ pub use start::run;
 
 #[cfg(not(feature = "complete"))]
 pub fn run(_: &Mcp) -> anyhow::Result<u8> {
-    anyhow::bail!(
-        "this build was made without the feature `complete`, and has no `mcp`; use: cargo run --release -- mcp"
-    )
+    Err(super::left_out("mcp"))
 }

@@ -16,7 +16,5 @@ pub use show::run;
 
 #[cfg(not(feature = "complete"))]
 pub fn run(_: &Open) -> anyhow::Result<u8> {
-    anyhow::bail!(
-        "this build was made without the feature `complete`, and has no `open`; use: cargo run --release -- open"
-    )
+    Err(super::left_out("open"))
 }

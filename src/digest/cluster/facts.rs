@@ -39,9 +39,6 @@ const FROM_OPTIONS: &[(&str, &str)] = &[
     ("ist.recv_addr", "ist_address"),
 ];
 
-/// How these options begin: a list is long, and is searched once for each.
-const OPTION_STARTS: [&str; 3] = ["socket.ssl_", "base_", "ist.recv_addr"];
-
 /// Facts that the look of a file's first lines tells: mark, fact.
 const FROM_MARKS: &[(&str, &str)] =
     &[("] [MY-0", "mysql_lines"), ("] [Entrypoint]", "entrypoint_lines"), (" INFO  ==> ", "entrypoint_lines")];
@@ -98,8 +95,8 @@ impl Facts {
     }
 
     fn observe_options(&mut self, options: &OptionList) {
-        for (option, value) in OPTION_STARTS.iter().flat_map(|start| options.beginning(start)) {
-            if let Some((_, fact)) = FROM_OPTIONS.iter().find(|(name, _)| *name == option) {
+        for (name, fact) in FROM_OPTIONS {
+            for (_, value) in options.beginning(name).filter(|(option, _)| option == name) {
                 self.set(fact, value);
             }
         }
@@ -107,11 +104,7 @@ impl Facts {
 
     fn set(&mut self, fact: &'static str, value: &str) {
         let value = value.trim();
-        match self
-            .values
-            .iter_mut()
-            .find(|(known, _)| known.as_bytes().last() == fact.as_bytes().last() && *known == fact)
-        {
+        match self.values.iter_mut().find(|(known, _)| *known == fact) {
             _ if value.is_empty() => {}
             Some((_, known)) => value.clone_into(known),
             None => self.values.push((fact, value.to_owned())),

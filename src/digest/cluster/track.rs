@@ -130,9 +130,6 @@ impl Track {
             return;
         }
         if !link {
-            if self.kinds.len() >= most {
-                self.kinds.pop_front();
-            }
             self.kinds.push_back(event.number() as u8);
         }
         let events = if link { &mut self.links } else { &mut self.events };
@@ -140,6 +137,7 @@ impl Track {
         let at = time.map(|time| time.instant());
         events.push(Tracked { file, line, process, time, at, event, count: 1, last: time });
         self.forgotten += events.keep(most) as u64;
+        self.kinds.drain(..self.kinds.len() - self.events.len());
     }
 
     /// Counts a link event with an equal one of late, if there is one.

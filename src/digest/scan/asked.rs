@@ -56,7 +56,7 @@ impl Asked {
             self.kinds[event.number()].get_or_insert_with(|| conditions(table, event))
         {
             if *take_all {
-                signals.iter().for_each(|signal| out.push(*signal));
+                out.extend_from_slice(signals);
                 continue;
             }
             self.values.clear();

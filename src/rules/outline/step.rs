@@ -85,14 +85,17 @@ impl Bytes {
     }
 
     fn times(self, least: u32, most: u32, greedy: bool) -> Step {
-        let end = match Vec::from_iter((0..=u8::MAX).filter(|byte| !self.has(*byte)))[..] {
-            _ if most < 8 => RunEnd::ByteByByte,
+        let end = if most < 8 { RunEnd::ByteByByte } else { self.run_end() };
+        Step::Run { of: self.into(), least, most, greedy, end }
+    }
+
+    fn run_end(&self) -> RunEnd {
+        match Vec::from_iter((0..=u8::MAX).filter(|byte| !self.has(*byte)))[..] {
             [one] => RunEnd::At(one, one),
             [one, other] => RunEnd::At(one, other),
             _ if (b'!'..=0x7f).all(|byte| self.has(byte)) => RunEnd::BehindVisible,
             _ => RunEnd::ByteByByte,
-        };
-        Step::Run { of: self.into(), least, most, greedy, end }
+        }
     }
 
     /// How many of the first bytes of a text are of these.
