@@ -31,6 +31,7 @@ mod hidden;
 mod history;
 mod hosts;
 mod identity;
+mod injection;
 mod matrix;
 mod membership_and_names;
 mod neighbors;

@@ -5,10 +5,13 @@
 
 use galera_rca_model::ids::LogId;
 use galera_rca_rules::claim::Claim;
+use galera_rca_rules::command::platform::AdaptedCommand;
 use galera_rca_rules::schema::RunOn;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::{Display, IntoStaticStr};
+
+use crate::command::PendingCommand;
 
 /// A read-only command that confirms or refutes the diagnosis.
 // The few checks that change something have `safe` set to false.
@@ -92,6 +95,9 @@ pub struct NodeCommand {
     pub on: String,
     /// The command line.
     pub run: String,
+    /// What `run` is built from. Not serialized.
+    #[serde(skip)]
+    pub source: PendingCommand,
 }
 
 /// Whether a check is a shell command or an SQL statement passed to the `mariadb` client.
@@ -190,6 +196,10 @@ impl CheckResult {
 /// Specifies where a check runs, what it tests, and which output confirms or refutes the diagnosis.
 #[derive(Clone, Debug, Default)]
 pub struct CheckSpec {
+    /// What the printed command is built from.
+    pub source: PendingCommand,
+    /// The templates of the commands that print missing values, each after the prefix of the placeholders it is for.
+    pub lookups: Vec<(&'static str, AdaptedCommand)>,
     /// The command as it runs in the server's own environment, without `docker exec` or `kubectl exec`.
     pub run: String,
     /// Arguments of `run` whose values are not in the logs.

@@ -18,6 +18,7 @@
 //! ```
 
 pub mod check;
+pub mod command;
 pub mod comparison;
 pub mod history;
 pub mod id;

@@ -4,6 +4,8 @@ use galera_rca_model::state::OperationalState;
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{FollowUp, RemedyKind, StepTarget};
 
+use crate::command::CommandValues;
+
 /// Facts about the hosts and their data that no report shows.
 #[derive(Clone, Debug, Default)]
 pub struct RecoveryFacts {
@@ -22,8 +24,10 @@ pub struct RecoveryFacts {
 pub struct HostFacts {
     pub node: String,
     pub platform: Platform,
-    /// The data directory as a shell word, from the log or the option files.
+    /// The absolute path of the data directory, from the option files or the log.
     pub datadir: Option<String>,
+    /// The absolute path of the directory with `grastate.dat`, which `wsrep_data_home_dir` can move elsewhere.
+    pub state_dir: Option<String>,
     /// Whether the server is new enough to have the wsrep provider plugin, or its version is unknown.
     pub may_have_provider_plugin: bool,
     pub is_arbitrator: bool,
@@ -45,8 +49,10 @@ pub struct RemedyDetail {
     pub then: Option<FollowUpDetail>,
     /// Whether the step needs a primary component.
     pub is_online: bool,
-    /// Commands for a root shell on a systemd host. An unknown value appears as `'<name>'`.
+    /// The templates of the commands for a root shell on a systemd host.
     pub run: Vec<String>,
+    /// The captured values that `run` refers to.
+    pub values: CommandValues,
     /// Where the step is done. Empty if its text says where.
     pub targets: Vec<RemedyTarget>,
 }

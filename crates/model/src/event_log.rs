@@ -59,6 +59,7 @@ const EXCLUDED_KINDS: &[&str] = &[
     "exited",
     "server-synced",
     "new-tablespace",
+    "buffer-pool-file",
     "temporary-server",
     "post-processing",
     "async-replication",

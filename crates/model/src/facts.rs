@@ -20,6 +20,9 @@ const EVENT_FIELD_FACTS: &[(&str, &str, &str)] = &[
     ("bootstrapping", "group", "cluster_name"),
     ("listening", "address", "listen_address"),
     ("sst-run", "datadir", "datadir"),
+    // Unlike `datadir`, which may be the provider's `base_dir`, this is where the tables are.
+    ("sst-run", "datadir", "table_dir"),
+    ("buffer-pool-file", "directory", "table_dir"),
     ("sst-run", "role", "sst_role"),
     ("own-uuid", "uuid", "node_uuid"),
     ("quorum", "group_uuid", "state_uuid"),
@@ -37,6 +40,7 @@ const PROVIDER_OPTION_FACTS: &[(&str, &str)] = &[
     ("socket.ssl_ca", "ssl_ca"),
     ("socket.ssl_cipher", "ssl_cipher"),
     ("base_dir", "datadir"),
+    ("base_dir", "state_dir"),
     ("base_host", "node_address"),
     ("ist.recv_addr", "ist_address"),
     ("evs.suspect_timeout", "suspect_timeout"),

@@ -636,6 +636,8 @@ pub enum RemedyKind {
     Prevention,
     /// Makes a running server load its TLS files again.
     ReloadTls,
+    /// Sets `wsrep_desync=OFF` on the members that are desynced.
+    ResetDesync,
     /// Starts the members that are down.
     Start,
     /// Starts the step's node, or restarts it if it is still running.

@@ -14,6 +14,7 @@ use serde::Serialize;
 use super::excluded::ExcludedNode;
 use super::steps::{comparison_steps, recovery_command, restart_steps};
 use super::{BootstrapCandidate, BootstrapEvidence, ProvenPosition, Refusal, SplitSide};
+use crate::diagnose::quote::node_argument;
 
 /// Schema identifier of the JSON output of the `bootstrap` command.
 pub const SCHEMA: &str = "galera-rca/bootstrap/1";
@@ -110,7 +111,7 @@ pub fn decide(evidence: BootstrapEvidence) -> BootstrapDecision {
 fn split_brain_refusal(evidence: &BootstrapEvidence) -> Option<Refusal> {
     let sides = &evidence.sides;
     let others = sides.iter().skip(1).flat_map(|side| &side.nodes);
-    let without: Vec<String> = others.map(|name| format!("--without {name}")).collect();
+    let without: Vec<String> = others.map(|name| format!("--without {}", node_argument(name))).collect();
     let descriptions: Vec<String> = sides.iter().map(describe_side).collect();
     (!sides.is_empty()).then(|| {
         Refusal::new(
@@ -157,9 +158,10 @@ fn missing_node_refusals(evidence: &BootstrapEvidence) -> Vec<Refusal> {
         .iter()
         .filter(|name| !is_accounted_for(name))
         .map(|name| {
+            let argument = node_argument(name);
             let ask = format!(
-                "its log, or its grastate.dat as --node {name}=FILE. If the node is permanently gone or is an \
-                 arbitrator, use --without {name}"
+                "its log, or its grastate.dat as --node {argument}=FILE. If the node is permanently gone or is an \
+                 arbitrator, use --without {argument}"
             );
             Refusal::new(
                 format!("there are no files for {name}, which was a member and may be running or have more data"),
@@ -226,7 +228,8 @@ fn node_refusals(node: &BootstrapCandidate, is_likely_best: bool) -> Vec<Refusal
         doubt,
         format!(
             "the file that this command writes. Run it on {name} with the server stopped, and pass --node \
-             {name}={file}"
+             {}={file}",
+            node_argument(name)
         ),
         run,
     ));
@@ -252,7 +255,8 @@ fn lost_data_refusal(node: &BootstrapCandidate, best: &BootstrapCandidate) -> Op
             ),
             format!(
                 "the data directory of {name}, or a backup of it. If those writes are permanently lost, use \
-                 --without {name}"
+                 --without {}",
+                node_argument(name)
             ),
         )
     })

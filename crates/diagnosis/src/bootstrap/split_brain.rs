@@ -16,6 +16,7 @@ use galera_rca_model::ids::LogId;
 use galera_rca_model::log::Log;
 
 use super::{BootstrapCandidate, Refusal, SplitSide};
+use crate::diagnose::quote::node_argument;
 
 /// Placeholder name for a side whose nodes no log names.
 const UNKNOWN_SIDE: &str = "another primary component";
@@ -132,7 +133,8 @@ pub(crate) fn suspected_split_refusals(
                     position.seqno
                 ),
                 format!(
-                    "the log of {name} since then, including rotated files. To discard its data, use --without {name}"
+                    "the log of {name} since then, including rotated files. To discard its data, use --without {}",
+                    node_argument(name)
                 ),
             ));
         }
@@ -163,7 +165,8 @@ pub(crate) fn lost_vote_refusal(candidate: &CandidateLogs<'_>, model: &ClusterMo
         ),
         format!(
             "a decision on which data to keep. Compare the table on both sides (galera-rca analyze shows which \
-             one). To discard this node's data, use --without {name}"
+             one). To discard this node's data, use --without {}",
+            node_argument(name)
         ),
     ))
 }

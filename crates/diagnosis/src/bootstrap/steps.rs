@@ -6,6 +6,7 @@
 use galera_rca_document::printable::printable;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::schema::{CaptureType, Risk};
+use galera_rca_rules::tables::platform::Operation;
 use galera_rca_rules::tables::{RunbookStage, RunbookStep};
 
 use super::{BootstrapCandidate, BootstrapEvidence, SplitSide};
@@ -60,6 +61,8 @@ pub(super) fn restart_steps(best: &BootstrapCandidate, evidence: &BootstrapEvide
         as_root(platform, &fill::fill_command(&platform.adapt(command).run, &|_| None).text)
     };
     let run = |command: &str| vec![adapt(&best.platform.without_target(), command)];
+    let fill_all =
+        |templates: Vec<String>| templates.iter().map(|run| fill::fill_command(run, &|_| None).text).collect();
     let is_on_host = best.platform.supervisor == Supervisor::Systemd;
     let name = &best.name;
     let mut steps = vec![step(
@@ -119,7 +122,7 @@ pub(super) fn restart_steps(best: &BootstrapCandidate, evidence: &BootstrapEvide
             RunbookStage::Rejoin,
             "Start the other nodes, one at a time.",
             "every other node",
-            run("systemctl start mariadb"),
+            fill_all(best.platform.without_target().templates(Operation::Start, "")),
             "each node logs 'Synchronized with group, ready for connections'; wait for this before you start the \
              next node",
             Risk::Restart,

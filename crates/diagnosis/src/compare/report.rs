@@ -18,8 +18,8 @@ use crate::diagnose::commands::{CommandTarget, Placeholders};
 use crate::diagnose::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, ObservedFault, build_diagnosis};
 use crate::diagnose::fill::fill_text;
 use crate::diagnose::history::sanitize;
+use crate::diagnose::operations::usable_directory;
 use crate::diagnose::title::format_name_list;
-use crate::plan::facts::datadir_word;
 use crate::plan::state::DataState;
 use crate::plan::{ClusterState, OperatorChoices, Plan};
 
@@ -104,7 +104,7 @@ fn add_node(document: &mut Document, node: &Node<'_>) {
         _ => OperationalState::Disconnected,
     };
     document.now.push(NodeStatus { alive: Some(Liveness::Status), ..NodeStatus::new(name.clone(), state, None) });
-    let datadir = datadir_word(catalog.value("datadir"));
+    let datadir = usable_directory(catalog.value("datadir"));
     document.recovery.hosts.push(HostFacts { node: name.clone(), datadir, ..HostFacts::default() });
     document.inputs.push(InputSummary {
         name: sanitize(&catalog.input),

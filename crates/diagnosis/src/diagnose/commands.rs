@@ -5,6 +5,7 @@
 //! it.
 
 use galera_rca_document::check::{CheckSpec, ClaimArgument, FilledClaim, NodeCommand};
+use galera_rca_document::command::PendingCommand;
 use galera_rca_document::{AlternativeCause, CommandKind, DiagnosisCheck};
 use galera_rca_log::parse::version::Version;
 use galera_rca_model::ids::LogId;
@@ -90,22 +91,35 @@ impl TargetNode {
             Platform { logs_to_journal: self.platform.logs_to_journal || is_journal, ..self.platform.clone() };
         let has_no_file = input.as_deref().and_then(searchable_path).is_none();
         let in_stream = platform.search_log_stream(template).filter(|_| has_no_file);
-        in_stream.map_or_else(|| platform.adapt(template), |run| AdaptedCommand { run, expected_output: None })
+        in_stream.map_or_else(|| platform.adapt(template), |run| AdaptedCommand { run, ..AdaptedCommand::default() })
     }
 
-    /// Adapts a command template and fills it with this node's values.
-    fn command(&self, template: &str, values: &dyn Placeholders) -> FilledCommand {
-        fill::fill_command(&self.adapt(template, values).run, &|name| {
+    /// Adapts a command template, and looks up this node's values for it.
+    fn command(&self, template: &str, values: &dyn Placeholders) -> PendingCommand {
+        let template = self.adapt(template, values);
+        let values = fill::bind([&template.run], &|name| {
             let (value, kind) = values.get(name, self.log)?;
             Some((if name == "log" { searchable_path(&value)?.to_owned() } else { value }, kind))
-        })
+        });
+        PendingCommand { template, values }
     }
 
-    /// Returns the commands that print the values of the `missing` placeholders, joined by semicolons.
-    fn lookup_commands(&self, missing: &[String], values: &dyn Placeholders) -> String {
+    /// Returns the templates of the commands that print the values of the `missing` placeholders.
+    fn lookups(&self, missing: &[String]) -> Vec<(&'static str, AdaptedCommand)> {
         let rows = LOOKUP_COMMANDS.iter().filter(|(name, _)| missing.iter().any(|missing| missing.starts_with(name)));
-        rows.map(|(_, run)| self.command(run, values).text).collect::<Vec<_>>().join("; ")
+        rows.map(|(name, template)| (*name, self.platform.adapt(template))).collect()
     }
+}
+
+/// Returns the command for a running server, without `sudo`.
+fn fill_pending(command: &PendingCommand) -> FilledCommand {
+    fill::fill_with(&command.template.run, &command.values)
+}
+
+/// Returns the commands that print the missing values of a check, joined by semicolons.
+fn lookup_command(spec: &CheckSpec) -> String {
+    let commands = spec.lookups.iter().map(|(_, template)| fill::fill_command(&template.run, &|_| None).text);
+    commands.collect::<Vec<_>>().join("; ")
 }
 
 /// Returns the path under which a command can read the log that is cited as `input`. For a file that `collect` fetched,
@@ -137,7 +151,10 @@ impl CommandTarget {
             fill::fill_command(&self.primary.platform.adapt_to_server(template), &|name| {
                 values.get(name, self.primary.log)
             });
+        let source = self.primary.command(template, values);
         CheckSpec {
+            lookups: self.primary.lookups(&fill_pending(&source).missing),
+            source,
             reads_log: template.ends_with(" {log}") && missing.is_empty(),
             run,
             missing,
@@ -153,14 +170,22 @@ impl CommandTarget {
 /// Builds an alternative cause, together with the command that distinguishes it from the diagnosed cause.
 pub(crate) fn build_alternative(definition: &schema::Alternative, values: &dyn Placeholders) -> AlternativeCause {
     let (target, template) = (values.command_target(definition.on), definition.check.as_deref());
-    let check = template.map(|template| target.primary.command(template, values)).unwrap_or_default();
+    let spec = match template {
+        Some(template) => target.check_spec(template, definition.on, values),
+        None => CheckSpec {
+            source: PendingCommand::default(),
+            lookups: Vec::new(),
+            ..target.check_spec("", definition.on, values)
+        },
+    };
+    let check = fill_pending(&spec.source).text;
     AlternativeCause {
         cause: values.render_text(&definition.cause),
-        on: target.describe_for(&check.text),
-        lookup_command: target.primary.lookup_commands(&check.missing, values),
-        check: check.text,
+        on: target.describe_for(&check),
+        lookup_command: lookup_command(&spec),
+        check,
         answer: None,
-        spec: target.check_spec(template.unwrap_or_default(), definition.on, values),
+        spec,
         settled_by: definition.settled_by,
     }
 }
@@ -172,14 +197,14 @@ pub(crate) fn build_checks(definitions: &[schema::Verify], values: &dyn Placehol
 
 fn build_check(definition: &schema::Verify, values: &dyn Placeholders) -> DiagnosisCheck {
     let target = values.command_target(definition.on);
-    let run = target.primary.command(&definition.run, values);
-    let (confirms, refutes) = target
-        .primary
-        .adapt(&definition.run, values)
-        .expected_output
-        .unwrap_or((&definition.confirms, &definition.refutes));
-    let on_node =
-        |node: &TargetNode| NodeCommand { on: node.name.clone(), run: node.command(&definition.run, values).text };
+    let spec = target.check_spec(&definition.run, definition.on, values);
+    let run = fill_pending(&spec.source);
+    let (confirms, refutes) =
+        spec.source.template.expected_output.unwrap_or((&definition.confirms, &definition.refutes));
+    let on_node = |node: &TargetNode| {
+        let source = node.command(&definition.run, values);
+        NodeCommand { on: node.name.clone(), run: fill_pending(&source).text, source }
+    };
     let lookup: &PlaceholderLookup<'_> = &|name| values.get(name, target.primary.log);
     let claim = definition
         .claim
@@ -195,15 +220,10 @@ fn build_check(definition: &schema::Verify, values: &dyn Placeholders) -> Diagno
         safe: definition.class == CommandClass::ReadOnly,
         confirms: values.render_text(confirms),
         refutes: values.render_text(refutes),
-        lookup_command: target.primary.lookup_commands(&run.missing, values),
+        lookup_command: lookup_command(&spec),
         missing: run.missing,
         answer: None,
-        spec: CheckSpec {
-            claim,
-            confirmed_by,
-            refuted_by,
-            ..target.check_spec(&definition.run, definition.on, values)
-        },
+        spec: CheckSpec { claim, confirmed_by, refuted_by, ..spec },
     }
 }
 

@@ -4,6 +4,7 @@
 //! Values come from untrusted logs, so in commands they are validated by type and quoted for the shell. A missing or
 //! rejected value is not an error: it is replaced by the default or by the placeholder's name.
 
+use galera_rca_document::command::CommandValues;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_rules::duration::format_seconds;
 use galera_rca_rules::placeholder::{TemplateSegment, ends_inside_quotes, parse_template, push_fallback};
@@ -26,20 +27,54 @@ pub struct FilledCommand {
 /// Returns the value and type of the placeholder with the given name, or `None` if it is unknown.
 pub type PlaceholderLookup<'a> = dyn Fn(&str) -> Option<(String, CaptureType)> + 'a;
 
-/// Fills the placeholders in rule text. An unknown value becomes its default or else its name. The result is not
-/// escaped for display.
+/// Fills the placeholders in rule text. An unknown value becomes its default or else its name. A value after a
+/// command-line option is quoted, because the user will copy it into a shell. The result is not escaped for display.
 pub fn fill_text(template: &str, lookup: &PlaceholderLookup<'_>) -> String {
     let mut out = String::new();
     for piece in parse_template(template) {
         match piece {
             TemplateSegment::Text(text) => out.push_str(text),
             TemplateSegment::Placeholder { name, part, fallback } => match resolve_placeholder(name, part, lookup) {
+                Some((value, _)) if ends_with_option(&out) => {
+                    let word = shell_word(&value, CaptureType::Text).filter(|word| word.len() <= MAX_VALUE_CHARS);
+                    out.push_str(word.as_deref().or(fallback).unwrap_or(name));
+                }
                 Some((value, _)) => out.extend(value.trim().chars().take(MAX_VALUE_CHARS)),
                 None => push_fallback(&mut out, fallback.unwrap_or(name)),
             },
         }
     }
     out
+}
+
+/// Returns whether text ends like `--rows ` or `--datadir=`, so that an argument follows.
+fn ends_with_option(text: &str) -> bool {
+    let Some(rest) = text.strip_suffix([' ', '=']) else { return false };
+    let word = rest.rsplit([' ', '`']).next().unwrap_or_default();
+    word.strip_prefix("--").is_some_and(|name| name.ends_with(|last: char| last.is_ascii_lowercase()))
+}
+
+/// Returns the values that `lookup` has for the placeholders of command templates, for a later [`fill_with`].
+pub(crate) fn bind<'t>(
+    templates: impl IntoIterator<Item = &'t String>,
+    lookup: &PlaceholderLookup<'_>,
+) -> CommandValues {
+    let mut values = CommandValues::new();
+    for segment in templates.into_iter().flat_map(|template| parse_template(template)) {
+        if let TemplateSegment::Placeholder { name, .. } = segment {
+            values.extend(lookup(name).map(|value| (name.to_owned(), value)));
+        }
+    }
+    // A relative path is completed with the data directory.
+    if values.values().any(|(value, kind)| *kind == CaptureType::Path && !value.starts_with('/')) {
+        values.extend(lookup("datadir").map(|value| ("datadir".to_owned(), value)));
+    }
+    values
+}
+
+/// Fills the placeholders in a command like [`fill_command`], from stored values.
+pub(crate) fn fill_with(template: &str, values: &CommandValues) -> FilledCommand {
+    fill_command(template, &|name| values.get(name).cloned())
 }
 
 /// Prefixes of the paths that the server logs relative to its working directory, which is the data directory.

@@ -22,6 +22,7 @@ mod interval_index;
 mod merge;
 pub(crate) mod missing;
 mod node_state;
+pub(crate) mod operations;
 pub(crate) mod platform_detection;
 mod provider_plugin;
 pub mod quote;

@@ -14,7 +14,7 @@ pub(crate) fn detect_platform(log: &Log) -> Platform {
         }
         None => log.facts.get("mysql_lines").is_some(),
     };
-    let host_platform = Platform { is_mysql, ..Platform::default() };
+    let host_platform = Platform { is_mysql, is_arbitrator: log.is_arbitrator(), ..Platform::default() };
     // A log may include system logs of the host, so prefer the last file of the server itself.
     let files = log.merged_files();
     let Some(file) = files.iter().rfind(|file| !file.is_optional || file.prefixed_lines > 0).or(files.last()) else {

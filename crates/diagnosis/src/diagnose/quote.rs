@@ -29,6 +29,12 @@ pub(crate) fn shell_word(value: &str, kind: CaptureType) -> Option<String> {
     is_valid.then(|| if has_only("./-_:@%+,") { value.to_owned() } else { single_quote(value) })
 }
 
+/// Returns a node name as the argument of an option that the user is told to type, such as `--keep`. A name that cannot
+/// be typed becomes the placeholder `NODE`.
+pub fn node_argument(name: &str) -> String {
+    shell_word(name, CaptureType::Node).unwrap_or_else(|| "NODE".to_owned())
+}
+
 /// Wraps a value in single quotes, writing an embedded quote as `'\''`.
 ///
 /// `shlex` is not used because it doubles backslashes and splits the quoting at each `^`, which makes the text from the

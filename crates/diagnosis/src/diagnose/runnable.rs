@@ -1,13 +1,17 @@
-//! Makes the commands of a finished document work as printed: it fills in values from the option files, avoids servers
-//! and containers that are not running, and adds `sudo`.
+//! Writes the commands of a finished document so that they work as printed: with values from the option files, in the
+//! form for a stopped server where needed, and with `sudo`.
 //!
-//! `galera-rca verify` does not run these forms. It uses the unchanged [`CheckSpec`].
+//! Each command is written anew from its template and its values. `galera-rca verify` does not run these forms. It uses
+//! the unchanged [`CheckSpec`].
 
 use galera_rca_document::check::{CheckSpec, NodeCommand};
+use galera_rca_document::command::{CommandValues, PendingCommand};
 use galera_rca_document::{DiagnosisCheck, Document};
+use galera_rca_rules::command::platform::AdaptedCommand;
 use galera_rca_rules::schema::{CaptureType, RunOn};
 
-use super::quote::{shell_word, single_quote};
+use super::fill::fill_with;
+use super::quote::single_quote;
 use crate::check::NodeConfig;
 
 /// Programs that an ordinary user can run with the arguments that rules use.
@@ -27,31 +31,14 @@ const FILE_READERS: [&str; 17] = [
 /// The `systemctl` commands that change nothing.
 const SYSTEMCTL_QUERIES: [&str; 5] = ["cat", "is-", "list-", "show", "status"];
 
-/// Programs that show the processes or the network of a running container.
-const PROCESS_PROGRAMS: [&str; 6] = ["fuser", "getent", "ip", "pgrep", "ps", "ss"];
+/// Where the copy of a pod is offered for a check.
+const IN_COPY_OF_POD: &str = "a copy of the pod, if the container is not running (delete the copy afterward)";
 
-/// Completes all commands of the diagnoses and node states. `configurations` are the option files of the nodes.
+/// Writes all commands of the diagnoses and node states. `configurations` are the option files of the nodes.
 pub fn make_commands_runnable(document: &mut Document, configurations: &[NodeConfig]) {
-    let stopped: Vec<&String> =
-        document.now.iter().filter(|node| node.state.has_ended()).map(|node| &node.node).collect();
-    // The user who supplied a copy of a log can read it.
-    let copies: Vec<&str> =
-        document.inputs.iter().map(|input| input.name.as_str()).filter(|name| !name.starts_with("/var/")).collect();
-    let complete = |command: &mut String, spec: &CheckSpec, node: Option<&String>| {
-        if node.is_some_and(|node| stopped.contains(&node)) && !needs_running_server(command, spec) {
-            *command = in_temporary_container(command).unwrap_or_else(|| command.clone());
-        }
-        let reads_copy = spec.reads_log && copies.iter().any(|copy| command.ends_with(copy));
-        if spec.target != RunOn::Client && !reads_copy {
-            *command = with_sudo(command);
-        }
-    };
-    let complete_lookup = |commands: &mut String, node: Option<&String>| {
-        let mut parts: Vec<String> = commands.split("; ").map(str::to_owned).collect();
-        for part in &mut parts {
-            complete(part, &CheckSpec::default(), node);
-        }
-        *commands = parts.join("; ");
+    let writer = CommandWriter {
+        stopped: document.now.iter().filter(|node| node.state.has_ended()).map(|node| &node.node).collect(),
+        copies: document.inputs.iter().map(|input| &input.name).filter(|name| !name.starts_with("/var/")).collect(),
     };
     for diagnosis in &mut document.diagnoses {
         let is_open = !diagnosis.is_resolved();
@@ -60,31 +47,32 @@ pub fn make_commands_runnable(document: &mut Document, configurations: &[NodeCon
         let node_of =
             |spec: &CheckSpec| spec.nodes.first().or(observer.filter(|_| spec.target == RunOn::Every)).cloned();
         let is_stopped =
-            |spec: &CheckSpec| !spec.nodes.is_empty() && spec.nodes.iter().all(|node| stopped.contains(&node));
+            |spec: &CheckSpec| !spec.nodes.is_empty() && spec.nodes.iter().all(|node| writer.stopped.contains(&node));
         let must_wait = |check: &DiagnosisCheck| {
-            is_open && is_stopped(&check.spec) && needs_running_server(&check.run, &check.spec)
+            is_open && is_stopped(&check.spec) && check.spec.source.template.needs_running_server
         };
         for check in &mut diagnosis.verify {
             if let Some(configuration) = configurations.iter().find(|configuration| configuration.name == check.on) {
-                fill_check(check, configuration);
+                add_configured_values(check, configuration);
             }
             let node = node_of(&check.spec);
-            complete(&mut check.run, &check.spec, node.as_ref());
-            complete_lookup(&mut check.lookup_command, node.as_ref());
+            check.run = writer.write(&check.spec.source, &check.spec, node.as_ref());
+            check.lookup_command = writer.write_lookups(&check.spec, node.as_ref());
             for variant in &mut check.node_variants {
-                complete(&mut variant.run, &check.spec, Some(&variant.on));
+                variant.run = writer.write(&variant.source, &check.spec, Some(&variant.on));
             }
             if must_wait(check) {
                 check.on.push_str(" (once the server is running)");
             } else if is_stopped(&check.spec) {
-                check.node_variants.extend(in_copy_of_pod(&check.run));
+                check.node_variants.extend(in_copy_of_pod(&check.spec.source));
             }
         }
         diagnosis.verify.sort_by_key(must_wait);
-        for alternative in &mut diagnosis.alternatives {
+        for alternative in diagnosis.alternatives.iter_mut().filter(|other| !other.spec.source.template.run.is_empty())
+        {
             let node = node_of(&alternative.spec);
-            complete(&mut alternative.check, &alternative.spec, node.as_ref());
-            complete_lookup(&mut alternative.lookup_command, node.as_ref());
+            alternative.check = writer.write(&alternative.spec.source, &alternative.spec, node.as_ref());
+            alternative.lookup_command = writer.write_lookups(&alternative.spec, node.as_ref());
         }
     }
     for node in &mut document.now {
@@ -92,7 +80,40 @@ pub fn make_commands_runnable(document: &mut Document, configurations: &[NodeCon
     }
 }
 
+/// Writes the checks of one document.
+struct CommandWriter<'a> {
+    /// The nodes whose server is not running.
+    stopped: Vec<&'a String>,
+    /// The inputs that are copies of logs, which the user who supplied them can read.
+    copies: Vec<&'a String>,
+}
+
+impl CommandWriter<'_> {
+    /// Writes one form of the check `spec` for `node`.
+    fn write(&self, command: &PendingCommand, spec: &CheckSpec, node: Option<&String>) -> String {
+        let text = fill_with(self.template_for(&command.template, node), &command.values).text;
+        let reads_copy = spec.reads_log && command.values.get("log").is_some_and(|(log, _)| self.copies.contains(&log));
+        if spec.target == RunOn::Client || reads_copy { text } else { with_sudo(&text) }
+    }
+
+    /// Writes the commands that print the missing values of a check, joined by semicolons.
+    fn write_lookups(&self, spec: &CheckSpec, node: Option<&String>) -> String {
+        let mut commands = Vec::new();
+        for (_, template) in &spec.lookups {
+            commands.push(with_sudo(&fill_with(self.template_for(template, node), &CommandValues::new()).text));
+        }
+        commands.join("; ")
+    }
+
+    fn template_for<'t>(&self, template: &'t AdaptedCommand, node: Option<&String>) -> &'t str {
+        let is_stopped = node.is_some_and(|node| self.stopped.contains(&node));
+        template.when_stopped.as_ref().filter(|_| is_stopped).unwrap_or(&template.run)
+    }
+}
+
 /// Returns the command as an ordinary user must type it on a host: with `sudo`, unless it needs no privileges.
+///
+/// The arguments are not edited: the command gets a prefix, or is quoted as a whole.
 pub(crate) fn with_sudo(command: &str) -> String {
     // The user's shell cannot expand a pattern in a directory that only the server can read.
     let has_pattern = command.split(' ').any(|word| word.starts_with('/') && word.contains('*'));
@@ -118,47 +139,24 @@ fn needs_root(command: &str) -> bool {
     }
 }
 
-/// Returns whether `command`, the printed form of `spec`, queries the server or the processes in its container.
-fn needs_running_server(command: &str, spec: &CheckSpec) -> bool {
-    let program = spec.run.split(' ').next().unwrap_or_default();
-    let is_in_container = command.starts_with("docker exec") || command.starts_with("kubectl exec");
-    matches!(program, "mariadb" | "mysql")
-        || (is_in_container && (PROCESS_PROGRAMS.contains(&program) || command.contains(" /proc/")))
+/// Returns the form of a check for a pod whose container keeps exiting. Kubernetes restarts a container, so the original
+/// command may work, and it creates nothing.
+fn in_copy_of_pod(command: &PendingCommand) -> Option<NodeCommand> {
+    let run = fill_with(command.template.in_copy.as_ref()?, &command.values).text;
+    Some(NodeCommand { on: IN_COPY_OF_POD.to_owned(), run, source: PendingCommand::default() })
 }
 
-/// Rewrites a `docker exec` so that it runs in a new container with the image and the volumes of the stopped one.
-fn in_temporary_container(command: &str) -> Option<String> {
-    let arguments = command.strip_prefix("docker exec ")?;
-    // The container is a name, or a command substitution that prints one.
-    let end = if arguments.starts_with("$(") { arguments.find(") ")? + 1 } else { arguments.find(' ')? };
-    let (container, inner) = arguments.split_at(end);
-    let image = format!("\"$(docker inspect -f '{{{{.Image}}}}' {container})\"");
-    Some(format!("docker run --rm --volumes-from {container}:ro --entrypoint= {image}{inner}"))
-}
-
-/// Returns the form of a `kubectl exec` for a container that keeps exiting. Kubernetes restarts a container, so the
-/// original command may work, and it creates nothing.
-fn in_copy_of_pod(command: &str) -> Option<NodeCommand> {
-    let (target, inner) = command.strip_prefix("kubectl exec ")?.split_once(" -- ")?;
-    // Without the container's name, the copy would need another image.
-    target.contains(" -c ").then(|| NodeCommand {
-        on: "a copy of the pod, if the container is not running (delete the copy afterward)".to_owned(),
-        run: format!("kubectl debug -i {target} --copy-to=galera-debug --same-node -- {inner}"),
-    })
-}
-
-/// Replaces each `'<name>'` in a check by the value from the node's option files, if they have it.
-fn fill_check(check: &mut DiagnosisCheck, configuration: &NodeConfig) {
-    for name in std::mem::take(&mut check.missing) {
-        let marker = format!("'<{name}>'");
-        match option_value(&name, configuration).and_then(|value| shell_word(value, CaptureType::Path)) {
-            Some(word) if check.run.contains(&marker) => check.run = check.run.replace(&marker, &word),
-            _ => check.missing.push(name),
+/// Takes the values that a check lacks from the node's option files, if they have them.
+fn add_configured_values(check: &mut DiagnosisCheck, configuration: &NodeConfig) {
+    let source = &mut check.spec.source;
+    for name in &check.missing {
+        if let Some(value) = option_value(name, configuration) {
+            source.values.insert(name.clone(), (value.to_owned(), CaptureType::Path));
         }
     }
-    if check.missing.is_empty() {
-        check.lookup_command.clear();
-    }
+    check.missing = fill_with(&source.template.run, &source.values).missing;
+    let missing = &check.missing;
+    check.spec.lookups.retain(|(prefix, _)| missing.iter().any(|name| name.starts_with(prefix)));
 }
 
 /// Returns the configured value for a placeholder. A relative path is not returned, because commands run elsewhere.

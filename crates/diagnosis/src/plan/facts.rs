@@ -6,17 +6,17 @@ use galera_rca_model::cluster::server_logs;
 use galera_rca_model::log::Log;
 use galera_rca_model::state::OperationalState;
 use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
-use galera_rca_rules::schema::{CaptureType, Remedy, RunOn, StepTarget};
+use galera_rca_rules::schema::{Remedy, RunOn, StepTarget};
 
 use crate::bootstrap::decision::BootstrapDecision;
 use crate::check::NodeConfig;
 use crate::check::gaps::NO_SERVER_PROCESS;
 use crate::check::node_files::NodeFiles;
 use crate::diagnose::commands::Placeholders;
-use crate::diagnose::fill::fill_command;
+use crate::diagnose::fill::bind;
 use crate::diagnose::history::node_name;
+use crate::diagnose::operations::usable_directory;
 use crate::diagnose::platform_detection::detect_platform;
-use crate::diagnose::quote::shell_word;
 
 /// Gathers the facts about each node that has a log. `decision` is needed only if no node is serving.
 pub fn gather(
@@ -29,7 +29,7 @@ pub fn gather(
     for log in server_logs(logs) {
         let node = node_name(log);
         let configuration = configurations.iter().find(|configuration| configuration.name == log.name());
-        let datadir = log.facts.get("datadir").or_else(|| configuration?.server.value("datadir"));
+        let datadir = configuration.and_then(|files| files.server.value("datadir")).or(log.facts.get("table_dir"));
         let candidate = decision.and_then(|decision| decision.nodes.iter().find(|candidate| candidate.name == node));
         let status = latest_status(files, log.name());
         let has_no_process =
@@ -40,7 +40,8 @@ pub fn gather(
         let logged_seqno = || log.facts.get("seqno")?.parse().ok();
         hosts.push(HostFacts {
             platform: detect_platform(log),
-            datadir: datadir.and_then(datadir_word),
+            datadir: datadir.and_then(usable_directory),
+            state_dir: log.facts.get("state_dir").and_then(usable_directory),
             may_have_provider_plugin: version.is_none_or(|version| version >= Version(11, 0, 0)),
             is_arbitrator: log.is_arbitrator(),
             live_state: if has_no_process { Some(OperationalState::Stopped) } else { status.as_ref().map(live_state) },
@@ -60,12 +61,6 @@ pub fn gather(
     let bootstrap_doubts = if bootstrap.is_none() { reasons } else { Vec::new() };
     let may_lack_nodes = decision.is_some_and(|decision| decision.may_lack_nodes);
     RecoveryFacts { hosts, bootstrap, bootstrap_doubts, may_lack_nodes }
-}
-
-/// Returns an absolute data directory other than `/` as a shell word without a trailing slash.
-pub(crate) fn datadir_word(path: &str) -> Option<String> {
-    let path = path.trim_end_matches('/');
-    shell_word(path, CaptureType::Path).filter(|_| path.starts_with('/') && !path.contains("/."))
 }
 
 fn latest_status(files: &NodeFiles, node: &str) -> Option<StatusSnapshot> {
@@ -108,7 +103,8 @@ pub(crate) fn remedy_detail(remedy: &Remedy, values: &dyn Placeholders) -> Remed
         }),
         is_online: remedy.online,
         // Without a log, only captures are filled in. The planner inserts the data directory of each node.
-        run: remedy.run.iter().map(|run| fill_command(run, &|name| values.get(name, None)).text).collect(),
+        values: bind(&remedy.run, &|name| values.get(name, None)),
+        run: remedy.run.clone(),
         targets,
     }
 }

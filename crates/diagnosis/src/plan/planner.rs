@@ -9,6 +9,7 @@ use super::commands::Shell;
 use super::state::{ClusterState, Condition, DataState, Fault, Node};
 use super::steps::{Steps, list, optional_program};
 use super::{Action, NodeRole, Plan, Step};
+use crate::diagnose::quote::node_argument;
 
 /// Returns the shortest safe plan for the cluster, or `None` if there is nothing to repair.
 pub fn plan(state: &ClusterState) -> Option<Plan> {
@@ -376,7 +377,7 @@ impl Planner<'_> {
             wait.or_else("If no node is Primary after two minutes, the cluster needs a bootstrap:", fallback)
         };
         if let Some(first) = absent.first() {
-            let name = &first.name;
+            let name = node_argument(&first.name);
             let text = format!(
                 "If a node is permanently lost, run `galera-rca runbook` again with, for example, `--without {name}`."
             );

@@ -1,6 +1,7 @@
 //! The input of the planner, and its derivation from a document. No other part of the planner reads a document.
 
 use chrono::NaiveDateTime;
+use galera_rca_document::command::CommandValues;
 use galera_rca_document::history::{NodeHistory, Vote};
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::recovery::{FollowUpDetail, HostFacts};
@@ -146,8 +147,9 @@ pub struct Remedy {
     pub text: String,
     /// Whether it needs a primary component.
     pub is_online: bool,
-    /// Commands for a root shell on a systemd host.
+    /// The templates of the commands for a root shell on a systemd host, and their values.
     pub run: Vec<String>,
+    pub values: CommandValues,
     pub paste: String,
     pub risk: Risk,
 }
@@ -278,6 +280,7 @@ impl ClusterState {
             text: remedy.step.clone(),
             is_online: detail.is_online,
             run: detail.run.clone(),
+            values: detail.values.clone(),
             paste: remedy.paste.clone(),
             risk: remedy.risk,
         }

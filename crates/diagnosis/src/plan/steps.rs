@@ -4,11 +4,12 @@ use galera_rca_document::DiagnosisCheck;
 use galera_rca_rules::command::platform::Supervisor;
 use galera_rca_rules::schema::{CaptureType, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Verify};
+use galera_rca_rules::tables::platform::Operation;
 
 use super::commands::{self, Shell};
 use super::state::{Condition, DataState, Node, OperatorChoices, Remedy};
 use super::{Action, Branch, NodeRole, Precondition, Step};
-use crate::diagnose::quote::shell_word;
+use crate::diagnose::quote::{node_argument, shell_word};
 use crate::diagnose::title::format_name_list;
 
 /// Formats node names as in `db1, db2 and db3`.
@@ -187,7 +188,7 @@ impl Steps<'_> {
         };
         let step =
             Step::new(stage, Action::Stop, format!("Stop the server{reason}.{how}")).on_node(role_of(node), node);
-        let step = step.running(shell.stop(), Risk::Restart);
+        let step = step.running(shell.commands(Operation::Stop), Risk::Restart);
         Step { check: "the server is not running".to_owned(), postcondition: shell.is_stopped(), ..step }
     }
 
@@ -199,8 +200,8 @@ impl Steps<'_> {
             return stop;
         }
         let text = "Kill the server. It has accepted no writes since it started, so no data is lost.".to_owned();
-        let kill = Step { text, run: vec![shell.kill()], ..stop.clone() };
-        Step { run: vec![shell.stop_with_timeout()], ..stop }
+        let kill = Step { text, run: shell.commands(Operation::Kill), ..stop.clone() };
+        Step { run: shell.commands(Operation::StopWithTimeout), ..stop }
             .or_else("If the command times out and the server never finished starting:", vec![kill])
     }
 
@@ -214,7 +215,10 @@ impl Steps<'_> {
         let [only] = self.nodes else { return step };
         let name = &only.name;
         step.unless(
-            format!("If {name} is the only node, run `galera-rca runbook` again with `--keep {name}`."),
+            format!(
+                "If {name} is the only node, run `galera-rca runbook` again with `--keep {}`.",
+                node_argument(name)
+            ),
             Vec::new(),
         )
     }
@@ -248,7 +252,7 @@ impl Steps<'_> {
         let step = Step { paste: remedy.paste.clone(), ..Step::new(stage, action, remedy.text.clone()) };
         let step_on = |nodes: &[String]| {
             let shell = Shell::for_node(nodes.first().map_or("", String::as_str), self.nodes);
-            step.clone().on(remedy.role, nodes).running(shell.remedy(&remedy.run), risk)
+            step.clone().on(remedy.role, nodes).running(shell.remedy(&remedy.run, &remedy.values), risk)
         };
         if remedy.run.is_empty() || remedy.nodes.is_empty() {
             return vec![step_on(&remedy.nodes)];
@@ -272,7 +276,8 @@ impl Steps<'_> {
         let first = contested.first().map_or("NODE", String::as_str);
         let alternative = format!(
             "If the data on {names} is the right one, stop here and run `galera-rca runbook` again with `--keep \
-             {first}`. That plan makes {first} the donor for the other nodes."
+             {}`. That plan makes {first} the donor for the other nodes.",
+            node_argument(first)
         );
         Step::new(Confirm, Action::Decide, text).unless(alternative, Vec::new())
     }
@@ -286,15 +291,17 @@ impl Steps<'_> {
         let mut step = Step::new(Rejoin, Action::Decide, text);
         let contested: Vec<&Node> = self.nodes.iter().filter(|node| node.data.is_contested()).collect();
         for Node { name, .. } in &contested {
-            step = step.unless(format!("If the data on {name} is right, use `--keep {name}`."), Vec::new());
+            step = step
+                .unless(format!("If the data on {name} is right, use `--keep {}`.", node_argument(name)), Vec::new());
         }
         let trusted = self.nodes.iter().filter(|node| node.data == DataState::Trusted);
         let positions: Option<Vec<(i64, &String)>> =
             trusted.map(|node| Some((node.host.as_ref()?.seqno?, &node.name))).collect();
         match positions.into_iter().flatten().max() {
-            Some((_, name)) if !contested.is_empty() => {
-                step.unless(format!("Otherwise use `--keep {name}`, the most advanced of the other nodes."), Vec::new())
-            }
+            Some((_, name)) if !contested.is_empty() => step.unless(
+                format!("Otherwise use `--keep {}`, the most advanced of the other nodes.", node_argument(name)),
+                Vec::new(),
+            ),
             _ => step,
         }
     }
@@ -329,7 +336,7 @@ impl Steps<'_> {
         };
         let step = Step::new(Rejoin, Action::RecoverPosition, text).on_node(NodeRole::Joiner, node);
         let alternative = "If recovery fails because the data is corrupt, add `--without NODE` to the next runbook.";
-        step.running(shell.recover_position(), Risk::Low)
+        step.running(shell.commands_to_file(Operation::RecoverPosition, "", "recovered.log"), Risk::Low)
             .requiring(Precondition::NodeStopped)
             .unless(alternative, Vec::new())
     }
@@ -367,7 +374,7 @@ impl Steps<'_> {
     pub(super) fn mark_safe(self, node: &Node) -> Step {
         let text = "Set safe_to_bootstrap: 1 in grastate.dat, on this node only.";
         let step = Step::new(Rejoin, Action::MarkSafe, text).on_node(NodeRole::MostAdvanced, node);
-        step.running(self.shell(node).mark_safe(), Risk::Low).requiring(Precondition::AllStopped)
+        step.running(self.shell(node).commands(Operation::MarkSafe), Risk::Low).requiring(Precondition::AllStopped)
     }
 
     pub(super) fn bootstrap(self, node: &Node) -> Step {
@@ -386,7 +393,8 @@ impl Steps<'_> {
         };
         let step =
             Step::new(Rejoin, Action::Bootstrap, format!("Bootstrap the cluster from this node. {reason}.{how}"));
-        let step = step.on_node(NodeRole::MostAdvanced, node).running(shell.bootstrap(), Risk::Restart);
+        let step =
+            step.on_node(NodeRole::MostAdvanced, node).running(shell.commands(Operation::Bootstrap), Risk::Restart);
         step.requiring(Precondition::AllStopped).until_synced(&shell)
     }
 
@@ -403,7 +411,8 @@ impl Steps<'_> {
         let text =
             "Start the server without waiting for it. The primary component recovers when its members reconnect.";
         let step = Step::new(Rejoin, Action::Start, text).on_node(NodeRole::Joiner, node);
-        step.running(self.shell(node).start_in_background(), Risk::Restart).requiring(Precondition::NoPrimaryComponent)
+        step.running(self.shell(node).commands(Operation::StartInBackground), Risk::Restart)
+            .requiring(Precondition::NoPrimaryComponent)
     }
 
     pub(super) fn wait(self, node: &Node, text: &str) -> Step {
@@ -428,7 +437,8 @@ impl Steps<'_> {
              disk needs space for both copies. Put back any TLS or key files."
         );
         let step = Step::new(Rejoin, Action::MoveDataAside, text).on_node(role_of(node), node);
-        step.running(self.shell(node).move_data_aside(), Risk::DataLoss).requiring(Precondition::NodeStopped)
+        step.running(self.shell(node).commands(Operation::MoveDataAside), Risk::DataLoss)
+            .requiring(Precondition::NodeStopped)
     }
 
     /// Starts a node. `donors` are the members from which it receives an SST, if it is known to need one.
@@ -440,7 +450,7 @@ impl Steps<'_> {
             _ => "Start the server.",
         };
         let step = Step::new(Rejoin, Action::Start, format!("{action}{}", describe_sst(donors)));
-        let step = step.on_node(role_of(node), node).running([shell.start()], Risk::Restart);
+        let step = step.on_node(role_of(node), node).running(shell.commands(Operation::Start), Risk::Restart);
         step.requiring(Precondition::PrimaryComponent).until_synced(&shell)
     }
 
@@ -455,8 +465,9 @@ impl Steps<'_> {
             }
             None => ("Restart the server.".to_owned(), Risk::Restart),
         };
-        let step =
-            Step::new(Rejoin, Action::Restart, text).on_node(role_of(node), node).running([shell.restart()], risk);
+        let step = Step::new(Rejoin, Action::Restart, text)
+            .on_node(role_of(node), node)
+            .running(shell.commands(Operation::Restart), risk);
         step.requiring(Precondition::PrimaryComponent).until_synced(&shell)
     }
 

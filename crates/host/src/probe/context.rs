@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use galera_rca_diagnosis::diagnose::quote::node_argument;
 use galera_rca_document::check::{ClaimArgument, FilledClaim};
 
 use super::ProbeResult;
@@ -80,7 +81,9 @@ impl ClaimProbe<'_> {
             (_, Some(logged)) => Ok(node.resolve_path(logged)),
             (_, None) => Err(ProbeResult::unknown(format!(
                 "{} on {} is unknown; pass --config {}=FILE",
-                argument.name, node.name, node.name
+                argument.name,
+                node.name,
+                node_argument(&node.name)
             ))),
         }
     }

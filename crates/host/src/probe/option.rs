@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use galera_rca_diagnosis::diagnose::quote::node_argument;
 use galera_rca_node::configuration::provider::ProviderOption;
 use galera_rca_rules::tables::provider_option_specs;
 
@@ -152,7 +153,12 @@ pub(crate) fn check_cipher_unknown(node: &LocalNode, logged: Option<&str>, timeo
 }
 
 fn with_settings(node: &LocalNode, evaluate: impl Fn(&LocalSettings) -> ProbeResult) -> ProbeResult {
-    let unknown =
-        || ProbeResult::unknown(format!("the configuration of {0} was not found; pass --config {0}=FILE", node.name));
+    let unknown = || {
+        ProbeResult::unknown(format!(
+            "the configuration of {} was not found; pass --config {}=FILE",
+            node.name,
+            node_argument(&node.name)
+        ))
+    };
     node.settings.as_ref().map_or_else(unknown, evaluate)
 }

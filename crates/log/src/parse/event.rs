@@ -329,6 +329,9 @@ events! {
     /// `InnoDB: The first data file './ibdata1' did not exist. A new tablespace will be created!`
     /// (`storage/innobase/fsp/fsp0sysspace.cc`).
     "new-tablespace" => NewTablespace,
+    /// `InnoDB: Loading buffer pool(s) from /var/lib/mysql/ib_buffer_pool` (`storage/innobase/buf/buf0dump.cc`). The
+    /// file is in the data directory, unless `innodb_data_home_dir` is set.
+    "buffer-pool-file" => BufferPoolFile { directory: CompactString },
     /// `[Entrypoint]: Starting temporary server` (`docker-entrypoint.sh`), `Starting mariadb in background` (Bitnami).
     "temporary-server" => TemporaryServer,
     /// `---- Starting the MySQL server used for post-processing ----` and `---- Stopped …` (the SST script of Percona

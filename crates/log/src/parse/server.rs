@@ -109,6 +109,15 @@ pub(crate) fn new_tablespace(message: &[u8]) -> Option<Event> {
     split_first(run_parser(rest_of_line, message)?, b"The first ").map(|_| Event::NewTablespace)
 }
 
+/// Reads `Loading buffer pool(s) from /var/lib/mysql/ib_buffer_pool` and `Dumping buffer pool(s) to …`
+/// (`storage/innobase/buf/buf0dump.cc`).
+pub(crate) fn buffer_pool_file(message: &[u8]) -> Option<Event> {
+    let (_, after_marker) = split_first(run_parser(rest_of_line, message)?, b" buffer pool(s) ")?;
+    let (_, path) = split_first(after_marker, b" ")?;
+    let (directory, _) = split_last(path, b"/ib_buffer_pool")?;
+    Some(Event::BufferPoolFile { directory: lossy_text(directory) })
+}
+
 /// Reads the line with which the entrypoint of a container image announces a server that it starts without Galera, to
 /// create accounts or upgrade the system tables.
 pub(crate) fn temporary_server(message: &[u8]) -> Option<Event> {

@@ -58,6 +58,8 @@ pub const TRIGGERS: &[Trigger] = &[
     any_line(": Assertion `", server::assertion),
     first_line("did not exist. A new tablespace will be created", server::new_tablespace),
     first_line("did not exist: a new database to be created", server::new_tablespace),
+    first_line("Loading buffer pool(s) from ", server::buffer_pool_file),
+    first_line("Dumping buffer pool(s) to ", server::buffer_pool_file),
     any_line("Starting temporary server", server::temporary_server),
     any_line("Starting mariadb in background", server::temporary_server),
     any_line(" the MySQL server used for post-processing ----", server::post_processing),

@@ -1,7 +1,10 @@
-//! Adapts the commands of rules to the platform that a server runs on.
+//! Turns operations and the checks of rules into command templates for the platform that a server runs on.
 //!
-//! Rules write their commands for MariaDB on a systemd host. This module rewrites them for Docker, Kubernetes and
-//! MySQL. It works on templates, before any untrusted log text is substituted into them.
+//! The commands themselves are in `rules/tables/platforms`. This module works only on templates, before any untrusted
+//! log text is inserted into them.
+
+use crate::tables::platform::{Operation, PlatformTable};
+use crate::tables::read::{DOCKER, KUBERNETES, PROGRAMS, SYSTEMD};
 
 /// The system that starts and supervises the server.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -12,7 +15,18 @@ pub enum Supervisor {
     Kubernetes,
 }
 
-/// How a server is deployed, and whether it is MariaDB or MySQL.
+impl Supervisor {
+    /// Returns the table with the commands for this platform.
+    pub fn table(self) -> &'static PlatformTable {
+        match self {
+            Self::Systemd => SYSTEMD.expect_valid(),
+            Self::Docker => DOCKER.expect_valid(),
+            Self::Kubernetes => KUBERNETES.expect_valid(),
+        }
+    }
+}
+
+/// How a server is deployed, and whether it is MariaDB, MySQL or an arbitrator.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Platform {
     pub supervisor: Supervisor,
@@ -23,17 +37,25 @@ pub struct Platform {
     pub container: Option<String>,
     /// True for MySQL and Percona XtraDB Cluster.
     pub is_mysql: bool,
+    /// True for `garbd`.
+    pub is_arbitrator: bool,
     /// True if the server logs to the systemd journal.
     pub logs_to_journal: bool,
 }
 
-/// A command template adapted to a platform.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// The template of a rule's check, adapted to a platform.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AdaptedCommand {
     pub run: String,
     /// Descriptions of the confirming and the refuting output. They replace those of the rule if the adapted command
     /// runs a program with different output.
     pub expected_output: Option<(&'static str, &'static str)>,
+    /// Whether the command queries the server, or the processes in its container.
+    pub needs_running_server: bool,
+    /// The form for a container that is not running, if the platform has one.
+    pub when_stopped: Option<String>,
+    /// The form for a copy of a pod whose container keeps exiting, if the platform has one.
+    pub in_copy: Option<String>,
 }
 
 /// Pairs of MariaDB command text and its MySQL equivalent, applied in order.
@@ -51,72 +73,55 @@ const MYSQL_REPLACEMENTS: &[(&str, &str)] = &[
     ("SHOW ALL SLAVES STATUS", "SHOW SLAVE STATUS"),
 ];
 
-/// The Docker and Kubernetes equivalents of a command that queries the host's service manager or kernel. `@` is
-/// replaced by the name of the container or pod.
-struct ContainerEquivalent {
-    /// The text that the original command must start with.
+/// A check of a rule that queries the host's service manager or kernel, and the operation that replaces it in a
+/// container.
+struct HostQuery {
+    /// The text that the check must start with.
     prefix: &'static str,
-    /// The original command must contain one of these, unless the list is empty.
+    /// The check must contain one of these, unless the list is empty.
     keywords: &'static [&'static str],
-    docker: &'static str,
-    kubernetes: &'static str,
+    operation: Operation,
     expected_output: Option<(&'static str, &'static str)>,
 }
 
-const fn equivalent(prefix: &'static str, docker: &'static str, kubernetes: &'static str) -> ContainerEquivalent {
-    ContainerEquivalent { prefix, keywords: &[], docker, kubernetes, expected_output: None }
+const fn query(prefix: &'static str, operation: Operation) -> HostQuery {
+    HostQuery { prefix, keywords: &[], operation, expected_output: None }
 }
 
-const DOCKER_STATE: &str = "docker inspect -f '{{json .State}}' @";
-const POD_STATE: &str = "kubectl describe pod @ | grep -E 'State:|Reason:|Exit Code:|Finished:'";
-const DOCKER_CONFIG: &str = "docker inspect @ | grep -viE 'auth|pass'";
-const POD_CONFIG: &str = "kubectl describe pod @ | grep -viE 'auth|pass'";
-const DOCKER_LAST_LINES: &str = "docker logs --tail 100 @";
-const POD_LAST_LINES: &str = "kubectl logs --previous --tail=100 @";
-
-/// The first matching row applies. An empty equivalent leaves the command unchanged, because it is meant for the
-/// container's host.
-const CONTAINER_EQUIVALENTS: &[ContainerEquivalent] = &[
-    ContainerEquivalent {
+/// The first matching row applies. If the platform does not have its operation, the check is meant for the container's
+/// host.
+const HOST_QUERIES: &[HostQuery] = &[
+    HostQuery {
         keywords: &["Out of memory", "Killed process"],
         expected_output: Some((
             "the state is OOMKilled or the exit code is 137",
             "it shows neither; the container has been replaced or restarted since",
         )),
-        ..equivalent("journalctl", DOCKER_STATE, POD_STATE)
+        ..query("journalctl", Operation::ServiceStatus)
     },
-    ContainerEquivalent {
+    HostQuery {
         expected_output: Some((
             "the last lines show the reason; after a kill, the log ends without a shutdown message",
             "",
         )),
         keywords: &["-u mariadb", "-u garb", "wsrep-sst"],
-        ..equivalent("journalctl", DOCKER_LAST_LINES, POD_LAST_LINES)
+        ..query("journalctl", Operation::LastLogLines)
     },
-    ContainerEquivalent {
+    HostQuery {
         expected_output: Some(("the host was rebooted, or the pod was evicted or killed at that time", "")),
-        ..equivalent("journalctl --list-boots", "", "kubectl events --for pod/@")
+        ..query("journalctl --list-boots", Operation::ListReboots)
     },
-    ContainerEquivalent {
-        keywords: &["Limit"],
-        ..equivalent("systemctl show", "docker exec @ cat /proc/1/limits", "kubectl exec @ -- cat /proc/1/limits")
-    },
-    // Kubernetes restarts the server by itself. Deleting the pod would lose any data that is not on a volume.
-    equivalent("systemctl start", "docker start @", "kubectl wait --for=condition=Ready --timeout=10m pod @"),
-    equivalent("systemctl is-active", DOCKER_STATE, POD_STATE),
-    equivalent("systemctl status", DOCKER_STATE, POD_STATE),
-    equivalent("systemctl", DOCKER_CONFIG, POD_CONFIG),
-    equivalent("docker inspect {node}", DOCKER_CONFIG, POD_CONFIG),
-    equivalent("docker logs", DOCKER_LAST_LINES, POD_LAST_LINES),
-    equivalent(
-        "galera_recovery",
-        "docker logs @ 2>&1 | grep 'Recovered position'",
-        "kubectl logs @ | grep 'Recovered position'",
-    ),
-    equivalent("docker ps", "", "kubectl get pods -o wide"),
-    equivalent("kubectl describe pod |", DOCKER_CONFIG, POD_CONFIG),
-    equivalent("nft ", "", "kubectl describe networkpolicies"),
-    equivalent("iptables ", "", "kubectl describe networkpolicies"),
+    HostQuery { keywords: &["Limit"], ..query("systemctl show", Operation::ServiceLimits) },
+    query("systemctl is-active", Operation::ServiceStatus),
+    query("systemctl status", Operation::ServiceStatus),
+    query("systemctl", Operation::ServiceSettings),
+    query("docker inspect {node}", Operation::ServiceSettings),
+    query("docker logs", Operation::LastLogLines),
+    query("galera_recovery", Operation::LoggedPosition),
+    query("docker ps", Operation::ListInstances),
+    query("kubectl describe pod |", Operation::ServiceSettings),
+    query("nft ", Operation::ListFirewall),
+    query("iptables ", Operation::ListFirewall),
 ];
 
 /// Programs that query the container's host, or that server images do not include.
@@ -126,29 +131,68 @@ const HOST_PROGRAMS: &[&str] =
 /// Programs that run on the operator's own machine.
 const WORKSTATION_PROGRAMS: &[&str] = &["docker", "galera-rca", "kubectl", "podman"];
 
+/// Programs that show the processes or the network of a running container.
+const PROCESS_PROGRAMS: &[&str] = &["fuser", "getent", "ip", "pgrep", "ps", "ss"];
+
 impl Platform {
-    /// Adapts a command template so that an operator can run it from outside the container.
+    /// Returns whether the server runs directly on a host.
+    pub fn is_host(&self) -> bool {
+        self.supervisor == Supervisor::Systemd
+    }
+
+    /// Returns the command templates for an operation, or none if the platform has no command for it. `command` is the
+    /// template that replaces `{command}`, and must not contain untrusted text.
+    pub fn templates(&self, operation: Operation, command: &str) -> Vec<String> {
+        let Some(spec) = self.supervisor.table().operations.get(&operation) else { return Vec::new() };
+        spec.run.iter().map(|template| self.insert_names(template).replace("{command}", command)).collect()
+    }
+
+    /// Returns what a person must know about an operation on this platform. May be empty.
+    pub fn note(&self, operation: Operation) -> String {
+        let spec = self.supervisor.table().operations.get(&operation);
+        spec.map(|spec| self.insert_names(&spec.note)).unwrap_or_default()
+    }
+
+    /// Adapts the template of a check, which is written for MariaDB on a host, so that an operator can run it from
+    /// outside the container.
     pub fn adapt(&self, template: &str) -> AdaptedCommand {
-        if let Some((row, run)) = self.find_container_equivalent(template) {
-            let target = if run.contains(" logs ") || run.contains(" exec ") {
-                self.container_arguments()
-            } else {
-                self.target_name()
-            };
-            return AdaptedCommand { run: run.replace('@', &target), expected_output: row.expected_output };
+        if let Some(adapted) = self.replace_host_query(template) {
+            return adapted;
         }
         let run = self.adapt_to_server(template);
-        let runs_outside_container = HOST_PROGRAMS.contains(&program(&run))
-            || WORKSTATION_PROGRAMS.contains(&program(&run))
-            || run.contains("{log}");
+        let (program, arguments) = run.split_once(' ').unwrap_or((&run, ""));
+        let is_client = matches!(program, "mariadb" | "mysql");
+        let runs_outside_container =
+            HOST_PROGRAMS.contains(&program) || WORKSTATION_PROGRAMS.contains(&program) || run.contains("{log}");
+        if self.is_host() || runs_outside_container {
+            return AdaptedCommand { run, needs_running_server: is_client, ..AdaptedCommand::default() };
+        }
+        if is_client {
+            let run = self.templates(Operation::Sql, arguments).concat();
+            return AdaptedCommand { run, needs_running_server: true, ..AdaptedCommand::default() };
+        }
+        // `command` is built into the shell.
+        let inner =
+            if program == "command" { format!("bash -c 'command \"$@\"' bash {arguments}") } else { run.clone() };
+        let needs_running_server = PROCESS_PROGRAMS.contains(&program) || run.contains(" /proc/");
+        let form = |operation| self.templates(operation, &inner).pop().filter(|_| !needs_running_server);
         AdaptedCommand {
-            run: if runs_outside_container { run } else { self.wrap_in_exec(&run) },
+            run: self.templates(Operation::Exec, &inner).concat(),
             expected_output: None,
+            needs_running_server,
+            when_stopped: form(Operation::ExecStopped),
+            // Without the container's name, the copy would need another image.
+            in_copy: form(Operation::ExecInCopy).filter(|_| self.container.is_some()),
         }
     }
 
-    /// Adapts a command template for use in the server's own environment, by substituting the MySQL names if needed.
+    /// Adapts a command template for use in the server's own environment, by substituting the names of MySQL or the
+    /// arbitrator if needed.
     pub fn adapt_to_server(&self, template: &str) -> String {
+        if self.is_arbitrator && matches!(program(template), "journalctl" | "systemctl") {
+            let one_unit = template.replace(" mariadb -u mysql", " mariadb").replace(" mariadb mysql", " mariadb");
+            return one_unit.replace(" mariadb", " garb");
+        }
         if !self.is_mysql {
             return template.to_owned();
         }
@@ -160,69 +204,53 @@ impl Platform {
 
     /// Returns true if the server runs in a container and the command must run on that container's host.
     pub fn runs_on_container_host(&self, run: &str) -> bool {
-        self.supervisor != Supervisor::Systemd && HOST_PROGRAMS.contains(&program(run))
+        !self.is_host() && HOST_PROGRAMS.contains(&program(run))
     }
 
-    /// Rewrites a `grep` or `tail` of `{log}` to read from the journal or the container's output. Returns `None` for
-    /// other commands, or if the server logs to a file.
+    /// Returns the form of a `grep` or `tail` of `{log}` that reads from the journal or the container's output. Returns
+    /// `None` for other commands, or if the server logs to a file.
     pub fn search_log_stream(&self, template: &str) -> Option<String> {
         let search = template.strip_suffix(" {log}").filter(|_| matches!(program(template), "grep" | "tail"))?;
-        let log_command = match self.supervisor {
-            Supervisor::Systemd if self.logs_to_journal => self.adapt_to_server("journalctl -u mariadb"),
-            Supervisor::Systemd => return None,
-            Supervisor::Docker => format!("docker logs {} 2>&1", self.target_name()),
-            Supervisor::Kubernetes => format!("kubectl logs {}", self.container_arguments()),
-        };
-        Some(format!("{log_command} | {search}"))
+        if self.is_host() && !self.logs_to_journal {
+            return None;
+        }
+        Some(format!("{} | {search}", self.templates(Operation::ReadLog, "").pop()?))
     }
 
-    /// Returns the same platform without the pod or container name, for use with another node about which nothing is
+    /// Returns the same platform without what identifies one node, for use with another node about which nothing is
     /// known.
     #[must_use]
     pub fn without_target(&self) -> Self {
-        Self { target: None, ..self.clone() }
+        Self { target: None, is_arbitrator: false, ..self.clone() }
     }
 
-    /// Returns the matching row and its command for this platform, or `None` if the template has no equivalent.
-    fn find_container_equivalent(&self, template: &str) -> Option<(&'static ContainerEquivalent, &'static str)> {
-        let has_keyword = |row: &ContainerEquivalent| {
-            row.keywords.is_empty() || row.keywords.iter().any(|keyword| template.contains(keyword))
-        };
-        let row = CONTAINER_EQUIVALENTS.iter().find(|row| template.starts_with(row.prefix) && has_keyword(row))?;
-        let run = match self.supervisor {
-            Supervisor::Systemd => "",
-            Supervisor::Docker => row.docker,
-            Supervisor::Kubernetes => row.kubernetes,
-        };
-        (!run.is_empty()).then_some((row, run))
-    }
-
-    /// Wraps a command in `docker exec` or `kubectl exec`. Under systemd it is returned unchanged.
-    fn wrap_in_exec(&self, run: &str) -> String {
-        let (terminal, inner) = match run.split_once(' ') {
-            // The container images set a root password, so the client needs a terminal to prompt for it.
-            Some((client @ ("mariadb" | "mysql"), rest)) => (" -it", format!("{client} -uroot -p {rest}")),
-            Some(("command", rest)) => ("", format!("bash -c 'command \"$@\"' bash {rest}")),
-            _ => ("", run.to_owned()),
-        };
-        match self.supervisor {
-            Supervisor::Systemd => run.to_owned(),
-            Supervisor::Docker => format!("docker exec{terminal} {} {inner}", self.target_name()),
-            Supervisor::Kubernetes => format!("kubectl exec{terminal} {} -- {inner}", self.container_arguments()),
+    /// Returns this platform's replacement for a check that queries the host, or `None` if it has none.
+    fn replace_host_query(&self, template: &str) -> Option<AdaptedCommand> {
+        if self.is_host() {
+            return None;
         }
+        let has_keyword =
+            |row: &HostQuery| row.keywords.is_empty() || row.keywords.iter().any(|keyword| template.contains(keyword));
+        let row = HOST_QUERIES.iter().find(|row| template.starts_with(row.prefix) && has_keyword(row))?;
+        Some(AdaptedCommand {
+            run: self.templates(row.operation, "").pop()?,
+            expected_output: row.expected_output,
+            needs_running_server: row.operation == Operation::ServiceLimits,
+            ..AdaptedCommand::default()
+        })
     }
 
-    /// Returns the pod or container name, or a placeholder if it is unknown.
-    fn target_name(&self) -> String {
-        let placeholder = if self.supervisor == Supervisor::Kubernetes { "{pod}" } else { "{container}" };
-        self.target.as_deref().unwrap_or(placeholder).to_owned()
-    }
-
-    /// Returns the target name, followed by `-c CONTAINER` if the container within the pod is known.
-    fn container_arguments(&self) -> String {
-        self.container
-            .as_ref()
-            .map_or_else(|| self.target_name(), |container| format!("{} -c {container}", self.target_name()))
+    /// Inserts the names of the programs and of the container or pod into a text from the platform table.
+    fn insert_names(&self, text: &str) -> String {
+        let programs = PROGRAMS.expect_valid();
+        let server = if self.is_mysql { &programs.mysql } else { &programs.mariadb };
+        let mut text = text.to_owned();
+        for (name, word) in programs.arbitrator.iter().filter(|_| self.is_arbitrator).chain(server) {
+            text = text.replace(&format!("{{{name}}}"), word);
+        }
+        let in_container = self.container.as_ref().map(|name| format!(" -c {name}")).unwrap_or_default();
+        let target = self.target.as_ref().unwrap_or(&self.supervisor.table().target);
+        text.replace("{in_container}", &in_container).replace("{target}", target)
     }
 }
 

@@ -1,10 +1,11 @@
 //! The built-in knowledge other than log rules, read from `rules/tables`: configuration checks, stall rules,
-//! procedures, event descriptions, the glossary, provider options, server variables, releases and
-//! upgrade obstacles.
+//! procedures, event descriptions, the glossary, provider options, server variables, releases,
+//! upgrade obstacles and the commands for each platform.
 
 pub mod condition;
 mod descriptions;
 mod option;
+pub mod platform;
 pub(super) mod read;
 mod release;
 pub mod stall;

@@ -8,6 +8,7 @@ use serde::de::DeserializeOwned;
 
 use super::descriptions::{ConfigCheck, EventDescription, GlossaryEntry};
 use super::option::ProviderOptionSpec;
+use super::platform::{PlatformTable, ProgramNames};
 use super::release::Release;
 use super::stall::StallRuleSet;
 use super::step::Procedure;
@@ -46,7 +47,7 @@ impl<T: DeserializeOwned> TableFile<T> {
     ///
     /// The file is part of the program and has been linted. Continuing with an empty table could report a broken node
     /// as healthy.
-    fn expect_valid(&self) -> &T {
+    pub(crate) fn expect_valid(&self) -> &T {
         self.parse().unwrap_or_else(|error| panic!("the built-in {} is invalid: {error}", self.path))
     }
 }
@@ -86,6 +87,15 @@ pub(crate) static PROVIDER_OPTIONS: TableFile<BTreeMap<String, ProviderOptionSpe
     table!("tables/provider_options.toml");
 /// Background on variables that MariaDB does not accept.
 pub(crate) static VARIABLES: TableFile<VariableNotes> = table!("tables/variables.toml");
+
+/// The commands for a host with systemd.
+pub(crate) static SYSTEMD: TableFile<PlatformTable> = table!("tables/platforms/systemd.toml");
+/// The commands for a Docker container.
+pub(crate) static DOCKER: TableFile<PlatformTable> = table!("tables/platforms/docker.toml");
+/// The commands for a Kubernetes pod.
+pub(crate) static KUBERNETES: TableFile<PlatformTable> = table!("tables/platforms/kubernetes.toml");
+/// The program names that the platform tables refer to.
+pub(crate) static PROGRAMS: TableFile<ProgramNames> = table!("tables/platforms/programs.toml");
 
 /// One file per server release series.
 pub(crate) static RELEASES: [TableFile<Release>; 5] = [

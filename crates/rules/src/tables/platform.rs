@@ -1,0 +1,110 @@
+//! The types of the platform tables, which turn an [`Operation`] into the commands for one platform.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+
+/// Something that is done to a server or asked about it, independently of how the server is run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Operation {
+    /// Runs `{command}` in the server's container.
+    Exec,
+    /// Runs `{command}` with read access to the files of a container that is not running.
+    ExecStopped,
+    /// Runs `{command}` in a copy of a pod whose container keeps exiting.
+    ExecInCopy,
+    /// Runs the SQL client as an administrator, with the arguments `{command}`.
+    Sql,
+    /// Prints one word for the state of the service, as `systemctl is-active` does.
+    IsActive,
+    /// Shows whether the server runs, and how it last ended.
+    ServiceStatus,
+    /// Shows whether a server process exists.
+    FindProcess,
+    /// Helps to find out who stopped the server.
+    ShutdownInitiator,
+    ServiceSettings,
+    /// Prints the resource limits of the running server.
+    ServiceLimits,
+    /// Prints the whole log that the platform keeps.
+    ReadLog,
+    LastLogLines,
+    /// Prints the positions that earlier starts have recovered.
+    LoggedPosition,
+    ListReboots,
+    /// Lists the containers or pods.
+    ListInstances,
+    ListFirewall,
+    /// Prints the data directory without a trailing slash.
+    PrintDatadir,
+    /// Starts the server and waits until it is ready.
+    Start,
+    StartInBackground,
+    Stop,
+    /// Asks the server to stop, and fails if it has not stopped after a minute.
+    StopWithTimeout,
+    Kill,
+    Restart,
+    Unmask,
+    /// Starts the server as a new primary component.
+    Bootstrap,
+    /// Sets `safe_to_bootstrap: 1` in `{state_file}`.
+    MarkSafe,
+    /// Renames `{state_file}`, so that the next start receives an SST.
+    RemoveStateFile,
+    /// Recovers the position of the stopped server, so that the next collection of evidence has it.
+    RecoverPosition,
+    /// Recovers the position of the stopped server into `{file}`.
+    RecoverPositionToFile,
+    /// Prints `enough` if there is space for a second copy of `{datadir}`.
+    CheckSpace,
+    /// Empties `{datadir}` into a new directory whose name ends in `saved-XXXX`.
+    MoveDataAside,
+    /// Prints `saved` if `{datadir}` is empty and the newest saved directory contains a database.
+    CheckSavedData,
+    /// Copies `{datadir}` into a new directory whose name ends in `saved-XXXX`, and compares the copy.
+    CopyData,
+    /// Dumps the latest copy of `{datadir}` into `{file}`, with the options `{command}`.
+    DumpCopy,
+    /// Dumps the running server into a new file, with the options `{command}`.
+    Dump,
+    /// Dumps the running server into `{file}`, with the options `{command}`.
+    DumpToFile,
+}
+
+/// How operations are carried out on one platform.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PlatformTable {
+    /// The placeholder that stands for the container or pod if its name is unknown.
+    #[serde(default)]
+    pub target: String,
+    /// Whether every start first recovers the position of the data. pc.recovery is safe only if it does.
+    #[serde(default)]
+    pub recovers_position: bool,
+    #[serde(rename = "operation")]
+    pub operations: BTreeMap<Operation, OperationSpec>,
+}
+
+/// The commands for one operation on one platform.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OperationSpec {
+    /// The command templates, in order. Empty if a person must follow `note`.
+    #[serde(default)]
+    pub run: Vec<String>,
+    /// Sentences that a step adds to its own text on this platform.
+    #[serde(default)]
+    pub note: String,
+}
+
+/// The program and service names of each kind of server, by the placeholder that stands for them.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ProgramNames {
+    pub mariadb: BTreeMap<String, String>,
+    pub mysql: BTreeMap<String, String>,
+    /// The names that differ for `garbd`.
+    pub arbitrator: BTreeMap<String, String>,
+}
