@@ -20,6 +20,7 @@ use galera_rca_model::event_log;
 use galera_rca_node::certificate::read_certificates;
 use galera_rca_node::configuration::load::{OPTION_FILES, OptionFileSource as _, load};
 use galera_rca_node::kind::{InputKind, detect_kind, is_snapshot};
+use galera_rca_rules::schema::Severity;
 use galera_rca_rules::tables::Release;
 use galera_rca_session::{ScannedInputs, Session, SessionProblem};
 
@@ -150,14 +151,26 @@ pub(crate) fn analyze(options: &CheckArgs) -> Result<Analysis> {
         .analyze_with(event_log::DIAGNOSIS_LIMITS, |logs, session| feed_non_log_inputs(options, logs, session))
 }
 
-/// Prints the option file corrections as a patch on standard output, and their warnings on standard error.
+/// Prints the option file corrections as a patch on standard output, and the problems that need a decision on standard
+/// error.
 fn print_diff(document: &Document) -> io::Result<()> {
     if document.corrections.is_empty() {
         terminal::print_message("no findings can be fixed by a patch; run without --diff to see all findings");
     }
-    for correction in &document.corrections {
-        writeln!(io::stdout(), "{}", correction.diff.join("\n"))?;
-        correction.cautions().for_each(|caution| terminal::print_message(&format!("{}: {caution}", correction.node)));
+    for patch in &document.corrections {
+        writeln!(io::stdout(), "{}", patch.diff.join("\n"))?;
+        if let Some(note) = patch.decisions_note() {
+            terminal::print_message(&format!("{}: {note}", patch.node));
+        }
+    }
+    for diagnosis in document.diagnoses.iter().filter(|diagnosis| diagnosis.severity >= Severity::Warning) {
+        let node = diagnosis.node.to_string();
+        if document.corrections.iter().all(|patch| patch.node != node) {
+            terminal::print_message(&format!(
+                "{node}: your decision is required: {} ({})",
+                diagnosis.title, diagnosis.rule
+            ));
+        }
     }
     Ok(())
 }

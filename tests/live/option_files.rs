@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use galera_rca_rules::tables::StartupOutcome;
+use galera_rca_rules::tables::{StartupOutcome, config_check};
 
 use crate::support::option_files::{RECORDED_SERVERS, check_text, patched_text, recorded_cases};
 use crate::support::prerequisites::require_root;
@@ -20,8 +20,13 @@ fn start_servers(suite: &str, texts: &[&str]) -> Vec<String> {
     results
 }
 
+fn may_be_refused(outcome: StartupOutcome) -> bool {
+    matches!(outcome, StartupOutcome::DoesNotStart | StartupOutcome::MayNotStart)
+}
+
 /// Asserts that the server still does what was recorded, and that it starts with every patched file. The only
-/// exception is a file that was refused before, and for which `check` still reports that the node may not start.
+/// exception is a file that was refused before, and for which the patch leaves a possible reason to the user. A patch
+/// never changes whether a server that started uses Galera.
 fn assert_server_agrees(server: usize) {
     require_root();
     let (series, suite) = RECORDED_SERVERS[server];
@@ -37,9 +42,11 @@ fn assert_server_agrees(server: usize) {
     let mut patched_files = Vec::new();
     for case in &cases {
         for known_series in [Some(series), None] {
-            let Some(patched) = patched_text(&case.text, &check_text(&case.text, known_series)) else { continue };
+            let document = check_text(&case.text, known_series);
+            let Some(patched) = patched_text(&case.text, &document) else { continue };
             let outcome = check_text(&patched, known_series).startup[0].outcome;
-            let is_reported = matches!(outcome, StartupOutcome::DoesNotStart | StartupOutcome::MayNotStart);
+            let mut undecided = document.corrections[0].undecided.iter().filter_map(|id| config_check(id)?.startup);
+            let is_reported = may_be_refused(outcome) || undecided.any(may_be_refused);
             if case.results[server] != 'R' || !is_reported {
                 patched_files.push((case, patched));
             }
@@ -47,8 +54,12 @@ fn assert_server_agrees(server: usize) {
     }
     let texts: Vec<&str> = patched_files.iter().map(|(_, text)| text.as_str()).collect();
     for ((case, patched), result) in patched_files.iter().zip(start_servers(suite, &texts)) {
-        let may_be_standalone = case.results[server] != 'C';
-        if !(result.starts_with("cluster") || (may_be_standalone && result.starts_with("standalone"))) {
+        let is_expected = match case.results[server] {
+            'C' => result.starts_with("cluster"),
+            'S' => result.starts_with("standalone"),
+            _ => result.starts_with("cluster") || result.starts_with("standalone"),
+        };
+        if !is_expected {
             failures.push(format!("{}: after the patch, {result}\n{patched}", case.line));
         }
     }

@@ -217,19 +217,21 @@ fn patch_program_accepts_the_diff() {
 }
 
 #[test]
-fn diff_fixes_each_fault_that_needs_no_decision() {
-    let need_decision = [
-        "cluster-address-empty",
-        "cluster-address-only-self",
-        "node-address-unusable",
-        "ports-clash",
-        "tls-options-incomplete",
-        "tls-ca-not-named",
-        "sst-plaintext",
+fn diff_fixes_only_the_faults_that_need_no_decision() {
+    let certain = [
+        "provider-duration-in-minutes",
+        "wsrep-on-skips-recovery",
+        "cluster-address-without-scheme",
+        "binlog-format-not-row",
+        "autoinc-lock-mode",
     ];
-    for (change, id, _) in FAULTS.into_iter().filter(|(_, id, _)| !need_decision.contains(id)) {
+    for (change, id, _) in FAULTS {
         let (before, after) = check_before_and_after_patch(&config_with_change(change));
-        assert_eq!(serious_rules(&after), [""; 0], "{id}: {:?}", before.corrections);
+        if certain.contains(&id) {
+            assert_eq!(serious_rules(&after), [""; 0], "{id}: {:?}", before.corrections);
+        } else {
+            assert!(before.corrections.is_empty(), "{id}: {:?}", before.corrections);
+        }
     }
 }
 
@@ -245,7 +247,7 @@ fn diff_does_not_invent_the_path_of_a_key() {
 }
 
 /// An option file in which some faults appear only after others are fixed. It has no final line feed.
-const FAULTS_THAT_HIDE_EACH_OTHER: &str = "[mysqld]\n\twsrep_onn\t= ON\nwsrep_provider=/usr/lib/galera/libgalera_smm.so\nwsrep_sst_auth=sst:hunter2\n  \
+const FAULTS_THAT_HIDE_EACH_OTHER: &str = "[mysqld]\n\twsrep_on\t= TRUE\nwsrep_provider=/usr/lib/galera/libgalera_smm.so\nwsrep_sst_auth=sst:hunter2\n  \
     binlog_format=STATEMENT # old\nwsrep_provider_options='gcache.size=4G'\n\
     wsrep_cluster_adress=10.0.0.1,10.0.0.2,10.0.0.3\n[galera]\nwsrep_provider_options='gcs.fc_limitt=100'";
 
@@ -253,12 +255,14 @@ const FAULTS_THAT_HIDE_EACH_OTHER: &str = "[mysqld]\n\twsrep_onn\t= ON\nwsrep_pr
 fn diff_fixes_faults_that_hide_each_other_and_lists_the_rest() {
     let (before, after) = check_before_and_after_patch(FAULTS_THAT_HIDE_EACH_OTHER);
     let corrections = &before.corrections[0];
-    assert_eq!(serious_rules(&after), ["group-traffic-plaintext"], "{corrections:#?}");
-    assert_eq!(corrections.undecided, serious_rules(&after));
+    let mut remaining = serious_rules(&after);
+    remaining.sort_unstable();
+    assert_eq!(remaining, corrections.undecided, "{corrections:#?}");
+    assert_eq!(corrections.undecided, ["group-traffic-plaintext", "provider-options-replaced"]);
     let diff = corrections.diff.join("\n");
     let line = corrections.diff.iter().find(|line| line.starts_with("+wsrep_provider_options")).expect("a line");
     assert!(
-        line.contains("gcs.fc_limit=100") && line.contains("gcache.size=4G") && !diff.contains("hunter2"),
+        line.contains("'gcs.fc_limit=100'") && !diff.contains("gcache.size") && !diff.contains("hunter2"),
         "{diff}"
     );
     assert!(after.corrections.is_empty());
@@ -273,7 +277,8 @@ fn added_lines(change: &str) -> Vec<String> {
 }
 
 #[test]
-fn the_diff_removes_an_unknown_name_instead_of_guessing() {
+fn the_diff_leaves_an_unknown_name_instead_of_guessing() {
+    let has_patch = |change| !check_before_and_after_patch(&config_with_change(change)).0.corrections.is_empty();
     for line in [
         "wsrep_cluster_size = 3",
         "wsrep_ready = ON",
@@ -285,11 +290,10 @@ fn the_diff_removes_an_unknown_name_instead_of_guessing() {
         "wsrep_slave_k_checks = OFF",
         "wsrep_min_ws_rows = 5",
     ] {
-        assert_eq!(added_lines(line), [""; 0], "{line}");
+        assert!(!has_patch(line), "{line}");
     }
     for option in ["gcache.min_size=777M", "gcs.fc_size=777", "evs.recv_window=777", "pc.height=177"] {
-        let (_, value) = option.split_once('=').expect("a value");
-        assert!(!added_lines(option).concat().contains(&format!("={value}")), "{option}");
+        assert!(!has_patch(option), "{option}");
     }
     let (before, _) = check_before_and_after_patch(&config_with_change("wsrep_cluster_size = 3"));
     let report = serde_json::to_string(find_diagnosis(&before, "server-variable-unknown")).expect("JSON");

@@ -50,6 +50,10 @@ fn assert_agreement(server: usize) {
         }
         let Some(patched) = patched_text(&case.text, &document) else { continue };
         let after = check_text(&patched, Some(series)).startup.remove(0);
+        let has_lost_a_line = patched.lines().count() < case.text.lines().count();
+        if has_lost_a_line || (case.results[server] == 'S' && after.outcome < StartupOutcome::NotGalera) {
+            failures.push(format!("{}\n    the patch removes a line or enables Galera", case.line));
+        }
         let is_listed = after.rule.as_ref().is_some_and(|rule| document.corrections[0].undecided.contains(rule));
         if after.outcome == StartupOutcome::DoesNotStart && !(case.results[server] == 'R' && is_listed) {
             failures.push(format!("{}\n    after the patch, {}", case.line, after.summary));
@@ -158,11 +162,11 @@ fn a_file_without_galera_is_not_healthy() {
 }
 
 #[test]
-fn a_status_variable_is_removed_and_not_renamed() {
+fn a_status_variable_is_not_renamed() {
     for line in ["wsrep_ready = ON", "wsrep_cluster_size = 3"] {
         let edit = format!("+{line}");
         assert_report(&report(&[&edit], &[]), "db1 will not start", &["read-only status"], &["misspelling of"]);
-        assert_eq!(changed_lines(&[&edit]), [format!("-{line}")]);
+        assert_eq!(changed_lines(&[&edit]), [""; 0]);
     }
 }
 
@@ -241,7 +245,6 @@ fn the_diff_keeps_what_a_line_was_meant_to_set() {
         ("max_connections = 100 ; per node", "max_connections = 100"),
         ("max_connections: 100", "max_connections = 100"),
         ("transaction-isolation = READ_COMMITTED", "transaction-isolation = READ-COMMITTED"),
-        ("wsrep_strict_ddl = ON", "loose_wsrep_strict_ddl = ON"),
     ] {
         assert_eq!(changed_lines(&[&format!("+{line}")]), [format!("-{line}"), format!("+{corrected}")]);
     }
@@ -262,4 +265,48 @@ fn typographic_quotes_are_named_and_both_removed() {
     let edits = ["-wsrep_cluster_address", "+wsrep_cluster_address = ”gcomm://10.0.0.1,10.0.0.2,10.0.0.3”"];
     assert_report(&report(&edits, &[]), "has invalid quotes", &["typographic"], &["does not begin with gcomm"]);
     assert_eq!(changed_lines(&edits)[1], "+wsrep_cluster_address = \"gcomm://10.0.0.1,10.0.0.2,10.0.0.3\"");
+}
+
+#[test]
+fn the_diff_leaves_every_uncertain_change_to_the_user() {
+    let cases: [&[&str]; 18] = [
+        // Encryption
+        &["+wsrep_provider_options = \"socket.ssl_certfile=/c.pem;socket.ssl_keyfile=/k.pem\""],
+        &["+wsrep_provider_options = \"socket.ssl_cret=/c.pem\""],
+        &["+require_secure_transprot = ON"],
+        &["+innodb_encrypt_tables = yes"],
+        // Replication
+        &["-wsrep_on", "+wsrep_cluster_address = gcomm://"],
+        &["+wsrep_on = OFF"],
+        &["-wsrep_on", "+wsrep_onn = ON"],
+        &["-wsrep_provider", "+wsrep_providr = /usr/lib/galera/libgalera_smm.so"],
+        &["-wsrep_cluster_address", "+wsrep_cluster_adress = gcomm://"],
+        &["+wsrep_replicate_myisam = ON"],
+        // Continuation lines
+        &["+wsrep_provider_options = \"gcache.size=1G;", "+gcs.fc_limit=64;", "+pc.weight=2\""],
+        &["+sql_mode = STRICT_TRANS_TABLES, NO_ZERO_DATE,", "+NO_ZERO_IN_DATE"],
+        // Changes that would drop a setting or replace its value
+        &["+max_connections = 100; wait_timeout = 5"],
+        &["+wsrep_cluster_nmae = other"],
+        &["+wsrep_provider_options = \"gcache.size=lots\""],
+        &["+innodb_force_recovery = 3"],
+        // Passwords
+        &["+report_pasword = MARKER"],
+        &["+wsrep_sst_atuh = sst:MARKER"],
+    ];
+    for edits in cases {
+        let sandbox = Sandbox::new();
+        sandbox.write("my.cnf", edited_base(edits));
+        let output = sandbox.run(&["check", "--server-version=10.11", "--diff", "my.cnf"]);
+        assert_eq!(output.text(), "", "{edits:?}");
+        assert!(output.stderr.contains("your decision is required"), "{edits:?}: {}", output.stderr);
+        assert!(!(report(edits, &[]) + &output.stderr).contains("MARKER"), "{edits:?}");
+    }
+}
+
+#[test]
+fn the_diff_corrects_one_provider_option_and_keeps_the_others() {
+    let line = "wsrep_provider_options = 'socket.ssl_keyfile=/k.pem; gcs.fc_limt=64;no value'";
+    let expected = [format!("-{line}"), format!("+{}", line.replace("limt", "limit"))];
+    assert_eq!(changed_lines(&[&format!("+{line}")]), expected);
 }

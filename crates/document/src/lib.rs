@@ -585,14 +585,12 @@ impl UnexplainedSummary {
     }
 }
 
-/// A patch with all corrections to the option files of one node.
+/// A patch with the corrections to the option files of one node whose meaning is certain.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct OptionFilePatch {
     pub node: String,
     /// The lines of a unified diff, for `patch -p0`.
     pub diff: Vec<String>,
-    /// Options whose value in the diff needs review, because it is an example or has had no effect so far.
-    pub examples: Vec<String>,
     /// Ids of the configuration checks that still fail after the diff, because a person must choose a value or change
     /// all nodes.
     pub undecided: Vec<String>,
@@ -610,14 +608,10 @@ impl OptionFilePatch {
         format!("galera-rca check --diff … | patch -b{root_flag} -p0")
     }
 
-    /// Returns the warnings to read before applying the diff: values to review, and problems that it does not fix.
-    pub fn cautions(&self) -> impl Iterator<Item = String> {
-        let groups =
-            [("Review the value of", &self.examples), ("Not included (manual review required):", &self.undecided)];
-        groups
-            .into_iter()
-            .filter(|(_, names)| !names.is_empty())
-            .map(|(prefix, names)| format!("{prefix} {}.", names.join(", ")))
+    /// Returns a sentence that lists the problems that the diff leaves to the user, or `None` if there are none.
+    pub fn decisions_note(&self) -> Option<String> {
+        let checks = self.undecided.join(", ");
+        (!checks.is_empty()).then(|| format!("Not included (your decision is required): {checks}."))
     }
 }
 

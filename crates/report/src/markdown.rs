@@ -274,7 +274,10 @@ fn write_corrections(out: &mut dyn Write, document: &Document) -> io::Result<()>
             escape_untrusted(&correction.node),
             code_block(&correction.diff.join("\n"))
         )?;
-        correction.cautions().try_for_each(|caution| writeln!(out, "{}\n", escape_untrusted(&caution)))?;
+        correction
+            .decisions_note()
+            .into_iter()
+            .try_for_each(|caution| writeln!(out, "{}\n", escape_untrusted(&caution)))?;
     }
     Ok(())
 }

@@ -311,7 +311,7 @@ impl TextWriter<'_> {
                 writeln!(self.out, "{}", self.paint(style, line))?;
             }
             self.write_labeled_line("APPLY", &self.paint(AnsiColor::Cyan.on_default(), &corrections.patch_command()))?;
-            corrections.cautions().try_for_each(|caution| self.write_field("", &caution))?;
+            corrections.decisions_note().into_iter().try_for_each(|caution| self.write_field("", &caution))?;
         }
         Ok(())
     }

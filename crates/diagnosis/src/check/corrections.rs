@@ -1,5 +1,9 @@
 //! Produces one unified diff that corrects the option files of a node.
 //!
+//! The diff contains only corrections whose meaning is certain: the spelling of a name or value, and settings for which
+//! Galera supports a single value. It never deletes a setting, and never turns replication or encryption on or off.
+//! Every other problem is listed as a decision for the user.
+//!
 //! One problem can hide another, and one correction can fix two. Corrections are therefore applied one at a time, and
 //! the node is checked again after each.
 
@@ -7,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_document::OptionFilePatch;
 use galera_rca_document::printable::{is_invisible, printable};
+use galera_rca_log::parse::sensitive::secret_kind;
 use galera_rca_node::configuration::load::{Configuration, FileLine, OptionLine};
 use galera_rca_node::configuration::option_file::{OptionFileLine, normalize_option_name, parse_lines};
 use galera_rca_rules::schema::Severity;
@@ -20,72 +25,78 @@ use super::node::NodeConfig;
 /// Guarantees that the correction loop ends. No real configuration needs this many corrections.
 const MAX_CORRECTIONS: usize = 50;
 
+/// Parts of the names of the options that control encryption or replication. A correction must not touch these options.
+const PROTECTED_NAME_PARTS: [&str; 17] = [
+    "ssl",
+    "tls",
+    "encrypt",
+    "secure_transport",
+    "key_management",
+    "plugin_load",
+    "replicat",
+    "semi_sync",
+    "slave_start",
+    "slave_updates",
+    "log_bin",
+    "binlog_do",
+    "binlog_ignore",
+    "wsrep_mode",
+    "wsrep_osu",
+    "pc.ignore",
+    "pc.bootstrap",
+];
+
 /// Returns the patch that fixes the errors and warnings of a node. Returns `None` if there are none, or if all of them
 /// need a decision by the user.
-///
-/// The patch never keeps a node from starting that starts without it.
 pub(crate) fn build_patch(original: &NodeConfig, targets: GcacheTargets) -> Option<OptionFilePatch> {
-    let starts = |node: &NodeConfig| {
-        findings(node, targets).iter().all(|finding| finding.startup_outcome() != Some(StartupOutcome::DoesNotStart))
-    };
-    let is_safe = |corrected: &CorrectedNode| {
-        // Certificates that were not in use may not exist.
-        let has_new_tls_files = (corrected.node.has_tls() && !original.has_tls())
-            || corrected.examples.iter().any(|key| key.starts_with("socket.ssl"));
-        !starts(original) || (starts(&corrected.node) && !has_new_tls_files)
-    };
-    // Enabling Galera can reveal problems that need a decision. The other corrections are then made without it.
-    let attempts = [true, false].into_iter().map(|may_enable_galera| apply_fixes(original, targets, may_enable_galera));
-    let CorrectedNode { node, examples } =
-        attempts.take_while(|corrected| corrected.node.configuration != original.configuration).find(is_safe)?;
-    let undecided: BTreeSet<&str> =
-        errors_and_warnings(&node, targets).iter().map(|(_, finding)| finding.check_id).collect();
+    let mut node = original.clone();
+    let mut problems = errors_and_warnings(&node, targets);
+    for _ in 0..MAX_CORRECTIONS {
+        let Some(next) = next_correction(&node, &problems, targets) else { break };
+        (node, problems) = next;
+    }
+    let undecided: BTreeSet<&str> = problems.iter().map(|(_, finding)| finding.check_id).collect();
     let diff = unified_diff(&original.configuration, &node.configuration);
     (!diff.is_empty()).then(|| OptionFilePatch {
         node: printable(original.name.as_bytes()),
         diff,
-        examples: examples.iter().map(|key| printable(key.as_bytes())).collect(),
         undecided: undecided.into_iter().map(str::to_owned).collect(),
     })
 }
 
-/// A node after all corrections that need no decision.
-struct CorrectedNode {
-    node: NodeConfig,
-    /// The provider options whose new value needs review.
-    examples: BTreeSet<String>,
-}
+/// The errors and warnings of a node with their checks.
+type Problems = Vec<(&'static ConfigCheck, CheckFinding)>;
 
-fn apply_fixes(original: &NodeConfig, targets: GcacheTargets, may_enable_galera: bool) -> CorrectedNode {
-    let mut node = original.clone();
-    let mut examples = BTreeSet::new();
-    for _ in 0..MAX_CORRECTIONS {
-        let mut problems = errors_and_warnings(&node, targets);
-        problems.retain(|(check, _)| may_enable_galera || check.startup != Some(StartupOutcome::Standalone));
-        // All provider options share one line, which would include the values that the user has yet to choose.
-        if problems.iter().any(|(_, finding)| finding.needs_decision && !finding.changes.is_empty()) {
-            problems.retain(|(_, finding)| finding.changes.is_empty());
-        }
-        let Some(next) = problems.iter().find_map(|(check, finding)| apply_fix(&node, check, finding)) else { break };
-        examples.extend(
-            problems
-                .into_iter()
-                .flat_map(|(_, finding)| finding.changes)
-                .filter(|change| !change.is_exact)
-                .map(|change| change.key),
-        );
-        node = NodeConfig {
-            missing_files: node.missing_files,
-            ..NodeConfig::new(Some(&original.name), next, original.version.as_deref())
+/// Applies the first correction that is safe, and returns the corrected node with its remaining problems.
+fn next_correction(node: &NodeConfig, problems: &Problems, targets: GcacheTargets) -> Option<(NodeConfig, Problems)> {
+    for (check, finding) in problems {
+        let Some(configuration) = apply_fix(node, check, finding, problems) else { continue };
+        let corrected = NodeConfig {
+            missing_files: node.missing_files.clone(),
+            ..NodeConfig::new(Some(&node.name), configuration, node.version.as_deref())
         };
+        let remaining = errors_and_warnings(&corrected, targets);
+        if keeps_replication(node, &corrected) && (starts(&remaining) || !starts(problems)) {
+            return Some((corrected, remaining));
+        }
     }
-    examples.retain(|key| node.provider.get(key) != original.provider.get(key));
-    CorrectedNode { node, examples }
+    None
 }
 
-/// Returns the node's errors and warnings with their checks. Misspelled and overridden lines come first, because they
-/// may contain a setting that appears to be missing.
-fn errors_and_warnings(node: &NodeConfig, targets: GcacheTargets) -> Vec<(&'static ConfigCheck, CheckFinding)> {
+fn starts(problems: &Problems) -> bool {
+    problems.iter().all(|(_, finding)| finding.startup_outcome() != Some(StartupOutcome::DoesNotStart))
+}
+
+/// Returns whether a correction leaves Galera on or off as it was, and does not make the node form a cluster of its own.
+fn keeps_replication(before: &NodeConfig, after: &NodeConfig) -> bool {
+    let switches = |node: &NodeConfig| (node.is_wsrep_on(), node.has_provider(), node.has_tls());
+    let has_same_address = before.server.value("wsrep_cluster_address") == after.server.value("wsrep_cluster_address");
+    switches(before) == switches(after) && (has_same_address || !after.cluster.members.is_empty())
+}
+
+/// Returns the node's errors and warnings. Misspelled lines come first, because they may contain a setting that appears
+/// to be missing.
+fn errors_and_warnings(node: &NodeConfig, targets: GcacheTargets) -> Problems {
     let with_checks =
         findings(node, targets).into_iter().filter_map(|finding| Some((config_check(finding.check_id)?, finding)));
     let mut problems: Vec<_> = with_checks.filter(|(check, _)| check.severity >= Severity::Warning).collect();
@@ -93,68 +104,83 @@ fn errors_and_warnings(node: &NodeConfig, targets: GcacheTargets) -> Vec<(&'stat
     problems
 }
 
-/// Returns the configuration with `finding` fixed. Returns `None` if the fix needs a decision by the user, touches a
-/// line that cannot be shown, or changes nothing.
-fn apply_fix(node: &NodeConfig, check: &ConfigCheck, finding: &CheckFinding) -> Option<Configuration> {
-    let is_needed = finding.changes.iter().any(|change| change.is_exact || check.severity >= Severity::Error);
-    let placement = check.applies.or(is_needed.then_some(FixPlacement::Server)).filter(|_| !finding.needs_decision)?;
-    let text = fix_text(check, finding);
-    let is_superseded = |option: &OptionLine| {
-        placement == FixPlacement::InsteadOfProof
-            && finding
-                .evidence
-                .iter()
-                .any(|cited| (&cited.input, cited.line, &cited.text) == line_identity(&option.position))
+/// Returns the configuration with one line replaced or added to fix `finding`. Returns `None` if the fix needs a decision
+/// by the user, touches a line that cannot be shown, or changes nothing.
+fn apply_fix(
+    node: &NodeConfig,
+    check: &ConfigCheck,
+    finding: &CheckFinding,
+    problems: &Problems,
+) -> Option<Configuration> {
+    let placement = check.applies.filter(|_| !finding.needs_decision)?;
+    let options = &node.configuration.options;
+    let is_in_effect = |option: &OptionLine| node.server.iter().any(|setting| setting.position == option.position);
+    let cited = options.iter().rposition(|option| finding.is_about(&option.position));
+    let text = match placement {
+        FixPlacement::WithinLine => respell(&options[cited?], finding)?,
+        FixPlacement::Server | FixPlacement::InsteadOfProof => fix_text(check, finding),
     };
-    if text.is_empty() {
-        // Nothing replaces the reported line, so it is removed.
-        let mut configuration = node.configuration.clone();
-        configuration.options.retain(|option| !(is_superseded(option) && is_safe_to_show(option)));
-        return (configuration != node.configuration).then_some(configuration);
-    }
     let OptionFileLine::Setting { name, value } = parse_lines(format!("[any]\n{text}").as_bytes()).pop()?.line else {
         return None;
     };
     let name = normalize_option_name(&name).into_owned();
-
-    let mut configuration = node.configuration.clone();
-    let options = &mut configuration.options;
-    let is_in_effect = |option: &OptionLine| match placement {
-        FixPlacement::Sst => option.group == "sst",
-        _ => node.server.iter().any(|setting| setting.position == option.position),
-    };
-    let old =
-        options.iter().rposition(|option| is_in_effect(option) && option.name.trim_start_matches("loose_") == name);
-    let old = old.or_else(|| options.iter().rposition(is_superseded));
-    let index = old.or_else(|| options.iter().rposition(|option| is_in_effect(option) && is_safe_to_show(option)))?;
-    if !is_safe_to_show(&options[index]) || !options.iter().filter(|option| is_superseded(option)).all(is_safe_to_show)
-    {
+    if is_protected(&name) || secret_kind(&name).is_some() {
+        return None;
+    }
+    let has_name = |option: &OptionLine| is_in_effect(option) && option.name.trim_start_matches("loose_") == name;
+    let current = options.iter().rposition(has_name);
+    let replaced = if placement == FixPlacement::Server { current } else { Some(cited?) };
+    // If a misspelled line repeats a setting, only the user knows which of the two values is meant.
+    if current.is_some() && replaced.is_some_and(|index| options[index].name.trim_start_matches("loose_") != name) {
+        return None;
+    }
+    let last_setting = || options.iter().rposition(|option| is_in_effect(option) && is_safe_to_show(option));
+    let index = replaced.or_else(last_setting)?;
+    if !is_safe_to_show(&options[index]) || is_continued(options, index, problems) {
         return None;
     }
     // An inserted line gets the number of the line that it follows, which places it in the diff.
-    let (group, written) = (options[index].group.clone(), Some(format!("{text}\n")));
     let new = OptionLine {
-        group,
+        group: options[index].group.clone(),
         name,
         value,
-        raw_line: written,
+        raw_line: Some(format!("{text}\n")),
         position: FileLine { text, ..options[index].position.clone() },
     };
-    match old {
-        // The misspelled line duplicates a correct one. It never had any effect, so it is only removed.
-        Some(_)
-            if placement == FixPlacement::InsteadOfProof
-                && finding.changes.is_empty()
-                && !is_superseded(&options[index]) => {}
-        Some(_) => options[index] = new,
-        None => options.insert(index + 1, new),
+    let mut configuration = node.configuration.clone();
+    match replaced {
+        Some(_) => configuration.options[index] = new,
+        None => configuration.options.insert(index + 1, new),
     }
-    options.retain(|option| !is_superseded(option));
     (configuration != node.configuration).then_some(configuration)
 }
 
-fn line_identity(line: &FileLine) -> (&String, u64, &String) {
-    (&line.file, line.line, &line.text)
+fn is_protected(option: &str) -> bool {
+    let option = option.to_ascii_lowercase();
+    PROTECTED_NAME_PARTS.iter().any(|part| option.contains(part))
+}
+
+/// Returns the text of `line` with the misspelled part of `finding` corrected, and everything else as it was written.
+fn respell(line: &OptionLine, finding: &CheckFinding) -> Option<String> {
+    let (wrong, right) = finding.respelling.as_ref()?;
+    let text = &line.position.text;
+    let is_part_of_word = |c: char| c.is_alphanumeric() || matches!(c, '_' | '.');
+    let mut starts = text.match_indices(wrong.as_str()).map(|(start, _)| start).filter(|start| {
+        !text[..*start].ends_with(is_part_of_word) && !text[start + wrong.len()..].starts_with(is_part_of_word)
+    });
+    let start = starts.next().filter(|_| !is_protected(right))?;
+    Some(format!("{}{right}{}", &text[..start], &text[start + wrong.len()..]))
+}
+
+/// Returns whether the author seems to have continued the value of a line on the next one, which option files do not
+/// support. Correcting the first line alone would cut off the rest of the value.
+fn is_continued(options: &[OptionLine], index: usize, problems: &Problems) -> bool {
+    let text = &options[index].position.text;
+    let quotes = text.matches(['"', '\'', '“', '”', '„', '‘', '’']).count();
+    let is_unfinished = text.ends_with([',', ';', '\\']) || quotes % 2 == 1;
+    let Some(next) = options.get(index + 1) else { return false };
+    is_unfinished
+        && problems.iter().any(|(_, finding)| finding.is_about(&next.position) && finding.is_about_unknown_name())
 }
 
 /// Returns whether a line may appear in a diff: its exact text is available and contains neither secrets nor terminal
@@ -177,8 +203,8 @@ fn unified_diff(before: &Configuration, after: &Configuration) -> Vec<String> {
             diff.extend([format!("--- {name}"), format!("+++ {name}")]);
             (current_file, added) = (file, 0);
         }
-        let count = new.len() as i64;
-        diff.push(format!("@@ -{line} +{},{count} @@", line as i64 + added - i64::from(count == 0)));
+        let count = new.len() as u64;
+        diff.push(format!("@@ -{line} +{},{count} @@", line + added));
         diff.push(format!("-{}", old.trim_end_matches('\n')));
         diff.extend((!old.ends_with('\n')).then(|| "\\ No newline at end of file".to_owned()));
         diff.extend(new.iter().map(|text| format!("+{}", text.trim_end_matches('\n'))));

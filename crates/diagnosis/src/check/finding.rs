@@ -24,6 +24,8 @@ pub struct CheckFinding {
     pub fix: Vec<String>,
     /// Changes to `wsrep_provider_options` that fix the problem. They are later combined into one line in `fix`.
     pub changes: Vec<ProviderOptionChange>,
+    /// The misspelled part of the cited line and its correction, if the intended text is certain.
+    pub respelling: Option<(String, String)>,
     /// The effect on the node's startup, if it differs from that of the check.
     pub startup: Option<StartupOutcome>,
     /// Whether the problem is left out of the patch although its check is usually fixed there.
@@ -131,6 +133,12 @@ impl CheckFinding {
     fn push_change(mut self, key: &str, value: Option<&str>, is_exact: bool) -> Self {
         self.changes.push(ProviderOptionChange { key: key.to_owned(), value: value.map(str::to_owned), is_exact });
         self
+    }
+
+    /// Records that `wrong` in the cited line was certainly meant to be `right`.
+    #[must_use]
+    pub(crate) fn with_respelling(self, wrong: &str, right: &str) -> Self {
+        Self { respelling: Some((wrong.to_owned(), right.to_owned())), ..self }
     }
 
     /// Appends a line to the fix, which then replaces the check's own fix.

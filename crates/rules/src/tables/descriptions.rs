@@ -33,7 +33,8 @@ pub struct ConfigCheck {
     /// The line to paste into an option file.
     #[serde(default)]
     pub fix: String,
-    /// How `fix` is added to the generated patch. Set only if `fix` is correct as written and affects only this node.
+    /// How `fix` is added to the generated patch. Set only if the meaning of the fix is certain and it affects only this
+    /// node. A check without it is listed as a decision for the user.
     #[serde(default)]
     pub applies: Option<FixPlacement>,
     /// A shell command that fixes the problem, if one does. Values are inserted as quoted words.
@@ -78,10 +79,10 @@ pub enum StartupOutcome {
 pub enum FixPlacement {
     /// Sets a server option.
     Server,
-    /// Sets a server option and removes the lines that the finding cites.
+    /// Replaces the line that the finding cites.
     InsteadOfProof,
-    /// Sets an option in the `[sst]` group.
-    Sst,
+    /// Corrects the misspelled part of the line that the finding cites, and keeps the rest.
+    WithinLine,
 }
 
 fn default_confidence() -> f64 {

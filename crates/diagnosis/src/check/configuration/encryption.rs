@@ -22,10 +22,7 @@ fn check_group_tls(node: &NodeConfig) -> Option<CheckFinding> {
     }
     let missing = ["socket.ssl_cert", "socket.ssl_key"].into_iter().find(|key| is_unset(node, key));
     if let Some(missing) = missing {
-        let incomplete = suggest_tls_options(finding("tls-options-incomplete").with_text("option", missing), node);
-        // With invented paths in a patch, the node would still not start.
-        let needs_decision = node.server.value(missing.trim_start_matches("socket.")).is_none_or(str::is_empty);
-        return Some(CheckFinding { needs_decision, ..incomplete });
+        return Some(suggest_tls_options(finding("tls-options-incomplete").with_text("option", missing), node));
     }
     is_unset(node, "socket.ssl_ca").then(|| {
         finding("tls-ca-not-named")

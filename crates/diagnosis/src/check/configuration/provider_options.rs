@@ -140,7 +140,7 @@ fn unknown_option_finding(node: &NodeConfig, option: &ProviderOption) -> CheckFi
             if provider_option_specs()[key].allows(&option.value)
                 && provider_option_specs()[key].kind.parse(&option.value).is_ok() =>
         {
-            finding.with_change(key, Some(&option.value))
+            finding.with_change(key, Some(&option.value)).with_respelling(&option.key, key)
         }
         _ => finding,
     }
@@ -161,7 +161,10 @@ fn check_value(node: &NodeConfig, option: &ProviderOption, spec: &ProviderOption
             option.value.strip_prefix("PT").and_then(|rest| Some(rest.strip_suffix("MS")?.parse::<u32>()))
     {
         let meant = Some(format!("PT{}S", f64::from(number) / 1000.0)).filter(|meant| spec.allows(meant));
-        let in_minutes = option_finding(node, "provider-duration-in-minutes", option).with_text("minutes", number);
+        let mut in_minutes = option_finding(node, "provider-duration-in-minutes", option).with_text("minutes", number);
+        if let Some(meant) = &meant {
+            in_minutes = in_minutes.with_respelling(&option.value, meant);
+        }
         return Some(in_minutes.with_change(&option.key, meant.as_deref().or(spec.default.as_deref())));
     }
     if spec.allows(&option.value) { None } else { finding("provider-option-out-of-range", &spec.describe_range()) }

@@ -37,7 +37,7 @@ fn check_method(node: &NodeConfig) -> Option<CheckFinding> {
         let unknown = finding("sst-method-unknown");
         return Some(match programs_for_method(&SstMethod::from(unquoted)) {
             Some(_) => unknown.with_fix(format!("wsrep_sst_method = \"{unquoted}\"")),
-            None => unknown,
+            None => CheckFinding { needs_decision: true, ..unknown },
         });
     };
     let missing = programs.iter().find(|program| node.missing_files.contains(**program))?;

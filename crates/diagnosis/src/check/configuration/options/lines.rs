@@ -5,11 +5,12 @@
 use galera_rca_node::configuration::getopt::{KnownOption, OptionError, ParsedOption};
 use galera_rca_node::configuration::load::OptionLine;
 use galera_rca_node::configuration::option_file::{OptionFileLine, normalize_option_name, parse_lines};
+use galera_rca_node::configuration::server::parse_bool;
 use galera_rca_node::configuration::table::{OptionKind, OptionOwner, OptionSpec, OptionTable};
 use galera_rca_rules::nearest::nearest_few;
 use galera_rca_rules::tables::{provider_option_specs, variable_notes};
 
-use super::{Correction, Fault, LineProblem, ServerModel};
+use super::{Fault, LineProblem, ServerModel};
 use crate::check::configuration::provider_options::option_for_variable;
 use crate::check::configuration::spelling::intended_name;
 
@@ -51,7 +52,8 @@ fn check_known(server: &ServerModel<'_>, line: &OptionLine, option: &KnownOption
         Some(OptionError::MissingValue) => Some(problem(fault, "The option requires a value.")),
         Some(OptionError::UnsupportedPrefix) => Some(problem(fault, "The option does not support this prefix.")),
         Some(OptionError::UnexpectedValue) => {
-            let without_value = Correction::Replace(written_name(line).to_owned());
+            // Without its value, a line that was meant to disable the option would enable it.
+            let without_value = (parse_bool(value) == Some(true)).then(|| written_name(line).to_owned());
             Some(problem(fault, "The option does not take a value.").with_correction(without_value))
         }
         // The value of an option that is named like a password is not available.
@@ -60,8 +62,7 @@ fn check_known(server: &ServerModel<'_>, line: &OptionLine, option: &KnownOption
             let hint = format!("The value '{value}' is not {}.", describe_kind(option.spec.kind));
             let intended = intended_value(option.spec, value)
                 .filter(|value| !value.is_empty() && server.table.parse_value(option.spec, value).is_some());
-            let correction = intended
-                .map_or(Correction::Remove, |value| Correction::Replace(format!("{} = {value}", written_name(line))));
+            let correction = intended.map(|value| format!("{} = {value}", written_name(line)));
             Some(LineProblem { choices: describe_choices(option.spec, value), correction, ..problem(fault, &hint) })
         }
         None if option.has_no_effect() => Some(problem(Fault::NoEffect, "")),
@@ -71,7 +72,7 @@ fn check_known(server: &ServerModel<'_>, line: &OptionLine, option: &KnownOption
         None => {
             let syntax = missing_filter_syntax(name, value)?;
             let hint = format!("The value must have the form {syntax}.");
-            Some(problem(Fault::InvalidValue, &hint).with_correction(Correction::Undecided))
+            Some(problem(Fault::InvalidValue, &hint))
         }
     }
 }
@@ -120,8 +121,7 @@ fn check_unknown(server: &ServerModel<'_>, line: &OptionLine) -> Option<LineProb
     }
     if let Some(intended) = intended_line(table, line, has_provider_plugin) {
         let hint = format!("It is a misspelling of {}.", intended.variable);
-        let correction = intended.line.map_or(Correction::Remove, Correction::Replace);
-        return Some(LineProblem::new(Fault::UnknownName, &line.position, name, hint).with_correction(correction));
+        return Some(LineProblem::new(Fault::UnknownName, &line.position, name, hint).with_correction(intended.line));
     }
     match (notes.component_of(name), server.loads_library_for(name)) {
         (Some(_), true) => None,
@@ -177,8 +177,12 @@ fn written_name(line: &OptionLine) -> &str {
 
 /// Returns what an invalid value was obviously meant to be. The result may still be invalid.
 fn intended_value(spec: &OptionSpec, value: &str) -> Option<String> {
-    // A semicolon starts a comment only at the start of a line.
-    let value = value.split(';').next()?.trim();
+    // A semicolon starts a comment only at the start of a line. What follows it may also be another setting or list item.
+    let (value, rest) = value.split_once(';').unwrap_or((value, ""));
+    if rest.contains('=') || (matches!(spec.kind, OptionKind::Set | OptionKind::Flags) && !rest.trim().is_empty()) {
+        return None;
+    }
+    let value = value.trim();
     match spec.kind {
         OptionKind::Signed | OptionKind::Unsigned => Some(intended_size(value).unwrap_or_else(|| value.to_owned())),
         OptionKind::Enum | OptionKind::Plugin => intended_choice(&spec.choices(), value).map(str::to_owned),

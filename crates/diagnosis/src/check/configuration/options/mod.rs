@@ -52,15 +52,6 @@ impl Fault {
     }
 }
 
-/// How `--diff` corrects a line.
-#[derive(Clone, Debug, PartialEq, Eq)]
-enum Correction {
-    Remove,
-    Replace(String),
-    /// Removing the line could do harm, and the intended value is unknown.
-    Undecided,
-}
-
 /// The problem that one release has with one line.
 #[derive(Clone, Debug)]
 struct LineProblem {
@@ -71,16 +62,17 @@ struct LineProblem {
     hint: String,
     /// A sentence about the valid values. May be empty.
     choices: String,
-    correction: Correction,
+    /// The line as it was certainly meant to be, if that is known.
+    correction: Option<String>,
 }
 
 impl LineProblem {
     fn new(fault: Fault, position: &FileLine, variable: &str, hint: impl ToString) -> Self {
         let (position, variable, hint) = (position.clone(), variable.to_owned(), hint.to_string());
-        Self { fault, position, variable, hint, choices: String::new(), correction: Correction::Remove }
+        Self { fault, position, variable, hint, choices: String::new(), correction: None }
     }
 
-    fn with_correction(self, correction: Correction) -> Self {
+    fn with_correction(self, correction: Option<String>) -> Self {
         Self { correction, ..self }
     }
 }
@@ -139,17 +131,13 @@ fn to_finding(node: &NodeConfig, problems: &[(Series, LineProblem)], release_cou
         Fault::DisablesPlugin => "plugin-disabled-by-value",
         Fault::NoEffect => "server-variable-ignored",
         _ if is_only_too_new => {
-            correction = Correction::Undecided;
+            correction = None;
             "server-option-needs-newer-series"
         }
         _ if !is_certain => {
             // The prefix keeps the setting in effect for the series that have the variable.
             let can_be_loose = problem.fault == Fault::UnknownName && !position.text.contains("***");
-            correction = if can_be_loose {
-                Correction::Replace(format!("loose_{}", position.text))
-            } else {
-                Correction::Undecided
-            };
+            correction = can_be_loose.then(|| format!("loose_{}", position.text));
             "server-option-depends-on-series"
         }
         Fault::UnknownName if product.is_some() => "server-variable-foreign",
@@ -171,11 +159,7 @@ fn to_finding(node: &NodeConfig, problems: &[(Series, LineProblem)], release_cou
         .with_text("hint", &problem.hint)
         .with_text("choices", &problem.choices)
         .with_text("caveat", caveat);
-    Some(match correction {
-        Correction::Remove => finding,
-        Correction::Replace(line) => finding.with_fix(line),
-        Correction::Undecided => CheckFinding { needs_decision: true, ..finding },
-    })
+    Some(CheckFinding { fix: Vec::from_iter(correction), ..finding })
 }
 
 /// Formats distinct series in ascending order, as in `10.5, 10.11 or 11.8`.

@@ -9,7 +9,7 @@ use galera_rca_node::configuration::address::HostAndPort;
 use galera_rca_node::configuration::getopt::parse_number;
 use galera_rca_node::configuration::server::parse_bool;
 
-use super::{Correction, Fault, LineProblem, ServerModel};
+use super::{Fault, LineProblem, ServerModel};
 
 /// The other names of built-in storage engines (`sql/handler.cc`).
 const ENGINE_ALIASES: [&str; 4] = ["innobase", "heap", "merge", "maria"];
@@ -43,11 +43,7 @@ pub(super) fn check_settings<'a>(server: &'a ServerModel<'_>) -> impl Iterator<I
         if let Some(reason) = invalid_name_reason(server, setting).or_else(|| invalid_size_reason(server, setting)) {
             return Some(problem(Fault::InvalidValue, &reason));
         }
-        // Without such a line, the server would listen on all addresses or use other files, for example.
-        Some(
-            problem(Fault::InvalidValue, invalid_syntax_reason(server, setting)?)
-                .with_correction(Correction::Undecided),
-        )
+        Some(problem(Fault::InvalidValue, invalid_syntax_reason(server, setting)?))
     })
 }
 
