@@ -42,7 +42,8 @@ pub(crate) struct AnalyzeArgs {
 /// The options or rules are invalid, a secret would survive redaction, or the output cannot be written.
 pub(crate) fn run(options: &AnalyzeArgs) -> Result<u8> {
     let analyses = options.analysis.analyze_each_cluster()?;
-    let mut secrets = options.redaction.is_requested().then(|| secrets::build_redactor(&analyses, &options.redaction));
+    let mut secrets =
+        options.redaction.is_requested().then(|| secrets::build_redactor(&analyses, &options.redaction)).transpose()?;
     let mut output = Vec::new();
     for (Analysis { document, .. }, number) in analyses.iter().zip(1..) {
         let redacted = secrets.as_mut().map(|secrets| secrets.redact_serializable(document));

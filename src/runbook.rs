@@ -118,8 +118,11 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
         analysis.document.recovery = analysis.scanned.recovery_facts(&analysis.document, &choices);
     }
     let mut plans = Vec::from_iter(plan::plan(&ClusterState::from_document(&analysis.document, &choices)));
-    let mut redactor =
-        options.redaction.is_requested().then(|| build_redactor(std::slice::from_ref(&analysis), &options.redaction));
+    let mut redactor = options
+        .redaction
+        .is_requested()
+        .then(|| build_redactor(std::slice::from_ref(&analysis), &options.redaction))
+        .transpose()?;
     if let Some(redactor) = &mut redactor {
         plans = redactor.redact_serializable(&plans).context("cannot redact the runbook")?;
     }

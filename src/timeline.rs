@@ -82,8 +82,11 @@ pub(crate) fn run(options: &TimelineArgs) -> Result<u8> {
         history.retain_rows(|row| row.kind != RowKind::Link);
         hidden_links = total_rows - history.rows.len();
     }
-    let mut redactor =
-        options.redaction.is_requested().then(|| build_redactor(std::slice::from_ref(&analysis), &options.redaction));
+    let mut redactor = options
+        .redaction
+        .is_requested()
+        .then(|| build_redactor(std::slice::from_ref(&analysis), &options.redaction))
+        .transpose()?;
     if let Some(redactor) = &mut redactor {
         (history.nodes, history.rows) =
             redactor.redact_serializable(&(history.nodes, history.rows)).context("cannot redact the timeline")?;

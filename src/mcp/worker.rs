@@ -252,7 +252,7 @@ impl ToolRunner<'_> {
     fn collect_secrets(&mut self, analyses: &[Analysis]) -> Result<()> {
         if self.call.scope.redact {
             let redaction = RedactionArgs { redact_uuids: self.call.scope.redact_uuids, ..RedactionArgs::default() };
-            let mut redactor = build_redactor(analyses, &redaction);
+            let mut redactor = build_redactor(analyses, &redaction)?;
             for Analysis { document, scanned: reading } in analyses {
                 redactor.add_explicit_files(reading, document);
                 let certificates = document.inputs.iter().filter(|input| input.format == "PEM");

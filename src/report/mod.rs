@@ -82,7 +82,7 @@ pub(crate) fn run(options: &ReportArgs) -> Result<u8> {
         bail!("no report was written because the input contains no server data");
     }
     let logs = options.logs_to_bundle(&analysis);
-    let (ticket, redactor, scanned_logs) = build_ticket(analysis, &options.redaction, options.with_logs)?;
+    let (ticket, redactor, scanned_logs) = build_ticket(analysis, &options.redaction)?;
     let default_path = uses_default_name.then(|| default_file_name(&ticket));
     if let Some(path) = options.output.as_ref().or(default_path.as_ref()) {
         let rendered = report_format.render(&ticket)?;
@@ -162,7 +162,6 @@ impl ReportArgs {
 fn build_ticket(
     analysis: Analysis,
     redaction: &RedactionArgs,
-    whole_logs: bool,
 ) -> Result<(Ticket, Option<Redactor>, Vec<secrets::RedactableLog>)> {
     let Analysis { document, scanned: reading } = analysis;
     let (files, excerpts) = files::read_checksums_and_excerpts(&document, &reading);
@@ -172,7 +171,7 @@ fn build_ticket(
     }
     let mut redactor = Redactor::from_logs(&reading.logs, redaction.redact_uuids);
     redactor.add_discovered_files(&reading);
-    let scanned_logs = secrets::scan_document_logs(&mut redactor, &ticket.document, whole_logs);
+    let scanned_logs = secrets::scan_document_logs(&mut redactor, &ticket.document)?;
     let ticket = gather::redact_ticket(ticket, &mut redactor).context("cannot redact the report")?;
     Ok((ticket, Some(redactor), scanned_logs))
 }

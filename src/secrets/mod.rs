@@ -103,27 +103,28 @@ impl RedactableLog {
 }
 
 /// Builds a redactor that knows every secret that the reports of these analyses could show.
-pub(crate) fn build_redactor(analyses: &[Analysis], redaction: &RedactionArgs) -> Redactor {
+pub(crate) fn build_redactor(analyses: &[Analysis], redaction: &RedactionArgs) -> Result<Redactor> {
     let mut redactor =
         Redactor::from_logs(analyses.iter().flat_map(|analysis| &analysis.scanned.logs), redaction.redact_uuids);
     analyses.iter().for_each(|analysis| redactor.add_discovered_files(&analysis.scanned));
-    analyses.iter().for_each(|analysis| drop(scan_document_logs(&mut redactor, &analysis.document, false)));
-    redactor
+    for analysis in analyses {
+        scan_document_logs(&mut redactor, &analysis.document)?;
+    }
+    Ok(redactor)
 }
 
-/// Scans the logs behind a document for secrets in the lines that the analysis did not keep. Large logs are skipped
-/// unless `include_large` is set.
-pub(crate) fn scan_document_logs(
-    redactor: &mut Redactor,
-    document: &Document,
-    include_large: bool,
-) -> Vec<RedactableLog> {
+/// Scans the logs behind a document for secrets in the lines that the analysis did not keep.
+///
+/// # Errors
+/// Fails if the logs contain more secrets than the redactor can hold.
+pub(crate) fn scan_document_logs(redactor: &mut Redactor, document: &Document) -> Result<Vec<RedactableLog>> {
     let mut logs = Vec::new();
-    for path in gather::files_to_learn_from(redactor, document, include_large) {
-        // Errors are ignored: nothing more is shown from a file that has disappeared.
+    for path in gather::files_to_learn_from(redactor, document) {
+        // Read errors are ignored: nothing more is shown from a file that has disappeared.
         logs.extend(scan_log(&path, &ExportSplitArgs::default(), redactor, logs.len()).ok().map(|(log, _)| log));
+        redactor.check_capacity()?;
     }
-    logs
+    Ok(logs)
 }
 
 /// Copies the first `bytes` bytes of a log, decompressed but unredacted, to a temporary file and rewinds it.
@@ -198,7 +199,7 @@ fn learn_secrets(lines: &mut RawLineReader<impl Read>, redactor: &mut Redactor) 
     let scan = |block: &LineBlock, state: &mut ScanState| block.find_secrets(state, include_uuids);
     parallel::process_blocks(std::iter::from_fn(|| lines.read_block()), threads::count(), &mut state, scan, |found| {
         redactor.learn(&found);
-        Ok(())
+        redactor.check_capacity()
     })?;
     redactor.scan_state = state;
     redactor.end_log();

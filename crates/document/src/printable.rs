@@ -39,6 +39,14 @@ pub fn printable_cow(bytes: &[u8]) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
+/// Returns `text` if it has at most `max_chars` characters. Otherwise returns that many, of which the last is `…`.
+pub fn truncate_chars(text: &str, max_chars: usize) -> String {
+    if text.chars().nth(max_chars).is_none() {
+        return text.to_owned();
+    }
+    text.chars().take(max_chars.saturating_sub(1)).chain(['…']).collect()
+}
+
 fn escape(out: &mut String, c: char) {
     let _ = match u32::from(c) {
         code @ 0..=0xff => write!(out, "\\x{code:02x}"),

@@ -84,6 +84,7 @@ impl AnalyzedCluster {
         let mut ticket = Ticket::new(self.document.clone(), files, self.excerpts());
         let mut redactor = redact.then(|| self.build_redactor());
         if let Some(redactor) = &mut redactor {
+            redactor.check_capacity()?;
             ticket = gather::redact_ticket(ticket, redactor)?;
         }
         let text = String::from_utf8(ReportFormat::from_path(name)?.render(&ticket)?)?;
@@ -122,7 +123,7 @@ impl AnalyzedCluster {
     fn build_redactor(&self) -> Redactor {
         let mut redactor = Redactor::from_logs(&self.inputs.logs, false);
         redactor.add_discovered_files(&self.inputs);
-        for path in gather::files_to_learn_from(&mut redactor, &self.document, false) {
+        for path in gather::files_to_learn_from(&mut redactor, &self.document) {
             redactor.add_path(&path.to_string_lossy());
             // The analysis has already reported unreadable files, and the report shows nothing from them.
             let Ok(log) = open(&path) else { continue };

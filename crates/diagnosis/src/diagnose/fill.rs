@@ -5,6 +5,7 @@
 //! rejected value is not an error: it is replaced by the default or by the placeholder's name.
 
 use galera_rca_document::command::CommandValues;
+use galera_rca_document::printable::truncate_chars;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_rules::duration::format_seconds;
 use galera_rca_rules::placeholder::{TemplateSegment, ends_inside_quotes, parse_template, push_fallback};
@@ -14,6 +15,7 @@ use galera_rca_rules::tables::value::parse_duration_seconds;
 use super::quote::{shell_word, single_quote};
 
 /// Values in rule text are truncated to this length, so that a long capture does not swamp the sentence.
+/// Redaction recognizes the remaining part by its ellipsis.
 const MAX_VALUE_CHARS: usize = 200;
 
 /// A command whose placeholders have been filled.
@@ -39,7 +41,7 @@ pub fn fill_text(template: &str, lookup: &PlaceholderLookup<'_>) -> String {
                     let word = shell_word(&value, CaptureType::Text).filter(|word| word.len() <= MAX_VALUE_CHARS);
                     out.push_str(word.as_deref().or(fallback).unwrap_or(name));
                 }
-                Some((value, _)) => out.extend(value.trim().chars().take(MAX_VALUE_CHARS)),
+                Some((value, _)) => out.push_str(&truncate_chars(value.trim(), MAX_VALUE_CHARS)),
                 None => push_fallback(&mut out, fallback.unwrap_or(name)),
             },
         }

@@ -12,7 +12,13 @@ use crate::parse::line_prefix::{Producer, parse_line_prefix};
 use crate::parse::timestamp;
 
 /// Limits how many nested envelopes are examined. Nesting looks like `[pod/db-0/pxc] 2026-11-24T07:43:17Z stderr F …`.
-const MAX_NESTED_ENVELOPES: usize = 4;
+/// Redaction replaces the rest of a line that has more.
+const MAX_NESTED_ENVELOPES: usize = 8;
+
+/// Returns whether `line` starts with an envelope.
+pub fn starts_with_envelope(line: &[u8]) -> bool {
+    outermost_envelope(line).is_some_and(|envelope| envelope.prefix_len > 0)
+}
 
 /// Returns the combined extent of all envelopes at the start of `line`, and the names in them. `line` must not include
 /// its line ending. The result is empty if there is no envelope.

@@ -8,7 +8,7 @@ use galera_rca_log::parse::sensitive;
 use galera_rca_log::parse::sensitive::NameKind;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::{Redactor, TextOrigin};
 
@@ -58,6 +58,10 @@ const FIXED_FIELDS: &[&str] = &[
 /// Fields that hold log lines or parts of them.
 const LOG_LINE_FIELDS: &[&str] = &["text", "template", "error", "detail", "output"];
 
+/// An object with one of these fields is a step, a branch of a plan, a check or a headline. Its `text` is a sentence of
+/// this program and not a log line.
+const FIELDS_NEXT_TO_SENTENCES: &[&str] = &["stage", "on_failure", "run", "label"];
+
 /// Fields that hold a shell command.
 const COMMAND_FIELDS: &[&str] = &["run", "told_by"];
 
@@ -88,14 +92,12 @@ impl Redactor {
     fn learn_from_json(&mut self, key: &str, value: &Value) {
         match value {
             Value::String(_) if FIXED_FIELDS.contains(&key) => {}
-            Value::String(text) if LOG_LINE_FIELDS.contains(&key) => {
-                self.end_log();
-                self.learn_from_text(text);
-            }
+            Value::String(text) if LOG_LINE_FIELDS.contains(&key) => self.learn_from_single_line(text.as_bytes()),
             Value::String(text) => self.learn_from_patterns(text.as_bytes()),
             Value::Array(list) => list.iter().for_each(|item| self.learn_from_json(key, item)),
             Value::Object(fields) if !is_fixed_object(key, value) => {
-                fields.iter().for_each(|(key, value)| self.learn_from_json(key, value));
+                let layout = ObjectLayout::of(fields);
+                fields.iter().for_each(|(key, value)| self.learn_from_json(layout.role_of(key), value));
             }
             _ => {}
         }
@@ -115,10 +117,9 @@ impl Redactor {
             Value::String(text) => *text = self.redact_report_text(text, SETTING_FIELDS.contains(&key)),
             Value::Array(list) => list.iter_mut().for_each(|item| self.redact_json(key, item)),
             Value::Object(fields) => {
-                // In an alternative cause, `check` is a command. In a runbook step, it is a sentence.
-                let is_alternative = fields.contains_key("cause") && fields.contains_key("check");
+                let layout = ObjectLayout::of(fields);
                 for (key, value) in fields.iter_mut() {
-                    self.redact_json(if is_alternative && key == "check" { "run" } else { key }, value);
+                    self.redact_json(layout.role_of(key), value);
                 }
                 // The id of a diagnosis is a hash of real names and could confirm a guess at them, so it is recomputed
                 // from the redacted fields.
@@ -143,13 +144,43 @@ impl Redactor {
     fn collect_remaining(&self, key: &str, value: &Value, remaining: &mut BTreeSet<String>) {
         match value {
             Value::String(text) if !FIXED_FIELDS.contains(&key) && ReportTimestamp::parse(text).is_none() => {
-                remaining.extend(self.secrets_in(text))
+                let origin = if LOG_LINE_FIELDS.contains(&key) { TextOrigin::Log } else { TextOrigin::Report };
+                remaining.extend(self.secrets_in(text, origin));
             }
             Value::Array(list) => list.iter().for_each(|item| self.collect_remaining(key, item, remaining)),
             Value::Object(fields) if !is_fixed_object(key, value) => {
-                fields.iter().for_each(|(key, value)| self.collect_remaining(key, value, remaining));
+                let layout = ObjectLayout::of(fields);
+                fields.iter().for_each(|(key, value)| self.collect_remaining(layout.role_of(key), value, remaining));
             }
             _ => {}
+        }
+    }
+}
+
+/// What the ambiguous field names mean in one JSON object.
+#[derive(Clone, Copy)]
+struct ObjectLayout {
+    /// In an alternative cause, `check` is a command. In a runbook step, it is a sentence.
+    check_is_command: bool,
+    text_is_sentence: bool,
+}
+
+impl ObjectLayout {
+    fn of(fields: &Map<String, Value>) -> Self {
+        // A row of the timeline can hold the title of a diagnosis.
+        let is_diagnosis_row = fields.get("kind").is_some_and(|kind| kind == "diagnosis");
+        Self {
+            check_is_command: fields.contains_key("cause"),
+            text_is_sentence: is_diagnosis_row || FIELDS_NEXT_TO_SENTENCES.iter().any(|key| fields.contains_key(*key)),
+        }
+    }
+
+    /// Returns the name of an unambiguous field that is redacted like the field `key` of this object.
+    fn role_of(self, key: &str) -> &str {
+        match key {
+            "check" if self.check_is_command => "run",
+            "text" if self.text_is_sentence => "title",
+            _ => key,
         }
     }
 }

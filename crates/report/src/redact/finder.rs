@@ -13,8 +13,15 @@ use super::pseudonym_map::{MAX_TEXT_BYTES, PseudonymMap, SecretTextKind};
 /// truncated.
 const TEXT_PREFIX_BYTES: usize = 32;
 
-/// Minimum length of a truncated name that is replaced. A shorter prefix reveals nothing.
+/// Minimum length of a truncated value that is replaced. A shorter prefix reveals nothing.
 const MIN_TRUNCATED_BYTES: usize = 3;
+
+/// No host, schema or table name is longer than this.
+const MAX_NAME_BYTES: usize = 320;
+
+/// A line of this length may have been truncated without an ellipsis. Evidence, excerpts and the output of checks are cut
+/// at this length or later.
+const MIN_CUT_LINE_BYTES: usize = 1000;
 
 /// Up to this total length of the literals, they are searched with a DFA. It is several times as fast as the default
 /// automaton, but needs up to 256 bytes for each byte of a typical literal.
@@ -118,7 +125,13 @@ impl SecretFinder {
         let tables: Vec<Replacement<'_>> =
             spans.iter().filter_map(|span| self.match_qualified_name(text, span.end)).collect();
         spans.extend(tables);
-        spans.extend(self.match_truncated_name(text));
+        let line_end = (text.len() >= MIN_CUT_LINE_BYTES).then_some(text.len());
+        let ellipses =
+            memchr::memchr_iter("…".as_bytes()[0], text).filter(|at| text[*at..].starts_with("…".as_bytes()));
+        for cut in ellipses.chain(line_end) {
+            spans.extend(self.match_truncated_name(&text[..cut]));
+            spans.extend(self.match_truncated_text(&text[..cut]));
+        }
         spans
     }
 
@@ -137,26 +150,55 @@ impl SecretFinder {
         spans
     }
 
-    /// Matches the known text that shares the longest prefix with `text[start..]`. In sorted order, that is one of its
-    /// two neighbors.
+    /// Matches the longest known text at `start`, or the part of it that precedes a truncation.
     fn match_text_at(&self, text: &[u8], start: usize) -> Option<Replacement<'_>> {
-        let window = &text[start..text.len().min(start + MAX_TEXT_BYTES)];
+        let mut window = &text[start..text.len().min(start + MAX_TEXT_BYTES + char::MAX.len_utf8())];
+        while !window.is_empty() {
+            let (length, full, kind) = self.nearest_text(window)?;
+            let end = start + length;
+            let replacement = |end| Some(Replacement { start, end, text: kind.placeholder(full.as_bytes()).into() });
+            if length >= MAX_TEXT_BYTES {
+                // The rest of the text was not remembered.
+                return replacement(text.len());
+            }
+            // A partial match only counts where the quotation was truncated.
+            let is_truncated = length >= full.floor_char_boundary(TEXT_PREFIX_BYTES)
+                && (end == text.len() || text[end..].starts_with("…".as_bytes()));
+            if (length == full.len() || is_truncated)
+                && is_at_word_boundaries(text, start, end)
+                && (!is_common_word(full) || is_marked_as_name(text, start, end, ROW_VALUE_LABELS))
+            {
+                return replacement(end);
+            }
+            // A shorter known text may be a prefix of the one that did not match.
+            window = &window[..length.min(window.len() - 1)];
+        }
+        None
+    }
+
+    /// Returns the known text that shares the longest prefix with `window`, after the length of that prefix. In sorted
+    /// order, it is one of the two neighbors of `window`. The smaller one is preferred, because it may be complete.
+    fn nearest_text(&self, window: &[u8]) -> Option<(usize, &str, SecretTextKind)> {
         let here = String::from_utf8_lossy(window).to_ascii_lowercase();
         let before = self.texts.range(..=here.clone()).next_back();
         let after = self.texts.range(here..).next();
         let common_len = |known: &str| {
             window.iter().zip(known.as_bytes()).take_while(|(left, right)| left.eq_ignore_ascii_case(right)).count()
         };
-        let neighbors = before.into_iter().chain(after).map(|(known, kind)| (common_len(known), known.as_str(), *kind));
-        let (length, full, kind) = neighbors.max_by_key(|(length, ..)| *length)?;
-        let end = start + length;
-        // A partial match only counts where the quotation was truncated.
-        let is_truncated = length >= full.floor_char_boundary(TEXT_PREFIX_BYTES)
-            && (end == text.len() || text[end..].starts_with("…".as_bytes()));
-        let is_match = (length == full.len() || is_truncated)
-            && is_at_word_boundaries(text, start, end)
-            && (!is_common_word(full) || is_marked_as_name(text, start, end, ROW_VALUE_LABELS));
-        is_match.then(|| Replacement { start, end, text: kind.placeholder(full.as_bytes()).into() })
+        let neighbors = after.into_iter().chain(before).map(|(known, kind)| (common_len(known), known.as_str(), *kind));
+        neighbors.max_by_key(|(length, ..)| *length)
+    }
+
+    /// Matches the start of a known text at the end of the truncated `text`, if it is too short for the automaton.
+    fn match_truncated_text(&self, text: &[u8]) -> Option<Replacement<'_>> {
+        let end = text.len();
+        for start in end.saturating_sub(TEXT_PREFIX_BYTES)..=end.checked_sub(MIN_TRUNCATED_BYTES)? {
+            let (length, full, kind) = self.nearest_text(&text[start..])?;
+            if start + length == end && is_at_word_boundaries(text, start, end) {
+                return Some(Replacement { start, end, text: kind.placeholder(full.as_bytes()).into() });
+            }
+        }
+        None
     }
 
     /// Matches a known name after a secret and a dot, as in `shop.stock`. In that position, even a common word is a
@@ -169,10 +211,10 @@ impl SecretFinder {
         self.names.get(&name).map(|name_index| Replacement { start, end, text: self.pseudonym(*name_index).into() })
     }
 
-    /// Matches the prefix of a known name at the end of a text that was truncated with `…`.
+    /// Matches the prefix of a known name at the end of the truncated `text`.
     fn match_truncated_name(&self, text: &[u8]) -> Option<Replacement<'_>> {
-        let end = text.strip_suffix("…".as_bytes())?.len();
-        let start = text[..end].iter().rposition(|byte| !is_part_of_name(*byte)).map_or(0, |at| at + 1);
+        let end = text.len();
+        let start = end - text.iter().rev().take(MAX_NAME_BYTES).take_while(|byte| is_part_of_name(**byte)).count();
         let prefix = std::str::from_utf8(&text[start..end]).ok()?.to_lowercase();
         let (value, name_index) = self.names.range(prefix.clone()..).next()?;
         let is_match = prefix.len() >= MIN_TRUNCATED_BYTES && value.starts_with(&prefix);

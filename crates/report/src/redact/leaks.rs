@@ -6,8 +6,9 @@ use std::sync::LazyLock;
 use galera_rca_log::parse::sensitive::NameKind;
 use regex::Regex;
 
-use super::Redactor;
 use super::common_words::is_common_word;
+use super::own_text::is_own_wording;
+use super::{Redactor, TextOrigin};
 
 /// Matches the parts of an HTML page that cannot hold log text: styles, scripts, element and attribute names, and the
 /// attributes whose values we define.
@@ -28,13 +29,14 @@ impl Redactor {
             strip_markdown_escapes(&text),
             text,
         ];
-        let leaks: BTreeSet<String> = decodings.iter().flat_map(|decoded| self.secrets_in(decoded)).collect();
+        let leaks: BTreeSet<String> =
+            decodings.iter().flat_map(|decoded| self.secrets_in(decoded, TextOrigin::Log)).collect();
         leaks.into_iter().collect()
     }
 
     /// Returns the pseudonyms of the known secrets that appear in `text`. Common words are ignored, and so are values
     /// that contain a pseudonym, such as `ip-1:4567`, because redaction itself may have produced them.
-    pub(super) fn secrets_in(&self, text: &str) -> BTreeSet<String> {
+    pub(super) fn secrets_in(&self, text: &str, origin: TextOrigin) -> BTreeSet<String> {
         let hits = self.finder().find(text.as_bytes()).into_iter();
         let leaks = hits.filter(|span| {
             let value = text.get(span.start..span.end).unwrap_or_default();
@@ -43,7 +45,10 @@ impl Redactor {
                 words.any(|word| NameKind::parse_pseudonym(word).is_some())
             };
             let is_template_text = self.remaining.as_ref().is_some_and(|remaining| !remaining.contains(&*span.text));
-            !is_template_text && !is_common_word(value) && !has_pseudonym()
+            !is_template_text
+                && !is_common_word(value)
+                && !has_pseudonym()
+                && (origin == TextOrigin::Log || !is_own_wording(text.as_bytes(), span.start..span.end))
         });
         leaks.map(|span| span.text.into_owned()).collect()
     }

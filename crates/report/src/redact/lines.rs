@@ -10,8 +10,11 @@ use galera_rca_log::format::HardWrap;
 use super::scan::{FoundSecrets, ScanState};
 use super::{OpenStatement, Redactor};
 
-/// Longer lines are returned in pieces, split at whitespace if possible, to bound memory use.
+/// Longer lines are read in pieces, to bound memory use. A piece may begin or end inside a secret, so none is written.
 const MAX_LINE_BYTES: usize = 16 << 20;
+
+/// Consecutive pieces of a line overlap by this length, so that a secret at their border is still learned.
+const PIECE_OVERLAP_BYTES: usize = 4 << 10;
 
 /// A block ends with the line that reaches this size.
 pub const BLOCK_BYTES: usize = 128 << 10;
@@ -22,6 +25,8 @@ pub struct LineBlock {
     text: Vec<u8>,
     /// The end of each line in `text`. A piece of a very long line has no line ending.
     line_ends: Vec<usize>,
+    /// Whether the first line is the rest of a very long line in the previous block.
+    starts_inside_line: bool,
 }
 
 impl LineBlock {
@@ -41,9 +46,12 @@ impl LineBlock {
     /// consecutive blocks of a log.
     pub fn redact(&self, redactor: &Redactor, statement: &mut OpenStatement, is_terminal: bool) -> Vec<u8> {
         let mut out = Vec::with_capacity(self.text.len());
-        for line in self.lines() {
+        for (index, line) in self.lines().enumerate() {
             let text = strip_line_ending(line);
-            let redacted = redactor.redact_line(text, statement);
+            let mut redacted = redactor.redact_line(text, statement);
+            if is_piece(line) || (index == 0 && self.starts_inside_line) {
+                redacted = b"<part of an overlong line>".into();
+            }
             if is_terminal {
                 // Log text is untrusted and must not send control sequences to the terminal.
                 out.extend_from_slice(printable(&redacted).as_bytes());
@@ -62,6 +70,11 @@ impl LineBlock {
     }
 }
 
+/// Returns whether `line` was cut at [`MAX_LINE_BYTES`]. Such a piece is always the last line of its block.
+fn is_piece(line: &[u8]) -> bool {
+    line.len() >= MAX_LINE_BYTES
+}
+
 /// Returns `line` without its trailing line feed and carriage return.
 fn strip_line_ending(line: &[u8]) -> &[u8] {
     let line = line.strip_suffix(b"\n").unwrap_or(line);
@@ -71,8 +84,10 @@ fn strip_line_ending(line: &[u8]) -> &[u8] {
 /// Reads lines, including their line endings, in bounded memory.
 pub struct RawLineReader<R: Read> {
     pub reader: BufReader<R>,
-    /// The rest of a line that exceeded [`MAX_LINE_BYTES`].
+    /// The end of the last piece of a line that exceeded [`MAX_LINE_BYTES`], with which the next piece starts.
     remainder: Vec<u8>,
+    /// Whether the last block ended inside such a line.
+    is_inside_line: bool,
     /// Rows that were read ahead but not yet returned.
     lookahead: VecDeque<Vec<u8>>,
     /// The error that ended the input. The rows in `lookahead` precede it.
@@ -85,8 +100,14 @@ impl<R: Read> RawLineReader<R> {
     /// Creates a reader, and samples the start of the input to detect hard-wrapped lines.
     pub fn new(reader: R) -> Self {
         let reader = BufReader::with_capacity(1 << 18, reader);
-        let mut line_reader =
-            Self { reader, remainder: Vec::new(), lookahead: VecDeque::new(), error: None, hard_wrap: None };
+        let mut line_reader = Self {
+            reader,
+            remainder: Vec::new(),
+            is_inside_line: false,
+            lookahead: VecDeque::new(),
+            error: None,
+            hard_wrap: None,
+        };
         let mut sample = Vec::new();
         while sample.len() < HardWrap::SAMPLE_BYTES
             && let Some(row) = line_reader.read_ahead()
@@ -123,7 +144,9 @@ impl<R: Read> RawLineReader<R> {
     /// Reads the next lines. Returns `None` at the end of the input or after an error; see [`Self::take_error`].
     pub fn read_block(&mut self) -> Option<LineBlock> {
         let (mut block, mut line) = (LineBlock::default(), Vec::new());
+        block.starts_inside_line = self.is_inside_line;
         while block.text.len() < BLOCK_BYTES && self.read_line(&mut line) {
+            self.is_inside_line = is_piece(&line) && !line.ends_with(b"\n");
             block.text.extend_from_slice(&line);
             block.line_ends.push(block.text.len());
         }
@@ -138,11 +161,12 @@ impl<R: Read> RawLineReader<R> {
     /// Passes all remaining lines to `secrets`, which learns the sensitive values in them.
     ///
     /// # Errors
-    /// Returns an error if reading fails. The lines before the error have been learned.
+    /// Returns an error if reading fails or the redactor is full. The lines before the error have been learned.
     pub fn learn_secrets(&mut self, secrets: &mut Redactor) -> io::Result<()> {
         while let Some(block) = self.read_block() {
             let found = block.find_secrets(&mut secrets.scan_state, secrets.redact_uuids);
             secrets.learn(&found);
+            secrets.check_capacity()?;
         }
         secrets.end_log();
         self.take_error().map_or(Ok(()), Err)
@@ -169,9 +193,7 @@ impl<R: Read> RawLineReader<R> {
         let capacity = MAX_LINE_BYTES.saturating_sub(line.len()) as u64;
         (&mut self.reader).take(capacity).read_until(b'\n', line)?;
         if line.len() >= MAX_LINE_BYTES && !line.ends_with(b"\n") {
-            let split_at =
-                line.iter().rposition(|byte| byte.is_ascii_whitespace()).filter(|at| *at > MAX_LINE_BYTES / 2);
-            self.remainder = split_at.map(|at| line.split_off(at)).unwrap_or_default();
+            self.remainder = line[line.len() - PIECE_OVERLAP_BYTES..].to_vec();
         }
         Ok(!line.is_empty())
     }

@@ -125,7 +125,7 @@ impl Redactor {
         let hits =
             log.match_ids().into_iter().flat_map(|subject| log.bursts_of(subject)).flat_map(|burst| burst.hits());
         for hit in hits {
-            self.learn_from_lines(&hit.text);
+            self.learn_from_single_line(&hit.text);
             for (name, value) in hit.captures() {
                 self.add_field(name, value);
             }
@@ -133,7 +133,7 @@ impl Redactor {
         let quotes = log.errors.iter().map(|quote| &quote.text);
         let unexplained = log.unexplained.values().map(|message| &message.text);
         let last = log.last_line.iter().map(|(_, _, text)| text);
-        quotes.chain(unexplained).chain(last).for_each(|text| self.learn_from_lines(text));
+        quotes.chain(unexplained).chain(last).for_each(|text| self.learn_from_single_line(text));
         for user in log.processes.iter().filter_map(|process| process.stopped_by.as_deref()) {
             self.learn_from_text(&format!("initiated by user '{user}'"));
         }
@@ -161,7 +161,7 @@ impl Redactor {
                 }
             }
             "query" | "sql" => self.add_text(super::SecretTextKind::Sql, value.as_bytes()),
-            "error" | "command" | "reason" | "peers" | "subject" => self.learn_from_text(value),
+            "error" | "command" | "reason" | "peers" | "subject" => self.learn_from_single_line(value.as_bytes()),
             "address" | "peer_address" => value.split(',').for_each(|host| self.add(NameKind::Host, host.as_bytes())),
             _ => {
                 if let Some(kind) = name_kind_for_field(name) {

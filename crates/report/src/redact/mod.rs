@@ -14,18 +14,20 @@ pub mod lines;
 mod logs;
 pub mod normalize;
 mod numbering;
+mod own_text;
 mod pseudonym_map;
 pub mod scan;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
+use std::io;
 use std::sync::OnceLock;
 
 use common_words::is_generic_name;
 use finder::{Replacement, SecretFinder, apply_replacements};
 use galera_rca_document::printable::{printable, printable_cow};
 use galera_rca_log::format::json_strings::{JsonStringValue, find_strings, rewrite};
-use galera_rca_log::format::spans::{EnvelopeSpans, envelope_spans};
+use galera_rca_log::format::spans::{EnvelopeSpans, envelope_spans, starts_with_envelope};
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_log::parse::sensitive::allowlist::is_allowlisted;
 use galera_rca_log::parse::sensitive::statement::SqlContinuation;
@@ -61,7 +63,8 @@ pub struct Redactor {
 enum TextOrigin {
     /// A log line, in which the position of a value can show that it is sensitive.
     Log,
-    /// Text that this program wrote, with values filled in. Only known values are replaced.
+    /// Text that this program wrote, with values filled in. Only known values are replaced, and not where they are
+    /// words of the program's own text.
     Report,
     /// Like `Report`, but for a command or setting that the user will type. Pseudonyms are written as placeholders,
     /// such as `<ip-1>`.
@@ -89,6 +92,13 @@ impl Redactor {
         self.learn_from_lines(text.as_bytes());
     }
 
+    /// Learns from a line that is taken out of its log, so that it neither continues nor starts a statement.
+    fn learn_from_single_line(&mut self, line: &[u8]) {
+        self.end_log();
+        self.learn_from_lines(line);
+        self.end_log();
+    }
+
     /// Like [`Self::learn_from_text`], but for raw bytes that need not be UTF-8.
     pub fn learn_from_lines(&mut self, text: &[u8]) {
         let mut found = FoundSecrets::new(self.redact_uuids);
@@ -98,7 +108,22 @@ impl Redactor {
 
     /// Marks the end of a log, so that an unfinished SQL statement does not continue into the next one.
     pub fn end_log(&mut self) {
-        self.scan_state.statement = SqlContinuation::None;
+        self.scan_state.statement = SqlContinuation::default();
+    }
+
+    /// Checks that the values learned so far still fit in memory. Call this regularly while learning from a whole log.
+    ///
+    /// # Errors
+    /// Fails if there are too many. No value is ever forgotten, so the caller must stop instead.
+    pub fn check_capacity(&self) -> io::Result<()> {
+        if self.map.is_over_capacity() {
+            return Err(io::Error::new(
+                io::ErrorKind::OutOfMemory,
+                "the logs contain too many distinct SQL statements and values to redact safely; split them into smaller \
+                 files and redact each one separately",
+            ));
+        }
+        Ok(())
     }
 
     /// Learns the values that are recognizable by their syntax alone, such as IP addresses.
@@ -154,8 +179,12 @@ impl Redactor {
     fn redact_nested<'a>(&self, line: &'a [u8], statement: &mut OpenStatement, depth: usize) -> Cow<'a, [u8]> {
         let (parts, envelope_len) = sensitive_envelope_spans(line);
         let (envelope, inner) = line.split_at(envelope_len);
-        let inner = match find_strings(inner).filter(|_| depth > 0) {
+        let placeholder = || Cow::Owned(SecretTextKind::Value.placeholder(inner).into_bytes());
+        // What is nested too deeply to be examined is replaced as a whole.
+        let inner = match find_strings(inner) {
+            Some(_) if depth == 0 => placeholder(),
             Some(strings) => self.redact_strings(inner, &strings, statement, depth),
+            None if envelope_len > 0 && starts_with_envelope(inner) => placeholder(),
             None => self.redact_server_line(inner, statement),
         };
         if envelope.is_empty() {
@@ -214,6 +243,9 @@ impl Redactor {
         let mut spans = finder.find(text);
         for part in parts {
             self.add_replacements(text, *part, origin, &mut spans);
+        }
+        if origin != TextOrigin::Log {
+            spans.retain(|span| !own_text::is_own_wording(text, span.start..span.end));
         }
         if origin == TextOrigin::Command {
             spans
@@ -302,7 +334,7 @@ fn normalize_host(kind: NameKind, value: &str) -> (NameKind, &str) {
 }
 
 /// Maximum number of levels of quoted strings that are decoded, such as Docker's JSON inside the JSON of a log shipper.
-const MAX_NESTING_DEPTH: usize = 3;
+const MAX_NESTING_DEPTH: usize = 8;
 
 /// Returns the sensitive spans in the envelope that precedes the server's own line, and the envelope's length in bytes.
 fn sensitive_envelope_spans(line: &[u8]) -> (Vec<SensitiveSpan>, usize) {

@@ -12,11 +12,12 @@ use galera_rca_model::identity::id;
 use super::numbering::{assign, numbers_in};
 use crate::ticket::ReplacementCount;
 
-/// Maximum number of SQL statements, row values and passwords that are remembered. Further ones are still replaced
-/// where their position in a line identifies them.
-const MAX_TEXTS: usize = 10_000;
+/// The number and the total length of SQL statements, row values and passwords above which redaction fails instead of
+/// exhausting the memory.
+const MAX_TEXTS: usize = 2_000_000;
+const MAX_TOTAL_TEXT_BYTES: usize = 512 << 20;
 
-/// Only this many leading bytes of each such text are remembered.
+/// Only this many leading bytes of each such text are remembered. Where they occur, the rest of the line is replaced too.
 pub(crate) const MAX_TEXT_BYTES: usize = 4 << 10;
 
 /// A kind of sensitive text that is replaced by a placeholder instead of a pseudonym.
@@ -61,6 +62,8 @@ pub(crate) struct PseudonymMap {
     by_value: HashMap<String, usize, RandomState>,
     /// The known SQL statements, row values and passwords.
     texts: BTreeMap<String, SecretTextKind>,
+    /// The total length of `texts`.
+    text_bytes: usize,
     /// Pseudonyms that must not be assigned, because a real name in the logs looks like them or an earlier answer used
     /// them.
     reserved: BTreeSet<(NameKind, usize)>,
@@ -119,11 +122,18 @@ impl PseudonymMap {
     /// Records an SQL statement, row value or password. Returns whether it was added.
     pub(crate) fn add_text(&mut self, kind: SecretTextKind, text: &str) -> bool {
         let text = text.trim();
-        if self.texts.len() >= MAX_TEXTS || self.texts.contains_key(text) || is_allowlisted(text) {
+        let remembered = &text[..text.ceil_char_boundary(MAX_TEXT_BYTES)];
+        if self.texts.contains_key(remembered) || is_allowlisted(text) {
             return false;
         }
-        let text = &text[..text.floor_char_boundary(MAX_TEXT_BYTES)];
-        self.texts.insert(text.to_owned(), kind).is_none()
+        self.text_bytes += remembered.len();
+        self.texts.insert(remembered.to_owned(), kind);
+        true
+    }
+
+    /// Returns whether more texts are known than redaction is designed for.
+    pub(crate) fn is_over_capacity(&self) -> bool {
+        self.texts.len() > MAX_TEXTS || self.text_bytes > MAX_TOTAL_TEXT_BYTES
     }
 
     /// Returns the pseudonym of each name, in index order.

@@ -69,11 +69,10 @@ impl FoundSecrets {
             return;
         }
         self.scan_vertical_variable(line, state);
+        let parts = find_sensitive_spans(line);
         if state.statement.consume_line(line) {
             self.add(SpanKind::Sql, line);
-        }
-        let parts = find_sensitive_spans(line);
-        if let Some(open) = SqlContinuation::after_line(line, &parts) {
+        } else if let Some(open) = SqlContinuation::after_line(line, &parts) {
             state.statement = open;
         }
         self.add_spans(line, &parts);

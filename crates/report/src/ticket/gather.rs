@@ -19,7 +19,7 @@ use crate::redact::Redactor;
 /// Longer lines are truncated in an excerpt. An SQL statement can be megabytes long.
 const MAX_EXCERPT_LINE_BYTES: usize = 2_000;
 
-/// Logs up to this total size are read a second time to find more names to redact.
+/// Logs up to this total size can be read a second time without a noticeable delay.
 const MAX_REREAD_BYTES: u64 = 32 << 20;
 
 /// Returns the name of each input file once. A file that several servers share appears in the document as one input per
@@ -54,21 +54,19 @@ pub fn is_small_enough_to_reread(document: &Document) -> bool {
 
 /// Returns the files whose lines `redactor` still has to learn from, and teaches it the paths in input errors.
 ///
-/// Reading large logs again takes longer than the analysis, so they are only returned with `include_large`, which is
-/// needed when the logs themselves are output.
-pub fn files_to_learn_from(redactor: &mut Redactor, document: &Document, include_large: bool) -> Vec<PathBuf> {
+/// Logs of any size are returned, because any line may be the only one that shows a value to be a secret.
+pub fn files_to_learn_from(redactor: &mut Redactor, document: &Document) -> Vec<PathBuf> {
     // Unreadable files and rejected archive entries are still named in the report, so their paths must be redacted.
     for input in document.inputs.iter().filter(|input| !input.problems.is_empty()) {
         let paths = input.problems.iter().flat_map(|text| text.split([' ', ':'])).filter(|word| word.contains('/'));
         paths.chain([input.name.as_str()]).for_each(|path| redactor.add_path(path));
     }
-    let should_reread = include_large || is_small_enough_to_reread(document);
     // Certificates and pod descriptions have no log lines to learn from.
     let with_lines = document.inputs.iter().filter(|input| !["PEM", ""].contains(&&*input.format));
     let mut files: Vec<PathBuf> = with_lines.map(|input| PathBuf::from(&input.name)).collect();
     // A file that several servers share appears once per server.
     files.dedup();
-    files.retain(|path| should_reread && !is_stream(path));
+    files.retain(|path| !is_stream(path));
     files
 }
 
@@ -80,8 +78,9 @@ pub fn redact_ticket(mut ticket: Ticket, redactor: &mut Redactor) -> serde_json:
     // A name that is split across hard-wrapped rows would not be recognized, so such excerpts are dropped. The evidence
     // lines themselves are already joined.
     ticket.excerpts.retain(|excerpt| !is_hard_wrapped(&excerpt.input));
-    for line in ticket.excerpts.iter().flat_map(|excerpt| &excerpt.lines) {
-        redactor.learn_from_text(&line.text);
+    for excerpt in &ticket.excerpts {
+        excerpt.lines.iter().for_each(|line| redactor.learn_from_text(&line.text));
+        redactor.end_log();
     }
     // `Ticket` flattens the document, so the other fields are taken out and the rest is deserialized as a `Document`.
     let mut json = redactor.redact_value(serde_json::to_value(&ticket)?);

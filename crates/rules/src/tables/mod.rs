@@ -16,8 +16,8 @@ mod variable;
 pub use descriptions::{ConfigCheck, EventDescription, FixPlacement, GlossaryEntry, Normality, StartupOutcome};
 pub use option::{OptionRestriction, ProviderOptionSpec, Uniformity};
 pub use read::{
-    config_check, config_checks, event_description, glossary, glossary_entry, procedures, provider_option_specs,
-    releases, stalls, variable_notes,
+    advice_sources, config_check, config_checks, event_description, glossary, glossary_entry, procedures,
+    provider_option_specs, releases, stalls, variable_notes,
 };
 pub use release::{Release, UpgradeObstacle};
 pub use step::{Procedure, RunbookStage, RunbookStep};

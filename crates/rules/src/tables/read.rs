@@ -127,6 +127,11 @@ pub(crate) struct GlossaryFile {
     pub concept: Vec<GlossaryEntry>,
 }
 
+/// Returns the TOML text of the tables from which reports take sentences and commands.
+pub fn advice_sources() -> impl Iterator<Item = &'static str> {
+    CONFIG_CHECKS.iter().map(TableFile::text).chain(STALLS.iter().map(TableFile::text)).chain([PROCEDURES.text()])
+}
+
 /// Returns all configuration checks.
 pub fn config_checks() -> Vec<&'static ConfigCheck> {
     CONFIG_CHECKS.iter().flat_map(|file| &file.expect_valid().practice).collect()

@@ -37,8 +37,8 @@ const AMBIGUOUS_TOP_LEVEL_DOMAINS: &[&str] =
 /// Two-letter suffixes that are file extensions rather than country codes.
 const FILE_EXTENSIONS: &[&str] = &["cc", "so", "pl", "sh", "py", "rs", "md", "gz", "xz", "hh", "ic", "js"];
 
-/// The maximum length of a host name or email address. Longer matches are skipped, which keeps the running time linear
-/// in the line length.
+/// The maximum length of a host name or email address. A longer match is not searched for the names in it, which keeps
+/// the running time linear in the line length. It is reported as one value instead.
 const MAX_MATCH_BYTES: usize = 320;
 
 static CANDIDATE_REGEX: LazyLock<Regex> = LazyLock::new(|| {
@@ -87,6 +87,7 @@ fn find_spans_in_word(text: &[u8], word: Range<usize>, include_uuids: bool, span
         let (start, end) = (hit.start(), hit.end());
         search_start = end;
         if end - start > MAX_MATCH_BYTES {
+            spans.push(SensitiveSpan { start, end, kind: SpanKind::Value });
             continue;
         }
         let (start, bytes) = match hit.as_bytes() {

@@ -69,5 +69,8 @@ pub fn detect_spans(line: &[u8]) -> Vec<SensitiveSpan> {
             spans.push(sql);
         }
     }
+    for span in spans.iter_mut().filter(|span| span.kind == SpanKind::Sql) {
+        span.end = statement::true_end(line, *span);
+    }
     spans
 }

@@ -135,6 +135,20 @@ const PATTERNS: &[(&str, &str)] = &[
     // A fragment of a statement
     ("near '", r"(?i)\bnear '(?<value>.*?)' at line [0-9]"),
     ("value: '", r"(?i)value:? '(?<value>.*?)' (?:for|in)\b"),
+    // Errors 1292, 1366, 1300, 1411 and 1525
+    (
+        " value: '| string: '",
+        r"(?i)(?:incorrect|invalid) [^:']+ (?:value|string): '(?<value>.*?)(?:' for (?:column|function)\b|'' on query|'[,;.]? (?:error_code|internal \S+ error code|gtid )|'?$)",
+    ),
+    // Errors 1367, 1690, 1761, 1916, 1918, 1291 and 1526
+    ("' value found", r"(?i)illegal [^']+ '(?<value>.*?)' value found during parsing"),
+    ("out of range in '", r"value is out of range in '(?<value>.*?)(?:'' on query|'?$)"),
+    (", record '", r", record '(?<value>.*?)' would lead to"),
+    ("converting ", r"(?:illegal value '(?<value>.*?)' when converting|when converting '(?<value2>.*?)' to [A-Z])"),
+    ("duplicated value '", r"duplicated value '(?<value>.*?)' in (?:ENUM|SET)"),
+    ("no partition for value ", r"no partition for value (?<value>[^\s',;]+)"),
+    // A value that continues on the next line, or whose line was truncated
+    ("duplicate entry '|to use near '", r"(?i)(?:duplicate entry|to use near) '(?<value>(?:[^']|'[^ ])+)$"),
     ("; hex ", r"; hex (?<value>[0-9a-f]+); asc (?<value2>.*?)\s*;;?"),
     ("column '", r"(?i)column '(?<name>[^']+)'"),
     ("key '", r"(?i)(?:key|index|constraint|field) '(?<name>[^']+)'"),

@@ -61,8 +61,18 @@ const OPTIONS_WITH_P: &[&str] = &[
 /// SQL keywords and functions that are followed by a password or a key, besides the names in [`SECRET_KEYWORDS`].
 const SQL_KEYWORDS: &[&str] = &["identified", "crypt("];
 
+/// Long words that mark a secret even with a typo, because a misspelled option still holds the real password.
+const WORDS_WITH_TYPOS: [(&str, usize); 4] = [("password", 2), ("passphrase", 2), ("secret", 1), ("filekey", 1)];
+
+/// A name with such a typo still contains one of these.
+const TYPO_HINTS: &[&str] = &["pas", "word", "phrase", "sec", "ret", "_file", "sst_"];
+
 static KEYWORD_MATCHER: LazyLock<AhoCorasick> = LazyLock::new(|| {
-    let spellings = SECRET_KEYWORDS.iter().chain(LAST_WORDS).flat_map(|key| [(*key).to_owned(), key.replace('_', "-")]);
+    let spellings = SECRET_KEYWORDS
+        .iter()
+        .chain(LAST_WORDS)
+        .chain(TYPO_HINTS)
+        .flat_map(|key| [(*key).to_owned(), key.replace('_', "-")]);
     AhoCorasick::builder().ascii_case_insensitive(true).build(spellings).expect("keys are a few short texts")
 });
 
@@ -85,11 +95,20 @@ pub fn secret_kind(name: &str) -> Option<SecretKind> {
         return None;
     }
     let last_word = name.rsplit(['_', '.']).next().unwrap_or_default();
-    if last_word == "auth" || name.contains(SST_AUTH) {
+    let is_sst_auth =
+        name.contains(SST_AUTH) || (name.contains("sst_") && strsim::osa_distance(last_word, "auth") == 1);
+    if last_word == "auth" || is_sst_auth {
         return Some(SecretKind::Account);
     }
-    (LAST_WORDS.contains(&last_word) || SECRET_KEYWORDS.iter().any(|key| name.contains(key)))
-        .then_some(SecretKind::Password)
+    let has_keyword = LAST_WORDS.contains(&last_word) || SECRET_KEYWORDS.iter().any(|key| name.contains(key));
+    (has_keyword || name.split(['_', '.']).any(is_misspelled_keyword)).then_some(SecretKind::Password)
+}
+
+fn is_misspelled_keyword(word: &str) -> bool {
+    word.bytes().all(|byte| byte.is_ascii_alphabetic())
+        && WORDS_WITH_TYPOS.iter().any(|(keyword, max_edits)| {
+            word.len().abs_diff(keyword.len()) <= *max_edits && strsim::osa_distance(word, keyword) <= *max_edits
+        })
 }
 
 /// Returns the byte offset of the first secret name or SQL keyword in `text`, after which a password may follow.

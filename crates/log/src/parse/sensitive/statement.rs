@@ -23,7 +23,7 @@ static STATEMENT_START: LazyLock<Regex> = LazyLock::new(|| {
         ),
         r"(?:create|alter|drop)\s+(?:or\s+replace\s+)?user\s+(?:if\s+(?:not\s+)?exists\s+)?['`]".to_owned(),
         format!(r"alter\s+table\s+{NAME}\s+(?:add|modify|change|rename|drop\s+(?:column|index|key))\b"),
-        r"grant\s+[\w\s,()]{1,200}\son\s+[\w`.*]+\s+to\s".to_owned(),
+        r"grant\s+[\w\s,()]+\son\s+[\w`.*]+\s+to\s".to_owned(),
         r"change\s+master\s+(?:'[^']*'\s+)?to\s+\w+\s*=".to_owned(),
         r"set\s+password\s*(?:=|for\b)".to_owned(),
         format!(r"call\s+{NAME}\s*\("),
@@ -42,10 +42,11 @@ static VERB_PREFILTER: LazyLock<AhoCorasick> = LazyLock::new(|| {
     AhoCorasick::builder().ascii_case_insensitive(true).build(SQL_VERBS).expect("verbs are a few short texts")
 });
 
-/// Matches the text that the server prints after a statement.
+/// Matches the text that the server prints after a statement. A column called `error_code` or `gtid` does not match.
 static SERVER_SUFFIX: LazyLock<Regex> = LazyLock::new(|| {
-    let pattern = r"(?i-u)['\x22`]?[,.;)]{0,2}\s?(?:internal \S+ error code|error_code|gtid |has been aborted|rcode)";
-    Regex::new(pattern).expect("tails are an expression")
+    let endings =
+        r"internal \S+ error code: [0-9]|error_code: \S|gtid [0-9]+-[0-9]+-[0-9]|has been aborted|rcode:? -?[0-9]";
+    Regex::new(&format!(r"(?i-u)['\x22`]?[,.;)]{{0,2}}\s?\b(?:{endings})")).expect("the suffix is a valid regex")
 });
 
 /// Matches the operation of a statement: its verb and object type, such as `ALTER TABLE`.
@@ -88,87 +89,179 @@ pub(crate) fn find_statement(line: &[u8]) -> Option<SensitiveSpan> {
     Some(SensitiveSpan { start, end: start + text.len(), kind: SpanKind::Sql })
 }
 
-/// Tracks whether the next log line may continue an SQL statement, and how that statement ends.
+/// Returns the end of the statement `span`, which is the end of the line if the span ends inside a string literal.
+///
+/// The text that seemed to follow the statement is then part of a value, unless it is the server's suffix after a
+/// truncated statement.
+pub(super) fn true_end(line: &[u8], span: SensitiveSpan) -> usize {
+    let rest = &line[span.end..];
+    if SqlContext::Code.after(&line[span.start..span.end]) == SqlContext::Code || is_only_quote(rest) {
+        return span.end;
+    }
+    let is_truncated =
+        SERVER_SUFFIX.find(rest).is_some_and(|suffix| suffix.start() == 0) && has_error_code_ending(rest);
+    if is_truncated { span.end } else { line.trim_ascii_end().len().max(span.end) }
+}
+
+fn is_only_quote(text: &[u8]) -> bool {
+    matches!(text.trim_ascii(), b"" | b"'" | b"\"")
+}
+
+/// Returns whether `text` ends like a replication error. The server appends the code even to a truncated message
+/// (`sql/rpl_reporting.cc`).
+fn has_error_code_ending(text: &[u8]) -> bool {
+    static ENDING: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"(?i-u)error[ _]code: (?:MY-)?[0-9]+\s*$").expect("the ending is a valid regex"));
+    ENDING.is_match(text)
+}
+
+/// What a position in an SQL statement is inside of.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum SqlContinuation {
-    /// No statement is open.
+enum SqlContext {
     #[default]
-    None,
-    /// A crash report prints the statement verbatim, including empty lines, followed by the connection details.
+    Code,
+    /// A string or identifier that this quote character opened.
+    Quote(u8),
+    /// A `/* … */` comment.
+    Comment,
+}
+
+impl SqlContext {
+    /// Returns the context at the end of one line of SQL that starts in this context.
+    fn after(mut self, mut text: &[u8]) -> Self {
+        loop {
+            (self, text) = match (self, text) {
+                (_, []) | (Self::Code, [b'#', ..] | [b'-', b'-', b' ' | b'\t', ..]) => return self,
+                (Self::Code, [b'/', b'*', rest @ ..]) => (Self::Comment, rest),
+                (Self::Comment, [b'*', b'/', rest @ ..]) => (Self::Code, rest),
+                (Self::Code | Self::Quote(b'\'' | b'"'), [b'\\', _, rest @ ..]) => (self, rest),
+                (Self::Code, [quote @ (b'\'' | b'"' | b'`'), rest @ ..]) => (Self::Quote(*quote), rest),
+                (Self::Quote(quote), [byte, rest @ ..]) if *byte == quote => (Self::Code, rest),
+                (_, [_, rest @ ..]) => (self, rest),
+            };
+        }
+    }
+}
+
+/// The server truncates no log message that is shorter than this. Its smallest buffer has 1024 bytes, including the
+/// prefix (`sql/log.cc`).
+const MIN_TRUNCATED_BYTES: usize = 900;
+
+/// How the server prints a statement, which determines how its end is recognized.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum StatementLayout {
+    /// Verbatim in a crash report, followed by the connection details.
     CrashReport,
-    /// A quoted statement. The closing quote cannot be identified reliably, so everything up to the next record counts
-    /// as SQL.
+    /// In a replication error, which ends with its error code.
+    ReplicationError,
+    /// In quotes, or as a quoted value of an error message.
     Quoted,
-    /// Any other statement. It ends at an empty line or at the next row of a transaction or lock listing.
+    /// Up to the next record, or the next row of a transaction or lock listing.
     Unquoted,
+}
+
+/// Tracks whether the next log line may continue an SQL statement. The default value has no open statement.
+///
+/// A value in a statement can contain anything, including the lines of another log. String literals and comments are
+/// therefore tracked, and what looks like the end of the statement inside one is not believed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct SqlContinuation {
+    layout: Option<StatementLayout>,
+    context: SqlContext,
+    /// The length of the message so far.
+    bytes: usize,
 }
 
 impl SqlContinuation {
     /// Returns the state after a line with these sensitive spans, or `None` if the line opens no statement.
     ///
-    /// A statement that reaches the end of its line may continue. A thread listing also prints each thread's statement
-    /// below its row.
+    /// A statement or quoted value that reaches the end of its line may continue. A thread listing also prints each
+    /// thread's statement below its row.
     pub fn after_line(line: &[u8], spans: &[SensitiveSpan]) -> Option<Self> {
-        let is_unfinished = |span: &SensitiveSpan| {
-            span.kind == SpanKind::Sql && matches!(line[span.end..].trim_ascii(), b"" | b"'" | b"\"")
+        let open = |layout| Self { layout: Some(layout), context: SqlContext::Code, bytes: line.len() };
+        let unfinished = spans.iter().filter(|span| span.kind == SpanKind::Sql && is_only_quote(&line[span.end..]));
+        if let Some(start) = unfinished.map(|span| span.start).min() {
+            let mut statement = open(layout_of_first_line(line));
+            statement.track_quotes(&line[start..]);
+            return Some(statement);
+        }
+        let is_open_value = |span: &SensitiveSpan| {
+            span.kind == SpanKind::Value && span.end == line.len() && line[..span.start].ends_with(b"'")
         };
-        if spans.iter().any(is_unfinished) {
-            return Some(Self::from_first_line(line));
+        if spans.iter().any(is_open_value) {
+            return Some(open(StatementLayout::Quoted));
         }
         static THREAD_ROW: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new("OS thread handle"));
         let is_thread_row = THREAD_ROW.find(line).is_some() && memchr::memmem::find(line, b"query id ").is_some();
-        is_thread_row.then_some(Self::Unquoted)
-    }
-
-    fn from_first_line(line: &[u8]) -> Self {
-        let line = line.trim_ascii_start().to_ascii_lowercase();
-        let is_quoted = |word: &&[u8]| memchr::memmem::find(&line, word).is_some();
-        match line.as_slice() {
-            line if line.starts_with(b"query (") => Self::CrashReport,
-            _ if [&b"query: '"[..], b"statement: '"].iter().any(is_quoted) => Self::Quoted,
-            _ => Self::Unquoted,
-        }
+        is_thread_row.then(|| open(StatementLayout::Unquoted))
     }
 
     /// Advances past the next line and returns whether all of it belongs to the open statement.
     ///
-    /// Resets the state when the statement ends. An empty line in a crash report or a quoted statement returns `false`
-    /// but leaves the statement open.
+    /// Resets the state when the statement ends. An empty line returns `false` but leaves the statement open.
     pub fn consume_line(&mut self, line: &[u8]) -> bool {
+        let Some(layout) = self.layout else { return false };
         let text = line.trim_ascii();
-        let continues = match self {
-            Self::None => return false,
-            Self::CrashReport | Self::Quoted if text.is_empty() => return false,
-            Self::Quoted => true,
-            Self::CrashReport => !text.starts_with(b"Connection ID") && !text.starts_with(b"Status: "),
-            Self::Unquoted => !text.is_empty() && !is_monitor_row(text),
-        };
-        // A line that starts a new log record always ends the statement.
-        let continues = continues
-            && parse_line_prefix(line).is_none_or(|prefix| prefix.timestamp.is_none())
-            && find_server_line_start(line).is_none();
-        if !continues {
-            *self = Self::None;
+        if text.is_empty() {
+            return false;
         }
-        continues
+        let has_ended = match (layout, self.context) {
+            (StatementLayout::CrashReport, _) if text.starts_with(b"Connection ID (thread ID):") => true,
+            (StatementLayout::Unquoted, SqlContext::Code) if is_monitor_row(text) => true,
+            (_, SqlContext::Code) => starts_record(line),
+            (StatementLayout::CrashReport | StatementLayout::ReplicationError, _) => false,
+            // Nothing marks the end of these statements if the server has truncated them inside a literal.
+            (StatementLayout::Quoted | StatementLayout::Unquoted, _) => {
+                self.bytes >= MIN_TRUNCATED_BYTES && starts_record(line)
+            }
+        };
+        if has_ended {
+            *self = Self::default();
+            return false;
+        }
+        self.bytes = self.bytes.saturating_add(line.len() + 1);
+        self.track_quotes(text);
+        true
     }
+
+    fn track_quotes(&mut self, text: &[u8]) {
+        // After the server's own ending, an open literal is only its closing quote or the result of truncation.
+        let may_be_complete = match self.layout {
+            Some(StatementLayout::ReplicationError) => has_error_code_ending(text),
+            Some(StatementLayout::Quoted) => has_error_code_ending(text) || text.trim_ascii_end().ends_with(b"'"),
+            _ => false,
+        };
+        self.context = if may_be_complete { SqlContext::Code } else { self.context.after(text) };
+    }
+}
+
+fn layout_of_first_line(line: &[u8]) -> StatementLayout {
+    let line = line.trim_ascii_start().to_ascii_lowercase();
+    let contains = |text: &str| memchr::memmem::find(&line, text.as_bytes()).is_some();
+    if line.starts_with(b"query (") {
+        StatementLayout::CrashReport
+    } else if contains("' on query. ") && contains("query: '") {
+        StatementLayout::ReplicationError
+    } else if contains("query: '") || contains("statement: '") {
+        StatementLayout::Quoted
+    } else {
+        StatementLayout::Unquoted
+    }
+}
+
+/// Returns whether a line starts a log record. A record that is quoted in a string literal does not count.
+fn starts_record(line: &[u8]) -> bool {
+    parse_line_prefix(line).is_some_and(|prefix| prefix.timestamp.is_some())
+        || find_server_line_start(line).is_some_and(|start| SqlContext::Code.after(&line[..start]) == SqlContext::Code)
 }
 
 /// Returns whether a line is one of the rows that follow a statement in transaction and lock listings.
 fn is_monitor_row(text: &[u8]) -> bool {
-    const ROW_PREFIXES: [&[u8]; 10] = [
-        b"***",
-        b"---",
-        b"TABLE LOCK",
-        b"RECORD LOCKS",
-        b"Record lock",
-        b"Trx",
-        b"THD:",
-        b"WSREP",
-        b"TRANSACTION",
-        b"mysql tables in use",
-    ];
-    ROW_PREFIXES.iter().any(|row| text.starts_with(row))
+    static ROW: LazyLock<Regex> = LazyLock::new(|| {
+        let rows = r"\*\*\* |---TRANSACTION |-{7} TRX |-{8,}$|TABLE LOCK table|RECORD LOCKS |Record lock, |Trx (?:read view|#rec)|THD: |WSREP(?::|_SST:)|TRANSACTION [0-9]|mysql tables in use";
+        Regex::new(&format!("(?-u)^(?:{rows})")).expect("the rows are a valid regex")
+    });
+    ROW.is_match(text)
 }
 
 #[cfg(test)]

@@ -1,0 +1,63 @@
+//! Separates the program's own words from the values that were filled into its sentences and commands.
+//!
+//! A user called `mariabackup` must be replaced where a sentence names that user, but not in the advice
+//! `wsrep_sst_method = mariabackup`. A word is our own if the built-in rules contain it with the same neighbors. Leaving
+//! it reveals nothing, because the rules are public.
+
+use std::ops::Range;
+use std::sync::LazyLock;
+
+use galera_rca_diagnosis::compare::texts::compare_rules;
+use galera_rca_rules::tables::advice_sources;
+use memchr::memmem;
+
+/// The number of neighboring words that must also agree.
+const CONTEXT_WORDS: usize = 2;
+
+/// The lower-case sentences and commands of all built-in rules, without their example log lines.
+static RULE_TEXT: LazyLock<String> = LazyLock::new(|| {
+    let mut text: String = advice_sources().collect();
+    text.extend(serde_json::to_string(compare_rules()));
+    for loaded in galera_rca_builtin::rules(&[]).unwrap_or_default() {
+        let rule = loaded.rule;
+        text.extend(serde_json::to_string(&(rule.title, rule.diagnosis, rule.alternatives, rule.verify, rule.remedy)));
+    }
+    text.replace("\\\"", "\"").to_ascii_lowercase()
+});
+
+/// Returns whether the bytes `range` of `text`, which this program wrote, come from a rule and not from an input.
+pub(super) fn is_own_wording(text: &[u8], range: Range<usize>) -> bool {
+    let is_in_rules =
+        |range: Range<usize>| memmem::find(RULE_TEXT.as_bytes(), &text[range].to_ascii_lowercase()).is_some();
+    // Nearly all names contain a digit, which saves loading the rules.
+    if text[range.clone()].iter().any(u8::is_ascii_digit) || !is_in_rules(range.clone()) {
+        return false;
+    }
+    let before = word_distances(text[..range.start].iter().rev());
+    let after = word_distances(text[range.end..].iter());
+    // A neighbor on one side may be a value, so each way of dividing the context between the sides is tried.
+    let context_words = CONTEXT_WORDS.min(before.len() + after.len() - 2);
+    context_words > 0
+        && (0..=context_words).any(|words_before| {
+            match (before.get(words_before), after.get(context_words - words_before)) {
+                (Some(before), Some(after)) => is_in_rules(range.start - before..range.end + after),
+                _ => false,
+            }
+        })
+}
+
+/// Returns how many of `bytes` it takes to include no word, one word, and so on up to [`CONTEXT_WORDS`].
+fn word_distances<'a>(bytes: impl Iterator<Item = &'a u8>) -> Vec<usize> {
+    let mut distances = vec![0];
+    let mut is_in_word = false;
+    for (distance, byte) in bytes.copied().chain([b' ']).enumerate() {
+        if is_in_word && !byte.is_ascii_alphanumeric() {
+            distances.push(distance);
+            if distances.len() > CONTEXT_WORDS {
+                break;
+            }
+        }
+        is_in_word = byte.is_ascii_alphanumeric();
+    }
+    distances
+}
