@@ -1,6 +1,7 @@
 //! Tests that `galera-rca bootstrap` either names the right node or refuses and says which evidence is missing. A wrong
 //! answer would lose data.
 
+mod data_answers;
 mod logged_positions;
 mod simulation;
 

@@ -18,6 +18,11 @@ type Edit<'a> = (&'a str, &'a str, &'a str);
 
 const PRICE: &str = "column\tshop\torders\tprice\tfloat NULL DEFAULT NULL\n";
 const CHANNELS_END: &str = "end\t\tchannels";
+const WITHOUT_HISTORY: Edit<'_> = (
+    "123",
+    "end\t\tstatus",
+    "variable\t\tWSREP_CLUSTER_STATE_UUID\t\t00000000-0000-0000-0000-000000000000\nend\t\tstatus",
+);
 const STOPPED: &str =
     "channel\t\t\tsource:3306\tSlave_IO_Running=Yes, Slave_SQL_Running=No, Using_Gtid=Slave_Pos\nend\t\tchannels";
 const RUNNING: &str =
@@ -119,6 +124,7 @@ fn each_fault_is_blamed_on_its_node() {
             "gtid-positions-differ node1",
         ),
         (&[("3", "METHOD\t\tTOI", "METHOD\t\tRSU")], "settings-differ node3"),
+        (&[WITHOUT_HISTORY], "cluster-without-history node1, node2, node3"),
     ];
     let mut untested: BTreeSet<&str> = compare_rules().iter().map(|rule| rule.id.as_str()).collect();
     for (edits, expected) in cases {
@@ -336,6 +342,15 @@ fn changed_missing_and_extra_rows_are_narrowed_down_to_their_keys() {
         ("123", "NULL DEFAULT NULL\ncolumn\tshop\torders\tprice", "NULL DEFAULT uuid()\ncolumn\tshop\torders\tprice");
     let document = compare_rows(&[volatile], "shop.orders", |nodes, _| nodes[0].extend([(5, 1)]));
     assert_eq!(summary(&document), "computed-values-differ node1");
+}
+
+#[test]
+fn only_equal_rows_in_all_tables_clear_the_all_zero_uuid() {
+    assert_eq!(comparison(&[WITHOUT_HISTORY]).document().verdict, Verdict::Failure);
+    assert_eq!(compare_rows(&[WITHOUT_HISTORY], "shop.orders", |_, _| {}).verdict, Verdict::Failure);
+    // `MemoryRows` has no composite keys, so the table that needs one is left out.
+    let without_items = ("123", "items\t\tBASE TABLE", "items\t\tVIEW");
+    assert_eq!(summary(&compare_rows(&[WITHOUT_HISTORY, without_items], "shop", |_, _| {})), "");
 }
 
 #[test]

@@ -19,6 +19,7 @@ mod command_line;
 mod command_reference;
 mod commands;
 mod compare;
+mod data_history;
 mod engine;
 mod explain;
 mod exports;

@@ -26,6 +26,7 @@
 pub mod bootstrap;
 pub mod check;
 pub mod compare;
+pub mod data_report;
 pub mod diagnose;
 pub mod follow;
 pub mod plan;

@@ -20,6 +20,7 @@
 pub mod check;
 pub mod command;
 pub mod comparison;
+pub mod data;
 pub mod history;
 pub mod id;
 pub mod node_names;
@@ -70,6 +71,9 @@ pub struct Document {
     /// The latest period in which no node served clients. Absent if the logs show none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster_outage: Option<ClusterOutage>,
+    /// Whether transactions were lost or are at risk. Absent if the evidence shows no position.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data: Option<data::DataReport>,
     /// The diagnoses by rank. The first is the headline: the cause of the newest unresolved incident. Older and
     /// resolved diagnoses follow.
     pub diagnoses: Vec<Diagnosis>,
@@ -668,6 +672,7 @@ impl Document {
             recovered: false,
             now: Vec::new(),
             cluster_outage: None,
+            data: None,
             diagnoses: Vec::new(),
             unexplained: Vec::new(),
             startup: Vec::new(),

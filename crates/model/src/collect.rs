@@ -33,6 +33,7 @@ use vote_outcome::VoteOutcome;
 
 use super::burst::{BorrowedHit, Bursts, CaptureSource, PendingCaptures, Phase, RetentionPolicy};
 use super::copy_on_write::CopyOnWrite;
+use super::data_events::{HistoryLine, is_history_line};
 use super::event_log;
 use super::identity::{self, id};
 use super::log::{Log, LogFileStats, UnexplainedGroup};
@@ -49,6 +50,9 @@ const MAX_TEMPLATES: usize = 300;
 
 /// Maximum number of IST receiver addresses kept per log. A real cluster has only a few.
 const MAX_ADDRESSES: usize = 1_000;
+
+/// Number of the latest lines about positions and primary components kept per log. It covers the views in the event log.
+const MAX_HISTORY_LINES: usize = 400;
 
 /// The time range, with inclusive bounds, that findings are restricted to. Names and facts are still read from all
 /// lines.
@@ -297,6 +301,12 @@ impl<'a> Collector<'a> {
         self.log.replica_resumed = self.replica.resumed;
         let blocked_host = self.blocked_hosts.observe(event, time.map(|time| time.time));
         if in_window {
+            if is_history_line(event) {
+                self.log
+                    .history_lines
+                    .push(HistoryLine { process: process_index, line: EvidenceLine::new(position, text) });
+                self.log.history_lines.keep_last(MAX_HISTORY_LINES);
+            }
             if let Some(inferred) = replica_fault.or(blocked_host) {
                 self.match_event(file, line, &inferred, time, text);
             }
@@ -456,7 +466,7 @@ impl<'a> Collector<'a> {
 
 /// Creates an empty burst list whose retention policy follows from the rule of `match_id`.
 #[cold]
-fn empty_bursts(table: &RuleTable, match_id: MatchId) -> CopyOnWrite<Box<Bursts>> {
+pub(crate) fn empty_bursts(table: &RuleTable, match_id: MatchId) -> CopyOnWrite<Box<Bursts>> {
     let policy = table.rule(match_id).map(|compiled| RetentionPolicy {
         is_cause: compiled.rule.role == Role::Cause,
         threshold: compiled.threshold,

@@ -14,11 +14,10 @@ use galera_rca_rules::table::RuleTable;
 use super::burst::Burst;
 use super::clock::align;
 use super::cluster::ClusterModel;
-use super::cluster::lineage::{
-    DataLineage, HistoryFork, OngoingSplit, SplitBrain, find_fork, find_split_brains, ongoing_splits,
-};
+use super::cluster::lineage::{DataLineage, OngoingSplit, SplitBrain, find_split_brains, ongoing_splits};
 use super::cluster::thresholds::{CLOCK_SKEW, EvsTimeouts, MAX_CONNECT_TIME};
 use super::collect::{Collector, extract_captures};
+use super::data_events::add_data_events;
 use super::duplicate_bootstrap::{DuplicateBootstrap, find_duplicate_bootstraps};
 use super::grouping::{disambiguate_names, group_logs};
 use super::hash::HashMap;
@@ -71,6 +70,7 @@ fn compare_all(mut collectors: Vec<Collector<'_>>) -> Vec<Log> {
     logs.iter_mut().for_each(Log::correct_times);
     if let Some(table) = table {
         date_silent_deaths(table, &mut logs, &deaths);
+        add_data_events(table, &mut logs, &[]);
     }
     logs
 }
@@ -160,7 +160,7 @@ fn merge_duplicate_bootstraps(collectors: &mut [Collector<'_>]) {
     }
 }
 
-/// Adds events for silent nodes, duplicate addresses, concurrent primary components and forked histories.
+/// Adds events for silent nodes, duplicate addresses and concurrent primary components.
 /// `silent_logs` is the result of [`find_silent_logs`].
 fn infer_events(collectors: &mut [Collector<'_>], silent_logs: Vec<(usize, bool)>) {
     let ongoing = ongoing_splits(&collectors.iter().map(|collector| &collector.log).collect::<Vec<_>>());
@@ -193,11 +193,6 @@ fn infer_events(collectors: &mut [Collector<'_>], silent_logs: Vec<(usize, bool)
         })
         .collect();
     add_ongoing_splits(&logs, &ongoing, &mut divergences);
-    if divergences.is_empty()
-        && let Some(HistoryFork { log, peer, seqno, proof }) = find_fork(&logs, &lineages)
-    {
-        divergences.push((log, Event::HistoryForked { peer: peer.into(), seqno }, proof));
-    }
     for (log, event, EvidenceLine { position, text }) in divergences {
         collectors[log].add_inferred_event(&event, (position.file, position.line), position.time, &text);
     }

@@ -97,6 +97,13 @@ pub struct TimedEvent {
     pub last_seen: Option<Timestamp>,
 }
 
+impl TimedEvent {
+    /// Returns the location and time of the event's line.
+    pub fn position(&self) -> LinePosition {
+        LinePosition { file: self.file, line: self.line, time: self.time }
+    }
+}
+
 /// The latest timeline events and clock anchors of one log.
 #[derive(Clone, Debug, Default)]
 pub struct EventLog {

@@ -31,6 +31,7 @@ pub mod cluster;
 pub mod collect;
 pub mod compare;
 mod copy_on_write;
+pub mod data_events;
 mod duplicate_bootstrap;
 pub mod event_log;
 pub mod facts;

@@ -13,6 +13,7 @@ use super::availability::StateChange;
 use super::burst::{Burst, Bursts};
 use super::clock::ClockCorrection;
 use super::copy_on_write::{CopyOnWrite, PagedQueue};
+use super::data_events::HistoryLine;
 use super::event_log::{EventLog, TimedEvent};
 use super::facts::LogFacts;
 use super::hash::HashMap;
@@ -116,6 +117,8 @@ pub struct Log {
     pub facts: LogFacts,
     /// The first line of the latest primary view.
     pub last_primary_view: Option<super::process::EvidenceLine>,
+    /// The latest lines about saved positions, primary components and SSTs, oldest first.
+    pub history_lines: PagedQueue<HistoryLine>,
     /// The latest line at which an asynchronous replica started without having lost its position.
     pub replica_resumed: Option<super::process::LinePosition>,
     /// The last lines of the log, verbatim.
@@ -269,6 +272,7 @@ impl Log {
         self.bursts.values_mut().for_each(CopyOnWrite::share);
         self.processes.share();
         self.errors.share();
+        self.history_lines.share();
         self.identity.share();
         self.event_log.share();
         self.membership.records.share();

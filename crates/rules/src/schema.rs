@@ -218,6 +218,8 @@ pub enum ResolvedBy {
     SharedHistory,
     /// The node differs from the others while it stays in service. Only a full SST shows that they agree again.
     Resync,
+    /// The cluster model derives the event only while data is at risk, so the fault is open whenever it is reported.
+    History,
     /// Asynchronous replication is stopped or misplaced. A replica in the cluster must start at a correct position.
     Replication,
     /// The line reports an event on a running node. It is over after a day, or when the node next becomes Synced.

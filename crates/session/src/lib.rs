@@ -215,7 +215,8 @@ impl<'a> Session<'a> {
         for source in self.texts.sources() {
             self.promote_if_log(&source);
         }
-        let Self { settings, logs, texts, node_by_source, mut problems, mut node_files, discovered, .. } = self;
+        let Self { scanner, settings, logs, texts, node_by_source, mut problems, mut node_files, discovered, .. } =
+            self;
         for (input, reason) in texts.parse_into(&mut node_files, &node_by_source) {
             problems.push(SessionProblem::unreadable(&input, reason));
         }
@@ -223,7 +224,9 @@ impl<'a> Session<'a> {
         for log in logs {
             collectors.extend(log.finish(&mut problems));
         }
-        ScannedInputs::new(collectors, settings.window, node_files, texts, problems).with_discovered(discovered)
+        ScannedInputs::new(collectors, settings.window, node_files, texts, problems)
+            .with_discovered(discovered)
+            .with_saved_positions(&scanner.table)
     }
 
     /// Reads files, directories, archives or `-` (standard input) to their ends. `named` holds further paths, each with

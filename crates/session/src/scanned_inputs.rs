@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use galera_rca_diagnosis::bootstrap::decision::{BootstrapDecision, decide};
-use galera_rca_diagnosis::bootstrap::evidence::{self, FileId, gather_evidence};
+use galera_rca_diagnosis::bootstrap::evidence::{self, FileId, NodeStateFile, gather_evidence};
 use galera_rca_diagnosis::bootstrap::excluded::excluded_nodes;
 use galera_rca_diagnosis::check::NodeConfig;
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles};
+use galera_rca_diagnosis::data_report::data_report;
 use galera_rca_diagnosis::diagnose::{self, history::build_history};
 use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
 use galera_rca_diagnosis::plan::{self, OperatorChoices};
@@ -20,8 +21,10 @@ use galera_rca_document::{Document, InputSummary, ToolInfo, Verdict};
 use galera_rca_input::rotation_number;
 use galera_rca_log::block::file_line_number;
 use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::cluster::history::SavedPosition;
 use galera_rca_model::collect::{Collector, TimeWindow};
 use galera_rca_model::compare::compare;
+use galera_rca_model::data_events::add_data_events;
 use galera_rca_model::grouping::{disambiguate_names, has_unrelated_clusters_in_one_input};
 use galera_rca_model::log::{Log, LogFileStats};
 use galera_rca_model::mixed::find_conflicting_identities;
@@ -118,6 +121,21 @@ impl ScannedInputs {
         Self { discovered, ..self }
     }
 
+    /// Derives the events about lost and diverged data again, now that the state files are known.
+    pub(super) fn with_saved_positions(mut self, table: &RuleTable) -> Self {
+        let saved = self.saved_positions();
+        if !saved.is_empty() {
+            add_data_events(table, &mut self.logs, &saved);
+        }
+        self
+    }
+
+    /// Returns the positions in the state files. They are current, so none applies to a time range that has an end.
+    pub fn saved_positions(&self) -> Vec<SavedPosition> {
+        let files = self.node_files.state_files.iter().filter(|_| self.window.until.is_none());
+        files.map(NodeStateFile::saved_position).collect()
+    }
+
     /// If one file has lines of several clusters, removes all clusters but the first and returns them for separate
     /// analysis. Otherwise returns an empty list.
     pub fn split_off_other_clusters(&mut self) -> Vec<Self> {
@@ -170,6 +188,7 @@ impl ScannedInputs {
         let mut model = ClusterModel::new(&self.logs);
         let mut document = self.analyze(table, &mut model, env);
         document.history = build_history(&model);
+        document.data = data_report(&model, &self.saved_positions());
         diagnose::answers::answer_checks(&mut document.diagnoses, &self.logs);
         diagnose::guess::add_guesses(table, &mut document.unexplained);
         diagnose::highlight::highlight_matches(table, &mut document.diagnoses);

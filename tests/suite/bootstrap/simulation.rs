@@ -9,6 +9,9 @@ use chrono::{NaiveDateTime, TimeDelta};
 /// The state UUID of the simulated cluster.
 pub(crate) const CLUSTER_UUID: &str = "ab4561a0-e7d9-11f1-b1f2-4f1a549f113b";
 
+/// The position of a server that has none.
+const NO_POSITION: &str = "00000000-0000-0000-0000-000000000000:-1";
+
 /// The member index that stands for the arbitrator (`garbd`), which has no data.
 const ARBITRATOR: usize = usize::MAX;
 
@@ -22,6 +25,8 @@ pub(crate) enum ClusterAction {
     Kill(usize),
     /// Starts the server and joins a primary component, by SST (`true`) or IST (`false`).
     Start(usize, bool),
+    /// Starts the server without recovering its position or without its state file, so that it receives an SST.
+    StartWithoutPosition(usize),
     /// Starts the server with `--wsrep-new-cluster`, even if other nodes are running.
     Bootstrap(usize),
     /// Cuts the node off from the network.
@@ -58,6 +63,8 @@ pub(crate) struct SimulatedServer {
     /// The state file and the data at the time of the last [`ClusterAction::CopyFiles`].
     pub copied: Option<(SimulatedGrastate, Vec<ReplicatedEvent>)>,
     pub was_killed: bool,
+    /// The writes that the node had before an SST, and did not receive with it.
+    pub overwritten: BTreeSet<ReplicatedEvent>,
     uuid: String,
     /// How often the server has been started, which gives each run its own process id.
     start_count: u32,
@@ -81,6 +88,18 @@ impl SimulatedComponent {
     }
 }
 
+/// What is special about a new primary view.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum ViewChange {
+    Plain,
+    /// It results from `pc.bootstrap`.
+    Forced,
+    /// This node needs a state transfer.
+    Joiner(usize),
+    /// This node is ahead of the group.
+    Rejected(usize),
+}
+
 /// A simulated cluster with its own clock.
 #[derive(Clone, Debug)]
 pub(crate) struct SimulatedCluster {
@@ -91,6 +110,8 @@ pub(crate) struct SimulatedCluster {
     last_id: u64,
     /// Whether the histories of some nodes have diverged at any point. The nodes may still hold the diverged data.
     pub has_split: bool,
+    /// Every write that any primary component has committed.
+    pub committed: BTreeSet<ReplicatedEvent>,
 }
 
 impl SimulatedCluster {
@@ -103,12 +124,13 @@ impl SimulatedCluster {
             component: None,
             copied: None,
             was_killed: false,
+            overwritten: BTreeSet::new(),
             uuid: String::new(),
             start_count: 0,
         };
         let now = NaiveDateTime::default() + TimeDelta::days(20_000);
         let servers = (0..size).map(server).collect();
-        Self { servers, components: Vec::new(), now, last_id: 1_000, has_split: false }
+        Self { servers, components: Vec::new(), now, last_id: 1_000, has_split: false, committed: BTreeSet::new() }
     }
 
     /// Returns the node name for a member index: `db1`, `db2`, and so on, or `garb` for the arbitrator.
@@ -143,7 +165,8 @@ impl SimulatedCluster {
             ClusterAction::Write(index, count) => self.write(index % size, count),
             ClusterAction::Stop(index) => self.stop(index % size),
             ClusterAction::Kill(index) => self.kill(index % size),
-            ClusterAction::Start(index, full) => self.start(index % size, full),
+            ClusterAction::Start(index, full) => self.start(index % size, full, true),
+            ClusterAction::StartWithoutPosition(index) => self.start(index % size, true, false),
             ClusterAction::Bootstrap(index) => self.bootstrap(index % size),
             ClusterAction::Isolate(index) => self.isolate(index % size),
             ClusterAction::ForcePrimary(index) => self.force_primary(index % size),
@@ -202,37 +225,45 @@ impl SimulatedCluster {
         };
         for _ in 0..count {
             self.last_id += 1;
-            self.components[component].data.push(ReplicatedEvent { id: self.last_id, is_write: true });
+            let write = ReplicatedEvent { id: self.last_id, is_write: true };
+            self.committed.insert(write);
+            self.replicate(component, write, None);
         }
-        self.replicate(component);
     }
 
-    fn replicate(&mut self, component: usize) {
-        let SimulatedComponent { members, data, .. } = &self.components[component];
-        for &index in members.iter().filter(|index| **index != ARBITRATOR) {
-            self.servers[index].data.clone_from(data);
+    /// Appends an event to the history of a component and to the data of its members, except for a joiner.
+    fn replicate(&mut self, component: usize, event: ReplicatedEvent, joiner: Option<usize>) {
+        let SimulatedComponent { members, data, .. } = &mut self.components[component];
+        data.push(event);
+        for &index in members.iter().filter(|index| **index != ARBITRATOR && Some(**index) != joiner) {
+            self.servers[index].data.push(event);
         }
     }
 
     /// Logs the startup lines of a new server process and resets the state file to seqno -1, as a running server does.
-    fn launch(&mut self, index: usize) {
+    fn launch(&mut self, index: usize, has_position: bool) {
         self.last_id += 1;
         let (number, time) = (self.last_id, self.time());
         let server = &mut self.servers[index];
         server.start_count += 1;
         server.uuid = format!("{number:08x}-e7de-11f1-{index:04x}-{number:012x}");
-        let recovered = if server.was_killed {
+        let recovered = if server.was_killed && has_position {
             format!("{CLUSTER_UUID}:{}", server.data.len())
         } else {
-            "00000000-0000-0000-0000-000000000000:-1".to_owned()
+            NO_POSITION.to_owned()
         };
-        let (seqno, safe) = (server.state.seqno, u8::from(server.state.safe));
+        let safe = u8::from(server.state.safe);
+        let saved = if has_position || server.was_killed {
+            format!("{CLUSTER_UUID}:{}", server.state.seqno)
+        } else {
+            NO_POSITION.to_owned()
+        };
         let short = Self::short_uuid(&server.uuid);
         let _ = write!(
             server.log,
             "{time} 0 [Note] Starting MariaDB 10.11.19-MariaDB source revision 5843d847 as process {}\n\
              {time} 0 [Note] WSREP: Loading provider /usr/lib/galera/libgalera_smm.so initial position: {recovered}\n\
-             {time} 0 [Note] WSREP: Found saved state: {CLUSTER_UUID}:{seqno}, safe_to_bootstrap: {safe}\n\
+             {time} 0 [Note] WSREP: Found saved state: {saved}, safe_to_bootstrap: {safe}\n\
              {time} 0 [Note] WSREP: ({short}, 'tcp://0.0.0.0:4567') listening at tcp://10.0.0.{}:4567\n",
             100 * index as u32 + server.start_count,
             index + 1,
@@ -246,7 +277,7 @@ impl SimulatedCluster {
             return;
         }
         self.has_split |= self.would_split(index);
-        self.launch(index);
+        self.launch(index, true);
         self.log_note(index, "WSREP: gcomm: bootstrapping new group 'shop'");
         let name = Self::short_uuid(&self.servers[index].uuid);
         let data = self.servers[index].data.clone();
@@ -265,21 +296,22 @@ impl SimulatedCluster {
             || (0..self.servers.len()).any(|other| !self.writes(other).is_subset(&self.writes(index)))
     }
 
-    fn start(&mut self, index: usize, full: bool) {
+    fn start(&mut self, index: usize, full: bool, has_position: bool) {
         let Some(component) = self.components.iter().position(SimulatedComponent::is_joinable) else { return };
         if self.servers[index].component.is_some() {
             return;
         }
-        self.launch(index);
-        self.log_note(index, "WSREP: gcomm: connecting to group 'shop', peer '10.0.0.1:,10.0.0.2:,10.0.0.3:'");
+        self.launch(index, has_position);
+        let peers: Vec<String> = (1..=self.servers.len()).map(|number| format!("10.0.0.{number}:")).collect();
+        self.log_note(index, &format!("WSREP: gcomm: connecting to group 'shop', peer '{}'", peers.join(",")));
         let (local_seqno, group_seqno) = (self.servers[index].data.len(), self.components[component].data.len());
+        let mut members = self.components[component].members.iter();
+        let donor = *members.rfind(|member| **member != ARBITRATOR).expect("a joinable component has a data node");
         self.components[component].members.push(index);
         self.servers[index].component = Some(component);
-        if local_seqno > group_seqno {
+        if local_seqno > group_seqno && has_position {
             self.has_split = true;
-            let local_data = self.servers[index].data.clone();
-            self.change_view(component, &[]);
-            self.servers[index].data = local_data;
+            self.install_view(component, &[], ViewChange::Rejected(index));
             let time = self.time();
             let _ = write!(
                 self.servers[index].log,
@@ -293,7 +325,7 @@ impl SimulatedCluster {
             return;
         }
         let before = self.servers[index].data.clone();
-        self.change_view(component, &[]);
+        self.install_view(component, &[], ViewChange::Joiner(index));
         // IST assumes that the joiner's data is a prefix of the group's history. Galera does not compare the events
         // themselves.
         let group_now = self.components[component].data.clone();
@@ -304,11 +336,15 @@ impl SimulatedCluster {
         let new_seqno = group_now.len();
         let time = self.time();
         let (kind, received) = if full { ("SST", new_seqno) } else { ("IST", local_seqno) };
+        let local = if has_position { format!("{CLUSTER_UUID}:{local_seqno}") } else { NO_POSITION.to_owned() };
+        let (name, donor_name, donor_data) = (Self::name(index), Self::name(donor), self.servers[donor].data.clone());
         let server = &mut self.servers[index];
-        server.data = if full { group_now } else { [&before[..], &group_now[local_seqno..]].concat() };
+        server.data = if full { donor_data } else { [&before[..], &group_now[local_seqno..]].concat() };
+        server.overwritten.extend(before.iter().filter(|event| event.is_write && !server.data.contains(event)));
         let _ = write!(
             server.log,
-            "{time} 2 [Note] WSREP: State transfer required: \n\tGroup state: {CLUSTER_UUID}:{new_seqno}\n\tLocal state: {CLUSTER_UUID}:{local_seqno}\n\
+            "{time} 2 [Note] WSREP: State transfer required: \n\tGroup state: {CLUSTER_UUID}:{new_seqno}\n\tLocal state: {local}\n\
+             {time} 0 [Note] WSREP: Member 1.0 ({name}) requested state transfer from '*any*'. Selected 0.0 ({donor_name})(SYNCED) as donor.\n\
              {time} 0 [Note] WSREP: Shifting PRIMARY -> JOINER (TO: {new_seqno})\n\
              WSREP_SST: [INFO] rsync {kind} completed on joiner (20261124 08:07:12.352)\n\
              {time} 3 [Note] WSREP: SST received: {CLUSTER_UUID}:{received}\n\
@@ -358,7 +394,7 @@ impl SimulatedCluster {
         };
         self.has_split |= self.would_split(index);
         self.components[component].primary = true;
-        self.change_view(component, &[]);
+        self.install_view(component, &[], ViewChange::Forced);
         self.log_synced(component, index);
     }
 
@@ -411,32 +447,45 @@ impl SimulatedCluster {
         self.log_note_on_members(component, &format!("WSREP: Shifting SYNCED -> OPEN (TO: {})", data.len()));
     }
 
-    /// Installs a new primary view, which consumes a seqno and is logged by all members.
     fn change_view(&mut self, component: usize, lost: &[String]) {
+        self.install_view(component, lost, ViewChange::Plain);
+    }
+
+    /// Installs a new primary view, which consumes a seqno and is logged by all members.
+    fn install_view(&mut self, component: usize, lost: &[String], change: ViewChange) {
+        let joiner = match change {
+            ViewChange::Joiner(index) | ViewChange::Rejected(index) => Some(index),
+            ViewChange::Plain | ViewChange::Forced => None,
+        };
+        let forced = if change == ViewChange::Forced { "yes" } else { "no" };
         self.last_id += 1;
         let number = self.last_id;
         let current = &mut self.components[component];
         current.view += 1;
         let before = current.data.len();
-        current.data.push(ReplicatedEvent { id: number, is_write: false });
         let SimulatedComponent { members, name, view, .. } = current.clone();
         let uuids: Vec<String> = members.iter().map(|&member| self.member_uuid(member)).collect();
         let rows: Vec<String> = uuids.iter().map(|uuid| Self::short_uuid(uuid)).collect();
         self.log_note_on_members(component, &gcomm_view("PRIM", &name, view, &rows, lost));
-        self.replicate(component);
+        self.replicate(component, ReplicatedEvent { id: number, is_write: false }, joiner);
         for (position, &index) in members.iter().enumerate() {
             let count = members.len();
+            let joined = count - usize::from(joiner.is_some());
             self.log_note(
                 index,
                 &format!(
-                    "WSREP: New COMPONENT: primary = yes, bootstrap = no, my_idx = {position}, memb_num = {count}"
+                    "WSREP: New COMPONENT: primary = yes, bootstrap = {forced}, my_idx = {position}, memb_num = {count}"
                 ),
             );
+            // A node that is ahead of the group aborts before it logs the quorum result.
+            if change == ViewChange::Rejected(index) {
+                continue;
+            }
             self.log_note(
                 index,
                 &format!(
                     "WSREP: Quorum results:\n\tversion    = 6,\n\tcomponent  = PRIMARY,\n\tconf_id    = {view},\n\tmembers    = \
-                     {count}/{count} (joined/total),\n\tact_id     = {before},\n\tlast_appl. = 0,\n\tprotocols  = 5/11/4 \
+                     {joined}/{count} (joined/total),\n\tact_id     = {before},\n\tlast_appl. = 0,\n\tprotocols  = 5/11/4 \
                      (gcs/repl/appl),\n\tvote policy= 0,\n\tgroup UUID = {CLUSTER_UUID}"
                 ),
             );

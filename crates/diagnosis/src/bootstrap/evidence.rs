@@ -8,9 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::NaiveDateTime;
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_log::parse::event::Event;
+use galera_rca_log::parse::event::{Event, Gtid};
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::cluster::history::SavedPosition;
 use galera_rca_model::cluster::sightings::PeerSighting;
 use galera_rca_model::cluster::thresholds::STALE_LOG_MARGIN;
 use galera_rca_model::ids::{LogId, logs_with_ids};
@@ -18,7 +19,9 @@ use galera_rca_model::log::Log;
 use galera_rca_node::state_file::{NIL_STATE_UUID, SavedState};
 
 use super::candidate::{candidate_from_logs, proven_position};
-use super::split_brain::{CandidateLogs, lost_vote_refusal, split_sides, suspected_split_refusals};
+use super::split_brain::{
+    CandidateLogs, lost_vote_refusal, split_sides, suspected_split_refusals, unverified_data_refusal,
+};
 use super::{BootstrapCandidate, BootstrapEvidence, DuplicateInput, ProvenPosition, Refusal};
 use crate::diagnose::history::node_name;
 
@@ -46,6 +49,14 @@ pub struct NodeStateFile {
     pub node_name: String,
     pub path: String,
     pub state: SavedState,
+}
+
+impl NodeStateFile {
+    /// Returns the position in the form that the cluster model takes.
+    pub fn saved_position(&self) -> SavedPosition {
+        let gtid = Gtid { uuid: self.state.uuid.as_str().into(), seqno: self.state.seqno };
+        SavedPosition { node: self.node_name.clone(), gtid }
+    }
 }
 
 /// A `grastate.dat` or the output of `--wsrep-recover`: evidence of a node's final position other than its error log.
@@ -158,12 +169,22 @@ pub fn gather_evidence(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>) -
         nodes.push(node);
     }
     let no_logs = Vec::new();
-    let candidates: Vec<CandidateLogs<'_>> =
-        nodes.iter().map(|node| CandidateLogs { node, logs: by_name.get(&node.name).unwrap_or(&no_logs) }).collect();
+    let saved: Vec<SavedPosition> = inputs.state_files.iter().map(NodeStateFile::saved_position).collect();
+    let histories = model.data_histories(&saved);
+    let mut candidates = Vec::new();
+    for node in &nodes {
+        let own_logs = by_name.get(&node.name).unwrap_or(&no_logs);
+        let data = histories.iter().find_map(|(cluster, history)| match own_logs.last() {
+            Some(&id) => history.node(logs[id].name()).filter(|_| logs[id].cluster == *cluster),
+            None => history.node(&node.name),
+        });
+        candidates.push(CandidateLogs { node, logs: own_logs, data });
+    }
     let sides = split_sides(&candidates, model, inputs.excluded_nodes);
     let mut divergence_refusals =
         if sides.is_empty() { suspected_split_refusals(&candidates, model, &last_sightings) } else { Vec::new() };
-    divergence_refusals.extend(candidates.iter().filter_map(|candidate| lost_vote_refusal(candidate, model)));
+    divergence_refusals.extend(candidates.iter().filter_map(lost_vote_refusal));
+    divergence_refusals.extend(unverified_data_refusal(&candidates));
     let exempt =
         arbitrators.iter().chain(inputs.excluded_nodes).filter(|name| !nodes.iter().any(|node| node.name == **name));
     BootstrapEvidence {

@@ -1,7 +1,8 @@
 //! Detects diverged histories in the logs of a stopped cluster.
 //!
 //! [`split_sides`] groups the nodes by side of a split brain and gives the seqnos that only each side has. The other
-//! public functions return refusals for divergence that is only suspected, or that a lost inconsistency vote caused.
+//! public functions return refusals for divergence that is only suspected, or that a lost inconsistency vote or a start
+//! without positions caused. They take the model's history of the data, on which the diagnoses are based too.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,6 +11,7 @@ use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::ViewStatus;
 use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::cluster::history::{NodeData, Reason};
 use galera_rca_model::cluster::lineage::{DataLineage, PrimarySpan, diverging_spans};
 use galera_rca_model::cluster::sightings::PeerSighting;
 use galera_rca_model::ids::LogId;
@@ -45,6 +47,8 @@ impl Divergence<'_> {
 pub(crate) struct CandidateLogs<'a> {
     pub node: &'a BootstrapCandidate,
     pub logs: &'a [LogId],
+    /// The node in the model's history of the data.
+    pub data: Option<&'a NodeData>,
 }
 
 /// Returns the sides of a split brain, or an empty list if all nodes share one history. Nodes in `excluded` do not form
@@ -79,7 +83,34 @@ pub(crate) fn split_sides(
             }
         }
     }
+    // A node also has diverged data if its donor had, which its own views do not show.
+    for (candidate, data) in candidates.iter().filter_map(|candidate| Some((candidate, candidate.data?))) {
+        for (other, other_data) in candidates.iter().filter_map(|other| Some((other, other.data?))) {
+            let (name, peer) = (candidate.node.name.as_str(), other.node.name.as_str());
+            let is_known = divergences.get(name).is_some_and(|known| known.diverged_from.contains(peer));
+            if data.diverged_from.contains(&other_data.name) && !is_known {
+                record_conflict(&mut divergences, (name, data.exact_seqno()), peer, None);
+                record_conflict(&mut divergences, (peer, other_data.exact_seqno()), name, None);
+            }
+        }
+    }
     group_into_sides(&divergences)
+}
+
+/// Returns a refusal if several nodes were members under the all-zero UUID, and have not received an SST from one node
+/// since. Their seqnos then say nothing about their data.
+pub(crate) fn unverified_data_refusal(candidates: &[CandidateLogs<'_>]) -> Option<Refusal> {
+    let is_unverified = |candidate: &&CandidateLogs<'_>| {
+        candidate.data.and_then(NodeData::divergence).is_some_and(|divergence| divergence.reason == Reason::NoPosition)
+    };
+    let names: Vec<&str> = candidates.iter().filter(is_unverified).map(|candidate| &*candidate.node.name).collect();
+    (names.len() > 1).then(|| {
+        Refusal::new(
+            format!("{} formed a cluster without a position, so their data may differ", names.join(", ")),
+            "a decision on which data to keep. Save the data directories and compare the rows. Then exclude the other \
+             nodes with --without NAME",
+        )
+    })
 }
 
 /// Returns a refusal for each node that has seqnos which its peers assigned after they last saw it, while its logs do
@@ -144,24 +175,13 @@ pub(crate) fn suspected_split_refusals(
 
 /// Returns a refusal if the node lost an inconsistency vote on a write-set that the majority failed to apply. The node
 /// then has a write that no other node has. A later SST clears this.
-pub(crate) fn lost_vote_refusal(candidate: &CandidateLogs<'_>, model: &ClusterModel<'_>) -> Option<Refusal> {
-    let (mut majority_failed_at, mut outvoted_at) = (None, None);
-    for timed in candidate.logs.iter().flat_map(|&log| model.logs()[log].event_log.events.iter()) {
-        match &timed.event {
-            Event::VoteResult { gtid, winner } => {
-                majority_failed_at = winner.contains(|digit| digit != '0').then_some(gtid.seqno)
-            }
-            Event::Inconsistent { .. } => outvoted_at = majority_failed_at.or(outvoted_at),
-            Event::SstReceived { .. } => (majority_failed_at, outvoted_at) = (None, None),
-            _ => {}
-        }
-    }
+pub(crate) fn lost_vote_refusal(candidate: &CandidateLogs<'_>) -> Option<Refusal> {
     let name = &candidate.node.name;
     Some(Refusal::new(
         format!(
             "{name} was outvoted at seqno {}, which the others could not apply, so its data differs and may be \
              the correct version",
-            outvoted_at?
+            candidate.data?.outvoted_at?
         ),
         format!(
             "a decision on which data to keep. Compare the table on both sides (galera-rca analyze shows which \

@@ -110,6 +110,10 @@ impl Comparison {
         let mut reading = Reading::new(distinct_nodes(&self.catalogs), &self.options);
         let totals = rows::compare(&mut reading, selectors, source);
         let Reading { findings, gaps, .. } = reading;
+        // The rows now show whether the members differ, unless some were left out.
+        if totals.unselected_tables == 0 && gaps.is_empty() {
+            self.findings.retain(|finding| finding.rule != replication::NO_HISTORY_RULE);
+        }
         self.findings.extend(findings);
         self.gaps.extend(gaps);
         (self.table_count, self.row_count) = (totals.tables, totals.rows);
@@ -179,6 +183,7 @@ fn compare_catalogs<'a>(catalogs: &'a [Catalog], options: &'a CompareOptions) ->
     }
     accounts::find_refused_logins(&mut reading, catalogs);
     replication::find_unreplicated_nodes(&mut reading);
+    replication::find_members_without_history(&mut reading);
     if reading.nodes.len() > 1 {
         let is_whole_cluster = reading.gaps.is_empty();
         definitions::compare_tables(&mut reading);

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_node::catalog::Fact;
+use galera_rca_node::state_file::NIL_STATE_UUID;
 
 use super::finding::{Blame, Finding, Gap, Node, Reading, check_access, describe_values, object_names, objects};
 use super::sql::{client_command, identifier, qualified};
@@ -44,6 +45,24 @@ pub(super) fn find_unreplicated_nodes(reading: &mut Reading<'_>) {
         let (object, blame) = (node.name.clone(), Blame::each([node]));
         reading.findings.push(Finding { rule, object, detail, blame, evidence, command, ..Finding::default() });
     }
+}
+
+/// The rule for members whose data has never been compared. Only a comparison of rows can clear it.
+pub(super) const NO_HISTORY_RULE: &str = "compare-cluster-without-history";
+
+/// Finds the members of a cluster with the all-zero state UUID, which they formed without a state transfer.
+pub(super) fn find_members_without_history(reading: &mut Reading<'_>) {
+    let variable = "wsrep_cluster_state_uuid";
+    let has_no_history =
+        |node: &&Node<'_>| node.catalog.is_replicating() && node.catalog.value(variable) == NIL_STATE_UUID;
+    let nodes: Vec<&Node<'_>> = reading.nodes.iter().filter(has_no_history).collect();
+    if nodes.is_empty() {
+        return;
+    }
+    let detail = format!("{variable} is {NIL_STATE_UUID}");
+    let evidence = nodes.iter().map(|node| node.cite(node.catalog.variable(variable), detail.clone())).collect();
+    let (rule, object, blame) = (NO_HISTORY_RULE, variable.to_owned(), Blame::each(nodes));
+    reading.findings.push(Finding { rule, object, detail, blame, evidence, ..Finding::default() });
 }
 
 /// Compares the variables that must match. A variable that some release does not have is skipped.

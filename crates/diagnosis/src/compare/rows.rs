@@ -102,6 +102,8 @@ pub(super) struct Totals {
     /// The tables that were compared completely.
     pub tables: u64,
     pub rows: u64,
+    /// The tables that may have rows, and that no selector matches.
+    pub unselected_tables: u64,
     estimated_rows: u64,
 }
 
@@ -125,6 +127,7 @@ pub(super) fn compare(reading: &mut Reading<'_>, selectors: &[TableSelector], so
             let size = facts.iter().find(|fact| fact.kind == "size");
             size.is_some_and(|size| size.value == "0" && ["MyISAM", "Aria", "MEMORY"].contains(&size.part.as_str()))
         });
+        totals.unselected_tables += u64::from(selecting.is_empty() && is_table && !is_empty);
         if selecting.is_empty() || !is_table || is_empty {
             continue;
         }

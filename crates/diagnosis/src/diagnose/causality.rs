@@ -72,6 +72,7 @@ impl<'a> Causality<'a> {
                 let ssts = self.model.node_of_log(cause_span.first.log).map_or(&[][..], |node| &node.ssts);
                 !ssts.iter().any(|sst| from < sst.at && sst.at < to)
             }
+            Some(ResolvedBy::History) => cause_span.first.may_precede(effect_span.last),
             Some(ResolvedBy::Restart) => {
                 let burst = |index: usize| self.findings[index].burst(self.model.logs());
                 let is_same_process =

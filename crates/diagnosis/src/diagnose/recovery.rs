@@ -95,6 +95,7 @@ impl<'a> Fault<'a> {
                 None => (self.next_restart(model).filter(|&restart| is_long_ago(model, restart))?, Resolution::Restart),
             },
             ResolvedBy::Resync => (self.recovery_by_sst(model)?, Resolution::Sst),
+            ResolvedBy::History => return None,
             ResolvedBy::Replication => (self.resumed_replication(model)?, Resolution::Replication),
             ResolvedBy::Time => self.end_of_event(model)?,
             ResolvedBy::Rejoin | ResolvedBy::Reconnect | ResolvedBy::Setting => self.end_of_outage(model, faults)?,

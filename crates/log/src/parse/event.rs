@@ -371,12 +371,39 @@ events! {
         /// For how long both are known to have been primary; none if the logs end before they show an overlap.
         seconds: Option<i64>,
     },
-    /// Derived: this node and a peer committed different write-sets under the same seqnos, at different times, each in
-    /// a component that did not include the other.
+    /// Derived: this node started a primary component at an earlier position than a peer had reached, and some node
+    /// still has write-sets from only one of the two histories.
     "history-forked" => HistoryForked {
         peer: CompactString,
-        /// The last seqno that both histories share, as far as the logs show.
-        seqno: i64,
+        /// All such peers, separated by commas.
+        peers: CompactString,
+        /// The last seqno that both histories share, if this node had a position.
+        seqno: Option<i64>,
+        /// The highest seqno that the peers are known to have reached.
+        reached: Option<i64>,
+        /// The option that started the component, such as `pc.bootstrap`.
+        how: CompactString,
+    },
+    /// Derived: a node outside the running cluster has data with a state UUID that the cluster never had.
+    "other-history" => OtherHistory { member: CompactString, own: Gtid, group: Gtid },
+    /// Derived: this node became a member under the all-zero state UUID, and the nodes have not received an SST from one
+    /// node since.
+    "joined-without-position" => JoinedWithoutPosition,
+    /// Derived: an SST replaced data of this node that had diverged from that of the cluster.
+    "data-overwritten" => DataOverwritten {
+        /// The node on which the histories diverged: the one that was bootstrapped, or else this one.
+        origin: CompactString,
+        /// The name of this node.
+        member: CompactString,
+        donor: Option<CompactString>,
+        /// The seqno that this node had reached.
+        reached: Option<i64>,
+        /// The last seqno that both histories share.
+        shared: Option<i64>,
+        /// The option that started the other history, such as `pc.recovery`.
+        how: Option<CompactString>,
+        /// Whether the logs prove that this node had write-sets after `shared`.
+        proven: bool,
     },
     /// Derived: this node and a peer each bootstrapped a cluster with the same name and remained its only member.
     "founded-twice" => FoundedTwice { peer: CompactString, group: CompactString, history: GaleraId, peer_history: GaleraId },

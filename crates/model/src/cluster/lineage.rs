@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_log::parse::event::{Event, GaleraId, Gtid, ViewMember};
-use galera_rca_log::parse::vocabulary::{ProcessEnding, ViewStatus};
+use galera_rca_log::parse::vocabulary::ViewStatus;
 
 use super::ClusterModel;
 use super::thresholds::{CLOCK_SKEW, MIN_SPLIT_OVERLAP};
@@ -22,7 +22,7 @@ use crate::identity::history::IdentityFact;
 use crate::identity::id::is_same_id;
 use crate::ids::LogId;
 use crate::log::Log;
-use crate::process::EvidenceLine;
+use crate::process::{EvidenceLine, ServerProcess};
 
 /// Two nodes that were in different primary components at the same time.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,21 +59,6 @@ pub struct PrimarySpan<'a> {
     pub last_seqno: Option<i64>,
     /// The view change itself consumes a seqno, as it does since Galera 26.4.
     view_takes_seqno: bool,
-    /// The server ended uncleanly during the span, and its recovered position is not known yet.
-    is_uncertain: bool,
-}
-
-/// Two nodes whose data diverged although their components never ran at the same time.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct HistoryFork {
-    /// Index of the log whose component formed later.
-    pub log: usize,
-    /// Name of the node in the other component.
-    pub peer: String,
-    /// The last seqno that both nodes share, according to the logs.
-    pub seqno: i64,
-    /// The line in which the node of the later component logs the cluster name.
-    pub proof: EvidenceLine,
 }
 
 /// The primary components that one node's data went through, according to its log.
@@ -170,7 +155,8 @@ pub(crate) fn ongoing_splits(logs: &[&Log]) -> Vec<OngoingSplit> {
     let mut final_views = Vec::new();
     for (index, (log, lineage)) in logs.iter().zip(&lineages).enumerate() {
         let Some(span) = lineage.spans.last() else { continue };
-        if span.is_open && !log.is_reversed() && log.process(span.process).is_some_and(|process| process.is_running()) {
+        let may_run = |process: &ServerProcess| !process.has_ended() && !process.stopping && !process.lost_by_peers;
+        if span.is_open && !log.is_reversed() && log.process(span.process).is_some_and(may_run) {
             final_views.push((index, span));
         }
     }
@@ -189,9 +175,13 @@ pub(crate) fn ongoing_splits(logs: &[&Log]) -> Vec<OngoingSplit> {
             if old_log.name() == new_log.name() || includes(old_view, new_log) || includes(new_view, old_log) {
                 continue;
             }
-            // A log that starts later lacks the UUID that its node may have had in the older view.
+            // A log that starts later lacks the UUID that its node may have had in the older view, unless other logs
+            // account for all members of that view.
             let new_log_start = new_log.files.iter().filter_map(|file| new_log.cluster_time(file.first_time)).min();
-            let covers_old_view = new_log_start.is_some_and(|start| start <= old_view.to);
+            let covers_old_view = new_log_start.is_some_and(|start| start <= old_view.to)
+                || old_view.members.iter().all(|member| {
+                    logs.iter().any(|log| log.name() != new_log.name() && log.identity.is_own_id(&member.uuid))
+                });
             // If the nodes have met since, the older log is only an earlier copy.
             let met_since =
                 lineages[younger].all_spans().any(|span| span.from > old_view.to && includes(span, old_log));
@@ -245,46 +235,6 @@ fn describe_split(logs: &[&Log], left: LogSpan<'_>, right: LogSpan<'_>) -> Optio
     let (older, younger) = if left.1.from <= right.1.from { (left, right) } else { (right, left) };
     let (peer, proof) = (logs[older.0].name().to_owned(), cluster_name_line(logs[younger.0], younger.1.from)?);
     Some(SplitBrain { log: younger.0, peer, seconds: overlap(left.1, right.1).num_seconds(), proof })
-}
-
-/// Returns the earliest point at which the data of two nodes diverged, or `None` if there is none or a server reported
-/// the conflict itself.
-///
-/// Within one history, components follow each other by seqno, so only a few pairs have to be compared.
-pub(crate) fn find_fork(logs: &[&Log], lineages: &[DataLineage<'_>]) -> Option<HistoryFork> {
-    let mut spans: Vec<(usize, &PrimarySpan<'_>)> = Vec::new();
-    for (log, lineage) in lineages.iter().enumerate() {
-        spans.extend(lineage.certain_spans().map(|span| (log, span)));
-    }
-    spans.sort_by_key(|(log, span)| (span.state_uuid, span.first_seqno, std::cmp::Reverse(span.last_seqno), *log));
-    // Keep one node as the representative of each view.
-    spans.dedup_by(|(_, next), (_, kept)| {
-        (next.state_uuid, next.first_seqno, next.members) == (kept.state_uuid, kept.first_seqno, kept.members)
-    });
-    let mut earliest: Option<(&LogSpan<'_>, &LogSpan<'_>)> = None;
-    for (index, first) in spans.iter().enumerate() {
-        let (left_log, left) = *first;
-        for second in &spans[index + 1..] {
-            let (right_log, right) = *second;
-            if right.state_uuid != left.state_uuid || right.first_seqno >= left.last_seqno {
-                break;
-            }
-            let are_peers =
-                logs[left_log].cluster == logs[right_log].cluster && logs[left_log].name() != logs[right_log].name();
-            let is_earliest = earliest.is_none_or(|((_, known), _)| left.first_seqno < known.first_seqno);
-            if are_peers && is_earliest && have_conflicting_seqnos(left, right) {
-                earliest = Some((first, second));
-            }
-        }
-    }
-    let (first, second) = earliest?;
-    let ((older, _), (log, span)) = if first.1.from <= second.1.from { (first, second) } else { (second, first) };
-    let is_reported = |timed: &TimedEvent| matches!(timed.event, Event::HistoryReversed { .. } | Event::PrimariesMet);
-    if logs.iter().any(|log| log.event_log.events.iter().any(is_reported)) {
-        return None;
-    }
-    let (peer, proof) = (logs[*older].name().to_owned(), cluster_name_line(logs[*log], span.from)?);
-    Some(HistoryFork { log: *log, peer, seqno: first.1.first_seqno?, proof })
 }
 
 /// Returns the last line up to `since` in which the node logs a cluster name, or else the first such line.
@@ -366,23 +316,14 @@ impl<'a> DataLineage<'a> {
             }
         }
         let processes = log.dropped_processes + log.processes.len();
-        if let Some(span) = lineage.spans.last_mut().filter(|span| span.process + 1 == processes) {
-            if span.is_open {
-                span.to = log.end_time().unwrap_or(span.to).max(span.to);
-            }
-            let ending = log.processes.last().map(|process| process.ending);
-            span.is_uncertain = !matches!(ending, Some(ProcessEnding::Running | ProcessEnding::Shutdown));
+        if let Some(span) = lineage.spans.last_mut().filter(|span| span.is_open && span.process + 1 == processes) {
+            span.to = log.end_time().unwrap_or(span.to).max(span.to);
         }
         lineage
     }
 
     pub(super) fn all_spans(&self) -> impl Iterator<Item = &PrimarySpan<'a>> {
         self.replaced.iter().chain(&self.spans)
-    }
-
-    /// Returns the spans of the current data whose position is known for certain.
-    fn certain_spans(&self) -> impl Iterator<Item = &PrimarySpan<'a>> {
-        self.spans.iter().filter(|span| !span.is_uncertain && span.state_uuid.is_some() && span.first_seqno.is_some())
     }
 
     /// Extends or closes the open span, and starts a new one at a primary view.
@@ -412,7 +353,6 @@ impl<'a> DataLineage<'a> {
                 first_seqno: None,
                 last_seqno: None,
                 view_takes_seqno: self.views_take_seqno,
-                is_uncertain: false,
             });
         }
     }
@@ -457,7 +397,7 @@ impl<'a> DataLineage<'a> {
         let mut matching =
             self.spans.iter_mut().rev().filter(|span| span.state_uuid.is_some_and(|uuid| uuid == *state_uuid));
         if let Some(latest) = matching.next() {
-            (latest.last_seqno, latest.is_uncertain) = (Some(seqno), false);
+            latest.last_seqno = Some(seqno);
         }
         for span in matching {
             span.last_seqno = span.last_seqno.min(Some(seqno));

@@ -7,13 +7,14 @@
 //! 3. The intervals in which a node is out of service form its [`Outage`]s. A fault belongs to an outage, and the end
 //!    of an outage separates the evidence before it from the evidence after it.
 //!
-//! The [`views`], state [`transfers`], [`votes`] and [`gaps`] in the evidence are reconstructed on demand.
+//! The [`views`], state [`transfers`], [`votes`], [`gaps`] in the evidence and the [`history`] of the data are reconstructed on demand.
 //!
 //! All durations are in [`thresholds`]. The model borrows the logs, whose size is bounded.
 
 mod current;
 mod events;
 pub mod gaps;
+pub mod history;
 pub mod lineage;
 mod liveness;
 mod member_names;

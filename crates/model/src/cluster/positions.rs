@@ -7,11 +7,10 @@ use galera_rca_log::parse::event::{Event, GaleraId, Gtid};
 use galera_rca_log::parse::vocabulary::{MemberState, ProcessEnding, ViewStatus};
 
 use super::{Basis, ClusterModel, Moment};
-use crate::event_log::TimedEvent;
 use crate::identity::id::is_nil_uuid;
 use crate::ids::LogId;
 use crate::log::Log;
-use crate::process::{LinePosition, ServerProcess};
+use crate::process::ServerProcess;
 use crate::state::OperationalState;
 
 /// A position of a node's data, with the line that shows it.
@@ -65,7 +64,11 @@ impl ClusterModel<'_> {
         for &id in own_logs {
             let log = &self.logs[id];
             for timed in log.event_log.events.iter() {
-                position.observe(&timed.event, Moment::new(self.logs, id, line_of(timed)), log.process(timed.process));
+                position.observe(
+                    &timed.event,
+                    Moment::new(self.logs, id, timed.position()),
+                    log.process(timed.process),
+                );
                 if let Event::GcommView { status: ViewStatus::Primary, id: view_id, seq, members, .. } = &timed.event {
                     last_primary_view = view_id.zip(*seq).map(|view| (log, view));
                     position.was_last_member = members.len() == 1;
@@ -201,10 +204,6 @@ impl FinalPosition {
         (self.stored, self.at_shutdown, self.at_most, self.safe_to_bootstrap) = (None, None, None, None);
         self.has_failed_start = false;
     }
-}
-
-fn line_of(timed: &TimedEvent) -> LinePosition {
-    LinePosition { file: timed.file, line: timed.line, time: timed.time }
 }
 
 /// Returns whether the process joined the group. A rotated log may contain nothing but the shutdown of a member.

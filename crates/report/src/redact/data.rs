@@ -20,6 +20,7 @@ const FIXED_FIELDS: &[&str] = &[
     "category",
     "severity",
     "verdict",
+    "answer",
     "role",
     "kind",
     "risk",

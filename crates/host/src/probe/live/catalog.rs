@@ -18,8 +18,8 @@ const USER_SCHEMA: &str = "NOT RLIKE '^(information_schema|performance_schema|my
 const NODE_VARIABLES: &str = "datadir event_scheduler hostname log_bin server_id version wsrep_cluster_address \
     wsrep_node_address wsrep_node_name wsrep_on wsrep_replicate_myisam";
 
-const STATUS_VARIABLES: &str =
-    "wsrep_cluster_size wsrep_cluster_status wsrep_incoming_addresses wsrep_local_state_comment wsrep_ready";
+const STATUS_VARIABLES: &str = "wsrep_cluster_size wsrep_cluster_state_uuid wsrep_cluster_status \
+    wsrep_incoming_addresses wsrep_local_state_comment wsrep_ready";
 
 /// The columns of `mysql.db` that all supported releases have, without the suffix `_priv`.
 const DATABASE_PRIVILEGES: &str = "Select Insert Update Delete Create Drop Grant References Index Alter Create_tmp_table \

@@ -1,0 +1,350 @@
+//! Writes the answer to the question whether transactions were lost, from the model's history of the data.
+
+use galera_rca_document::data::{DataPosition, DataReport, DataStatement};
+use galera_rca_document::history::LogPosition;
+use galera_rca_model::cluster::history::{
+    BootstrapPoint, DataAnswer, DataHistory, Divergence, Doubt, Formation, Loss, LossCause, NodeData, Reason,
+    SavedPosition, Writes,
+};
+use galera_rca_model::cluster::{ClusterModel, Moment};
+
+use crate::diagnose::history::{log_position, sanitize};
+use crate::diagnose::title::format_name_list;
+
+/// Limits the losses that are listed. A long log can contain many SSTs, and the latest ones matter most.
+const MAX_LOSSES: usize = 10;
+
+/// Returns the report for the cluster with the most urgent answer, or `None` if the evidence shows no position at all.
+pub fn data_report(model: &ClusterModel<'_>, saved: &[SavedPosition]) -> Option<DataReport> {
+    let (cluster, history) = model.data_histories(saved).into_iter().min_by_key(|(_, history)| {
+        // Another cluster's "unknown" must not displace the answer for the main one.
+        history.answer().min(DataAnswer::Unknown)
+    })?;
+    let writer = ReportWriter { model, cluster, history: &history };
+    let positions: Vec<DataPosition> = history.nodes.iter().filter_map(|node| writer.position(node)).collect();
+    let mut statements = writer.risks();
+    statements.extend(writer.losses());
+    statements.sort_by_key(|statement| (!statement.is_current, statement.answer));
+    if statements.is_empty() && positions.is_empty() {
+        return None;
+    }
+    if statements.is_empty() {
+        statements.push(if history.doubts.is_empty() { writer.none_lost() } else { writer.unknown() });
+    }
+    Some(DataReport { answer: history.answer(), statements, positions })
+}
+
+struct ReportWriter<'r> {
+    model: &'r ClusterModel<'r>,
+    cluster: usize,
+    history: &'r DataHistory,
+}
+
+impl ReportWriter<'_> {
+    /// Returns one statement for each group of nodes whose data is at risk for the same reason.
+    fn risks(&self) -> Vec<DataStatement> {
+        let mut groups: Vec<(DataAnswer, &Divergence, Vec<&NodeData>)> = Vec::new();
+        for node in &self.history.nodes {
+            let Some((answer, divergence)) = self.history.risk(node).zip(node.divergence()) else { continue };
+            match groups.iter_mut().find(|(known, first, _)| *known == answer && have_same_cause(first, divergence)) {
+                Some((_, _, nodes)) => nodes.push(node),
+                None => groups.push((answer, divergence, vec![node])),
+            }
+        }
+        let mut statements = Vec::new();
+        for (answer, divergence, nodes) in groups {
+            let names: Vec<&str> = nodes.iter().map(|node| node.name.as_str()).collect();
+            let [its, it] = if nodes.len() == 1 { ["its", "it"] } else { ["their", "them"] };
+            let advice = match (answer, divergence.reason) {
+                (DataAnswer::AboutToBeLost, _) => format!("Do not start {it} before you have saved {its} data."),
+                (_, Reason::OtherComponent) if !self.history.sides.is_empty() => {
+                    "Stop the writes on one side, and save both before they reconnect.".to_owned()
+                }
+                _ => "Run `galera-rca compare --rows`, or rebuild the other nodes from one with an SST.".to_owned(),
+            };
+            let text = format!("{} {advice}", self.describe_risk(&nodes, divergence));
+            let lines =
+                divergence.point.iter().map(|point| point.line).chain(nodes.iter().filter_map(|node| node.line));
+            statements.push(self.statement(answer, &names, &text, lines, true));
+        }
+        statements
+    }
+
+    /// Describes why the data of `nodes` differs. `divergence` is that of the first node.
+    fn describe_risk(&self, nodes: &[&NodeData], divergence: &Divergence) -> String {
+        let names = format_name_list(&Vec::from_iter(nodes.iter().map(|node| node.name.as_str())));
+        let [is, has] = if nodes.len() == 1 { ["is", "has"] } else { ["are", "have"] };
+        let most = nodes.iter().filter_map(|node| node.divergence()).max_by_key(|known| match known.writes {
+            Writes::Proven { count, .. } => Some(count),
+            Writes::None | Writes::Possible => None,
+        });
+        let writes = describe_writes(most.map_or(divergence.writes, |most| most.writes));
+        let with_seqnos: Vec<String> = nodes.iter().map(|node| name_with_seqno(node)).collect();
+        let with_seqnos = format_name_list(&Vec::from_iter(with_seqnos.iter().map(String::as_str)));
+        match (divergence.reason, &divergence.point) {
+            (Reason::NoPosition, _) => format!(
+                "{names} joined without a position, so the cluster got the all-zero state UUID and no state was \
+                 transferred."
+            ),
+            (Reason::OtherUuid, _) => {
+                format!("{with_seqnos} {has} the data of another cluster history, which an SST would overwrite.")
+            }
+            (Reason::LostVote { .. }, _) => format!("{names} applied a write-set that failed on the other nodes."),
+            (Reason::AheadOfBootstrap, Some(point)) if divergence.writes == Writes::None => format!(
+                "{}. {names} had used the next seqnos for membership changes, so an IST skips the transactions that \
+                 now have those seqnos.",
+                describe_point(point)
+            ),
+            (Reason::AheadOfBootstrap, Some(point)) if nodes.iter().all(|node| node.is_member) => {
+                format!("{}. {names} had passed that position, and joined by IST with {writes}.", describe_point(point))
+            }
+            (Reason::AheadOfBootstrap, Some(point)) if nodes.iter().any(|node| is_known_ahead(node)) => {
+                format!("{}. {with_seqnos} {is} ahead of that position, with {writes}.", describe_point(point))
+            }
+            (Reason::AheadOfBootstrap, Some(point)) => {
+                format!("{}. {names} {has} no known position, and {is} probably ahead.", describe_point(point))
+            }
+            (Reason::OtherComponent, _) if !self.history.sides.is_empty() => {
+                format!("{names} {is} in a second primary component, with {writes}.")
+            }
+            (Reason::OtherComponent, _) => {
+                format!("{with_seqnos} ran in another primary component, and {has} {writes}.")
+            }
+            _ => format!("{with_seqnos} {is} ahead of the cluster, with {writes}."),
+        }
+    }
+
+    /// Returns the statements about the latest losses, newest first. Losses that are only possible are grouped by cause.
+    fn losses(&self) -> Vec<DataStatement> {
+        let mut groups: Vec<Vec<&Loss>> = Vec::new();
+        for loss in &self.history.losses {
+            let is_alike = |group: &&mut Vec<&Loss>| {
+                let is_unplaced = |loss: &Loss| loss.position.is_none() && loss.answer() == DataAnswer::MayBeLost;
+                is_unplaced(loss)
+                    && is_unplaced(group[0])
+                    && loss.divergence.point.is_some()
+                    && have_same_cause(&group[0].divergence, &loss.divergence)
+                    && group.iter().all(|known| known.node != loss.node)
+            };
+            match groups.iter_mut().find(is_alike) {
+                Some(group) => group.push(loss),
+                None => groups.push(vec![loss]),
+            }
+        }
+        let mut statements = Vec::new();
+        for group in groups.iter().rev().take(MAX_LOSSES) {
+            let mut names: Vec<&str> = group.iter().map(|loss| loss.node.as_str()).collect();
+            names.sort_unstable();
+            let (first, last) = (group[0], group[group.len() - 1]);
+            let text = format!("{} {}", describe_loss(&names, first), self.describe_copies(last));
+            let lines = first.divergence.point.iter().map(|point| point.line).chain(group.iter().map(|loss| loss.line));
+            statements.push(self.statement(first.answer(), &names, &text, lines, self.is_recent(last.line)));
+        }
+        statements
+    }
+
+    /// Says where the lost transactions may survive.
+    fn describe_copies(&self, loss: &Loss) -> String {
+        if !loss.copies.is_empty() {
+            let names = format_name_list(&Vec::from_iter(loss.copies.iter().map(String::as_str)));
+            return format!("A copy may survive on {names}.");
+        }
+        let log = self.model.node(self.cluster, &loss.node).and_then(|node| self.model.log_of(node));
+        let datadir = log.and_then(|log| log.facts.get("datadir")).unwrap_or("DATADIR").trim_end_matches('/');
+        format!(
+            "No other node is known to have a copy. One may survive in a backup, or in {datadir}.saved-* on {} if its \
+             data was moved aside.",
+            loss.node
+        )
+    }
+
+    fn none_lost(&self) -> DataStatement {
+        let history = self.history;
+        let point = history.bootstraps.last().filter(|_| history.is_running);
+        let last_seqno = history.position.as_ref().map_or(-1, |position| position.seqno);
+        let stopped = history.nodes.iter().filter(|node| !node.is_member && node.exact_seqno().is_some());
+        let stopped: Vec<String> = stopped.map(name_with_seqno).collect();
+        let stopped = format_name_list(&Vec::from_iter(stopped.iter().map(String::as_str)));
+        let text = match point {
+            _ if !history.is_running => {
+                format!("the cluster ended at seqno {last_seqno}, and the nodes are {stopped}.")
+            }
+            Some(point) => format!("{}, and no node had a later transaction.", describe_point(point)),
+            None => format!("the primary component ran without interruption up to seqno {last_seqno}."),
+        };
+        let is_current = !history.is_running || self.is_after_outage();
+        self.statement(DataAnswer::NoneLost, &[], &text, point.map(|point| point.line).into_iter(), is_current)
+    }
+
+    /// Returns the statement that names the evidence that is missing, most important first.
+    fn unknown(&self) -> DataStatement {
+        let mut groups: Vec<(&Doubt, Vec<&str>)> = Vec::new();
+        for doubt in &self.history.doubts {
+            match groups.last_mut() {
+                Some((first, names)) if std::mem::discriminant(*first) == std::mem::discriminant(doubt) => {
+                    names.extend(doubt.node());
+                }
+                _ => groups.push((doubt, Vec::from_iter(doubt.node()))),
+            }
+        }
+        let needs: Vec<String> = groups.iter().map(|(doubt, names)| describe_need(doubt, names)).collect();
+        let mut names: Vec<&str> = self.history.doubts.iter().filter_map(Doubt::node).collect();
+        names.sort_unstable();
+        names.dedup();
+        let may_be_ahead = self.history.doubts.iter().any(|doubt| matches!(doubt, Doubt::UnknownPosition(_)));
+        let text = format!("to decide whether transactions were lost, {}.", needs.join("; "));
+        self.statement(DataAnswer::Unknown, &names, &text, std::iter::empty(), may_be_ahead || self.is_after_outage())
+    }
+
+    /// Returns whether the latest outage of any node is one of the whole cluster.
+    fn is_after_outage(&self) -> bool {
+        self.model
+            .last_cluster_outage(self.cluster)
+            .is_some_and(|outage| outage.end.is_none_or(|end| self.is_recent(end)))
+    }
+
+    /// Returns whether a line belongs to the latest incident: no node has failed since the outages at that line ended.
+    fn is_recent(&self, line: Moment) -> bool {
+        let outages = || self.model.nodes_of(self.cluster).flat_map(|node| &node.outages);
+        let during = outages().filter(|outage| outage.start.at <= line.at);
+        let Some(ends) = during.map(|outage| outage.end.map(|end| end.at)).collect::<Option<Vec<_>>>() else {
+            return true;
+        };
+        let end = ends.into_iter().max().flatten().max(line.at);
+        outages().all(|outage| !outage.has_failure || outage.start.at <= end)
+    }
+
+    fn statement(
+        &self,
+        answer: DataAnswer,
+        nodes: &[&str],
+        text: &str,
+        lines: impl Iterator<Item = Moment>,
+        is_current: bool,
+    ) -> DataStatement {
+        let label = match answer {
+            DataAnswer::AboutToBeLost => "About to be lost",
+            DataAnswer::MayDiffer => "May differ",
+            DataAnswer::Lost => "Lost",
+            DataAnswer::MayBeLost => "May be lost",
+            DataAnswer::Unknown => "Unknown",
+            DataAnswer::NoneLost => "None lost",
+        };
+        DataStatement {
+            answer,
+            nodes: nodes.iter().copied().map(sanitize).collect(),
+            text: sanitize(&format!("{label}: {text}")),
+            evidence: lines.map(|line| self.locate(line)).collect(),
+            is_current,
+        }
+    }
+
+    fn position(&self, node: &NodeData) -> Option<DataPosition> {
+        let position = node.position.as_ref()?;
+        Some(DataPosition {
+            node: sanitize(&node.name),
+            uuid: sanitize(&position.uuid),
+            seqno: (position.seqno >= 0).then_some(position.seqno),
+            is_exact: node.is_exact,
+            proof: node.line.map(|line| self.locate(line)),
+        })
+    }
+
+    fn locate(&self, line: Moment) -> LogPosition {
+        log_position(&self.model.logs()[line.log], line.position)
+    }
+}
+
+fn have_same_cause(left: &Divergence, right: &Divergence) -> bool {
+    let is_same_point = left.point == right.point || left.reason == Reason::NoPosition;
+    left.reason == right.reason && is_same_point && (left.writes == Writes::None) == (right.writes == Writes::None)
+}
+
+fn is_known_ahead(node: &NodeData) -> bool {
+    node.is_exact || node.divergence().is_some_and(|divergence| matches!(divergence.writes, Writes::Proven { .. }))
+}
+
+/// Formats a node as `db2 (seqno 53)`, or by its name alone if its position is unknown.
+fn name_with_seqno(node: &NodeData) -> String {
+    match (node.exact_seqno(), node.divergence().map(|divergence| divergence.writes)) {
+        (Some(seqno), _) | (None, Some(Writes::Proven { last: seqno, .. })) => format!("{} (seqno {seqno})", node.name),
+        _ => node.name.clone(),
+    }
+}
+
+/// Describes write-sets as a noun phrase, such as `28 transactions (seqnos 24 to 53) that the cluster lacks`.
+fn describe_writes(writes: Writes) -> String {
+    match writes {
+        Writes::Proven { count: 1, first, .. } => format!("1 transaction (seqno {first}) that the cluster lacks"),
+        Writes::Proven { count, first, last } => {
+            format!("{count} transactions (seqnos {first} to {last}) that the cluster lacks")
+        }
+        Writes::None | Writes::Possible => "data that the cluster may lack".to_owned(),
+    }
+}
+
+/// Describes the start of a primary component as a clause, such as `db1 was bootstrapped at seqno 22`.
+fn describe_point(point: &BootstrapPoint) -> String {
+    let node = &point.node;
+    let position = point.seqno.map_or_else(|| "without a position".to_owned(), |seqno| format!("at seqno {seqno}"));
+    let paused = if point.was_paused { ", where it had been paused" } else { "" };
+    match point.formation {
+        Formation::Bootstrap => format!("{node} was bootstrapped {position}{paused}"),
+        Formation::Forced => format!("{node} was made primary with pc.bootstrap {position}{paused}"),
+        Formation::Recovery => format!("pc.recovery restored the cluster from {node} {position}{paused}"),
+        Formation::Merge => format!("the primary component formed again from {node} {position}{paused}"),
+        Formation::Split => format!("the cluster split {position}"),
+    }
+}
+
+/// Describes how the nodes called `names` lost their data. `loss` is that of one of them.
+fn describe_loss(names: &[&str], loss: &Loss) -> String {
+    let Divergence { reason, writes, point, .. } = &loss.divergence;
+    let it = if names.len() == 1 { "it" } else { "them" };
+    let event = match &loss.cause {
+        LossCause::Sst { donor: Some(donor) }
+            if names.len() == 1 || point.as_ref().is_some_and(|point| point.node == *donor) =>
+        {
+            format!("an SST from {donor} overwrote {it}")
+        }
+        LossCause::Sst { .. } => format!("an SST overwrote {it}"),
+        LossCause::Removal => "its data directory was initialized again".to_owned(),
+        LossCause::Rollback => "it restarted at a lower seqno, as after a crash without durable commits".to_owned(),
+    };
+    let seqno = match writes {
+        Writes::Proven { last, .. } => loss.position.or(Some(*last)),
+        Writes::None | Writes::Possible => loss.position,
+    };
+    let state = match (reason, seqno) {
+        (Reason::Standalone, _) => "had run without Galera".to_owned(),
+        (Reason::LostVote { .. }, _) => "had lost an inconsistency vote".to_owned(),
+        (Reason::OtherUuid, _) => "had the data of another cluster history".to_owned(),
+        (Reason::NoPosition, _) => "had joined without a position".to_owned(),
+        (Reason::OtherComponent, Some(seqno)) => format!("had reached seqno {seqno} in another primary component"),
+        (_, Some(seqno)) => format!("had reached seqno {seqno}"),
+        (_, None) => "had no known position".to_owned(),
+    };
+    let origin = match point {
+        Some(point) if *reason == Reason::AheadOfBootstrap => format!(", after {}", describe_point(point)),
+        _ => String::new(),
+    };
+    let extent = match writes {
+        Writes::Proven { .. } => format!(" It had {}.", describe_writes(*writes)),
+        Writes::None | Writes::Possible => String::new(),
+    };
+    format!("{} {state} when {event}{origin}.{extent}", format_name_list(names))
+}
+
+/// Says what would remove a doubt about the nodes called `names`, as an instruction.
+fn describe_need(doubt: &Doubt, names: &[&str]) -> String {
+    let names = format_name_list(names);
+    match doubt {
+        Doubt::UnknownPosition(_) => format!("recover the position of {names} with galera_recovery before any start"),
+        Doubt::UncomparedData(_) => format!("compare the rows on {names} with those of the cluster before any SST"),
+        Doubt::RanStandalone(_) => format!("run `galera-rca compare --rows`, because {names} ran without Galera"),
+        Doubt::UnexplainedPosition(_) => format!("add the earlier logs of {names}"),
+        Doubt::MissingLog(_) => format!("add the complete log of {names}"),
+        Doubt::UnknownMembers => "add the logs of the other members".to_owned(),
+        Doubt::UnloggedPeriod => "add logs that cover the whole period".to_owned(),
+    }
+}

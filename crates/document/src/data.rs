@@ -1,0 +1,60 @@
+//! The answer to the question whether transactions were lost, with the positions that it is based on.
+
+pub use galera_rca_model::cluster::history::DataAnswer;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::history::LogPosition;
+
+/// Whether data was lost or is at risk.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct DataReport {
+    /// The most urgent answer among the statements.
+    pub answer: DataAnswer,
+    /// One statement for each risk or loss, current ones first. If there is none, a single statement either proves that
+    /// nothing was lost or names the evidence that would decide.
+    pub statements: Vec<DataStatement>,
+    /// The position of each node's data at the end of the evidence, sorted by node name.
+    pub positions: Vec<DataPosition>,
+}
+
+/// One finding about lost or diverged data.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct DataStatement {
+    pub answer: DataAnswer,
+    /// The nodes whose data it is about. Empty if it is about the whole cluster.
+    pub nodes: Vec<String>,
+    /// Complete sentences that begin with the answer, such as "Lost: db1 had reached seqno 48 when …".
+    pub text: String,
+    /// The lines that show the bootstrap and the loss, in that order.
+    pub evidence: Vec<LogPosition>,
+    /// Whether the statement concerns the present state or the latest outage. The first screen shows only these.
+    pub is_current: bool,
+}
+
+/// The position of one node's data.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct DataPosition {
+    pub node: String,
+    /// The state UUID.
+    pub uuid: String,
+    /// The highest seqno that the node is known to have. Null if none is known.
+    pub seqno: Option<i64>,
+    /// False if the seqno is only a lower bound, because the server runs or was killed.
+    pub is_exact: bool,
+    /// The last log line that shows the position. Null if it comes from a state file alone.
+    pub proof: Option<LogPosition>,
+}
+
+impl DataPosition {
+    /// Formats the position as `db1: UUID:48 (db1.log:335)`, with `or later` after a lower bound.
+    pub fn summary(&self) -> String {
+        let seqno = match (self.seqno, self.is_exact) {
+            (None, _) => ", seqno unknown".to_owned(),
+            (Some(seqno), true) => format!(":{seqno}"),
+            (Some(seqno), false) => format!(":{seqno} or later"),
+        };
+        let proof = self.proof.as_ref().map(|proof| format!(" ({}:{})", proof.input, proof.line)).unwrap_or_default();
+        format!("{}: {}{seqno}{proof}", self.node, self.uuid)
+    }
+}

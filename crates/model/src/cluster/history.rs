@@ -1,0 +1,590 @@
+//! Answers whether transactions were lost, and which nodes hold writes that the cluster lacks.
+//!
+//! [`ClusterModel::data_history`] follows the state UUID and seqno of each node's data through every start, bootstrap,
+//! `pc.bootstrap`, IST and SST, and compares it with the data of the main primary component. Diagnoses, `bootstrap` and
+//! the recovery planner all use this result. See `docs/internals/data-history.md` for the method.
+
+mod data;
+mod replay;
+mod standing;
+mod views;
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use data::{Data, SeqnoRange, UNBOUNDED};
+use galera_rca_log::parse::event::{GaleraId, Gtid};
+use replay::{NodeState, Replay};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::lineage::ongoing_splits;
+use super::{Basis, ClusterModel, Moment};
+use crate::identity::id::is_nil_uuid;
+use crate::log::Log;
+
+/// The position in the `grastate.dat` of a node.
+#[derive(Clone, Debug)]
+pub struct SavedPosition {
+    pub node: String,
+    /// The seqno is -1 while the server runs and after a crash.
+    pub gtid: Gtid,
+}
+
+/// What happened to the data of one cluster. Node names are display names and are not escaped.
+#[derive(Clone, Debug, Default)]
+pub struct DataHistory {
+    /// The data nodes, sorted by name. Arbitrators are not included.
+    pub nodes: Vec<NodeData>,
+    /// The nodes of each primary component, if several are running (split brain); otherwise empty. The first side is the
+    /// main component: the largest, or the oldest of those.
+    pub sides: Vec<Vec<String>>,
+    /// Whether the main component is running. If none is, the nodes are compared with the one that ran last.
+    pub is_running: bool,
+    /// The highest position that the logs show for the main component.
+    pub position: Option<Gtid>,
+    /// The points at which the main component was started or restored, oldest first.
+    pub bootstraps: Vec<BootstrapPoint>,
+    /// The data that was discarded and that the main component lacks, oldest first.
+    pub losses: Vec<Loss>,
+    /// The reasons why the evidence cannot rule out a further loss.
+    pub doubts: Vec<Doubt>,
+}
+
+/// The data of one node at the end of the evidence.
+#[derive(Clone, Debug)]
+pub struct NodeData {
+    pub name: String,
+    /// The state UUID and the highest seqno that the data is known to include. The seqno is -1 if none is known.
+    pub position: Option<Gtid>,
+    /// Whether the seqno is exact. It is only a lower bound for a server that runs or was killed.
+    pub is_exact: bool,
+    /// The last line that shows the position.
+    pub line: Option<Moment>,
+    /// Whether the node is in the running main component and has its state.
+    pub is_member: bool,
+    pub standing: Standing,
+    /// The nodes whose data is known to have other transactions under the same state UUID. Listed only if the standing
+    /// is [`Standing::Unique`].
+    pub diverged_from: Vec<String>,
+    /// The seqno of a write-set that the node applied and the winners of a vote did not, unless an SST has followed.
+    pub outvoted_at: Option<i64>,
+}
+
+/// How the data of a node relates to that of the main primary component.
+#[derive(Clone, Debug)]
+pub enum Standing {
+    /// The component has everything that the node has: the node is a member, or the component continued without it, or
+    /// was bootstrapped from a position that includes the node's.
+    Contained,
+    /// The data directory was initialized and has not been used since.
+    Empty,
+    /// The evidence does not relate the node's data to the component's. Nothing suggests that they differ.
+    Unknown,
+    /// The node has, or may have, something that the component lacks. It must not rejoin by IST.
+    Unique(Divergence),
+}
+
+/// Why and by how much the data of a node differs from that of the main primary component.
+#[derive(Clone, Debug)]
+pub struct Divergence {
+    pub reason: Reason,
+    /// The write-sets that the node has and the component lacks.
+    pub writes: Writes,
+    /// Whether the evidence points to such write-sets. If not, it merely does not rule them out.
+    pub is_likely: bool,
+    /// The component has write-sets under seqnos that the node has used otherwise, so an IST does not send them.
+    pub skips_writes: bool,
+    /// The point at which the histories separated, if a log shows it.
+    pub point: Option<BootstrapPoint>,
+    ranges: Vec<SeqnoRange>,
+}
+
+/// Why a node may hold writes that the main primary component lacks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reason {
+    /// The server accepted connections without Galera.
+    Standalone,
+    /// The node runs or ran in another primary component.
+    OtherComponent,
+    /// The node lost an inconsistency vote.
+    LostVote {
+        /// The node applied the write-set on which the winners failed.
+        may_be_right: bool,
+    },
+    /// The node's data has a state UUID that the component never had.
+    OtherUuid,
+    /// The node is, or may be, ahead of the position from which the component was bootstrapped.
+    AheadOfBootstrap,
+    /// The node had a higher seqno than the component, and no log shows why.
+    AheadOfCluster,
+    /// The node became a member under the all-zero UUID, so its data was never compared with that of the others.
+    NoPosition,
+    /// The node's position cannot result from its log. It ran without logging, or was restored from a backup.
+    UnexplainedPosition,
+}
+
+/// How many write-sets a range of seqnos contains. The seqnos of membership changes are not counted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Writes {
+    None,
+    /// There may be any number, including none.
+    Possible,
+    /// There are at least `count`, with the seqnos from `first` to `last`.
+    Proven {
+        count: u64,
+        first: i64,
+        last: i64,
+    },
+}
+
+/// The start of a primary component that did not continue a running one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BootstrapPoint {
+    /// The node whose data the component began with.
+    pub node: String,
+    pub formation: Formation,
+    /// The seqno of that data, or `None` if the node had no position.
+    pub seqno: Option<i64>,
+    /// The node had stopped applying write-sets, as under `FLUSH TABLES WITH READ LOCK`, when it last left the cluster.
+    pub was_paused: bool,
+    pub line: Moment,
+}
+
+/// How a primary component began.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Formation {
+    /// A server was started with `--wsrep-new-cluster` or an empty `gcomm://`.
+    Bootstrap,
+    /// `pc.bootstrap` was set on a running server.
+    Forced,
+    /// `pc.recovery` restored the last primary component after its servers were restarted.
+    Recovery,
+    /// The members of the last primary component reconnected.
+    Merge,
+    /// Both sides of a partition remained primary, as with `pc.ignore_sb`.
+    Split,
+}
+
+/// Data that a node had and has no more.
+#[derive(Clone, Debug)]
+pub struct Loss {
+    pub node: String,
+    pub cause: LossCause,
+    /// The node's seqno before the loss, or `None` if it was unknown.
+    pub position: Option<i64>,
+    pub divergence: Divergence,
+    /// The line that shows the loss.
+    pub line: Moment,
+    /// The nodes that may still have some of the write-sets.
+    pub copies: Vec<String>,
+}
+
+/// What discarded the data of a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LossCause {
+    Sst {
+        donor: Option<String>,
+    },
+    /// The node started at a lower seqno than it had logged, after a crash or a restore.
+    Rollback,
+    /// A new data directory was initialized.
+    Removal,
+}
+
+/// Evidence that is missing to rule out a loss.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Doubt {
+    /// This node has stopped at an unknown position.
+    UnknownPosition(String),
+    /// This node may hold data that the cluster lacks, which only a comparison of rows can show.
+    UncomparedData(String),
+    /// This node ran without Galera, and then rejoined without an SST.
+    RanStandalone(String),
+    /// No log shows how this node got its position.
+    UnexplainedPosition(String),
+    /// The log of this node is missing, or does not cover the time in which it joined or was away.
+    MissingLog(String),
+    /// The cluster has members that no log names.
+    UnknownMembers,
+    /// No log shows the primary component for some of the time.
+    UnloggedPeriod,
+}
+
+/// The answer to the question whether data was lost, most urgent first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum DataAnswer {
+    /// A node outside the cluster has writes that its next start would destroy.
+    AboutToBeLost,
+    /// Nodes that serve clients may have different rows.
+    MayDiffer,
+    /// Committed transactions were discarded, and the cluster does not have them.
+    Lost,
+    /// Data was discarded that may have had transactions that the cluster lacks.
+    MayBeLost,
+    /// The evidence neither shows a loss nor rules one out.
+    Unknown,
+    /// The positions of all nodes prove that the cluster has every transaction.
+    NoneLost,
+}
+
+impl Divergence {
+    fn new(reason: Reason, writes: Writes) -> Self {
+        Self { reason, writes, is_likely: false, skips_writes: false, point: None, ranges: Vec::new() }
+    }
+}
+
+impl NodeData {
+    /// Returns the seqno at which the node's data ends, or `None` if only a lower bound is known.
+    pub fn exact_seqno(&self) -> Option<i64> {
+        self.position.as_ref().filter(|_| self.is_exact).map(|position| position.seqno)
+    }
+
+    /// Returns how the node's data differs from that of the main component, if it does or may.
+    pub fn divergence(&self) -> Option<&Divergence> {
+        match &self.standing {
+            Standing::Unique(divergence) => Some(divergence),
+            _ => None,
+        }
+    }
+}
+
+impl Doubt {
+    /// Returns the node that the doubt is about, if it is about one.
+    pub fn node(&self) -> Option<&str> {
+        match self {
+            Self::UnknownPosition(node)
+            | Self::UncomparedData(node)
+            | Self::RanStandalone(node)
+            | Self::UnexplainedPosition(node)
+            | Self::MissingLog(node) => Some(node),
+            Self::UnknownMembers | Self::UnloggedPeriod => None,
+        }
+    }
+}
+
+impl Loss {
+    /// Returns [`DataAnswer::Lost`] or [`DataAnswer::MayBeLost`].
+    pub fn answer(&self) -> DataAnswer {
+        if matches!(self.divergence.writes, Writes::Proven { .. }) { DataAnswer::Lost } else { DataAnswer::MayBeLost }
+    }
+}
+
+impl DataHistory {
+    /// Returns the node with this display name.
+    pub fn node(&self, name: &str) -> Option<&NodeData> {
+        self.nodes.iter().find(|node| node.name == name)
+    }
+
+    /// Returns the most urgent answer that applies.
+    pub fn answer(&self) -> DataAnswer {
+        let risks = self.nodes.iter().filter_map(|node| self.risk(node));
+        let otherwise = if self.doubts.is_empty() { DataAnswer::NoneLost } else { DataAnswer::Unknown };
+        risks.chain(self.losses.iter().map(Loss::answer)).min().unwrap_or(otherwise)
+    }
+
+    /// Returns [`DataAnswer::AboutToBeLost`] or [`DataAnswer::MayDiffer`] if the node's data is at risk now.
+    pub fn risk(&self, node: &NodeData) -> Option<DataAnswer> {
+        let divergence = node.divergence()?;
+        let has_writes = divergence.is_likely && divergence.writes != Writes::None;
+        let is_serving = node.is_member || self.is_in_other_component(&node.name);
+        if has_writes && !is_serving && divergence.reason != Reason::NoPosition {
+            return Some(DataAnswer::AboutToBeLost);
+        }
+        (has_writes || divergence.skips_writes).then_some(DataAnswer::MayDiffer)
+    }
+
+    /// Returns whether the node is in a running primary component other than the main one.
+    pub fn is_in_other_component(&self, name: &str) -> bool {
+        self.sides.iter().skip(1).flatten().any(|member| member == name)
+    }
+}
+
+impl ClusterModel<'_> {
+    /// Returns the history of the data in the cluster with this index.
+    ///
+    /// `saved` holds the positions in the `grastate.dat` files of its nodes. A file has no timestamp, so it is ignored if
+    /// its node is a member or has logged a higher seqno.
+    pub fn data_history(&self, cluster: usize, saved: &[SavedPosition]) -> DataHistory {
+        let mut replay = Replay::run(self, cluster);
+        let sides = self.sides(cluster);
+        for name in sides.iter().flatten() {
+            if !replay.arbitrators.contains(name.as_str()) {
+                replay.node_named(name);
+            }
+        }
+        let main_view = replay.main_view(&sides);
+        let with_file = replay.apply_saved_positions(saved, main_view);
+        replay.finish(main_view, sides, &with_file)
+    }
+
+    /// Returns the index and the history of each cluster that has a member's log. A state file belongs to the cluster
+    /// that has a node of its name, or else to the only cluster.
+    pub fn data_histories(&self, saved: &[SavedPosition]) -> Vec<(usize, DataHistory)> {
+        let clusters: BTreeSet<usize> = self.logs.iter().filter(|log| log.is_member()).map(|log| log.cluster).collect();
+        let mut histories = Vec::new();
+        for &cluster in &clusters {
+            let belongs = |file: &&SavedPosition| clusters.len() == 1 || self.node(cluster, &file.node).is_some();
+            let own: Vec<SavedPosition> = saved.iter().filter(belongs).cloned().collect();
+            histories.push((cluster, self.data_history(cluster, &own)));
+        }
+        histories
+    }
+
+    /// Returns the nodes of each primary component if several are running, the main one first.
+    fn sides(&self, cluster: usize) -> Vec<Vec<String>> {
+        let may_run = |log: &&Log| {
+            let current = self.node(cluster, log.name()).and_then(|node| node.current());
+            // The other side of a split lists a node as lost, which does not show that it has stopped.
+            current.is_none_or(|current| current.basis == Basis::PeerLog || !current.state.has_ended())
+        };
+        let logs: Vec<&Log> = self.logs.iter().filter(|log| log.cluster == cluster).filter(may_run).collect();
+        let mut components: Vec<(_, Option<(GaleraId, u64)>, BTreeSet<&str>)> = Vec::new();
+        for index in ongoing_splits(&logs).iter().flat_map(|split| [split.older, split.younger]) {
+            let log = logs[index];
+            let Some((record, view)) = log.membership.views().next_back() else { continue };
+            let members = view.members.iter().filter_map(|member| self.name_of_id(log, member));
+            let names: BTreeSet<&str> = members.map(|name| self.display_name(cluster, name)).collect();
+            let rank = (Reverse(view.members.len()), log.cluster_time(record.position.time));
+            match components.iter_mut().find(|(_, id, _)| *id == view.id) {
+                Some((_, _, known)) => known.extend([log.name()]),
+                None => components.push((rank, view.id, &names | &BTreeSet::from([log.name()]))),
+            }
+        }
+        components.sort();
+        components.into_iter().map(|(_, _, names)| names.into_iter().map(str::to_owned).collect()).collect()
+    }
+}
+
+impl Replay<'_, '_> {
+    /// Returns the last view of the main primary component.
+    fn main_view(&self, sides: &[Vec<String>]) -> Option<usize> {
+        let is_in_main_side = |node: &&NodeState<'_>| sides.first().is_some_and(|side| side.contains(&node.name));
+        if let Some(view) = self.nodes.iter().filter(is_in_main_side).find_map(|node| node.view) {
+            return Some(self.branches[self.branch_of_view[view]].last_view);
+        }
+        let last = self.last_view?;
+        if self.is_running(last) || self.branches[self.branch_of_view[last]].point.is_none() {
+            return Some(last);
+        }
+        // A second component may have been started and stopped while the first one was idle.
+        let is_intact = |view: &usize| self.views[*view].entries.iter().all(|entry| self.is_in(entry.node, *view));
+        self.branches.iter().rev().map(|branch| branch.last_view).find(is_intact).or(Some(last))
+    }
+
+    fn is_running(&self, view: usize) -> bool {
+        self.views[view].entries.iter().any(|entry| self.is_in(entry.node, view))
+    }
+
+    /// Returns whether the node with this index is still in a view, as far as the evidence shows.
+    fn is_in(&self, index: usize, view: usize) -> bool {
+        let node = &self.nodes[index];
+        let history = node.logs.first().and_then(|&log| self.model.node_of_log(log));
+        let has_stopped = history.and_then(|history| history.current()).is_some_and(|current| {
+            current.state.has_ended() && (current.basis != Basis::PeerLog || self.last_view == Some(view))
+        });
+        node.view == Some(view) && node.is_in_view && (node.is_unlogged || !has_stopped)
+    }
+
+    /// Applies the state files, and the clean shutdowns in logs without a view. Returns the nodes that have a file.
+    fn apply_saved_positions(&mut self, saved: &[SavedPosition], main_view: Option<usize>) -> BTreeSet<usize> {
+        for index in 0..self.nodes.len() {
+            if self.nodes[index].data.position().is_none()
+                && !self.nodes[index].is_empty
+                && let Some(logged) = self.model.final_position(&self.nodes[index].logs).at_shutdown
+            {
+                self.set_position(index, &logged.gtid, logged.line);
+            }
+        }
+        let mut with_file = BTreeSet::new();
+        for SavedPosition { node, gtid } in saved.iter().filter(|saved| !is_nil_uuid(&saved.gtid.uuid)) {
+            let index = self.node_named(node);
+            with_file.insert(index);
+            let is_member = main_view.is_some_and(|view| self.is_running(view) && self.is_in(index, view));
+            let is_news = match self.nodes[index].data.position() {
+                Some(known) => known.uuid != gtid.uuid || (gtid.seqno >= 0 && gtid.seqno >= known.seqno),
+                None => true,
+            };
+            if is_news && !is_member {
+                self.move_to(index, gtid);
+            }
+        }
+        with_file
+    }
+
+    /// Returns the data with which the nodes are compared: that of a node of the main component, up to any seqno. A
+    /// member is preferred, and then a node that has followed the component without a fork.
+    fn main_data(&self, view: usize) -> Data {
+        let branch = self.branch_of_view[view];
+        let unforked = self.branch_data(branch, UNBOUNDED);
+        let candidates = (0..self.nodes.len()).filter(|&index| self.nodes[index].data.branch() == Some(branch));
+        let best = candidates.min_by_key(|&index| {
+            (!self.is_in(index, view), self.nodes[index].data.ending_at(UNBOUNDED).pieces != unforked.pieces)
+        });
+        best.map_or(unforked, |index| self.nodes[index].data.ending_at(UNBOUNDED))
+    }
+
+    fn finish(mut self, main_view: Option<usize>, sides: Vec<Vec<String>>, with_file: &BTreeSet<usize>) -> DataHistory {
+        let main = main_view.map(|view| self.main_data(view)).unwrap_or_default();
+        let is_running = main_view.is_some_and(|view| self.is_running(view)) || !sides.is_empty();
+        let mut history = DataHistory { sides, is_running, ..DataHistory::default() };
+        for (index, node) in self.nodes.iter().enumerate() {
+            let is_in_main = main_view.is_some_and(|view| self.is_in(index, view)) && node.has_state;
+            let is_in_main_side = history.sides.first().is_some_and(|side| side.contains(&node.name));
+            let standing = self.compare(index, &main);
+            let others = if matches!(standing, Standing::Unique(_)) { &self.nodes[..] } else { &[] };
+            let diverged_from = others.iter().filter(|other| self.have_diverged(&node.data, &other.data));
+            history.nodes.push(NodeData {
+                name: node.name.clone(),
+                position: node.data.position(),
+                is_exact: node.data.is_exact(),
+                line: node.line,
+                is_member: is_running && (is_in_main || is_in_main_side),
+                standing,
+                diverged_from: diverged_from.map(|other| other.name.clone()).collect(),
+                outvoted_at: node.outvoted_at,
+            });
+        }
+        self.adjust_standings(&mut history, &main, with_file);
+        self.add_doubts(&history, &main);
+        for mut loss in std::mem::take(&mut self.losses) {
+            if self.update_loss(&mut loss, &main, &history) {
+                history.losses.push(loss);
+            }
+        }
+        history.position =
+            main.pieces.last().map(|last| Gtid { uuid: last.uuid, seqno: self.branches[last.branch].until });
+        history.bootstraps = main.pieces.iter().filter_map(|piece| self.branches[piece.branch].point.clone()).collect();
+        history.doubts = self.doubts.into_iter().collect();
+        history.nodes.sort_by(|left, right| left.name.cmp(&right.name));
+        history.losses.sort_by_key(|loss| loss.line.at);
+        history
+    }
+
+    /// Applies what follows from the state of the whole cluster. The nodes of `history` are in the order of the replay.
+    fn adjust_standings(&self, history: &mut DataHistory, main: &Data, with_file: &BTreeSet<usize>) {
+        let has_unknown_members = self.doubts.contains(&Doubt::UnknownMembers);
+        // Unverified data differs from that of the others as much as theirs differs from it.
+        let has_nil_uuid = main.position().is_some_and(|position| is_nil_uuid(&position.uuid));
+        let is_unverified = (has_nil_uuid && has_unknown_members)
+            || self.nodes.iter().any(|node| node.data.unverified.is_some() && node.data.unverified != main.unverified);
+        // A state file under an unknown name may belong to a node that has left the main component.
+        let are_files_attributed = !has_unknown_members
+            && self.nodes.iter().enumerate().all(|(index, node)| {
+                node.branch != main.branch() || history.nodes[index].is_member || with_file.contains(&index)
+            });
+        for (index, node) in self.nodes.iter().enumerate() {
+            let is_separate = history.is_in_other_component(&node.name);
+            let standing = &mut history.nodes[index].standing;
+            if let Some(unverified) = node.data.unverified.filter(|_| is_unverified) {
+                *standing = Standing::Unique(self.unverified(unverified.branch));
+            }
+            match standing {
+                Standing::Unique(divergence) if is_separate => {
+                    (divergence.reason, divergence.is_likely) = (Reason::OtherComponent, true);
+                    if divergence.writes == Writes::None {
+                        divergence.writes = Writes::Possible;
+                    }
+                }
+                _ if is_separate => {
+                    let divergence = Divergence::new(Reason::OtherComponent, Writes::Possible);
+                    *standing = Standing::Unique(Divergence { is_likely: true, ..divergence });
+                }
+                // Only a running cluster overwrites a node that has another history.
+                Standing::Unique(divergence) if divergence.reason == Reason::OtherUuid => {
+                    divergence.is_likely &= history.is_running;
+                }
+                Standing::Unique(divergence) if divergence.reason == Reason::AheadOfBootstrap => {
+                    let is_stopped_ahead =
+                        node.data.pieces.is_empty() && node.data.is_exact() && with_file.contains(&index);
+                    divergence.is_likely |= is_stopped_ahead && history.is_running && are_files_attributed;
+                    // A node without any file of its own is not reported on a suspicion.
+                    divergence.is_likely &=
+                        divergence.writes != Writes::Possible || !node.logs.is_empty() || with_file.contains(&index);
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Records the evidence that is missing at the end. The nodes of `history` are in the order of the replay.
+    fn add_doubts(&mut self, history: &DataHistory, main: &Data) {
+        for (node, data) in self.nodes.iter().zip(&history.nodes) {
+            let name = node.name.clone();
+            let doubt = match &data.standing {
+                Standing::Unique(divergence) if divergence.writes == Writes::None => None,
+                Standing::Unique(Divergence { reason: Reason::AheadOfBootstrap, .. }) if !data.is_exact => {
+                    Some(Doubt::UnknownPosition(name))
+                }
+                Standing::Unique(_) => Some(Doubt::UncomparedData(name)),
+                _ if !data.is_member && (node.is_unlogged || node.logs.is_empty()) => Some(Doubt::MissingLog(name)),
+                Standing::Unknown if data.position.is_some() => Some(Doubt::UnloggedPeriod),
+                _ => None,
+            };
+            self.doubts.extend(doubt);
+        }
+        let addresses = self
+            .nodes
+            .iter()
+            .flat_map(|node| &node.logs)
+            .filter_map(|&log| Some(self.model.logs[log].facts.get("cluster_address")?.split(',').count()));
+        let largest_view = self.views.iter().map(|view| view.size).max().unwrap_or_default();
+        if addresses.max().unwrap_or_default().max(2) > self.nodes.len().max(largest_view) {
+            self.doubts.insert(Doubt::UnknownMembers);
+        }
+        match main.pieces.last() {
+            None => self.doubts.extend([Doubt::UnloggedPeriod]),
+            Some(last) if !history.is_running => self.check_end_is_held(last.branch),
+            Some(_) => {}
+        }
+    }
+
+    /// Records a doubt unless a stopped node is known to have the last write-set of a branch that has ended.
+    fn check_end_is_held(&mut self, branch: usize) {
+        let mut held = self.branches[branch].after;
+        for node in self.nodes.iter().filter(|node| node.data.branch() == Some(branch)) {
+            let Some(last) = node.data.pieces.last() else { continue };
+            if last.at_most == UNBOUNDED {
+                self.doubts.insert(Doubt::UnknownPosition(node.name.clone()));
+            }
+            held = held.max(last.until);
+        }
+        let (uuid, until) = (self.branches[branch].uuid, self.branches[branch].until);
+        if self.count_writes(&[SeqnoRange { branch, uuid, after: held, until, is_proven: true }]) != Writes::None {
+            self.doubts.insert(Doubt::UnloggedPeriod);
+        }
+    }
+
+    /// Limits a loss to what the main component still lacks, and finds its copies. Returns false if nothing remains.
+    fn update_loss(&self, loss: &mut Loss, main: &Data, history: &DataHistory) -> bool {
+        let divergence = &mut loss.divergence;
+        let has_ranges = !divergence.ranges.is_empty();
+        if has_ranges {
+            let mut ranges = main.remove_from(std::mem::take(&mut divergence.ranges));
+            // A rollback matters only if the logs show that the component did not continue with those seqnos.
+            ranges.retain(|range| loss.cause != LossCause::Rollback || main.has_branch(range.branch));
+            divergence.writes = match self.count_writes(&ranges) {
+                Writes::Proven { .. } if divergence.writes == Writes::Possible => Writes::Possible,
+                writes => writes,
+            };
+            divergence.ranges = ranges;
+        }
+        for (node, data) in self.nodes.iter().zip(&history.nodes) {
+            let has_copy = if has_ranges {
+                node.data.remove_from(divergence.ranges.clone()) != divergence.ranges
+                    || node.data.pieces.last().is_some_and(|last| {
+                        let may_have = |range: &SeqnoRange| range.branch == last.branch && range.after < last.at_most;
+                        data.divergence().is_some() && divergence.ranges.iter().any(may_have)
+                    })
+            } else {
+                data.divergence().is_some_and(|other| other.reason == divergence.reason)
+            };
+            if has_copy && node.name != loss.node {
+                loss.copies.push(node.name.clone());
+            }
+        }
+        loss.copies.sort();
+        divergence.writes != Writes::None && (loss.cause != LossCause::Rollback || loss.copies.is_empty())
+    }
+}

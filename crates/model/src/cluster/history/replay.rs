@@ -1,0 +1,588 @@
+//! Follows the data of every node through the primary views, starts and state transfers of its cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use galera_rca_log::parse::event::{Event, GaleraId, Gtid};
+use galera_rca_log::parse::vocabulary::MemberState;
+
+use super::data::{Data, Piece, UNBOUNDED, UnverifiedData};
+use super::views::{NodeEvent, PrimaryView, PrimaryViews, ViewEntry, node_events};
+use super::{BootstrapPoint, Divergence, Doubt, Formation, Loss, LossCause, Reason, Standing, Writes};
+use crate::availability::SstDetector;
+use crate::cluster::thresholds::CLOCK_SKEW;
+use crate::cluster::{ClusterModel, Moment};
+use crate::identity::id::is_nil_uuid;
+use crate::ids::{LogId, logs_with_ids};
+use crate::process::SetupRun;
+
+/// One uninterrupted run of a primary component.
+pub(super) struct Branch {
+    pub uuid: GaleraId,
+    /// The data with which the branch began.
+    base: Data,
+    /// The seqno before its first one.
+    pub after: i64,
+    /// The highest seqno that any log shows in it.
+    pub until: i64,
+    /// The seqnos that view changes consumed.
+    pub view_seqnos: BTreeSet<i64>,
+    /// How it began, or `None` if no log shows that.
+    pub point: Option<BootstrapPoint>,
+    /// The highest seqno that the node of `point` had logged before. A crash can leave it at a lower one.
+    pub source_reached: i64,
+    /// Index of its latest view.
+    pub last_view: usize,
+}
+
+/// The data of one node at the current point of the replay.
+#[derive(Default)]
+pub(super) struct NodeState<'a> {
+    pub name: String,
+    pub logs: Vec<LogId>,
+    events: Vec<NodeEvent<'a>>,
+    /// Index of the next event to apply.
+    next_event: usize,
+    pub data: Data,
+    /// The last line that shows the position of the data.
+    pub line: Option<Moment>,
+    /// The data that the node would send as a donor. It is unaffected by what happens after the node leaves.
+    donor_data: Data,
+    /// The node's latest primary view.
+    pub view: Option<usize>,
+    /// The latest branch whose data the node had as a member.
+    pub branch: Option<usize>,
+    /// The node has not left `view`, as far as the logs show.
+    pub is_in_view: bool,
+    /// The node has the state of `view`, and applies its write-sets.
+    pub has_state: bool,
+    /// Only the logs of peers show that the node was in `view`.
+    pub is_unlogged: bool,
+    /// The position that the latest start read from the data directory, until it is applied to `data`.
+    stored: Option<(Gtid, Moment)>,
+    /// The latest start found no state UUID in `grastate.dat`.
+    has_no_saved_state: bool,
+    /// The highest seqno that the node has logged since it entered `view`.
+    reached: i64,
+    is_paused: bool,
+    pub is_empty: bool,
+    /// The node's position cannot result from the views that it was in.
+    pub is_unexplained: bool,
+    pub ran_standalone: bool,
+    /// The node refused to join because it was ahead of the group.
+    pub was_rejected: bool,
+    pub has_lost_vote: bool,
+    /// The seqno of a write-set that the node applied, and on which the winners of a vote had failed.
+    pub outvoted_at: Option<i64>,
+    /// The seqno of the latest vote, if an error won it.
+    error_won_at: Option<i64>,
+    donor: Option<&'a str>,
+    sst_detector: SstDetector,
+}
+
+/// The state of a cluster's data, from the first view to the end of the logs.
+pub(super) struct Replay<'m, 'a> {
+    pub model: &'m ClusterModel<'a>,
+    cluster: usize,
+    pub nodes: Vec<NodeState<'a>>,
+    node_by_name: BTreeMap<String, usize>,
+    pub arbitrators: BTreeSet<&'a str>,
+    pub views: Vec<PrimaryView<'a>>,
+    pub branches: Vec<Branch>,
+    /// The branch of each view. Valid for the views that have been applied.
+    pub branch_of_view: Vec<usize>,
+    pub last_view: Option<usize>,
+    pub losses: Vec<Loss>,
+    pub doubts: BTreeSet<Doubt>,
+}
+
+impl<'m, 'a> Replay<'m, 'a> {
+    /// Applies all events in the logs of a cluster.
+    pub(super) fn run(model: &'m ClusterModel<'a>, cluster: usize) -> Self {
+        let (nodes, node_by_name, views, branches, branch_of_view, losses, doubts) = Default::default();
+        let arbitrators = BTreeSet::from(["garb"]);
+        let last_view = None;
+        let mut replay = Self {
+            model,
+            cluster,
+            nodes,
+            node_by_name,
+            arbitrators,
+            views,
+            branches,
+            branch_of_view,
+            last_view,
+            losses,
+            doubts,
+        };
+        for (id, log) in logs_with_ids(model.logs).filter(|(_, log)| log.cluster == cluster && log.is_member()) {
+            if log.is_arbitrator() {
+                replay.arbitrators.insert(log.name());
+            } else if !log.event_log.events.is_empty() {
+                let node = replay.node_named(log.name());
+                replay.nodes[node].logs.push(id);
+            }
+        }
+        let mut views = PrimaryViews::default();
+        for (index, node) in replay.nodes.iter_mut().enumerate() {
+            node.events = node_events(model.logs, &node.logs);
+            views.add_node(index, &node.events);
+        }
+        let order = views.link_and_order();
+        if order.len() < views.list.len() {
+            replay.doubts.insert(Doubt::UnloggedPeriod);
+        }
+        replay.branch_of_view = vec![0; views.list.len()];
+        replay.views = views.list;
+        for view in order {
+            replay.apply_view(view);
+        }
+        for node in 0..replay.nodes.len() {
+            replay.apply_events(node);
+            replay.apply_stored_position(node);
+        }
+        replay
+    }
+
+    /// Returns the index of the node with this name, which is added if it is new.
+    pub(super) fn node_named(&mut self, name: &str) -> usize {
+        let name = self.model.node(self.cluster, name).map_or(name, |node| node.name);
+        if let Some(&index) = self.node_by_name.get(name) {
+            return index;
+        }
+        self.node_by_name.insert(name.to_owned(), self.nodes.len());
+        self.nodes.push(NodeState { name: name.to_owned(), ..NodeState::default() });
+        self.nodes.len() - 1
+    }
+
+    /// Returns the data of a member that has followed a branch from its start to `seqno`.
+    pub(super) fn branch_data(&self, index: usize, seqno: i64) -> Data {
+        let Branch { uuid, base, after, .. } = &self.branches[index];
+        let mut data = base.clone();
+        data.pieces.push(Piece { branch: index, uuid: *uuid, after: *after, until: seqno, at_most: seqno });
+        data
+    }
+
+    /// Lets the members enter a view, and applies their events up to their next view.
+    fn apply_view(&mut self, index: usize) {
+        let mut entries = self.views[index].entries.clone();
+        for entry in &entries {
+            self.apply_events(entry.node);
+            self.apply_stored_position(entry.node);
+        }
+        let (branch, is_new) = self.find_branch(index, &entries);
+        (self.branch_of_view[index], self.last_view) = (branch, Some(index));
+        let (view, current) = (&self.views[index], &mut self.branches[branch]);
+        (current.last_view, current.until) = (index, current.until.max(view.first_seqno()));
+        current.view_seqnos.extend(view.takes_seqno.then(|| view.first_seqno()));
+        for entry in &entries {
+            self.enter_view(index, entry, is_new);
+        }
+        self.add_unlogged_members(index, is_new);
+        // A joiner can be the donor of a later joiner.
+        entries.sort_by_key(|entry| entry.joined_at);
+        for entry in &entries {
+            self.apply_events(entry.node);
+        }
+    }
+
+    /// Returns the branch of a view, and whether it begins with that view.
+    fn find_branch(&mut self, index: usize, entries: &[ViewEntry]) -> (usize, bool) {
+        let view = &self.views[index];
+        let gtid = Gtid { uuid: view.uuid, seqno: view.seqno };
+        let is_running = entries.iter().any(|entry| entry.formation.is_none());
+        let sources = entries.iter().filter(|entry| entry.has_state && !is_running);
+        let source = sources.max_by_key(|entry| (self.nodes[entry.node].branch, std::cmp::Reverse(entry.node)));
+        let (base, source) = match (view.parent, source) {
+            (Some(parent), _) => {
+                let branch = self.branch_of_view[parent];
+                let last_view = self.branches[branch].last_view;
+                if last_view == parent || !self.views[last_view].is_disjoint_from(view.members) {
+                    return (branch, false);
+                }
+                (self.branch_data(branch, view.seqno), entries.first())
+            }
+            (None, Some(source)) => (self.data_at_bootstrap(source.node, &gtid, source.line), Some(source)),
+            (None, None) => (Data::at(gtid.clone(), true), None),
+        };
+        let point = source.map(|entry| BootstrapPoint {
+            node: self.nodes[entry.node].name.clone(),
+            formation: entry.formation.unwrap_or(Formation::Split),
+            seqno: base.position().filter(|_| base.is_exact()).map(|position| position.seqno),
+            was_paused: self.nodes[entry.node].is_paused,
+            line: entry.line,
+        });
+        if point.is_none() && !self.branches.is_empty() {
+            self.doubts.insert(Doubt::UnloggedPeriod);
+        }
+        self.branches.push(Branch {
+            uuid: gtid.uuid,
+            base,
+            after: gtid.seqno,
+            until: gtid.seqno,
+            view_seqnos: BTreeSet::new(),
+            point,
+            source_reached: source.map_or(gtid.seqno, |entry| self.nodes[entry.node].reached),
+            last_view: index,
+        });
+        (self.branches.len() - 1, true)
+    }
+
+    /// Returns the data with which a node starts a primary component at `gtid`.
+    fn data_at_bootstrap(&mut self, index: usize, gtid: &Gtid, line: Moment) -> Data {
+        let node = &mut self.nodes[index];
+        let own = node.data.position();
+        if own.as_ref().is_some_and(|own| own.uuid == gtid.uuid) && gtid.seqno >= 0 {
+            self.set_position(index, gtid, line);
+        } else if node.has_no_saved_state || own.is_none() {
+            // The state UUID is new, and the data directory may or may not be the same.
+            if own.is_some() {
+                self.doubts.insert(Doubt::UnexplainedPosition(node.name.clone()));
+            }
+            node.data = Data { unverified: node.data.unverified, ..Data::at(gtid.clone(), false) };
+        }
+        self.nodes[index].data.clone()
+    }
+
+    fn enter_view(&mut self, index: usize, entry: &ViewEntry, is_new_branch: bool) {
+        let view = &self.views[index];
+        let (gtid, has_parent) = (Gtid { uuid: view.uuid, seqno: view.seqno }, view.parent.is_some());
+        let node = &mut self.nodes[entry.node];
+        node.next_event += 1;
+        let continues = entry.formation.is_none() && has_parent && entry.previous.is_some();
+        let had_state = node.has_state && continues;
+        (node.view, node.is_in_view, node.has_state, node.is_unlogged) = (Some(index), true, false, false);
+        if had_state {
+            node.data.reach(gtid.seqno);
+        } else if !entry.has_state {
+            return;
+        } else if entry.formation.is_none() {
+            // The log does not show how the node got here.
+            node.data = Data { unverified: node.data.unverified, ..Data::default() };
+        } else if node.data.position().is_some_and(|own| own.uuid == gtid.uuid) && gtid.seqno >= 0 {
+            self.set_position(entry.node, &gtid, entry.line);
+        }
+        self.catch_up(entry.node, entry.line);
+        if is_new_branch {
+            self.mark_if_unverified(entry.node, index);
+        }
+    }
+
+    /// Records that the node's data was never compared with that of the others, if the view has the all-zero UUID.
+    fn mark_if_unverified(&mut self, index: usize, view: usize) {
+        if is_nil_uuid(&self.views[view].uuid) {
+            let node = &mut self.nodes[index];
+            node.data.unverified = Some(UnverifiedData { node: index, branch: self.branch_of_view[view] });
+            node.donor_data = node.data.clone();
+        }
+    }
+
+    /// Gives a node the seqnos of its current view that follow its own.
+    fn catch_up(&mut self, index: usize, line: Moment) {
+        let Some(view) = self.nodes[index].view else { return };
+        let (branch, seqno) = (self.branch_of_view[view], self.views[view].first_seqno());
+        if self.nodes[index].data.branch() == Some(branch) {
+            self.nodes[index].data.reach(seqno);
+            return self.mark_member(index, line);
+        }
+        let group = self.branch_data(branch, seqno);
+        if let Standing::Unique(divergence) = self.compare(index, &group)
+            && self.nodes[index].data.pieces.is_empty()
+            && divergence.reason != Reason::NoPosition
+        {
+            self.doubts.insert(Doubt::UnexplainedPosition(self.nodes[index].name.clone()));
+        }
+        let data = &mut self.nodes[index].data;
+        let difference = data.missing_from(&group);
+        if difference.is_presumed {
+            self.doubts.insert(Doubt::UnloggedPeriod);
+        }
+        let is_related = data.pieces.iter().any(|piece| group.has_branch(piece.branch));
+        if is_related || !difference.ranges.is_empty() {
+            data.catch_up(&group);
+        } else {
+            *data = Data { unverified: data.unverified.or(group.unverified), ..group };
+        }
+        self.mark_member(index, line);
+    }
+
+    /// Records that a node has the state of its current view.
+    fn mark_member(&mut self, index: usize, line: Moment) {
+        let node = &mut self.nodes[index];
+        let Some(view) = node.view else { return };
+        node.data.limit(self.views[view].continued_at.unwrap_or(UNBOUNDED));
+        if std::mem::take(&mut node.ran_standalone) {
+            self.doubts.insert(Doubt::RanStandalone(node.name.clone()));
+        }
+        (node.has_state, node.branch, node.line) = (true, Some(self.branch_of_view[view]), Some(line));
+        (node.is_empty, node.is_unexplained, node.has_lost_vote) = (false, false, false);
+        (node.reached, node.donor_data) = (self.views[view].first_seqno(), node.data.clone());
+    }
+
+    /// Updates the members of a view whose own logs are missing, or do not cover it.
+    fn add_unlogged_members(&mut self, index: usize, is_new_branch: bool) {
+        let view = &self.views[index];
+        if view.entries.len() >= view.size {
+            return;
+        }
+        let (line, log) = (view.line, &self.model.logs[view.line.log]);
+        let names: Vec<&'a str> =
+            view.members.iter().filter_map(|member| self.model.name_of_id(log, &member.uuid)).collect();
+        if names.len() < view.size {
+            self.doubts.insert(Doubt::UnknownMembers);
+        }
+        for name in names {
+            if self.arbitrators.contains(name) {
+                continue;
+            }
+            let member = self.node_named(name);
+            if self.nodes[member].view == Some(index) || !self.is_outside_log(member, line) {
+                continue;
+            }
+            let (view, branch) = (&self.views[index], self.branch_of_view[index]);
+            let node = &mut self.nodes[member];
+            let continues = node.has_state && view.parent.is_some() && node.view == view.parent && !is_new_branch;
+            let has_state = continues || view.is_complete || view.synced.contains(&name);
+            if !continues && (branch > 0 || !is_new_branch || self.branches[branch].point.is_some()) {
+                self.doubts.insert(Doubt::MissingLog(node.name.clone()));
+            }
+            (node.view, node.is_in_view, node.has_state, node.is_unlogged) = (Some(index), true, false, true);
+            if !has_state {
+                continue;
+            }
+            if continues {
+                node.data.reach(view.first_seqno());
+            } else {
+                (node.was_rejected, node.ran_standalone) = (false, false);
+                self.nodes[member].data = self.data_of_donor(index, None);
+            }
+            self.mark_member(member, line);
+            if is_new_branch && self.views[index].is_complete {
+                self.mark_if_unverified(member, index);
+            }
+        }
+    }
+
+    /// Returns whether a line of a peer precedes or follows all events of a node.
+    fn is_outside_log(&mut self, index: usize, line: Moment) -> bool {
+        let node = &self.nodes[index];
+        let times = || node.events.iter().filter_map(|event| event.line.at);
+        let (Some(first), Some(last), Some(at)) = (times().next(), times().next_back(), line.at) else {
+            return node.events.is_empty();
+        };
+        if at <= last + CLOCK_SKEW {
+            return at < first && node.next_event == 0;
+        }
+        self.apply_events(index);
+        self.apply_stored_position(index);
+        self.nodes[index].next_event == self.nodes[index].events.len()
+    }
+
+    /// Returns the data that an SST in a view transfers. If the donor is unknown, it is that of any member.
+    fn data_of_donor(&self, view: usize, donor: Option<usize>) -> Data {
+        let (branch, seqno) = (self.branch_of_view[view], self.views[view].first_seqno());
+        let members =
+            self.views[view].entries.iter().map(|entry| entry.node).filter(|&node| self.nodes[node].has_state);
+        let mut candidates = donor.into_iter().chain(members).map(|node| &self.nodes[node].donor_data);
+        match candidates.find(|data| data.branch() == Some(branch)) {
+            Some(data) => data.ending_at(seqno),
+            None => self.branch_data(branch, seqno),
+        }
+    }
+
+    /// Applies the events of a node up to its next view.
+    fn apply_events(&mut self, index: usize) {
+        while let Some(&event) = self.nodes[index].events.get(self.nodes[index].next_event)
+            && !event.is_view
+        {
+            self.nodes[index].next_event += 1;
+            self.apply_event(index, event);
+        }
+    }
+
+    fn apply_event(&mut self, index: usize, NodeEvent { event, line, process, .. }: NodeEvent<'a>) {
+        let node = &mut self.nodes[index];
+        if node.sst_detector.observe(event) {
+            self.receive_sst(index, line);
+        }
+        let node = &mut self.nodes[index];
+        match event {
+            Event::ServerStart { .. } => {
+                (node.is_in_view, node.has_state, node.donor) = (false, false, None);
+                if process.is_some_and(|process| process.setup == Some(SetupRun::Install)) {
+                    self.remove_data(index, line);
+                }
+            }
+            Event::ServerReady { .. } => {
+                node.ran_standalone |= process.is_some_and(|process| {
+                    let has_provider = process.provider_loaded.is_some() || process.availability.in_group;
+                    process.start_seen && !has_provider && !process.is_auxiliary()
+                });
+            }
+            Event::SavedState { uuid, seqno, .. } => {
+                node.has_no_saved_state = is_nil_uuid(uuid);
+                node.store(Gtid { uuid: *uuid, seqno: *seqno }, line);
+            }
+            Event::RecoveredPosition { uuid, seqno } => node.store(Gtid { uuid: *uuid, seqno: *seqno }, line),
+            Event::ProviderLoad { position: Some(gtid), .. } => node.store(gtid.clone(), line),
+            Event::TransferRequired { local, .. } => {
+                node.has_state = false;
+                node.store(local.clone(), line);
+                self.apply_stored_position(index);
+            }
+            Event::TransferRequested { joiner, donor, .. } if self.model.logs[line.log].belongs_to(joiner) => {
+                node.donor = Some(donor.as_str());
+            }
+            Event::IstReceiving { .. } | Event::Shift { to: MemberState::Joined | MemberState::Synced, .. }
+                if node.is_in_view && !node.has_state =>
+            {
+                node.is_paused = false;
+                self.catch_up(index, line);
+            }
+            Event::Shift { to, seqno, .. } => {
+                node.is_paused &= *to != MemberState::Synced;
+                let has_left = matches!(to, MemberState::Open | MemberState::Closed);
+                self.reach(index, *seqno, has_left, line);
+            }
+            Event::ProviderPaused { position } => {
+                node.is_paused = true;
+                self.reach(index, position.seqno, false, line);
+            }
+            Event::ProviderResumed | Event::Restored { .. } => node.is_paused = false,
+            Event::HistoryReversed { .. } => (node.was_rejected, node.is_in_view) = (true, false),
+            Event::VoteResult { gtid, winner } => {
+                node.error_won_at = winner.contains(|digit| digit != '0').then_some(gtid.seqno);
+            }
+            Event::Inconsistent { .. } => {
+                (node.has_lost_vote, node.outvoted_at) = (true, node.error_won_at.or(node.outvoted_at));
+            }
+            _ => {}
+        }
+    }
+
+    /// Records a seqno that a member logged, and whether it left the primary component with it.
+    fn reach(&mut self, index: usize, seqno: i64, has_left: bool, line: Moment) {
+        let node = &mut self.nodes[index];
+        if let Some(branch) = node.data.branch().filter(|_| node.has_state) {
+            node.data.reach(seqno);
+            if has_left {
+                node.data.limit(seqno);
+            }
+            (node.reached, node.line) = (node.reached.max(seqno), Some(line));
+            self.branches[branch].until = self.branches[branch].until.max(seqno);
+        }
+        if has_left {
+            (node.is_in_view, node.has_state) = (false, false);
+        }
+    }
+
+    fn apply_stored_position(&mut self, index: usize) {
+        if let Some((gtid, line)) = self.nodes[index].stored.take() {
+            self.set_position(index, &gtid, line);
+        }
+    }
+
+    /// Records that the data of a node ends exactly at `gtid`, as `line` shows.
+    pub(super) fn set_position(&mut self, index: usize, gtid: &Gtid, line: Moment) {
+        let before = self.nodes[index].data.clone();
+        self.move_to(index, gtid);
+        let node = &mut self.nodes[index];
+        node.line = Some(line);
+        let mut ranges = before.missing_from(&node.data).ranges;
+        ranges.retain(|range| range.is_proven);
+        if ranges.is_empty() {
+            return;
+        }
+        // The storage engine does not record the seqno of a write-set that changed nothing.
+        ranges.iter_mut().for_each(|range| range.is_proven = false);
+        let divergence = Divergence { ranges, ..Divergence::new(Reason::AheadOfCluster, Writes::Possible) };
+        let position = before.position().map(|position| position.seqno);
+        let (node, cause) = (node.name.clone(), LossCause::Rollback);
+        self.losses.push(Loss { node, cause, position, divergence, line, copies: Vec::new() });
+    }
+
+    /// Makes the data of a node end at `gtid`. If its views cannot have led there, only the position remains known.
+    pub(super) fn move_to(&mut self, index: usize, gtid: &Gtid) {
+        let node = &mut self.nodes[index];
+        node.is_empty = false;
+        if node.data.set_position(gtid) {
+            if let Some(branch) = node.data.branch() {
+                self.branches[branch].until = self.branches[branch].until.max(gtid.seqno);
+            }
+            return;
+        }
+        let is_older = |first: &Piece| first.uuid == gtid.uuid && gtid.seqno < first.after;
+        node.is_unexplained |= node.data.pieces.first().is_some_and(|first| !is_older(first));
+        if node.is_unexplained {
+            self.doubts.insert(Doubt::UnexplainedPosition(node.name.clone()));
+        }
+        node.data = Data { unverified: node.data.unverified, ..Data::at(gtid.clone(), false) };
+    }
+
+    fn receive_sst(&mut self, index: usize, line: Moment) {
+        let node = &self.nodes[index];
+        let Some(view) = node.view.filter(|_| node.is_in_view) else {
+            // The log does not show the component that the data came from.
+            self.replace_data(index, &Data::default(), LossCause::Sst { donor: None }, line);
+            (self.nodes[index].data, self.nodes[index].stored) = (Data::default(), None);
+            return;
+        };
+        let donor = node.donor.map(|name| self.node_named(name));
+        let data = self.data_of_donor(view, donor);
+        let cause = LossCause::Sst { donor: donor.map(|donor| self.nodes[donor].name.clone()) };
+        self.replace_data(index, &data.ending_at(UNBOUNDED), cause, line);
+        self.nodes[index].data = data;
+        self.mark_member(index, line);
+    }
+
+    /// Records that a new data directory was initialized.
+    fn remove_data(&mut self, index: usize, line: Moment) {
+        self.apply_stored_position(index);
+        let cluster = self.last_view.map(|view| self.branch_data(self.branch_of_view[view], UNBOUNDED));
+        self.replace_data(index, &cluster.unwrap_or_default(), LossCause::Removal, line);
+        (self.nodes[index].data, self.nodes[index].is_empty) = (Data::default(), true);
+    }
+
+    /// Records what is lost if the data of a node is discarded while the cluster has `remaining`.
+    fn replace_data(&mut self, index: usize, remaining: &Data, cause: LossCause, line: Moment) {
+        let standing = self.compare(index, remaining);
+        let node = &mut self.nodes[index];
+        let position = node.data.position().filter(|_| node.data.is_exact()).map(|position| position.seqno);
+        match standing {
+            Standing::Unique(divergence) if divergence.writes == Writes::None => {}
+            Standing::Unique(Divergence { reason: Reason::AheadOfBootstrap, is_likely: false, .. })
+                if node.data.pieces.is_empty() =>
+            {
+                self.doubts.insert(Doubt::UnexplainedPosition(node.name.clone()));
+            }
+            Standing::Unique(divergence) => {
+                self.losses.push(Loss {
+                    node: node.name.clone(),
+                    cause,
+                    position,
+                    divergence,
+                    line,
+                    copies: Vec::new(),
+                });
+            }
+            Standing::Unknown if node.data.position().is_some() => {
+                self.doubts.insert(Doubt::UnloggedPeriod);
+            }
+            Standing::Unknown | Standing::Contained | Standing::Empty => {}
+        }
+        (node.ran_standalone, node.was_rejected, node.is_paused) = (false, false, false);
+        (node.has_lost_vote, node.outvoted_at, node.error_won_at, node.is_unexplained) = (false, None, None, false);
+    }
+}
+
+impl NodeState<'_> {
+    /// Keeps a position that a start reads. It is applied later, because `grastate.dat` overrides a recovered position.
+    fn store(&mut self, gtid: Gtid, line: Moment) {
+        if is_nil_uuid(&gtid.uuid) {
+            return;
+        }
+        let is_first_evidence = self.stored.is_none() && self.data.position().is_none();
+        if gtid.seqno >= 0 || is_first_evidence {
+            self.stored = Some((gtid, line));
+        }
+    }
+}

@@ -1,0 +1,162 @@
+//! Compares the data of a node with other data, and finds the reason for a difference.
+
+use super::data::{Data, Difference, SeqnoRange};
+use super::replay::{Branch, NodeState, Replay};
+use super::{Divergence, Formation, Reason, Standing, Writes};
+
+impl Replay<'_, '_> {
+    /// Returns how the data of the node with this index relates to `other`.
+    pub(super) fn compare(&self, index: usize, other: &Data) -> Standing {
+        let node = &self.nodes[index];
+        let by_position = self.compare_positions(node, other);
+        if matches!(&by_position, Standing::Unique(divergence) if divergence.is_likely) {
+            return by_position;
+        }
+        let may_be_right = node.outvoted_at.is_some();
+        let (reason, is_likely) = match &by_position {
+            _ if node.has_lost_vote => (Reason::LostVote { may_be_right }, may_be_right),
+            _ if node.ran_standalone => (Reason::Standalone, false),
+            Standing::Unique(_) => return by_position,
+            _ if node.was_rejected => (Reason::AheadOfCluster, true),
+            _ if node.is_unexplained => (Reason::UnexplainedPosition, false),
+            _ => return by_position,
+        };
+        Standing::Unique(Divergence { is_likely, ..Divergence::new(reason, Writes::Possible) })
+    }
+
+    fn compare_positions(&self, node: &NodeState<'_>, other: &Data) -> Standing {
+        let data = &node.data;
+        if let Some(unverified) = data.unverified.filter(|_| data.unverified != other.unverified) {
+            return Standing::Unique(self.unverified(unverified.branch));
+        }
+        let Some(own) = data.position() else {
+            return if node.is_empty { Standing::Empty } else { Standing::Unknown };
+        };
+        if other.position().is_none() {
+            return Standing::Unknown;
+        }
+        let Difference { ranges, is_presumed } = data.missing_from(other);
+        if !other.has_uuid(own.uuid) {
+            // Without a common branch, one history may have been bootstrapped from the data of the other.
+            let is_related = data.pieces.iter().any(|piece| other.has_branch(piece.branch));
+            let writes = if is_related { self.count_writes(&ranges) } else { Writes::Possible };
+            let point = other.branch().and_then(|branch| self.branches[branch].point.clone());
+            // The first view of a new history has the seqno 1.
+            let is_likely = !(0..=1).contains(&own.seqno);
+            let ranges = if is_related { ranges } else { Vec::new() };
+            return Standing::Unique(Divergence {
+                is_likely,
+                point,
+                ranges,
+                ..Divergence::new(Reason::OtherUuid, writes)
+            });
+        }
+        if data.pieces.is_empty() {
+            return self.compare_bare_position(node, other);
+        }
+        let skips_writes = self.skips_writes(data, other);
+        if ranges.is_empty() && !skips_writes {
+            return if is_presumed { Standing::Unknown } else { Standing::Contained };
+        }
+        Standing::Unique(Divergence { skips_writes, ..self.describe_fork(node, other, ranges) })
+    }
+
+    /// Returns whether each of two nodes is known to have seqnos that the other lacks, and some of these are write-sets.
+    pub(super) fn have_diverged(&self, first: &Data, second: &Data) -> bool {
+        let [own, theirs] = [(first, second), (second, first)].map(|(data, other)| {
+            let mut ranges = data.missing_from(other).ranges;
+            ranges.retain(|range| range.is_proven && other.has_uuid(range.uuid));
+            ranges
+        });
+        !own.is_empty() && !theirs.is_empty() && self.count_writes(&[own, theirs].concat()) != Writes::None
+    }
+
+    /// Describes data that entered the branch with this index under the all-zero UUID.
+    pub(super) fn unverified(&self, branch: usize) -> Divergence {
+        let point = self.branches[branch].point.clone();
+        Divergence { is_likely: true, point, ..Divergence::new(Reason::NoPosition, Writes::Possible) }
+    }
+
+    /// Compares data of which only the position is known with the points at which `other` was bootstrapped.
+    fn compare_bare_position(&self, node: &NodeState<'_>, other: &Data) -> Standing {
+        let Some(own) = node.data.position() else { return Standing::Unknown };
+        let mut standing = Standing::Unknown;
+        for piece in other.pieces.iter().filter(|piece| Some(piece.branch) > node.branch) {
+            let Some(point) = &self.branches[piece.branch].point else { continue };
+            let is_comparable = piece.uuid == own.uuid || other.pieces.iter().all(|piece| piece.uuid != own.uuid);
+            if !is_comparable {
+                continue;
+            }
+            if own.seqno >= 0 && point.seqno >= Some(own.seqno) {
+                standing = Standing::Contained;
+                continue;
+            }
+            let is_likely = node.was_rejected || point.formation == Formation::Recovery;
+            let divergence = Divergence::new(Reason::AheadOfBootstrap, Writes::Possible);
+            return Standing::Unique(Divergence { is_likely, point: Some(point.clone()), ..divergence });
+        }
+        standing
+    }
+
+    /// Returns whether `other` has write-sets under seqnos that `data` has used for something else. An IST does not
+    /// send these.
+    fn skips_writes(&self, data: &Data, other: &Data) -> bool {
+        let Some((own, branch)) = data.position().zip(other.branch()) else { return false };
+        let mut ranges = other.ending_at(self.branches[branch].until).missing_from(data).ranges;
+        ranges.retain(|range| range.is_proven && range.uuid == own.uuid && range.after < own.seqno);
+        ranges.iter_mut().for_each(|range| range.until = range.until.min(own.seqno));
+        self.count_writes(&ranges) != Writes::None
+    }
+
+    /// Finds the point at which the data of a node and `other` took different branches. `ranges` are the seqnos that
+    /// only the node has.
+    fn describe_fork(&self, node: &NodeState<'_>, other: &Data, ranges: Vec<SeqnoRange>) -> Divergence {
+        let writes = self.count_writes(&ranges);
+        let is_shared =
+            |branch, after| node.data.pieces.iter().any(|piece| (piece.branch, piece.after) == (branch, after));
+        let theirs = other.pieces.iter().find(|piece| !is_shared(piece.branch, piece.after)).map(|piece| piece.branch);
+        let own = ranges.first().map(|range| range.branch).filter(|branch| !other.has_branch(*branch));
+        // The branch that began last ignored the other one.
+        let Some((branch, point)) =
+            theirs.max(own).and_then(|index| Some((index, self.branches[index].point.clone()?)))
+        else {
+            let is_likely = node.was_rejected;
+            let writes = if is_likely || writes == Writes::None { writes } else { Writes::Possible };
+            return Divergence { is_likely, ranges, ..Divergence::new(Reason::AheadOfCluster, writes) };
+        };
+        let is_separate = Some(branch) == own || point.formation == Formation::Split;
+        let reason = if is_separate { Reason::OtherComponent } else { Reason::AheadOfBootstrap };
+        let source_reached = self.branches[branch].source_reached;
+        let outlived_source = ranges.iter().any(|range| range.is_proven && range.until > source_reached);
+        let is_likely = match writes {
+            Writes::None => false,
+            Writes::Possible => {
+                is_separate || outlived_source || point.was_paused || point.formation == Formation::Recovery
+            }
+            Writes::Proven { .. } => true,
+        };
+        Divergence { is_likely, point: Some(point), ranges, ..Divergence::new(reason, writes) }
+    }
+
+    /// Counts the write-sets in `ranges`, without the seqnos of view changes.
+    pub(super) fn count_writes(&self, ranges: &[SeqnoRange]) -> Writes {
+        let mut writes = Writes::None;
+        for range in ranges.iter().filter(|range| range.after < range.until) {
+            let Branch { view_seqnos, .. } = &self.branches[range.branch];
+            let seqnos = range.after + 1..=range.until;
+            let count = range.until.abs_diff(range.after) - view_seqnos.range(seqnos.clone()).count() as u64;
+            let mut written = seqnos.filter(|seqno| !view_seqnos.contains(seqno));
+            let Some(first) = written.next() else { continue };
+            let last = written.next_back().unwrap_or(first);
+            writes = match (writes, range.is_proven) {
+                (Writes::Proven { count: earlier, first, .. }, true) => {
+                    Writes::Proven { count: earlier.saturating_add(count), first, last }
+                }
+                (Writes::Proven { .. }, false) => writes,
+                (_, true) => Writes::Proven { count, first, last },
+                (_, false) => Writes::Possible,
+            };
+        }
+        writes
+    }
+}

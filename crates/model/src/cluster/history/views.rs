@@ -1,0 +1,268 @@
+//! Merges the quorum results of all logs into the primary views of a cluster, and orders them without relying on clocks.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+
+use chrono::NaiveDateTime;
+use galera_rca_log::parse::event::{Event, GaleraId, ViewMember};
+use galera_rca_log::parse::vocabulary::{ComponentStatus, MemberState, ViewStatus};
+
+use super::Formation;
+use crate::cluster::Moment;
+use crate::hash::HashMap;
+use crate::identity::id::is_same_id;
+use crate::ids::LogId;
+use crate::log::Log;
+use crate::process::ServerProcess;
+
+/// The first replication protocol in which a view change consumes a seqno (`PROTO_VER_ORDERED_CC` in
+/// `galera/src/replicator_smm.hpp`).
+const ORDERED_VIEWS_PROTOCOL: u32 = 10;
+
+/// An event in the logs of one node.
+#[derive(Clone, Copy)]
+pub(super) struct NodeEvent<'a> {
+    pub event: &'a Event,
+    pub line: Moment,
+    /// Index of the server process in the log of `line`.
+    process_index: usize,
+    pub process: Option<&'a ServerProcess>,
+    /// The event is the quorum result of a primary view. Its `conf_id` does not show that: it is -1 after `pc.recovery`.
+    pub is_view: bool,
+}
+
+/// A primary view, with the position at which it began.
+pub(super) struct PrimaryView<'a> {
+    pub uuid: GaleraId,
+    /// The group's seqno before the view change.
+    pub seqno: i64,
+    pub takes_seqno: bool,
+    pub size: usize,
+    /// No member needs a state transfer.
+    pub is_complete: bool,
+    /// Empty if no log lists them.
+    pub members: &'a [ViewMember],
+    /// The quorum result in the log that lists the members.
+    pub line: Moment,
+    /// The members that logged the view.
+    pub entries: Vec<ViewEntry>,
+    /// The names of the members that became Synced in this view.
+    pub synced: Vec<&'a str>,
+    /// The view that this one directly follows, or `None` if no log shows one.
+    pub parent: Option<usize>,
+    /// The seqno at which the next view began. No member can have a later seqno from this view, because a write-set is
+    /// delivered only after all members have received it (safe delivery, `gcomm/src/evs_proto.cpp`).
+    pub continued_at: Option<i64>,
+}
+
+/// How one node entered a primary view.
+#[derive(Clone, Copy)]
+pub(super) struct ViewEntry {
+    /// Index of the node.
+    pub node: usize,
+    /// The node's previous view.
+    pub previous: Option<usize>,
+    /// How the component came about, if this node started it. `None` if the node was already in a primary component.
+    pub formation: Option<Formation>,
+    /// The line that shows the formation.
+    pub line: Moment,
+    /// The node had the group's position, and needed no state transfer.
+    pub has_state: bool,
+    /// When a state transfer to the node ended in this view.
+    pub joined_at: Option<NaiveDateTime>,
+}
+
+impl PrimaryView<'_> {
+    /// Returns the seqno that the members have once the view is installed.
+    pub(super) fn first_seqno(&self) -> i64 {
+        self.seqno.saturating_add(i64::from(self.takes_seqno))
+    }
+
+    /// Returns whether both lists of members are known and have no member in common.
+    pub(super) fn is_disjoint_from(&self, members: &[ViewMember]) -> bool {
+        let is_shared = |own: &ViewMember| members.iter().any(|other| is_same_id(&own.uuid, &other.uuid));
+        !self.members.is_empty() && !members.is_empty() && !self.members.iter().any(is_shared)
+    }
+}
+
+/// Returns the events of one node's logs in order. Where logs overlap, the one that begins first is used.
+pub(super) fn node_events<'a>(logs: &'a [Log], own_logs: &[LogId]) -> Vec<NodeEvent<'a>> {
+    let mut ordered: Vec<LogId> = own_logs.iter().copied().filter(|&id| !logs[id].is_reversed()).collect();
+    // The output of `--wsrep-recover` and the log of the host matter only after the server's own log.
+    ordered.sort_by_cached_key(|&id| {
+        let events = &logs[id].event_log;
+        (events.of_kinds(&["quorum", "shift"]).is_empty(), events.events.iter().find_map(|timed| timed.at))
+    });
+    let mut events: Vec<NodeEvent<'a>> = Vec::new();
+    for id in ordered {
+        let log = &logs[id];
+        // The printed times are compared, because the logs of one node share its clock.
+        let covered = events.iter().rev().find_map(|known| known.line.position.time).map(|time| time.utc_or_local());
+        let mut is_new = covered.is_none();
+        for timed in log.event_log.events.iter() {
+            is_new |= timed.time.map(|time| time.utc_or_local()) > covered;
+            if is_new {
+                events.push(NodeEvent {
+                    event: &timed.event,
+                    line: Moment::new(logs, id, timed.position()),
+                    process_index: timed.process,
+                    process: log.process(timed.process),
+                    is_view: matches!(
+                        timed.event,
+                        Event::Quorum { component: ComponentStatus::Primary, act_id: Some(_), .. }
+                    ),
+                });
+            }
+        }
+    }
+    events
+}
+
+/// The primary views of a cluster.
+#[derive(Default)]
+pub(super) struct PrimaryViews<'a> {
+    pub list: Vec<PrimaryView<'a>>,
+    /// Indexes of `list`, keyed by state UUID, seqno, view number and size.
+    by_quorum: HashMap<(GaleraId, i64, i64, u32), Vec<usize>>,
+}
+
+impl<'a> PrimaryViews<'a> {
+    /// Adds the views in the events of the node with this index.
+    pub(super) fn add_node(&mut self, node: usize, events: &[NodeEvent<'a>]) {
+        let (mut process, mut current) = (None, None::<usize>);
+        let (mut is_primary, mut was_primary) = (false, false);
+        let mut members: &[ViewMember] = &[];
+        let mut formation = None;
+        for event in events {
+            let event_process = Some((event.line.log, event.process_index));
+            if std::mem::replace(&mut process, event_process) != event_process {
+                // A log may begin while its server is a member.
+                is_primary = event.process.is_none_or(|process| !process.start_seen);
+                (was_primary, members, formation) = (is_primary, &[], None);
+            }
+            match event.event {
+                Event::GcommView { status: ViewStatus::Primary, members: listed, .. } => members = listed,
+                Event::Bootstrapping { .. } => formation = Some((Formation::Bootstrap, event.line)),
+                Event::Component { primary: true, bootstrap: true, .. } if formation.is_none() => {
+                    formation = Some((if was_primary { Formation::Forced } else { Formation::Recovery }, event.line));
+                }
+                Event::NonPrimary
+                | Event::Component { primary: false, .. }
+                | Event::Shift { to: MemberState::Open | MemberState::Closed, .. } => is_primary = false,
+                Event::Quorum { conf_id, joined, total, .. } if event.is_view => {
+                    let Some(view) = self.find_or_add(node, event, std::mem::take(&mut members)) else { continue };
+                    let default = if (*conf_id, *total) == (0, 1) { Formation::Bootstrap } else { Formation::Merge };
+                    let started = formation.take();
+                    let continues = is_primary && started.is_none();
+                    let (kind, line) = started.unwrap_or((default, event.line));
+                    self.list[view].entries.push(ViewEntry {
+                        node,
+                        previous: current,
+                        formation: (!continues).then_some(kind),
+                        line,
+                        has_state: joined == total || (continues && current.is_none()),
+                        joined_at: None,
+                    });
+                    (current, is_primary, was_primary) = (Some(view), true, true);
+                }
+                _ => {
+                    if let Some(view) = current.filter(|_| is_primary) {
+                        self.observe_in_view(view, event);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Records what a line after a quorum result shows about the node that was added to the view last.
+    fn observe_in_view(&mut self, view: usize, event: &NodeEvent<'a>) {
+        let view = &mut self.list[view];
+        let Some(entry) = view.entries.last_mut() else { return };
+        match event.event {
+            Event::Restored { to, .. } => entry.has_state = !matches!(to, MemberState::Primary | MemberState::Joiner),
+            Event::TransferRequired { .. }
+            | Event::HistoryReversed { .. }
+            | Event::Shift { to: MemberState::Primary | MemberState::Joiner, .. } => entry.has_state = false,
+            Event::SstReceived { .. } => (entry.has_state, entry.joined_at) = (false, event.line.at),
+            Event::MemberSynced { name, .. } if !view.synced.contains(&name.as_str()) => view.synced.push(name),
+            _ => {}
+        }
+    }
+
+    /// Returns the view of a quorum result, which is added if no other node has logged it.
+    fn find_or_add(&mut self, node: usize, event: &NodeEvent<'a>, members: &'a [ViewMember]) -> Option<usize> {
+        let Event::Quorum { conf_id, joined, total, act_id, protocols, group_uuid, .. } = event.event else {
+            return None;
+        };
+        let (seqno, size) = (act_id.unwrap_or(-1), *total as usize);
+        // Another thread logs the list of members, and may already be at the next view.
+        let members = if members.len() == size { members } else { &[] };
+        let candidates = self.by_quorum.entry((*group_uuid, seqno, *conf_id, *total)).or_default();
+        for &index in candidates.iter() {
+            let view = &mut self.list[index];
+            let has_room = view.entries.len() < size || !(members.is_empty() || view.members.is_empty());
+            if has_room && !view.is_disjoint_from(members) && view.entries.last().is_none_or(|last| last.node != node) {
+                if view.members.is_empty() {
+                    (view.members, view.line) = (members, event.line);
+                }
+                return Some(index);
+            }
+        }
+        let protocol = protocols.as_ref().and_then(|versions| versions.split('/').nth(1)?.parse::<u32>().ok());
+        candidates.push(self.list.len());
+        self.list.push(PrimaryView {
+            uuid: *group_uuid,
+            seqno,
+            takes_seqno: protocol.is_none_or(|protocol| protocol >= ORDERED_VIEWS_PROTOCOL),
+            size,
+            is_complete: joined == total,
+            members,
+            line: event.line,
+            entries: Vec::new(),
+            synced: Vec::new(),
+            parent: None,
+            continued_at: None,
+        });
+        Some(self.list.len() - 1)
+    }
+
+    /// Links each view to its parent, and returns the indexes of the views in an order that agrees with every log. Time
+    /// decides only between views that share no node. Views about whose order the logs disagree are left out.
+    pub(super) fn link_and_order(&mut self) -> Vec<usize> {
+        let mut successors = vec![Vec::new(); self.list.len()];
+        let mut waiting_for = vec![0_usize; self.list.len()];
+        for (index, waiting) in waiting_for.iter_mut().enumerate() {
+            for previous in self.list[index].entries.iter().filter_map(|entry| entry.previous) {
+                successors[previous].push(index);
+                *waiting += 1;
+            }
+            self.link(index);
+        }
+        let key = |index: usize| Reverse((self.list[index].line.at, self.list[index].seqno, index));
+        let mut ready: BinaryHeap<_> = (0..self.list.len()).filter(|&index| waiting_for[index] == 0).map(key).collect();
+        let mut order = Vec::new();
+        while let Some(Reverse((_, _, index))) = ready.pop() {
+            order.push(index);
+            for &next in &successors[index] {
+                waiting_for[next] -= 1;
+                if waiting_for[next] == 0 {
+                    ready.push(key(next));
+                }
+            }
+        }
+        order
+    }
+
+    fn link(&mut self, index: usize) {
+        let view = &self.list[index];
+        let previous = view.entries.iter().filter(|entry| entry.formation.is_none()).filter_map(|entry| entry.previous);
+        let candidates = previous.filter(|&other| self.list[other].uuid == view.uuid);
+        // A log from which lines were dropped skips views, so the latest candidate is the parent.
+        let parent = candidates.max_by_key(|&other| self.list[other].seqno);
+        let seqno = view.seqno;
+        if let Some(parent) = parent.filter(|&parent| self.list[parent].seqno <= seqno) {
+            self.list[index].parent = Some(parent);
+            self.list[parent].continued_at = self.list[parent].continued_at.max(Some(seqno));
+        }
+    }
+}

@@ -1,0 +1,209 @@
+//! Turns the history of each cluster's data into events that rules match: a fork, a node with another history, a primary
+//! component without positions, and an SST that overwrote transactions.
+//!
+//! The first three are derived only while data is at risk, so their rules need no other condition for being resolved.
+
+use compact_str::CompactString;
+use galera_rca_log::parse::event::Event;
+use galera_rca_log::parse::vocabulary::{ComponentStatus, ScriptStep, TransferRole};
+use galera_rca_rules::table::RuleTable;
+use galera_rca_scan::line::event_matches;
+
+use crate::burst::{BorrowedHit, CaptureSource, Phase};
+use crate::cluster::history::{
+    BootstrapPoint, DataAnswer, DataHistory, Divergence, Formation, Loss, LossCause, Reason, SavedPosition, Writes,
+};
+use crate::cluster::{ClusterModel, Moment};
+use crate::collect::{empty_bursts, event_captures};
+use crate::identity::id::is_nil_uuid;
+use crate::ids::LogId;
+use crate::log::Log;
+use crate::process::EvidenceLine;
+
+/// The kinds of event that this module derives.
+const KINDS: [&str; 4] = ["history-forked", "other-history", "joined-without-position", "data-overwritten"];
+
+/// A line that a derived event can cite. The event log keeps no text.
+#[derive(Clone, Debug)]
+pub struct HistoryLine {
+    /// Index of the server process, counted from the start of the log.
+    pub process: usize,
+    pub line: EvidenceLine,
+}
+
+/// Returns whether the line of an event must be kept as a [`HistoryLine`].
+#[inline(always)]
+pub(crate) fn is_history_line(event: &Event) -> bool {
+    matches!(
+        event,
+        Event::SavedState { .. }
+            | Event::Bootstrapping { .. }
+            | Event::Component { primary: true, .. }
+            | Event::SstReceived { .. }
+            | Event::SstStage { role: TransferRole::Joiner, step: ScriptStep::Completed, .. }
+    )
+}
+
+/// Adds the events to finished logs, and replaces those of an earlier call. `saved` holds the positions in the
+/// `grastate.dat` files.
+pub fn add_data_events(table: &RuleTable, logs: &mut [Log], saved: &[SavedPosition]) {
+    let mut events = Vec::new();
+    if logs.iter().any(|log| !log.history_lines.is_empty()) {
+        let model = ClusterModel::new(logs);
+        for (cluster, history) in model.data_histories(saved) {
+            events.extend(derive_events(&model, cluster, &history));
+        }
+    }
+    for signature in KINDS.iter().flat_map(|kind| table.event_signatures(kind)) {
+        for log in logs.iter_mut() {
+            log.bursts.remove(&signature.match_id);
+        }
+    }
+    events.sort_by_key(|(line, _)| (line.log, line.position.file, line.position.line));
+    for (number, (line, event)) in events.iter().enumerate() {
+        add_burst(table, &mut logs[line.log.index()], *line, event, number as u64);
+    }
+}
+
+/// Returns each event with the line at which it is reported.
+fn derive_events(model: &ClusterModel<'_>, cluster: usize, history: &DataHistory) -> Vec<(Moment, Event)> {
+    let mut events = Vec::new();
+    let mut forks: Vec<&BootstrapPoint> = Vec::new();
+    for node in history.nodes.iter().filter(|node| history.risk(node).is_some()) {
+        let Some(divergence) = node.divergence() else { continue };
+        let log = model.node(cluster, &node.name).and_then(|node| node.log);
+        match divergence.reason {
+            Reason::NoPosition => {
+                let line = log.and_then(|log| first_view_without_position(model, log));
+                events.extend(line.map(|line| (line, Event::JoinedWithoutPosition)));
+            }
+            // A running second component is reported as a split brain.
+            _ if history.is_in_other_component(&node.name) => {}
+            Reason::OtherUuid => {
+                let line = node.line.or_else(|| history.nodes.iter().find_map(|other| other.line));
+                let Some((own, group)) = node.position.clone().zip(history.position.clone()) else { continue };
+                events.extend(
+                    line.map(|line| (line, Event::OtherHistory { member: node.name.as_str().into(), own, group })),
+                );
+            }
+            _ => {
+                let point = divergence.point.as_ref().filter(|point| point.formation != Formation::Split);
+                forks.extend(point.filter(|point| !forks.contains(point)));
+            }
+        }
+    }
+    for point in forks {
+        events.extend(fork_events(history, point).into_iter().map(|event| (point.line, event)));
+    }
+    events.extend(history.losses.iter().filter_map(|loss| Some((loss.line, overwrite_event(loss)?))));
+    events
+}
+
+/// Returns the first quorum result with the all-zero UUID in the latest run of such results in a log.
+fn first_view_without_position(model: &ClusterModel<'_>, log: LogId) -> Option<Moment> {
+    let (mut first, mut was_nil) = (None, false);
+    for (_, timed) in model.logs()[log].event_log.of_kinds(&["quorum"]) {
+        let Event::Quorum { component: ComponentStatus::Primary, group_uuid, .. } = &timed.event else { continue };
+        if is_nil_uuid(group_uuid) && !was_nil {
+            first = Some(Moment::new(model.logs(), log, timed.position()));
+        }
+        was_nil = is_nil_uuid(group_uuid);
+    }
+    first
+}
+
+/// Returns one event for each node on the side of a fork that did not bootstrap, so that the fork can explain the errors
+/// of each.
+fn fork_events(history: &DataHistory, point: &BootstrapPoint) -> Vec<Event> {
+    let current = history.nodes.iter().filter_map(|node| Some((node.name.as_str(), node.divergence()?)));
+    let past = history.losses.iter().map(|loss| (loss.node.as_str(), &loss.divergence));
+    let diverged: Vec<(&str, &Divergence)> =
+        current.chain(past).filter(|(_, divergence)| divergence.point.as_ref() == Some(point)).collect();
+    let (mut peers, mut reached): (Vec<&str>, _) = (Vec::new(), None);
+    for (name, divergence) in &diverged {
+        if divergence.reason == Reason::AheadOfBootstrap {
+            peers.push(name);
+            // A node that is known only by its position has no range of write-sets.
+            let position = history.node(name).and_then(|node| node.divergence().and(node.exact_seqno()));
+            reached = reached.max(last_write(divergence).or(position));
+        }
+    }
+    if peers.is_empty() {
+        // The bootstrapped node is the one outside the main component.
+        peers.extend(history.nodes.iter().filter(|node| node.divergence().is_none()).map(|node| node.name.as_str()));
+        reached = history.position.as_ref().map(|position| position.seqno);
+    }
+    peers.retain(|name| *name != point.node);
+    peers.sort_unstable();
+    peers.dedup();
+    let (names, seqno, how): (CompactString, _, _) = (peers.join(", ").into(), point.seqno, method(point));
+    let event = move |peer: &str| Event::HistoryForked {
+        peer: peer.into(),
+        peers: names.clone(),
+        seqno,
+        reached,
+        how: how.into(),
+    };
+    peers.into_iter().map(event).collect()
+}
+
+/// Returns the event for an SST over data that had probably diverged within one history.
+fn overwrite_event(loss: &Loss) -> Option<Event> {
+    let (LossCause::Sst { donor }, divergence) = (&loss.cause, &loss.divergence) else { return None };
+    let is_proven = loss.answer() == DataAnswer::Lost;
+    let is_reported = match divergence.reason {
+        Reason::AheadOfBootstrap => divergence.is_likely,
+        Reason::OtherComponent | Reason::AheadOfCluster => is_proven,
+        _ => false,
+    };
+    let point = divergence.point.as_ref();
+    let origin =
+        point.filter(|_| divergence.reason == Reason::AheadOfBootstrap).map_or(&loss.node, |point| &point.node);
+    is_reported.then(|| Event::DataOverwritten {
+        origin: origin.as_str().into(),
+        member: loss.node.as_str().into(),
+        donor: donor.as_deref().map(CompactString::from),
+        reached: loss.position.or(last_write(divergence)),
+        shared: point.and_then(|point| point.seqno),
+        how: point.map(|point| method(point).into()),
+        proven: is_proven,
+    })
+}
+
+fn last_write(divergence: &Divergence) -> Option<i64> {
+    match divergence.writes {
+        Writes::Proven { last, .. } => Some(last),
+        Writes::None | Writes::Possible => None,
+    }
+}
+
+/// Returns the option or mechanism that started a primary component.
+fn method(point: &BootstrapPoint) -> &'static str {
+    match point.formation {
+        Formation::Bootstrap => "--wsrep-new-cluster",
+        Formation::Forced => "pc.bootstrap",
+        Formation::Recovery => "pc.recovery",
+        Formation::Merge => "reconnection",
+        Formation::Split => "pc.ignore_sb",
+    }
+}
+
+/// Records an event as a burst of its own, which cites the last retained line up to `at`. `number` must be unique.
+fn add_burst(table: &RuleTable, log: &mut Log, at: Moment, event: &Event, number: u64) {
+    let is_up_to = |kept: &&HistoryLine| {
+        (kept.line.position.file, kept.line.position.line) <= (at.position.file, at.position.line)
+    };
+    let lines = &log.history_lines;
+    let Some(HistoryLine { process, line }) = lines.iter().rfind(is_up_to).or(lines.iter().next()) else { return };
+    let (position, cluster_time) = (line.position, log.cluster_time(line.position.time));
+    for signature in table.event_signatures(event.kind()).filter(|signature| event_matches(signature, event, None)) {
+        let bursts = log.bursts.entry(signature.match_id).or_insert_with(|| empty_bursts(table, signature.match_id));
+        let hit = BorrowedHit { file: position.file, line: position.line, time: position.time, text: &line.text };
+        let phase = Phase { process: *process, sync_count: number, loss_count: 0 };
+        bursts.add(phase, hit, || CaptureSource::Ready(event_captures(signature, event)));
+        bursts.finish(|_, _| Vec::new());
+        if let Some(burst) = bursts.list.last_mut() {
+            burst.times_mut().for_each(|time| *time = cluster_time);
+        }
+    }
+}

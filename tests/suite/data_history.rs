@@ -1,0 +1,120 @@
+//! Tests the answer about lost data on recordings of real clusters (MariaDB 10.11.19 and 11.8.9), from which unrelated
+//! lines were removed.
+
+use serde_json::Value;
+
+use crate::support::{Sandbox, analyze_logs, read_sample, repo_root};
+
+const NODES: [&str; 3] = ["db1", "db2", "db3"];
+
+fn recording(case: &str, node: &str) -> String {
+    let path = repo_root().join("tests/data-history").join(case).join(format!("{node}.log"));
+    std::fs::read_to_string(path).expect("the recording exists")
+}
+
+fn analyze(case: &str, nodes: &[&str]) -> Value {
+    analyze_logs(&Vec::from_iter(nodes.iter().map(|node| (*node, recording(case, node)))))
+}
+
+/// Returns the verdict, the first rule and the answer about data.
+fn outcome(document: &Value) -> [&str; 3] {
+    [&document["verdict"], &document["diagnoses"][0]["rule"], &document["data"]["answer"]]
+        .map(|value| value.as_str().unwrap_or_default())
+}
+
+fn statements(document: &Value) -> Vec<&str> {
+    let statements = document["data"]["statements"].as_array().expect("a list of statements");
+    statements.iter().filter_map(|statement| statement["text"].as_str()).collect()
+}
+
+#[test]
+fn synced_nodes_with_the_all_zero_uuid_may_differ() {
+    for nodes in [&NODES[..], &NODES[2..]] {
+        let document = analyze("all-zero-uuid", nodes);
+        assert_eq!(outcome(&document), ["failure", "cluster-without-history", "may-differ"], "{nodes:?}");
+    }
+}
+
+#[test]
+fn sst_from_a_paused_node_may_have_lost_transactions() {
+    let document = analyze("paused-donor", &NODES);
+    assert_eq!(outcome(&document), ["failure", "transactions-may-be-lost", "may-be-lost"]);
+    assert_eq!(document["diagnoses"][0]["node"], "db3");
+    let expected = "May be lost: db1 and db2 had no known position when an SST from db3 overwrote them, after \
+                    pc.recovery restored the cluster from db3 at seqno 92, where it had been paused.";
+    assert!(statements(&document)[0].starts_with(expected), "{:?}", statements(&document));
+}
+
+#[test]
+fn stopped_nodes_ahead_of_the_bootstrap_are_about_to_be_lost() {
+    let document = analyze("stale-bootstrap", &NODES);
+    assert_eq!(outcome(&document), ["failure", "history-forked", "about-to-be-lost"]);
+    assert_eq!(document["diagnoses"][0]["node"], "db1");
+    // Seqnos 23 and 47 are membership changes.
+    assert!(statements(&document)[0].contains("29 transactions (seqnos 24 to 53)"), "{:?}", statements(&document));
+}
+
+#[test]
+fn state_file_alone_shows_that_a_node_is_ahead() {
+    let sandbox = Sandbox::new();
+    sandbox.write("db1.log", recording("stale-bootstrap", "db1"));
+    let outcome_with = |uuid: &str, seqno: i64| {
+        sandbox.write("db2.dat", format!("# GALERA saved state\nversion: 2.1\nuuid: {uuid}\nseqno: {seqno}\n"));
+        let document = sandbox.run(&["--format", "json", "db1.log", "--node", "db2=db2.dat"]).json();
+        outcome(&document).map(str::to_owned)
+    };
+    let uuid = "465cbac5-014f-11f2-9b3e-b640989a7285";
+    assert_eq!(outcome_with(uuid, 53), ["failure", "history-forked", "about-to-be-lost"]);
+    assert_eq!(outcome_with(uuid, 22)[2], "unknown");
+    assert_eq!(outcome_with(&uuid.replace('4', "7"), 9), ["failure", "node-has-other-history", "about-to-be-lost"]);
+}
+
+#[test]
+fn loss_is_reported_together_with_the_node_that_has_the_last_copy() {
+    let document = analyze("newer-node-overwritten", &NODES);
+    assert_eq!(outcome(&document), ["failure", "history-forked", "about-to-be-lost"]);
+    let [at_risk, lost] = statements(&document)[..] else { panic!("{}", document["data"]) };
+    assert!(at_risk.contains("db2 (seqno 53) is ahead"), "{at_risk}");
+    assert!(lost.starts_with("Lost: db1 had reached seqno 48 when an SST from db3 overwrote it"), "{lost}");
+    assert!(lost.ends_with("A copy may survive on db2."), "{lost}");
+
+    // The views in the other logs show that db2 is ahead.
+    assert_eq!(outcome(&analyze("newer-node-overwritten", &["db1", "db3"])), outcome(&document));
+    assert_eq!(outcome(&analyze("newer-node-overwritten", &["db1"])), ["failure", "transactions-lost", "lost"]);
+}
+
+#[test]
+fn fork_by_pc_bootstrap_explains_the_errors_of_the_returning_node() {
+    let document = analyze("pc-bootstrap", &["fra1", "nyc1"]);
+    assert_eq!(outcome(&document), ["failure", "history-forked", "about-to-be-lost"]);
+    assert!(document["diagnoses"][0]["explains"].to_string().contains("consistency-duplicate-key"));
+    assert!(statements(&document)[0].contains("1 transaction (seqno 401)"), "{:?}", statements(&document));
+}
+
+#[test]
+fn bootstrap_beside_an_idle_component_is_a_split_brain() {
+    let document = analyze("split-with-one-uuid", &NODES);
+    assert_eq!(outcome(&document), ["failure", "two-primary-components", "may-differ"]);
+}
+
+#[test]
+fn none_lost_needs_the_log_of_every_member() {
+    let log = |node| {
+        (node, String::from_utf8_lossy(&read_sample(&format!("healthy/ctl-rolling-restart/{node}.log"))).into_owned())
+    };
+    let logs = ["node1", "node2", "node3"].map(log);
+    assert_eq!(analyze_logs(&logs)["data"]["answer"], "none-lost");
+    let partial = analyze_logs(&logs[..2]);
+    assert_eq!(partial["data"]["answer"], "unknown");
+    assert!(statements(&partial)[0].contains("log of node3"), "{:?}", statements(&partial));
+}
+
+#[test]
+fn bootstrap_names_no_node_after_a_cluster_without_history() {
+    let sandbox = Sandbox::new();
+    for node in NODES {
+        sandbox.write(&format!("{node}.log"), recording("all-zero-uuid", node));
+    }
+    let ran = sandbox.run(&["bootstrap", "--format", "json", "db1.log", "db2.log", "db3.log"]);
+    assert!(ran.json()["refusals"].to_string().contains("so their data may differ"), "{}", ran.text());
+}
