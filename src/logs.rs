@@ -11,6 +11,7 @@ use std::time::SystemTime;
 use anyhow::{Result, bail};
 use chrono::Local;
 use clap::Args;
+use galera_rca_diagnosis::pipeline::AnalysisOptions;
 use galera_rca_document::Document;
 use galera_rca_host::host::LocalHost;
 use galera_rca_host::probe::file;
@@ -81,6 +82,12 @@ pub struct AnalysisArgs {
     pub min_severity: SeverityArg,
     #[command(flatten)]
     pub ignore: IgnoreArgs,
+    /// Treat NODE as removed for good (repeatable).
+    ///
+    /// The absence of NODE is then no failure, and a recovery plan proceeds without it. Transactions that exist only on
+    /// NODE may be lost.
+    #[arg(long, value_name = "NODE", help_heading = help::FILTER)]
+    pub without: Vec<String>,
 }
 
 /// The error when there is neither an input argument nor a pipe. The caller responds by printing the help.
@@ -170,6 +177,7 @@ impl InputArgs {
             rules: RuleDirArgs::default(),
             min_severity: SeverityArg::Info,
             ignore: IgnoreArgs::default(),
+            without: Vec::new(),
         }
     }
 
@@ -278,11 +286,14 @@ impl AnalysisArgs {
 
     /// Builds the report for scanned inputs without printing anything. `started` is when reading began, which is used
     /// to detect logs that are still growing.
-    pub fn evaluate_quietly(&self, scanned: ScannedInputs, table: &RuleTable, started: SystemTime) -> Analysis {
-        let mut document = scanned.document(table, &LocalHost);
-        liveness::update_liveness(&mut document, &scanned.logs, started);
-        document.ignore_rules(&self.ignore.ignored_rules);
-        document.hide_below(self.min_severity.into());
+    pub fn evaluate_quietly(&self, mut scanned: ScannedInputs, table: &RuleTable, started: SystemTime) -> Analysis {
+        scanned.node_files.observations.extend(liveness::probe_servers(&scanned.logs, started));
+        scanned.options = AnalysisOptions {
+            min_severity: Some(self.min_severity.into()),
+            without: self.without.clone(),
+            ..self.ignore.to_options()
+        };
+        let document = scanned.document(table, &LocalHost);
         Analysis { document, scanned }
     }
 

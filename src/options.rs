@@ -10,6 +10,7 @@ use anyhow::Result;
 use chrono::{Datelike, Local};
 use clap::{Args, ValueEnum};
 use galera_rca_diagnosis::compare::texts::compare_rules;
+use galera_rca_diagnosis::pipeline::AnalysisOptions;
 use galera_rca_document::{ClusterInfo, Document};
 use galera_rca_log::decode::DecodeOptions;
 use galera_rca_log::format::aggregator::GroupingFields;
@@ -256,6 +257,11 @@ pub struct IgnoreArgs {
 }
 
 impl IgnoreArgs {
+    /// Returns analysis options that only ignore these rules.
+    pub fn to_options(&self) -> AnalysisOptions {
+        AnalysisOptions { ignored_rules: self.ignored_rules.clone(), ..AnalysisOptions::default() }
+    }
+
     /// Checks that each ignored rule is a log rule, a configuration check or a stall rule.
     ///
     /// # Errors

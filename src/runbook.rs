@@ -43,9 +43,6 @@ pub(crate) struct RunbookArgs {
     /// Treat NODE as authoritative and rebuild any node that has diverged.
     #[arg(long, value_name = "NODE")]
     pub keep: Option<String>,
-    /// Recover without NODE, which is permanently lost (repeatable).
-    #[arg(long, value_name = "NODE")]
-    pub without: Vec<String>,
     /// Number of nodes in the cluster, if the logs do not show it.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..))]
     pub size: Option<u8>,
@@ -110,7 +107,7 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
     };
     let choices = OperatorChoices {
         keep: options.keep.clone(),
-        without: options.without.clone(),
+        without: options.analysis.without.clone(),
         size: options.size.map(usize::from),
     };
     check_choices(&choices, &analysis.document)?;

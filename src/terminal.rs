@@ -5,8 +5,8 @@ use std::io::{self, IsTerminal, Write};
 
 use anyhow::{Context, Result};
 use clap::{Args, ValueEnum};
+use galera_rca_document::outcome::ExitOutcome;
 use galera_rca_document::printable::printable;
-use galera_rca_document::ranking::ExitOutcome;
 use galera_rca_report::text;
 
 /// Exit status when nothing at or above `--fail-on` was found.

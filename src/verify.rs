@@ -10,8 +10,8 @@ use anyhow::{Result, bail};
 use chrono::{DateTime, Local, Utc};
 use clap::Args;
 use galera_rca_diagnosis::verify::plan::{CheckMethod, NodeLocations, PlannedCheck, plan};
-use galera_rca_diagnosis::verify::verdict::apply_check_results;
 use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_host::host::LocalHost;
 use galera_rca_host::probe::context::ProbeContext;
 use galera_rca_host::probe::local_node::{NodeHints, find_local_nodes};
 use galera_rca_host::probe::peer::parse_cluster_address;
@@ -113,15 +113,21 @@ pub(crate) fn run(options: &VerifyArgs) -> Result<u8> {
         terminal::print_message("no checks were run");
         return Ok(EXIT_ERROR);
     }
-    for (PlannedCheck { diagnosis_index: diagnosis, check_index: verify, method: how }, commands) in &checks {
-        let diagnosis = &mut analysis.document.diagnoses[*diagnosis];
-        let last_seen = diagnosis.last_seen.and_then(to_utc);
-        let diagnosis_check = &mut diagnosis.verify[*verify];
-        diagnosis_check.answer = Some(execute_check(&context, last_seen, diagnosis_check, how, commands));
+    for (PlannedCheck { diagnosis_index, check_index, method }, commands) in &checks {
+        let diagnosis = &analysis.document.diagnoses[*diagnosis_index];
+        let answer = execute_check(
+            &context,
+            diagnosis.last_seen.and_then(to_utc),
+            &diagnosis.verify[*check_index],
+            method,
+            commands,
+        );
+        let executed = analysis.scanned.options.executed_checks.entry(diagnosis.id.clone());
+        executed.or_insert_with(|| diagnosis.verify.clone())[*check_index].answer = Some(answer);
     }
-    apply_check_results(&mut analysis.document);
-    options.output.print(&analysis.document, options.detail)?;
-    Ok(options.exit_policy.exit_status(&analysis.document))
+    let document = analysis.scanned.document(&crate::options::load_rule_table(&options.analysis.rules)?, &LocalHost);
+    options.output.print(&document, options.detail)?;
+    Ok(options.exit_policy.exit_status(&document))
 }
 
 /// Divides the nodes in the logs into local and remote ones. Adds a placeholder remote node if the cluster address

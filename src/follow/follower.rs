@@ -12,7 +12,7 @@ use galera_rca_diagnosis::follow::event::{
     FollowEvent, FollowSummary, InputNotice, NodeStateChange, SCHEMA, event_time,
 };
 use galera_rca_diagnosis::follow::state::{FollowedNode, FollowedNodes};
-use galera_rca_document::ranking::ExitOutcome;
+use galera_rca_document::outcome::ExitOutcome;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Document, InputCoverage};
 use galera_rca_host::probe::liveness;
@@ -166,13 +166,13 @@ impl<'a> LogFollower<'a> {
         let started = Instant::now();
         // Free the previous analysis first, to lower peak memory use.
         self.analysis = None;
-        let inputs = self.session.snapshot();
+        let mut inputs = self.session.snapshot();
+        inputs.options.ignored_rules.clone_from(&self.ignored_rules);
         let written_at = self.logs.iter().filter_map(|log| log.last_write).max().unwrap_or(started);
         if let Some(last) = inputs.logs.iter().filter_map(galera_rca_model::log::Log::end_time).max() {
             self.clock.observe(last, written_at);
         }
-        let (mut document, states) = inputs.document_and_nodes(self.table);
-        document.ignore_rules(&self.ignored_rules);
+        let (document, states) = inputs.document_and_nodes(self.table);
         self.states = states;
         self.analysis = Some((document, inputs));
         let credit_start = started.checked_sub(MAX_IDLE_CREDIT).unwrap_or(started);
@@ -364,7 +364,8 @@ impl<'a> LogFollower<'a> {
             self.emit_note(problem)?;
         }
         let now = self.analysis.as_mut().map(|(document, inputs)| {
-            liveness::update_liveness(document, &inputs.logs, SystemTime::now());
+            inputs.node_files.observations.extend(liveness::probe_servers(&inputs.logs, SystemTime::now()));
+            *document = inputs.document_without_details(self.table);
             document.now.clone()
         });
         let summary = FollowSummary {

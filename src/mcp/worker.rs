@@ -181,7 +181,7 @@ impl ToolRunner<'_> {
     fn diagnoses(&mut self, analyses: &[Analysis]) -> Result<(Vec<Value>, Value)> {
         self.collect_secrets(analyses)?;
         let mut documents = Vec::from_iter(analyses.iter().map(|analysis| &analysis.document));
-        documents.sort_by_key(|document| std::cmp::Reverse(document.worst_severity()));
+        documents.sort_by_key(|document| std::cmp::Reverse(document.worst_severity));
         let mut pages = Vec::new();
         for document in &documents {
             for index in 0..document.diagnoses.len().max(1) {

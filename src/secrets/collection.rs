@@ -119,6 +119,7 @@ fn read_text_files(node_dir: &NodeDir, logs: &[LogSource]) -> Result<Vec<(String
                 | FileKind::Status
                 | FileKind::Sessions
                 | FileKind::NotCollected
+                | FileKind::Unit
                 | FileKind::HostInfo
         ) {
             let text = String::from_utf8_lossy(&read_small_file(path)?).into_owned();

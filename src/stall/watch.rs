@@ -9,8 +9,10 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use galera_rca_diagnosis::check::node_files::NodeFiles;
+use galera_rca_diagnosis::pipeline::analyze_node_files;
+use galera_rca_diagnosis::stall::sample::NodeSample;
+use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
-use galera_rca_document::{Document, ToolInfo};
 use galera_rca_host::host::LocalHost;
 use galera_rca_host::probe::live::LivePoller;
 use galera_rca_report::{screen, text, watch};
@@ -36,9 +38,7 @@ pub(crate) fn run(options: &StallArgs, poller: LivePoller) -> Result<u8> {
     while !stop.load(Ordering::Relaxed) {
         let Some(snapshots) = background.recv_timeout(Duration::from_millis(100))? else { continue };
         node_files.statuses = snapshots;
-        let mut document = Document::empty(ToolInfo::with_rules(0));
-        node_files.analyze(&mut document, &[], &LocalHost);
-        document.ignore_rules(&options.ignore.ignored_rules);
+        let document = analyze_node_files(&node_files, &LocalHost, &options.ignore.to_options());
         if let Some(directory) = view.update(&document).then_some(options.save.as_ref()).flatten() {
             let saved = save_timestamped_snapshots(directory, &node_files.statuses);
             view.save_status =
@@ -85,7 +85,9 @@ impl StallWatchView {
         };
         let mut lines: Vec<String> =
             wrapped(&format!("{}  Ctrl-C to quit  {}", current_time(), self.save_status)).collect();
-        lines.extend(watch::status_table(&node_files.node_samples(), options).into_iter().chain([String::new()]));
+        lines.extend(
+            watch::status_table(&NodeSample::from_files(node_files), options).into_iter().chain([String::new()]),
+        );
         if self.current_problem.is_some() {
             let mut diagnosis = Vec::new();
             screen::write(&mut diagnosis, document, options)?;

@@ -153,6 +153,25 @@ fn each_crate_depends_only_on_lower_layers() {
 }
 
 #[test]
+fn modules_of_the_diagnosis_crate_have_no_import_cycle() {
+    let root = PathBuf::from("crates/diagnosis/src");
+    let import = Regex::new(r"(?m)^[^/\n]*\bcrate::(\w+)").expect("a pattern");
+    let mut imports = std::collections::BTreeSet::new();
+    for file in rust_files(&root) {
+        let module = file.strip_prefix(&root).expect("inside the crate").with_extension("");
+        let module = module.iter().next().expect("a name").to_string_lossy().into_owned();
+        for captures in import.captures_iter(&production_code(&read(&file))).filter(|captures| captures[1] != module) {
+            imports.insert((module.clone(), captures[1].to_owned()));
+        }
+    }
+    // An import of a module that imports nothing cannot be part of a cycle.
+    while let Some(last) = imports.iter().find(|(_, to)| imports.iter().all(|(from, _)| from != to)).cloned() {
+        imports.remove(&last);
+    }
+    assert!(imports.is_empty(), "these imports form or lead to a cycle: {imports:?}");
+}
+
+#[test]
 fn pure_crates_have_no_side_effects() {
     let names = [ENVIRONMENT_APIS, &["std::fs", "std::process", "std::thread", "io::stdin"]].concat();
     assert_restricted(&names, "pure crates must not use the operating system", |file, _| !file.is_in(PURE_CRATES));

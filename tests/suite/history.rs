@@ -248,7 +248,7 @@ fn graceful_leave_is_not_a_quorum_loss() {
 }
 
 #[test]
-fn failures_days_apart_are_separate_incidents() {
+fn incident_lasts_until_the_node_is_back() {
     let failed_start = |day: u32| {
         format!(
             "2026-11-{day:02}  8:10:01 0 {START}\n\
@@ -258,9 +258,18 @@ fn failures_days_apart_are_separate_incidents() {
     };
     let sandbox = Sandbox::new();
     let document = analyze_logs(&sandbox, &[("db1.log", format!("{}{}", failed_start(3), failed_start(21)))]);
+    assert_eq!(field_values(document["incidents"].as_array().expect("an array"), "from"), ["2026-11-03T08:10:01"]);
+
+    let recovery = format!(
+        "2026-11-04  8:10:01 0 {START}\n\
+         2026-11-04  8:10:05 0 [Note] WSREP: Shifting JOINED -> SYNCED (TO: 15)\n\
+         2026-11-21  8:10:00 0 [Note] mariadbd (initiated by: unknown): Normal shutdown\n\
+         2026-11-21  8:10:00 0 [Note] mariadbd: Shutdown complete\n"
+    );
+    let document = analyze_logs(&sandbox, &[("db1.log", format!("{}{recovery}{}", failed_start(3), failed_start(21)))]);
     let incidents = document["incidents"].as_array().expect("an array");
-    assert_eq!(field_values(incidents, "from"), ["2026-11-03T08:10:02", "2026-11-21T08:10:02"]);
-    assert!(incidents.iter().all(|incident| incident["root"] == 1));
+    assert_eq!(field_values(incidents, "from"), ["2026-11-03T08:10:01", "2026-11-21T08:10:00"]);
+    assert!(incidents[0]["root"] == 2 && incidents[1]["root"] == 1, "each incident has a diagnosis of its own");
     assert!(sandbox.run(&["db1.log"]).text().contains("2 incidents"));
 }
 

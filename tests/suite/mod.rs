@@ -20,6 +20,7 @@ mod command_reference;
 mod commands;
 mod compare;
 mod data_history;
+mod effects;
 mod engine;
 mod explain;
 mod exports;

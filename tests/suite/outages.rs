@@ -8,20 +8,20 @@ use serde_json::{Value, json};
 use super::follow::scanner;
 use crate::support::Sandbox;
 
-const START: &str = "[Note] Starting MariaDB 10.11.19-MariaDB source revision 5843d847 as process 1";
+pub(super) const START: &str = "[Note] Starting MariaDB 10.11.19-MariaDB source revision 5843d847 as process 1";
 const SYNCED: &str = "[Note] WSREP: Shifting JOINED -> SYNCED (TO: 5)";
-const SHUTDOWN: &str = "[Note] mariadbd (initiated by: unknown): Normal shutdown";
-const SHUTDOWN_COMPLETE: &str = "[Note] mariadbd: Shutdown complete";
+pub(super) const SHUTDOWN: &str = "[Note] mariadbd (initiated by: unknown): Normal shutdown";
+pub(super) const SHUTDOWN_COMPLETE: &str = "[Note] mariadbd: Shutdown complete";
 const PORT_IN_USE: &str = "[ERROR] Can't start server: Bind on TCP/IP port. Got error: 98: Address already in use";
-const UNKNOWN_VARIABLE: &str = "[ERROR] mariadbd: unknown variable 'max_conections=5'";
-const ABORT: &str = "[ERROR] Aborting";
-const REFUSED: &str = "[Note] WSREP: Failed to establish connection: Connection refused";
+pub(super) const UNKNOWN_VARIABLE: &str = "[ERROR] mariadbd: unknown variable 'max_conections=5'";
+pub(super) const ABORT: &str = "[ERROR] Aborting";
+pub(super) const REFUSED: &str = "[Note] WSREP: Failed to establish connection: Connection refused";
 
 /// The short IDs of db1, db2 and db3.
 const IDS: [&str; 3] = ["11111111-aaaa", "22222222-bbbb", "33333333-cccc"];
 
 /// Formats `lines` as error log lines that share one time of day.
-fn at(time: &str, lines: &[&str]) -> String {
+pub(super) fn at(time: &str, lines: &[&str]) -> String {
     lines.iter().map(|line| format!("2026-11-24 {time} 0 {line}\n")).collect()
 }
 
@@ -47,7 +47,7 @@ fn primary_view(time: &str, seq: u32, members: &[usize], departed: &[usize]) -> 
 }
 
 /// Returns the beginning of each log: a start, a view of all three nodes and the state SYNCED.
-fn healthy() -> String {
+pub(super) fn healthy() -> String {
     at("07:59:50", &[START])
         + &at("07:59:51", &["[Note] InnoDB: Completed initialization of buffer pool"])
         + &primary_view("08:00:00", 1, &[1, 2, 3], &[])
@@ -55,7 +55,7 @@ fn healthy() -> String {
 }
 
 /// Returns what db1 and db2 log when they lose db3 in the minute `hh:mm`. `failure` is the line that shows how.
-fn loss_of_db3(minute: &str, failure: &str) -> String {
+pub(super) fn loss_of_db3(minute: &str, failure: &str) -> String {
     let reconnecting = "[Note] WSREP: (11111111-aaaa, 'tcp://0.0.0.0:4567') reconnecting to 33333333-cccc (tcp://10.0.0.3:4567), attempt 0";
     let suspecting =
         "[Note] WSREP: evs::proto(11111111-aaaa, GATHER, view_id(REG,11111111-aaaa,1)) suspecting node: 33333333-cccc";
@@ -128,7 +128,7 @@ fn node_that_never_had_a_primary_component_did_not_lose_it() {
 #[test]
 fn ignored_split_brain_with_a_dead_half_is_only_a_warning() {
     let document = analyze_case("split-brain-with-a-dead-half");
-    assert_eq!(diagnoses(&document), ["node-killed@db2 rejoin", "split-brain-possible@db1"]);
+    assert_eq!(diagnoses(&document), ["split-brain-possible@db1", "node-killed@db2 rejoin"]);
     assert_eq!(document["verdict"], "warning");
 }
 
@@ -274,7 +274,7 @@ fn recovered_diagnoses(name: &str) -> Vec<String> {
 #[test]
 fn ignored_split_brain_with_a_non_primary_half_is_only_a_warning() {
     let found = recovered_diagnoses("isolated-half-with-ignore-sb");
-    assert_eq!(found[..2], ["gmcast-isolation-switched-on@db2 rejoin", "split-brain-possible@db1"]);
+    assert_eq!(found[..2], ["split-brain-possible@db1", "gmcast-isolation-switched-on@db2 rejoin"]);
 }
 
 #[test]
@@ -293,7 +293,9 @@ fn new_history_is_resolved_when_all_other_nodes_have_copied_it() {
 
 #[test]
 fn kill_after_a_lost_vote_is_not_the_root_cause() {
-    assert_eq!(recovered_diagnoses("killed-after-a-lost-vote")[0], "consistency-left-by-vote@db2 rejoin");
+    // The open warning about db1 precedes all resolved faults.
+    let found = recovered_diagnoses("killed-after-a-lost-vote");
+    assert_eq!(found[..2], ["account-statement-ignored@db1", "consistency-left-by-vote@db2 rejoin"]);
 }
 
 #[test]

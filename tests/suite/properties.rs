@@ -1,14 +1,13 @@
 //! Property tests over arbitrary bytes: no input is lost, nothing panics, no control character reaches the output, and
 //! results depend neither on argument order nor on block boundaries.
 
-use std::borrow::Cow;
 use std::fs;
 use std::path::PathBuf;
 use std::sync::OnceLock;
 
-use galera_rca_diagnosis::diagnose::diagnose;
+use galera_rca_diagnosis::pipeline::analyze_logs;
+use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
-use galera_rca_document::{Document, ToolInfo};
 use galera_rca_input::{ChunkLimits, ChunkReader};
 use galera_rca_log::decode::Block;
 use galera_rca_log::format::{DecodedLines, EnvelopeDecoder, LogFormat, detect};
@@ -106,8 +105,6 @@ fn any_log() -> impl Strategy<Value = Vec<u8>> {
     ];
     prop::collection::vec(piece, 0..30).prop_map(|pieces| pieces.concat())
 }
-
-const TOOL: ToolInfo = ToolInfo { name: Cow::Borrowed("test"), version: Cow::Borrowed("0"), rules: 0 };
 
 /// Runs the full analysis on `paths` and on `named`, which pairs node names with their logs.
 fn analyze(paths: &[PathBuf], named: &[(String, PathBuf)]) -> Document {
@@ -217,7 +214,7 @@ fn diagnosis_does_not_depend_on_block_size() {
                 Some(collect_log(&text, node, records))
             };
             let logs: Vec<Log> = ["node1", "node2", "node3"].into_iter().filter_map(read).collect();
-            render_all(&diagnose(&scanner().table, &logs, TOOL)).swap_remove(2).1
+            render_all(&analyze_logs(&scanner().table, &logs)).swap_remove(2).1
         };
         let whole = String::from_utf8(json_report(usize::MAX)).expect("UTF-8");
         for records in [1, 5, 50] {

@@ -241,7 +241,7 @@ fn confidence_is_shown_as_a_level() {
     let mut document = port_in_use_document();
     for (confidence, level) in [(0.9, "high"), (0.89, "medium"), (0.7, "medium"), (0.69, "low")] {
         document.diagnoses[0].confidence = confidence;
-        document.finalize();
+        document.diagnoses[0].confidence_level = galera_rca_document::ConfidenceLevel::from_confidence(confidence);
         assert!(render(&document, 120, false).contains(&format!(", {level} confidence\n")), "{confidence}");
         assert_eq!(serde_json::json!(document.diagnoses[0])["confidence_level"], level);
     }

@@ -385,13 +385,13 @@ proptest! {
 
     #[test]
     fn corrupted_snapshots_do_not_panic(case in 0..FAULTS.len(), insertions in prop::collection::vec((0..6000usize, "[\t\n|é0-9e-]{0,9}"), 0..40)) {
-        use galera_rca_document::{Document, ToolInfo};
+        use galera_rca_diagnosis::pipeline::{AnalysisOptions, analyze_node_files};
         use galera_rca_diagnosis::check::node_files::{NodeFiles, StatusInput};
         let corrupt = |(input, mut text): (String, String)| {
             insertions.iter().for_each(|(offset, junk)| text.insert_str(text.floor_char_boundary(*offset), junk));
             StatusInput { node: None, input, text }
         };
         let files = NodeFiles { statuses: snapshot_files(FAULTS[case].0).into_iter().map(corrupt).collect(), ..NodeFiles::default() };
-        files.analyze(&mut Document::empty(ToolInfo::with_rules(0)), &[], &galera_rca_host::host::LocalHost);
+        analyze_node_files(&files, &galera_rca_host::host::LocalHost, &AnalysisOptions::default());
     }
 }

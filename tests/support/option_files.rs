@@ -5,10 +5,9 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use galera_rca_diagnosis::check::NodeConfig;
-use galera_rca_diagnosis::check::node_files::{CheckOptions, HostEnv, NodeFiles, NodeOptionFiles};
-use galera_rca_diagnosis::check::tls::TlsFile;
-use galera_rca_document::{Document, ToolInfo};
+use galera_rca_diagnosis::check::node_files::{CheckOptions, NodeFiles, NodeOptionFiles, UnknownHost};
+use galera_rca_diagnosis::pipeline::{AnalysisOptions, analyze_node_files};
+use galera_rca_document::Document;
 use galera_rca_node::configuration::load;
 use galera_rca_node::configuration::load::{FileAccessError, OptionFileSource};
 
@@ -57,15 +56,6 @@ pub(crate) fn edited_base(edits: &[&str]) -> String {
     lines.join("\n") + "\n"
 }
 
-/// A host about which nothing is known.
-struct UnknownHost;
-
-impl HostEnv for UnknownHost {
-    fn tls_file(&self, _: &NodeConfig, _: &Path) -> Option<TlsFile> {
-        None
-    }
-}
-
 /// Checks the text of a case as `check --server-version SERIES` does, but without starting a process.
 pub(crate) fn check_text(text: &str, series: Option<&str>) -> Document {
     let mut parts = text.split(FILE_SEPARATOR);
@@ -78,9 +68,7 @@ pub(crate) fn check_text(text: &str, series: Option<&str>) -> Document {
         options: CheckOptions { forecasts_startup: true, server_series, ..CheckOptions::default() },
         ..NodeFiles::default()
     };
-    let mut document = Document::empty(ToolInfo::with_rules(0));
-    node_files.analyze(&mut document, &[], &UnknownHost);
-    document
+    analyze_node_files(&node_files, &UnknownHost, &AnalysisOptions::default())
 }
 
 /// Returns `text` with the patch in `document` applied. Returns `None` if there is no patch or the case has several

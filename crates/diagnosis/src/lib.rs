@@ -1,7 +1,8 @@
 //! The analysis engine: turns collected logs and facts about nodes into a [`galera_rca_document::Document`] of ranked
 //! diagnoses.
 //!
-//! - [`diagnose`] evaluates the rules against the logs, folds symptoms under their causes and builds the document.
+//! - [`pipeline`] takes the findings of the next four modules, and folds, ranks and writes them.
+//! - [`diagnose`] evaluates the rules against the logs, and fills in the text of rules.
 //! - [`check`] finds mistakes in option files, certificates and status snapshots.
 //! - [`stall`] finds what blocks commits, from snapshots of running nodes.
 //! - [`compare`] finds differences between the definitions, accounts and rows of nodes.
@@ -14,11 +15,11 @@
 //! evidence, and its verdict is `unknown` if health is not proven.
 //!
 //! ```
-//! use galera_rca_diagnosis::diagnose::diagnose;
-//! use galera_rca_document::{ToolInfo, Verdict};
+//! use galera_rca_diagnosis::pipeline::analyze_logs;
+//! use galera_rca_document::Verdict;
 //!
 //! let table = galera_rca_builtin::rule_table(&[]).expect("the built-in rules");
-//! let document = diagnose(&table, &[], ToolInfo::with_rules(table.rules.len()));
+//! let document = analyze_logs(&table, &[]);
 //! assert!(document.diagnoses.is_empty());
 //! assert_eq!(document.verdict, Verdict::Unknown);
 //! ```
@@ -29,6 +30,8 @@ pub mod compare;
 pub mod data_report;
 pub mod diagnose;
 pub mod follow;
+mod node_config;
+pub mod pipeline;
 pub mod plan;
 pub mod stall;
 pub mod verify;

@@ -3,16 +3,15 @@
 //! The serialized form is the JSON contract `galera-rca/diagnosis/1`: fields may be added, but never removed or
 //! renamed.
 //!
-//! The diagnosis crate fills in a document and calls [`Document::finalize`], which ranks the diagnoses ([`ranking`]),
-//! assigns their stable ids ([`id`]) and computes the verdict. [`check`] describes the confirming commands, [`history`]
+//! The pipeline of the diagnosis crate decides the ranks and the verdict, and then writes the document. Renderers only
+//! read it. [`outcome`] derives the exit status, [`check`] describes the confirming commands, [`history`]
 //! the merged cluster history, and [`node_status`] the last state of each node. Text from a log is untrusted and must
 //! pass through [`printable::printable`] before it is stored. The crate does no IO, and only deserialization can fail.
 //!
 //! ```
 //! use galera_rca_document::{Document, ToolInfo, Verdict};
 //!
-//! let mut document = Document::empty(ToolInfo::with_rules(0));
-//! document.finalize();
+//! let document = Document::empty(ToolInfo::with_rules(0));
 //! // Without any server data, nothing proves that the cluster is healthy.
 //! assert_eq!(document.verdict, Verdict::Unknown);
 //! ```
@@ -25,8 +24,8 @@ pub mod history;
 pub mod id;
 pub mod node_names;
 pub mod node_status;
+pub mod outcome;
 pub mod printable;
-pub mod ranking;
 pub mod recovery;
 pub mod stall;
 pub mod startup;
@@ -74,8 +73,8 @@ pub struct Document {
     /// Whether transactions were lost or are at risk. Absent if the evidence shows no position.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data: Option<data::DataReport>,
-    /// The diagnoses by rank. The first is the headline: the cause of the newest unresolved incident. Older and
-    /// resolved diagnoses follow.
+    /// The diagnoses by rank. The first is the cause of the worst open effect. Open warnings, resolved faults and
+    /// advice on the configuration follow.
     pub diagnoses: Vec<Diagnosis>,
     /// Error and warning messages that no rule explains, grouped by message template.
     pub unexplained: Vec<UnexplainedSummary>,
@@ -89,7 +88,7 @@ pub struct Document {
     pub missing_evidence: Vec<MissingEvidence>,
     /// Recognized harmless messages, with their counts.
     pub benign: Vec<BenignCount>,
-    /// The diagnoses of severity warning and above, grouped by time. Each group has one root cause.
+    /// The periods in which the cluster was not whole or logged faults, oldest first. Each has one root cause.
     pub incidents: Vec<Incident>,
     /// The cluster history merged from all logs: server runs, views, state transfers and inconsistency votes.
     #[serde(rename = "story")]
@@ -107,6 +106,10 @@ pub struct Document {
     /// The number of diagnoses discarded by `--ignore`. They do not count toward the verdict.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub ignored: usize,
+    /// The highest severity that counts toward the exit status, including hidden diagnoses. Refuted diagnoses do not
+    /// count, and resolved ones count as a warning at most. Not serialized.
+    #[serde(skip)]
+    pub worst_severity: Option<Severity>,
     /// How complete the input was. Not serialized.
     #[serde(skip)]
     pub coverage: InputCoverage,
@@ -162,7 +165,7 @@ impl ToolInfo {
     }
 }
 
-/// How complete the input was, and the other facts besides the listed diagnoses that affect the verdict.
+/// How complete the input was.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct InputCoverage {
     /// True if at least one input contained data from a database server.
@@ -171,14 +174,6 @@ pub struct InputCoverage {
     pub is_incomplete: bool,
     /// True if too little is known about a running node to call it healthy.
     pub is_inconclusive: bool,
-    /// The start of the requested time range. A node that failed earlier and is still down affects the verdict.
-    pub since: Option<NaiveDateTime>,
-    /// The end of the requested time range. Later changes of a node's state are reported but do not affect the verdict.
-    pub until: Option<NaiveDateTime>,
-    /// The highest severity among unresolved diagnoses that the severity filter hides.
-    pub worst_hidden_open: Option<Severity>,
-    /// The highest severity among resolved diagnoses that the severity filter hides.
-    pub worst_hidden_resolved: Option<Severity>,
 }
 
 /// The overall health of the cluster.
@@ -189,7 +184,7 @@ pub enum Verdict {
     Healthy,
     /// Something needs attention, or a failure occurred and is over.
     Warning,
-    /// A failure is unresolved.
+    /// At the end of the evidence, a member is out of service, clients are failing or data is at risk.
     Failure,
     /// No problem was found, but health is not proven: a log ends with no sign that its server is alive, could not be
     /// read, or has no line in the requested time range.
@@ -278,19 +273,28 @@ pub struct NodeInfo {
 pub struct Diagnosis {
     /// The position in the report, starting at 1 for the headline.
     pub rank: usize,
+    /// Why the diagnosis ranks below the previous one or, for the first, above the next one.
+    #[serde(default)]
+    pub rank_reason: String,
     /// 16 hexadecimal digits derived from the cluster, rule, node and start of the latest incident. Analyzing the same
     /// lines always gives the same id. A redacted document has different ids.
     #[serde(default)]
     pub id: String,
     /// The id of the rule that produced the diagnosis.
     pub rule: String,
+    /// The kind of evidence that the diagnosis comes from.
+    #[serde(default)]
+    pub source: Source,
     pub title: String,
     pub category: String,
+    /// An open diagnosis is an error or critical if and only if it has an `effect`.
     pub severity: Severity,
+    /// What the fault does to the cluster at the end of the evidence. Present only for an open failure.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effect: Option<Effect>,
     /// The confidence in the diagnosis, from 0 to 1.
     pub confidence: f64,
     /// The confidence as reports show it: `high` (0.9 or more), `medium` (0.7 or more) or `low`.
-    // `Document::finalize` derives it from `confidence`.
     #[serde(default)]
     pub confidence_level: ConfidenceLevel,
     /// How well the log rule is proven. `never-seen` has already lowered `confidence`. Absent for findings that do not
@@ -348,9 +352,9 @@ pub struct Diagnosis {
     /// which may be wrong.
     #[serde(skip)]
     pub began: Option<NaiveDateTime>,
-    /// The time of the first matching line after the last quiet period, by that log's own clock.
+    /// The other nodes that its lines mention, such as the donor of a failed joiner.
     #[serde(skip)]
-    pub onset: Option<ReportTimestamp>,
+    pub peers: Vec<String>,
     /// The cluster that the diagnosis belongs to, as formatted by `id::cluster_key`. A document can cover several
     /// clusters.
     #[serde(skip)]
@@ -373,6 +377,7 @@ impl Diagnosis {
             }
             Some(Resolution::Reconnect) => format!("The connection to the primary component was restored at {time}."),
             Some(Resolution::Replication) => format!("Asynchronous replication was started again at {time}."),
+            Some(Resolution::Status) => "The node was in service again when its status was queried.".to_owned(),
             Some(Resolution::QuietPeriod) => format!("This problem has not recurred since {time}."),
             Some(Resolution::Rejoin | Resolution::Restart | Resolution::Sst) | None => {
                 format!("This problem was resolved at {time}.")
@@ -382,18 +387,46 @@ impl Diagnosis {
 
     /// Returns whether the root cause is unknown: the rule describes a consequence, and no other diagnosis explains it.
     pub fn is_symptom(&self) -> bool {
-        self.role == Some(Role::Symptom) && self.stall.is_none()
+        self.role == Some(Role::Symptom) && self.source == Source::Log
     }
 
     /// Returns whether the diagnosis comes from `galera-rca compare`.
     pub fn is_comparison(&self) -> bool {
-        self.rule.starts_with("compare-")
+        self.source == Source::Compare
     }
+}
 
-    /// Marks the fault as unresolved, because later evidence shows that it still exists.
-    pub fn reopen(&mut self) {
-        (self.in_service_since, self.resolution) = (None, None);
-    }
+/// The kind of evidence that a diagnosis comes from.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Source {
+    /// A rule has matched lines of a log.
+    #[default]
+    Log,
+    /// A check of option files or certificates has failed.
+    Check,
+    /// A check of status variables has failed, or `collect` could not reach a node.
+    Status,
+    /// A stall rule holds on the snapshots of running nodes.
+    Stall,
+    /// `galera-rca compare` has found a difference between the nodes.
+    Compare,
+    /// The cluster model shows an effect that no other diagnosis explains.
+    Model,
+}
+
+/// What an open fault does to the cluster, from the mildest effect to the worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Effect {
+    /// Clients or peers are getting errors or are blocked, although no member is known to be out of service.
+    ClientsFailing,
+    /// A member is out of service.
+    MemberOut,
+    /// No member is in service.
+    ClusterDown,
+    /// The data of the nodes differs, or is about to be lost.
+    DataAtRisk,
 }
 
 /// What shows that a fault is resolved.
@@ -414,6 +447,8 @@ pub enum Resolution {
     Replication,
     /// The fault has not recurred for some time.
     QuietPeriod,
+    /// The node was in service when its status was queried. `in_service_since` is then the end of the logs.
+    Status,
 }
 
 /// The confidence in a diagnosis, as reports show it.
@@ -441,7 +476,8 @@ impl ConfidenceLevel {
     }
 }
 
-/// A group of diagnoses that are close in time and have one root cause.
+/// A period from an outage until the cluster was whole again, or a run of faults that caused no outage. No diagnosis
+/// belongs to more than one incident.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Incident {
     /// The position in chronological order, starting at 1.
@@ -627,22 +663,6 @@ pub struct MissingEvidence {
 }
 
 impl MissingEvidence {
-    /// Asks for the rest of a log that ends while those of the other nodes continue. [`Document::finalize`] withdraws
-    /// the request if the server turns out to be running.
-    pub fn rest_of_log(node: &str, last_entry: ReportTimestamp) -> Self {
-        Self {
-            what: format!(
-                "the log of {node} after {} and the system journal from that host",
-                last_entry.format_date_time()
-            ),
-            why: Self::suspected_death(node),
-        }
-    }
-
-    fn suspected_death(node: &str) -> String {
-        format!("the other nodes kept logging, so {node} may have died")
-    }
-
     /// Formats the request as a sentence, as in `The error log of db2: db2 was a member of the cluster.`
     pub fn summary(&self) -> String {
         // Other first words may be paths or node names, whose case must not change.
@@ -685,6 +705,7 @@ impl Document {
             comparison: None,
             hidden: 0,
             ignored: 0,
+            worst_severity: None,
             coverage: InputCoverage::default(),
             recovery: recovery::RecoveryFacts::default(),
         }

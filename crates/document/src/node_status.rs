@@ -1,5 +1,6 @@
 //! The state of each node at the end of the logs, and how reports describe it.
 
+use galera_rca_model::cluster::live::UnitState;
 use galera_rca_model::state::OperationalState;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -86,6 +87,9 @@ pub struct NodeStatus {
     /// For `unknown`: the number of lines that journald dropped after the last logged state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub suppressed_lines: Option<u64>,
+    /// The state of the server's systemd unit, if `collect` has recorded it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unit: Option<UnitState>,
     /// A command that shows what the log does not: whether the server is running, or who stopped it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub run: String,
@@ -108,6 +112,7 @@ impl NodeStatus {
             startup_failed: false,
             alive,
             suppressed_lines: None,
+            unit: None,
             run,
         }
     }
@@ -125,35 +130,6 @@ impl NodeStatus {
             OperationalState::Stopped | OperationalState::Disconnected | OperationalState::Standalone
         ) && !self.may_be_dead();
         !self.own_log || self.state.is_available() || is_intentional
-    }
-
-    /// Records that the server is running, without concluding that its last logged state still holds.
-    pub fn runs_in_unknown_state(&mut self, liveness: Liveness) {
-        if self.state.has_ended() {
-            return;
-        }
-        self.alive = Some(liveness);
-        self.run = if self.state == OperationalState::Unknown { format!("sudo {STATE_QUERY}") } else { String::new() };
-    }
-
-    /// Records that the server is alive, so that the last state in its log still applies. Does nothing if the process
-    /// is known to have ended.
-    pub fn mark_alive(&mut self, liveness: Liveness) {
-        if self.state.has_ended() {
-            return;
-        }
-        let is_unproven =
-            self.suppressed_lines.is_some() || (liveness == Liveness::Process && self.last_state.is_none());
-        if is_unproven && liveness != Liveness::Status {
-            return self.runs_in_unknown_state(liveness);
-        }
-        self.alive = Some(liveness);
-        if self.state == OperationalState::Unknown {
-            self.suppressed_lines = None;
-            self.state = self.last_state.take().unwrap_or(OperationalState::Running);
-            self.since = self.proof.as_ref().and_then(|line| line.place.time);
-        }
-        self.run.clear();
     }
 
     /// Returns the state in which the node served clients when its own log ended, if nothing else is known about it.

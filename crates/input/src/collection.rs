@@ -175,7 +175,8 @@ impl<'a> FileCollection<'a> {
             info.pod_events = parse_pod_events(&String::from_utf8_lossy(&bytes));
             self.pod_event_count += info.pod_events.len();
         }
-        if kind == FileKind::Pods && info.pod_events.is_empty() {
+        // The description that `collect` saves for a node also shows whether its container is running.
+        if kind == FileKind::Pods && info.pod_events.is_empty() && info.grouping != Grouping::Server {
             return false;
         }
         self.items.push(CollectionFile {

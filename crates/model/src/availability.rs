@@ -129,6 +129,9 @@ impl Availability {
             Event::Quorum { conf_id: 0.., .. } if before.is_none() => {
                 (OperationalState::Running, "member of a primary component")
             }
+            Event::GcommView { status: ViewStatus::Primary, .. } if before.is_none() => {
+                (OperationalState::Running, "member of a primary view")
+            }
             // The server may log this after the provider has already moved on to DONOR.
             Event::Synchronized if before != Some(OperationalState::Donor) => {
                 (OperationalState::Synced, "Synchronized with group")

@@ -19,6 +19,7 @@ use super::facts::LogFacts;
 use super::hash::HashMap;
 use super::identity::LogIdentities;
 use super::membership::Membership;
+use super::non_members::has_galera_lines;
 use super::process::{EvidenceLine, LinePosition, ServerProcess};
 use super::recent::RecentLines;
 
@@ -201,10 +202,12 @@ impl Log {
         })
     }
 
-    /// Returns whether this process started without Galera although another process of the log loaded the provider.
+    /// Returns whether this process started without Galera according to the log: another process has loaded the
+    /// provider, or no line is from Galera at all.
     pub fn is_standalone(&self, process: &ServerProcess) -> bool {
         let has_no_provider = process.start_seen && process.provider_loaded.is_none() && !process.availability.in_group;
-        has_no_provider && self.processes.iter().any(|other| other.provider_loaded.is_some())
+        has_no_provider
+            && (self.processes.iter().any(|other| other.provider_loaded.is_some()) || !has_galera_lines(self))
     }
 
     /// Returns the index in `files` under which the next lines of `file` are to be recorded.

@@ -80,6 +80,8 @@ pub struct Membership {
     pub sync_count: u64,
     /// Number of views in which a member was lost to a failure.
     pub loss_count: u64,
+    /// The latest member that asked this node for a backup.
+    backup_client: Option<CompactString>,
     /// The peers to which the link has failed and not recovered, with how they would depart.
     failing_links: Vec<Departure>,
     /// The node has noticed that a peer is missing. It logs this about a second before it names the peer.
@@ -151,6 +153,11 @@ impl Membership {
     fn observe_context(&mut self, event: &Event) {
         match event {
             Event::NeverReceives => self.is_aborting = true,
+            Event::BackupRequest => {
+                if let Some(MembershipChange::Joining(name)) = self.records.last().map(|record| &record.change) {
+                    self.backup_client = Some(name.clone());
+                }
+            }
             Event::ServerStart { .. } => {
                 self.is_aborting = false;
                 (self.members, self.is_relaying) = (Some(Vec::new()), false);
@@ -225,6 +232,11 @@ impl Membership {
             MembershipChange::View(view) => Some((record, view)),
             _ => None,
         })
+    }
+
+    /// Returns whether `name` is the latest member that asked this node for a backup.
+    pub fn is_backup_client(&self, name: &str) -> bool {
+        self.backup_client.as_deref() == Some(name)
     }
 
     /// Returns the IDs of the peers that the node was trying to reach when its log ended.

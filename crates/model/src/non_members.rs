@@ -42,7 +42,7 @@ pub(crate) fn separate_non_members(logs: &mut [&mut Log]) {
 }
 
 /// Returns whether any server process of the log ran with a Galera provider.
-fn has_galera_lines(log: &Log) -> bool {
+pub(crate) fn has_galera_lines(log: &Log) -> bool {
     let has_fact =
         ["provider", "provider_version", "cluster_name", "seqno"].iter().any(|fact| log.facts.get(fact).is_some());
     has_fact || log.identity.own_name().is_some() || log.identity.own_ids().next().is_some()

@@ -17,6 +17,8 @@ pub enum OperationalState {
     Crashed,
     /// The server aborted after an error.
     Aborted,
+    /// No server process is running, and the logs do not show how it ended.
+    Down,
     /// The node went silent and its peers dropped it. It may be dead, frozen or partitioned.
     Unreachable,
     /// The node is in a non-primary component.
@@ -54,6 +56,23 @@ impl OperationalState {
 }
 
 impl OperationalState {
+    /// Returns the state that a server's status variables show. `variable` returns the value for a lowercase name, or
+    /// `None` if it is missing or empty. Without `wsrep_local_state_comment`, a member is `Running`.
+    pub fn from_status<'v>(variable: impl Fn(&str) -> Option<&'v str>) -> Self {
+        let is_off = |name| variable(name).is_some_and(|value| value.eq_ignore_ascii_case("OFF") || value == "0");
+        let component = variable("wsrep_cluster_status").unwrap_or("Primary");
+        match variable("wsrep_local_state_comment") {
+            _ if is_off("wsrep_on") => Self::Standalone,
+            Some(state) if state.starts_with("Inconsistent") => Self::Disconnected,
+            _ if is_off("wsrep_connected") || component.eq_ignore_ascii_case("Disconnected") => Self::Disconnected,
+            _ if !component.eq_ignore_ascii_case("Primary") => Self::NonPrimary,
+            Some("Synced") => Self::Synced,
+            Some(state) if state.starts_with("Donor") => Self::Donor,
+            Some(_) => Self::Joining,
+            None => Self::Running,
+        }
+    }
+
     /// Returns whether the node is part of the cluster and has its data.
     pub fn is_available(self) -> bool {
         matches!(self, Self::Synced | Self::Donor | Self::Running)
@@ -61,12 +80,12 @@ impl OperationalState {
 
     /// Returns whether the node is unavailable because of a failure, as opposed to a planned stop or a startup.
     pub fn has_failed(self) -> bool {
-        matches!(self, Self::Killed | Self::Crashed | Self::Aborted | Self::Unreachable | Self::NonPrimary)
+        matches!(self, Self::Killed | Self::Crashed | Self::Aborted | Self::Down | Self::Unreachable | Self::NonPrimary)
     }
 
     /// Returns whether no server process is running, as far as is known.
     pub fn has_ended(self) -> bool {
-        matches!(self, Self::Killed | Self::Crashed | Self::Aborted | Self::Unreachable | Self::Stopped)
+        matches!(self, Self::Killed | Self::Crashed | Self::Aborted | Self::Down | Self::Unreachable | Self::Stopped)
     }
 
     /// Returns the two parts of a phrase like "down since 07:49 (crashed)": the text before "since", and the detail in
@@ -76,6 +95,7 @@ impl OperationalState {
             Self::Killed => ("down", "killed"),
             Self::Crashed => ("down", "crashed"),
             Self::Aborted => ("down", "aborted"),
+            Self::Down => ("down", "not running"),
             Self::Unreachable => ("unreachable", ""),
             Self::NonPrimary => ("non-Primary", "no quorum"),
             Self::Blocking => ("blocking commits", ""),

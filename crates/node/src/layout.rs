@@ -19,11 +19,14 @@ pub const NODE_DIR_SUFFIX: &str = ".node";
 /// The file in a node directory that lists what could not be collected.
 pub const NOT_COLLECTED_FILE: &str = "not-collected.txt";
 
+/// The file in a node directory that has the state of the server's systemd unit.
+pub const UNIT_FILE: &str = "unit.txt";
+
 /// Space-separated words that occur in paths on every machine, and so identify neither a node nor a customer.
 const GENERIC_PATH_WORDS: &str = "archive backup bitnami ca cert certs client clients cnf commands conf config containers current d dat data \
     database datadir err error errors etc galera grastate gvwstate gz hostname innobackup journal json kern kernel lib local log \
     logs mariabackup mariadb mariadbd messages move my mysql mysqld mysqldump namespaces opt out pem percona pods \
-    prepare previous pxc safe server sos ssl sst status stderr stdout strings syslog tailed tls txt usr var wsrep xz zst";
+    prepare previous pxc safe server sos ssl sst status stderr stdout strings syslog tailed tls txt unit usr var wsrep xz zst";
 
 /// Space-separated words that people and pt-stalk use in the names of snapshot files.
 const SNAPSHOT_NAME_WORDS: &str = "after before df engine first full global host info innodb innodbstatus lock locks mdl metadata \
@@ -63,6 +66,8 @@ pub enum FileKind {
     HostName,
     /// The list of what `collect` could not fetch.
     NotCollected,
+    /// The state of the systemd unit, as saved by `collect`.
+    Unit,
     /// Versions, clock, disk usage and load, as saved by `collect`.
     HostInfo,
 }
@@ -113,6 +118,7 @@ pub fn classify_entry(name: &str, head: &[u8]) -> Option<FileKind> {
     match extension(file) {
         _ if file == "hostname" => Some(FileKind::HostName),
         _ if file == NOT_COLLECTED_FILE && is_collected => Some(FileKind::NotCollected),
+        _ if file == UNIT_FILE && is_collected => Some(FileKind::Unit),
         _ if head.starts_with(super::catalog::HEADER.as_bytes()) => Some(FileKind::Catalog),
         _ if is_system_log(file) => Some(FileKind::SystemLog),
         _ if file.starts_with("maxscale.log") || file.starts_with("proxysql.log") => Some(FileKind::ProxyLog),

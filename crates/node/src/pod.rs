@@ -34,7 +34,7 @@ pub struct PodEvent {
 }
 
 /// Returns whether the first bytes of an input look like a description of pods, their events or containers.
-pub(crate) fn is_description(head: &[u8]) -> bool {
+pub fn is_description(head: &[u8]) -> bool {
     let has = |word: &str| memmem::find(head, word.as_bytes()).is_some();
     let prefixes = ["{", "[", "---", "apiVersion:", "items:", "kind:", "metadata:", "Name:"];
     prefixes.iter().any(|start| head.trim_ascii_start().starts_with(start.as_bytes()))
@@ -58,6 +58,14 @@ pub fn parse_pod_events(text: &str) -> Vec<PodEvent> {
     events.retain(|event| !event.text.contains("probe failed") || restarted_pods.contains(&event.pod));
     events.sort();
     events
+}
+
+/// Returns the number and the content of the line that shows that the server's container is not running, in the
+/// description of one pod or container. A container that is only being created does not count.
+pub fn find_stopped_server(text: &str) -> Option<(u64, String)> {
+    let mut stopped = None;
+    for_each_object(text, &mut |object: &FlatObject| stopped = stopped.take().or_else(|| object.stopped_server()));
+    stopped
 }
 
 /// The scalar values of one object with their line numbers, keyed by paths such as `status/containerStatuses/0/name`.
@@ -87,11 +95,28 @@ impl FlatObject {
         Some(PodEvent { time, pod, namespace, line: self.0.get(evidence_path)?.1, text })
     }
 
-    /// Returns the previous and the current termination of a pod's server container.
-    fn terminations(&self) -> impl Iterator<Item = PodEvent> {
+    /// Returns the index of the server among the container statuses of a pod.
+    fn server_container(&self) -> Option<usize> {
         let names: Vec<&str> =
             (0..).map_while(|index| self.text(&format!("status/containerStatuses/{index}/name"))).collect();
-        let server = names.iter().position(|name| names.len() == 1 || SERVER_CONTAINERS.contains(name));
+        names.iter().position(|name| names.len() == 1 || SERVER_CONTAINERS.contains(name))
+    }
+
+    /// Returns the line and the reason if the object is a container, or a pod with a server container, that is not running.
+    fn stopped_server(&self) -> Option<(u64, String)> {
+        let (reason, line) = if let Some(server) = self.server_container() {
+            let reason = |state: &str| self.0.get(&format!("status/containerStatuses/{server}/state/{state}/reason"));
+            reason("terminated").or_else(|| reason("waiting"))?
+        } else {
+            self.0.get("State/Status")?
+        };
+        let is_starting = ["running", "created", "ContainerCreating", "PodInitializing"].contains(&reason.as_str());
+        (!is_starting).then(|| (*line, format!("the state of the server's container is {reason}")))
+    }
+
+    /// Returns the previous and the current termination of a pod's server container.
+    fn terminations(&self) -> impl Iterator<Item = PodEvent> {
+        let server = self.server_container();
         ["lastState", "state"].into_iter().filter_map(move |state| {
             let server = server?;
             let field = |name: &str| format!("status/containerStatuses/{server}/{state}/terminated/{name}");

@@ -3,7 +3,7 @@
 
 use chrono::TimeDelta;
 use galera_rca_document::node_status::NodeStatus;
-use galera_rca_document::ranking::EmptyReason;
+use galera_rca_document::outcome::EmptyReason;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
     CheckResult, ClusterOutage, ConfidenceLevel, Diagnosis, DiagnosisCheck, Document, InputSummary, Verdict,
@@ -57,15 +57,7 @@ pub(crate) fn node_needing_attention(document: &Document) -> Option<&NodeStatus>
         Verdict::Unknown => document.is_fully_read() && node.available_state_at_log_end().is_none(),
         Verdict::Healthy | Verdict::Warning | Verdict::Failure => false,
     };
-    let worst =
-        document.now.iter().filter(needs_attention).min_by_key(|node| (node.is_healthy(), node.state, node.since));
-    worst.or_else(|| unexplained_earlier_failure(document))
-}
-
-/// Returns a node that failed before `--since`, unless a diagnosis within the time range reports an open failure.
-fn unexplained_earlier_failure(document: &Document) -> Option<&NodeStatus> {
-    let is_open_failure = |diagnosis: &Diagnosis| diagnosis.severity >= Severity::Error && !diagnosis.is_resolved();
-    document.node_failed_before_time_range().filter(|_| !document.diagnoses.iter().any(is_open_failure))
+    document.now.iter().filter(needs_attention).min_by_key(|node| (node.is_healthy(), node.state, node.since))
 }
 
 /// Returns the nodes that served clients at the end of their logs, although nothing proves that they still run.
@@ -92,11 +84,8 @@ pub(crate) fn liveness_note(document: &Document) -> Option<String> {
 }
 
 /// Returns the node that stopped serving clients at least a day after all faults were resolved, if there is one. Those
-/// old faults are then not what the user is asking about. The same holds for a node that failed before `--since`.
+/// old faults are then not what the user is asking about.
 pub(crate) fn node_down_after_faults(document: &Document) -> Option<&NodeStatus> {
-    if let Some(node) = unexplained_earlier_failure(document) {
-        return Some(node);
-    }
     if document.verdict != Verdict::Warning || document.has_unknown_errors() || document.hidden > 0 {
         return None;
     }
@@ -118,9 +107,6 @@ pub(crate) fn describe_unexplained_state(document: &Document, node: &NodeStatus)
     let no_errors = if document.verdict == Verdict::Warning { "No new errors found" } else { "No errors found" };
     let (name, state) = (&node.node, node.describe(document.end_time()));
     match node.state {
-        _ if document.verdict == Verdict::Failure => {
-            format!("{name} has been {state}; use an earlier --since to find the cause")
-        }
         OperationalState::Stopped => format!("{no_errors}; {name} was {state}"),
         OperationalState::Unknown if let Some(lines) = node.suppressed_lines => {
             format!("The state of {name} is unknown because journald's rate limit suppressed {lines} log lines")

@@ -51,6 +51,10 @@ pub struct Rule {
     /// True if the line counts only while another node may be serving clients, and so not after a full outage.
     #[serde(default)]
     pub cluster_running: bool,
+    /// True if the fault keeps a stopped cluster from forming a primary component. While no node is in service, it then
+    /// ranks as a cause of the cluster outage, and not as the fault of one node.
+    #[serde(default)]
+    pub prevents_bootstrap: bool,
     /// Group names that `explains` and conditions can refer to as `"@tag"`.
     #[serde(default)]
     pub tags: Vec<String>,

@@ -8,11 +8,13 @@ use std::path::{Path, PathBuf};
 
 use galera_rca_diagnosis::check::NodeConfig;
 use galera_rca_diagnosis::check::gaps::CollectionGap;
+use galera_rca_diagnosis::check::live::{container_observation, unit_observation};
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles, NodeOptionFiles};
 use galera_rca_diagnosis::check::tls::TlsFile;
 use galera_rca_log::parse::event::Event;
 use galera_rca_model::log::Log;
-use galera_rca_node::layout::NOT_COLLECTED_FILE;
+use galera_rca_node::layout::{NOT_COLLECTED_FILE, UNIT_FILE};
+use galera_rca_node::pod::is_description;
 
 use super::text_files::TextFiles;
 
@@ -75,12 +77,16 @@ impl DiscoveredFiles {
             servers = self.combine_option_files(&servers).into_iter().collect();
         }
         node_files.configurations.extend(servers.into_iter().filter(|server| is_galera_config(server, log)));
-        for (source, node) in nodes.iter().filter(|(source, _)| source.ends_with(NOT_COLLECTED_FILE)) {
-            node_files.gaps.extend(CollectionGap::parse_all(
-                node,
-                source,
-                &String::from_utf8_lossy(self.texts.content(source)),
-            ));
+        for (source, node) in &nodes {
+            let content = self.texts.content(source);
+            let text = || String::from_utf8_lossy(content);
+            if source.ends_with(NOT_COLLECTED_FILE) {
+                node_files.gaps.extend(CollectionGap::parse_all(node, source, &text()));
+            } else if source.ends_with(UNIT_FILE) {
+                node_files.observations.extend(unit_observation(node, source, &text()));
+            } else if is_description(content) {
+                node_files.observations.extend(container_observation(node, source, &text()));
+            }
         }
         unread
     }

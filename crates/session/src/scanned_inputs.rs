@@ -14,10 +14,11 @@ use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles};
 use galera_rca_diagnosis::data_report::data_report;
 use galera_rca_diagnosis::diagnose::{self, history::build_history};
 use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
+use galera_rca_diagnosis::pipeline::{self, AnalysisOptions, NodeEvidence, ReadSummary};
 use galera_rca_diagnosis::plan::{self, OperatorChoices};
 use galera_rca_document::printable::printable;
 use galera_rca_document::recovery::RecoveryFacts;
-use galera_rca_document::{Document, InputSummary, ToolInfo, Verdict};
+use galera_rca_document::{Document, InputSummary, Verdict};
 use galera_rca_input::rotation_number;
 use galera_rca_log::block::file_line_number;
 use galera_rca_model::cluster::ClusterModel;
@@ -73,6 +74,8 @@ pub struct ScannedInputs {
     pub discovered: Vec<DiscoveredFiles>,
     /// The configuration of this host, if the logs are its own. It supplies values for commands, and is not checked.
     pub local_configuration: Option<NodeConfig>,
+    /// Which faults count, and which are shown.
+    pub options: AnalysisOptions,
     pub(super) texts: TextFiles,
     /// Whether all files lie outside the requested time range.
     pub is_outside_window: bool,
@@ -185,13 +188,19 @@ impl ScannedInputs {
 
     /// Builds the complete document. `env` supplies what the configuration checks need from the host.
     pub fn document(&self, table: &RuleTable, env: &dyn HostEnv) -> Document {
-        let mut model = ClusterModel::new(&self.logs);
-        let mut document = self.analyze(table, &mut model, env);
-        document.history = build_history(&model);
-        document.data = data_report(&model, &self.saved_positions());
+        let details = |_: &Document, model: &ClusterModel<'_>| {
+            (build_history(model), data_report(model, &self.saved_positions()))
+        };
+        let (mut document, (history, data)) = self.analyze(table, env, details);
+        (document.history, document.data) = (history, data);
         diagnose::answers::answer_checks(&mut document.diagnoses, &self.logs);
         diagnose::guess::add_guesses(table, &mut document.unexplained);
         diagnose::highlight::highlight_matches(table, &mut document.diagnoses);
+        for diagnosis in &mut document.diagnoses {
+            if let Some(checks) = self.options.executed_checks.get(&diagnosis.id) {
+                diagnosis.verify.clone_from(checks);
+            }
+        }
         document.recovery = self.recovery_facts(&document, &OperatorChoices::default());
         document
     }
@@ -216,15 +225,12 @@ impl ScannedInputs {
     /// Builds the document without the cluster history, answers, guesses and highlights, which take most of the time
     /// and do not affect the verdict or ranking.
     pub fn document_without_details(&self, table: &RuleTable) -> Document {
-        self.analyze(table, &mut ClusterModel::new(&self.logs), &self.texts)
+        self.analyze(table, &self.texts, |_, _| ()).0
     }
 
     /// Builds the document like [`Self::document_without_details`], and the node states that `follow` reports.
     pub fn document_and_nodes(&self, table: &RuleTable) -> (Document, FollowedNodes) {
-        let mut model = ClusterModel::new(&self.logs);
-        let document = self.analyze(table, &mut model, &self.texts);
-        let nodes = followed_nodes(&document, &model);
-        (document, nodes)
+        self.analyze(table, &self.texts, followed_nodes)
     }
 
     /// Determines which node is safe to bootstrap.
@@ -293,26 +299,32 @@ impl ScannedInputs {
         is_current_file || usable_files().next().is_none()
     }
 
-    /// Diagnoses the logs, checks the node files and sets the verdict.
-    fn analyze(&self, table: &RuleTable, model: &mut ClusterModel<'_>, env: &dyn HostEnv) -> Document {
-        let mut document = diagnose::diagnose_without_history(table, model, ToolInfo::with_rules(table.rules.len()));
-        document.coverage.has_server_data &= !(self.is_outside_window && document.diagnoses.is_empty());
-        document.coverage.is_incomplete = self.problems.iter().any(|problem| self.prevents_verdict(problem));
-        document.set_time_range(self.window.since, self.window.until);
-        self.node_files.analyze(
-            &mut document,
-            &self.logs,
-            &DiscoveredFilesEnv { discovered: &self.discovered, fallback: env },
-        );
+    /// Builds the model and runs the pipeline. Returns the document, and what `query` derives from it and the model.
+    fn analyze<T>(
+        &self,
+        table: &RuleTable,
+        env: &dyn HostEnv,
+        query: impl FnOnce(&Document, &ClusterModel<'_>) -> T,
+    ) -> (Document, T) {
+        let env = DiscoveredFilesEnv { discovered: &self.discovered, fallback: env };
+        let nodes = NodeEvidence::new(&self.node_files, &self.logs, &env);
+        let mut model = ClusterModel::new(&self.logs);
+        let read = ReadSummary {
+            is_incomplete: self.problems.iter().any(|problem| self.prevents_verdict(problem)),
+            is_outside_window: self.is_outside_window,
+            since: self.window.since,
+            until: self.window.until,
+        };
+        let mut document = pipeline::analyze(table, &mut model, &nodes, read, &self.options);
         if !self.discovered.is_empty() {
             // A patch must apply to the original files, but collected copies may lack their comments and passwords.
             document.corrections = Default::default();
         }
         self.problems.iter().for_each(|problem| add_problem(&mut document.inputs, problem));
-        document.finalize();
         self.add_bootstrap(&mut document);
         diagnose::runnable::make_commands_runnable(&mut document, &self.configurations());
-        document
+        let result = query(&document, &model);
+        (document, result)
     }
 }
 

@@ -11,7 +11,7 @@ use galera_rca_rules::tables::{Uniformity, provider_option_specs};
 
 use super::configuration::sst::SstEncryption;
 use super::finding::CheckFinding;
-use super::node::NodeConfig;
+use crate::node_config::NodeConfig;
 
 /// Server variables that SST or replication requires to be equal on all nodes, with their default values.
 const UNIFORM_VARIABLES: [(&str, &str); 5] = [

@@ -19,8 +19,8 @@ use galera_rca_rules::tables::{ConfigCheck, FixPlacement, StartupOutcome, config
 
 use super::configuration::{GcacheTargets, findings};
 use super::finding::CheckFinding;
-use super::merge::fix_text;
-use super::node::NodeConfig;
+use super::text::fix_text;
+use crate::node_config::NodeConfig;
 
 /// Guarantees that the correction loop ends. No real configuration needs this many corrections.
 const MAX_CORRECTIONS: usize = 50;

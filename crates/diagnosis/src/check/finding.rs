@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_node::configuration::ServerSetting;
 use galera_rca_node::configuration::load::FileLine;
+use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{CaptureType, Severity};
 use galera_rca_rules::tables::{StartupOutcome, config_check};
 
@@ -28,6 +29,8 @@ pub struct CheckFinding {
     pub respelling: Option<(String, String)>,
     /// The effect on the node's startup, if it differs from that of the check.
     pub startup: Option<StartupOutcome>,
+    /// Where the commands of the check run. The default is a host with systemd.
+    pub platform: Platform,
     /// Whether the problem is left out of the patch although its check is usually fixed there.
     pub needs_decision: bool,
 }

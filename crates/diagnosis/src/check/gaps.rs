@@ -1,6 +1,8 @@
 //! Parses the list of things that `collect` could not fetch from a node. The list is stored in the archive, so that a
 //! later analysis can report it too.
 
+use galera_rca_model::cluster::live::{Citation, LiveFact, LiveObservation};
+
 use super::finding::CheckFinding;
 
 /// Prefix of the line that says that the node could not be reached at all.
@@ -12,6 +14,9 @@ pub const NO_LOG_PREFIX: &str = "no log: ";
 
 /// Part of the line that says that the node's host was reached, and that no server process was running on it.
 pub const NO_SERVER_PROCESS: &str = "no server process is running";
+
+/// Part of the line that says that a systemd socket unit listens in place of the server.
+pub const SERVER_STOPPED: &str = "the server is stopped";
 
 /// Something that could not be collected from a node.
 #[derive(Clone, Debug)]
@@ -29,6 +34,17 @@ impl CollectionGap {
         const MAX_GAPS: u64 = 20;
         let gap = |(line, text): (u64, &str)| Self { node: node.into(), input: input.into(), line, text: text.into() };
         (1..=MAX_GAPS).zip(text.lines()).map(gap).collect()
+    }
+
+    /// Returns the observation that the node's server is not running, if that is why it was not queried.
+    pub fn observation(&self) -> Option<LiveObservation> {
+        let citation = Citation { input: self.input.clone(), line: self.line, text: self.text.clone() };
+        let is_stopped = self.text.contains(NO_SERVER_PROCESS) || self.text.contains(SERVER_STOPPED);
+        is_stopped.then(|| LiveObservation {
+            node: self.node.clone(),
+            fact: LiveFact::NotRunning,
+            citation: Some(citation),
+        })
     }
 
     /// Returns a finding if the node was unreachable or its log is missing. Other gaps return `None` and are reported

@@ -1,7 +1,7 @@
 //! Configuration checks: finds problems in option files, certificates and status snapshots without needing a log.
 //!
-//! The checks take parsed inputs, perform no I/O, and return `CheckFinding` values. `add_findings` turns those into
-//! diagnoses of a document, so that they have the same output formats as the results of `analyze`.
+//! The checks take parsed inputs, perform no I/O, and return `CheckFinding` values. They become findings of the
+//! pipeline, so that they have the same output formats as the results of `analyze`.
 
 pub mod cluster;
 pub mod configuration;
@@ -9,13 +9,15 @@ mod corrections;
 mod divergence;
 pub mod finding;
 pub mod gaps;
-pub(crate) mod merge;
-pub(crate) mod node;
+pub mod live;
+
 pub mod node_files;
 mod startup;
 pub mod status;
+mod text;
 pub mod tls;
 pub mod upgrade;
 
 pub use finding::CheckFinding;
-pub use node::NodeConfig;
+
+pub use crate::node_config::NodeConfig;

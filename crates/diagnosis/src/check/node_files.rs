@@ -1,7 +1,7 @@
 //! Analyzes all inputs other than logs: option files, status snapshots, state files and TLS files.
 //!
-//! [`NodeFiles::analyze`] runs the checks, with the logs as context, and adds the results to the document. Files that
-//! are not available are listed there as missing evidence.
+//! [`NodeFiles::check`] runs the checks, with the cluster model as context. Files that are not available are listed as
+//! missing evidence.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -10,17 +10,18 @@ use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use galera_rca_document::printable::printable;
-use galera_rca_document::{Document, InputSummary, MissingEvidence};
+use galera_rca_document::{Document, InputSummary, MissingEvidence, Source};
 use galera_rca_log::parse::version::Series;
 use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::cluster::live::LiveObservation;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_model::ids::logs_with_ids;
 use galera_rca_model::log::Log;
 use galera_rca_node::configuration::Configuration;
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
+use galera_rca_rules::tables::stall::StallRuleSet;
 use galera_rca_rules::tables::{Release, StartupOutcome};
-use galera_rca_rules::tables::{stall::StallRuleSet, stalls};
 
 use super::configuration::{self, GcacheTargets, required_files};
 use super::corrections::build_patch;
@@ -30,11 +31,11 @@ pub use super::status::attribution::StatusInput;
 use super::status::names::KnownNode;
 use super::status::{self, NodePosition, STATUS_FORMAT};
 use super::tls::{self, TlsFile, TlsFileSet, ValidityWindow};
-use super::{CheckFinding, NodeConfig, cluster, divergence, merge, startup, upgrade};
+use super::{CheckFinding, NodeConfig, cluster, divergence, live, startup, upgrade};
 use crate::bootstrap::Refusal;
 use crate::bootstrap::evidence::NodeStateFile;
+use crate::diagnose::finding::Finding;
 use crate::diagnose::history::node_name;
-use crate::stall::{self, sample::NodeSample};
 
 /// Access to the host files and programs that a configuration refers to. Implementations only return bytes and facts,
 /// which keeps I/O out of the analysis.
@@ -49,6 +50,15 @@ pub trait HostEnv {
 
     /// Returns the host name of the node's host, if known.
     fn host_name(&self, _node: &NodeConfig) -> Option<String> {
+        None
+    }
+}
+
+/// A host about which nothing is known.
+pub struct UnknownHost;
+
+impl HostEnv for UnknownHost {
+    fn tls_file(&self, _: &NodeConfig, _: &Path) -> Option<TlsFile> {
         None
     }
 }
@@ -102,63 +112,55 @@ pub struct NodeFiles {
     pub tls: Vec<TlsFileSet>,
     /// What `collect` could not fetch.
     pub gaps: Vec<CollectionGap>,
+    /// What was observed about processes, units and containers, by `collect` or by probing the local host.
+    pub observations: Vec<LiveObservation>,
     /// Stall rules to use instead of the built-in ones.
     pub stalls: Option<Arc<StallRuleSet>>,
     pub options: CheckOptions,
 }
 
 impl NodeFiles {
-    /// Runs all checks and adds their diagnoses, inputs, corrections and missing evidence to `document`, which holds
-    /// the analysis of `logs`.
-    pub fn analyze(&self, document: &mut Document, logs: &[Log], host_env: &dyn HostEnv) {
-        if self.configurations.is_empty()
-            && self.statuses.is_empty()
-            && !self.options.needs_snapshots
-            && self.gaps.is_empty()
-            && self.tls.is_empty()
-            && self.options.upgrade_to.is_none()
-        {
-            return;
-        }
+    /// Runs all checks and returns their findings. The inputs, corrections, startup forecasts and missing evidence are
+    /// added to `document`. `nodes` and `by_node` are the parsed option files and status inputs.
+    pub(crate) fn check(
+        &self,
+        nodes: &[NodeConfig],
+        by_node: &StatusByNode,
+        model: &ClusterModel<'_>,
+        host_env: &dyn HostEnv,
+        document: &mut Document,
+    ) -> Vec<Finding<'static>> {
         let CheckOptions { now, min_validity: ahead, downtime, interval, .. } = self.options;
-        let nodes = self.configured_nodes(logs, host_env);
-        let mut by_node = self.status_by_node(&document.cluster.nodes, &nodes);
-        let samples = NodeSample::take_all(&mut by_node, interval);
-        let snapshots = &by_node.snapshots;
-        for node in &mut document.now {
-            let Some(snapshot) = snapshots.iter().rfind(|snapshot| snapshot.node == node.node) else { continue };
-            match snapshot.text("wsrep_local_state_comment") {
-                None | Some("Synced" | "Donor/Desynced") => {
-                    node.mark_alive(galera_rca_document::node_status::Liveness::Status)
-                }
-                Some(_) => node.runs_in_unknown_state(galera_rca_document::node_status::Liveness::Status),
-            }
-        }
+        let (logs, snapshots) = (model.logs(), &by_node.snapshots);
         let targets = GcacheTargets { downtime, write_rate: status::write_rate(snapshots, interval) };
         let mut findings: Vec<CheckFinding> =
             nodes.iter().flat_map(|node| configuration::findings(node, targets)).collect();
         document.corrections = nodes.iter().filter_map(|node| build_patch(node, targets)).collect();
-        findings.extend(cluster::findings(&nodes));
+        findings.extend(cluster::findings(nodes));
         // Logs and status snapshots also show the members that the address list leaves out.
         if logs.is_empty() && snapshots.is_empty() {
-            findings.extend(cluster::check_two_nodes(&nodes));
+            findings.extend(cluster::check_two_nodes(nodes));
         }
-        findings.extend(divergence::findings(&nodes));
-        findings.extend(status::findings(snapshots, &self.stopped_positions(logs)));
+        findings.extend(divergence::findings(nodes));
+        let stopped = if snapshots.is_empty() { Vec::new() } else { self.stopped_positions(model) };
+        let mut observed = status::findings(snapshots, &stopped);
 
         let missing = &mut document.missing_evidence;
         missing.extend(nodes.iter().flat_map(missing_includes));
-        findings.extend(self.gaps.iter().filter_map(CollectionGap::finding));
-        missing.extend(self.gaps.iter().filter(|gap| gap.finding().is_none()).map(|gap| MissingEvidence {
-            what: printable(format!("more files from {}", gap.node).as_bytes()),
-            why: printable(gap.text.as_bytes()),
-        }));
+        missing.extend(live::conflicts(model));
+        observed.extend(self.gaps.iter().filter_map(CollectionGap::finding));
+        missing.extend(self.gaps.iter().filter(|gap| gap.finding().is_none() && gap.observation().is_none()).map(
+            |gap| MissingEvidence {
+                what: printable(format!("more files from {}", gap.node).as_bytes()),
+                why: printable(gap.text.as_bytes()),
+            },
+        ));
         if let Some(release) = self.options.upgrade_to {
-            let (obstacles, unverified) = upgrade::findings(release, &nodes, logs, snapshots);
+            let (obstacles, unverified) = upgrade::findings(release, nodes, logs, snapshots);
             findings.extend(obstacles);
             missing.extend(unverified);
         }
-        let files = self.tls_files(&nodes, host_env, missing);
+        let files = self.tls_files(nodes, host_env, missing);
         match now.or_else(|| Some(logs.iter().filter_map(Log::end_time).max()?.and_utc())) {
             Some(now) => findings.extend(tls::nodes::findings(&files, ValidityWindow { now, min_validity: ahead })),
             None => missing.extend(files.first().map(|_| MissingEvidence {
@@ -173,21 +175,19 @@ impl NodeFiles {
             document.coverage.has_server_data |= input.lines > 0;
             document.inputs.push(input);
         }
-        document.inputs.extend(self.statuses.iter().map(|status| status.summary(&by_node)));
+        document.inputs.extend(self.statuses.iter().map(|status| status.summary(by_node)));
         document.coverage.has_server_data |= !snapshots.is_empty();
         document.inputs.sort_by(|left, right| left.name.cmp(&right.name));
         if self.options.forecasts_startup && self.options.upgrade_to.is_none() && self.tls.is_empty() {
-            add_forecasts(document, &nodes, &findings, !logs.is_empty() || !snapshots.is_empty());
+            add_forecasts(
+                document,
+                nodes,
+                &[findings.as_slice(), &observed].concat(),
+                !logs.is_empty() || !snapshots.is_empty(),
+            );
         }
-        merge::add_findings(document, &findings);
-        if !samples.is_empty() {
-            stall::analyze_stalls(document, &samples, self.stalls.as_deref().unwrap_or_else(|| stalls()));
-        }
-        let wants_status =
-            self.options.needs_snapshots || (!self.statuses.is_empty() && !document.coverage.has_server_data);
-        if wants_status && !samples.iter().any(NodeSample::has_counters) {
-            stall::request_status_snapshot(document);
-        }
+        let configured = findings.into_iter().filter_map(|finding| finding.into_finding(Source::Check));
+        configured.chain(observed.into_iter().filter_map(|finding| finding.into_finding(Source::Status))).collect()
     }
 
     /// Returns the status inputs whose last snapshot shows a primary component.
@@ -276,14 +276,13 @@ impl NodeFiles {
         tls_files
     }
 
-    /// Returns the sampled state of each running node, from the status inputs alone.
-    pub fn node_samples(&self) -> Vec<NodeSample> {
-        NodeSample::take_all(&mut self.status_by_node(&[], &[]), self.options.interval)
-    }
-
     /// Parses the status inputs and assigns them to nodes, using the names, addresses and UUIDs from logs and option
     /// files.
-    fn status_by_node(&self, logged_nodes: &[galera_rca_document::NodeInfo], nodes: &[NodeConfig]) -> StatusByNode {
+    pub(crate) fn status_by_node(
+        &self,
+        logged_nodes: &[galera_rca_document::NodeInfo],
+        nodes: &[NodeConfig],
+    ) -> StatusByNode {
         let from_logs = logged_nodes.iter().map(|node| KnownNode {
             name: node.name.clone(),
             host: node.address.as_deref().map(|address| host_of(address).to_owned()),
@@ -299,7 +298,7 @@ impl NodeFiles {
     }
 
     /// Returns the positions of stopped nodes, from their `grastate.dat` or else from their logs.
-    fn stopped_positions(&self, logs: &[Log]) -> Vec<NodePosition> {
+    fn stopped_positions(&self, model: &ClusterModel<'_>) -> Vec<NodePosition> {
         let clean = self.state_files.iter().filter(|file| file.state.seqno >= 0 && file.state.uuid != NIL_STATE_UUID);
         let mut positions: Vec<NodePosition> = clean
             .map(|file| NodePosition {
@@ -308,8 +307,7 @@ impl NodeFiles {
                 seqno: file.state.seqno,
             })
             .collect();
-        let model = ClusterModel::new(logs);
-        for (id, log) in logs_with_ids(logs).filter(|(id, _)| model.server_exit(&[*id]).is_some()) {
+        for (id, log) in logs_with_ids(model.logs()).filter(|(id, _)| model.server_exit(&[*id]).is_some()) {
             let node = node_name(log);
             if let Some(stored) = model.final_position(&[id]).stored
                 && positions.iter().all(|known| known.node != node)

@@ -6,20 +6,24 @@ use galera_rca_document::comparison::ComparisonScope;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::node_status::{Liveness, NodeStatus};
 use galera_rca_document::recovery::HostFacts;
-use galera_rca_document::{Diagnosis, Document, Evidence, EvidenceRole, InputSummary, MissingEvidence, ToolInfo};
+use galera_rca_document::{
+    Diagnosis, Document, Effect, Evidence, EvidenceRole, InputSummary, MissingEvidence, Source, ToolInfo,
+};
 use galera_rca_model::ids::LogId;
 use galera_rca_model::state::OperationalState;
-use galera_rca_rules::schema::{CaptureType, RemedyKind, Role, RunOn};
+use galera_rca_rules::schema::{CaptureType, RemedyKind, Role, RunOn, Severity};
 
 use super::finding::{Blame, Finding, Node};
 use super::texts::{CompareRule, compare_rules};
 use super::{Comparison, distinct_nodes};
 use crate::diagnose::commands::{CommandTarget, Placeholders};
-use crate::diagnose::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, ObservedFault, build_diagnosis};
+use crate::diagnose::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
 use crate::diagnose::fill::fill_text;
+use crate::diagnose::finding::{self, FindingText, ObservedFault, Scope};
 use crate::diagnose::history::sanitize;
 use crate::diagnose::operations::usable_directory;
 use crate::diagnose::title::format_name_list;
+use crate::pipeline::{self, AnalysisOptions};
 use crate::plan::state::DataState;
 use crate::plan::{ClusterState, OperatorChoices, Plan};
 
@@ -32,6 +36,11 @@ const MAX_UNCONFIRMED_CONFIDENCE: f64 = 0.85;
 impl Comparison {
     /// Returns the result as a document. Its verdict is `unknown` if nothing differs but something was not compared.
     pub fn document(&self) -> Document {
+        self.document_with(&AnalysisOptions::default())
+    }
+
+    /// Returns the result like [`Self::document`], without the rules that `options` ignore.
+    pub fn document_with(&self, options: &AnalysisOptions) -> Document {
         let nodes = distinct_nodes(&self.catalogs);
         let names: Vec<String> = nodes.iter().map(|node| sanitize(&node.name)).collect();
         let mut document = Document::empty(ToolInfo::with_rules(compare_rules().len()));
@@ -39,14 +48,14 @@ impl Comparison {
         for finding in &self.findings {
             groups.entry((finding.rule, &finding.blame)).or_default().push(finding);
         }
+        let mut results = Vec::new();
         for ((id, blame), findings) in groups {
             let Some(rule) = compare_rules().iter().find(|rule| rule.id == id) else { continue };
-            let group = FindingGroup { blame, findings, is_kept: self.options.keep.is_some() };
-            let mut diagnosis = group.diagnosis(rule, &names);
-            if self.reading_count == 1 && self.row_count == 0 {
-                diagnosis.confidence = diagnosis.confidence.min(MAX_UNCONFIRMED_CONFIDENCE);
-            }
-            document.diagnoses.push(diagnosis);
+            let is_unconfirmed = self.reading_count == 1 && self.row_count == 0;
+            let confidence =
+                if is_unconfirmed { rule.confidence.min(MAX_UNCONFIRMED_CONFIDENCE) } else { rule.confidence };
+            let group = FindingGroup { rule, blame, findings, is_kept: self.options.keep.is_some() };
+            results.push(group.into_finding(confidence, &names));
         }
         for node in &nodes {
             add_node(&mut document, node);
@@ -73,8 +82,7 @@ impl Comparison {
             rows: self.row_count,
             not_compared: self.gaps.iter().map(|gap| sanitize(&gap.what)).collect(),
         });
-        document.finalize();
-        document
+        pipeline::conclude(document, results, options)
     }
 }
 
@@ -95,14 +103,7 @@ pub fn plan(document: &Document) -> Option<Plan> {
 /// Adds a node's input, state and data directory.
 fn add_node(document: &mut Document, node: &Node<'_>) {
     let (catalog, name) = (node.catalog, sanitize(&node.name));
-    let state = match (catalog.value("wsrep_cluster_status"), catalog.value("wsrep_local_state_comment")) {
-        _ if !catalog.is_on("wsrep_on") => OperationalState::Running,
-        ("Primary", "Synced") => OperationalState::Synced,
-        ("Primary", "Donor/Desynced") => OperationalState::Donor,
-        ("Primary", _) => OperationalState::Running,
-        ("non-Primary", _) => OperationalState::NonPrimary,
-        _ => OperationalState::Disconnected,
-    };
+    let state = OperationalState::from_status(|name| Some(catalog.value(name)).filter(|value| !value.is_empty()));
     document.now.push(NodeStatus { alive: Some(Liveness::Status), ..NodeStatus::new(name.clone(), state, None) });
     let datadir = usable_directory(catalog.value("datadir"));
     document.recovery.hosts.push(HostFacts { node: name.clone(), datadir, ..HostFacts::default() });
@@ -117,30 +118,16 @@ fn add_node(document: &mut Document, node: &Node<'_>) {
 
 /// The findings of one rule in which the nodes have the same roles. They become one diagnosis.
 struct FindingGroup<'a> {
+    rule: &'a CompareRule,
     blame: &'a Blame,
     findings: Vec<&'a Finding>,
     /// The user has chosen the node whose version is right.
     is_kept: bool,
 }
 
-impl FindingGroup<'_> {
-    fn diagnosis(&self, rule: &CompareRule, nodes: &[String]) -> Diagnosis {
-        let CompareRule { id, title, cause, why, impact, remedy, .. } = rule;
-        // Without a role, the title is used as it is written.
-        let template = DiagnosisTemplate {
-            id,
-            title,
-            category: "consistency",
-            severity: rule.severity,
-            role: None,
-            cause,
-            why,
-            impact,
-            alternatives: &[],
-            verify: &[],
-            remedy,
-            sources: &[],
-        };
+impl<'a> FindingGroup<'a> {
+    /// Returns the finding for the pipeline. `nodes` are the names of all compared nodes.
+    fn into_finding(self, confidence: f64, nodes: &[String]) -> finding::Finding<'a> {
         let mut evidence = Vec::new();
         for finding in &self.findings {
             let mut lines: Vec<_> = finding.evidence.iter().collect();
@@ -158,14 +145,42 @@ impl FindingGroup<'_> {
         }
         evidence.truncate(MAX_EVIDENCE_LINES);
         let observed = ObservedFault {
-            confidence: rule.confidence,
+            confidence,
             node: (!self.blame.nodes.is_empty()).then(|| NodeNames::from_iter(self.blame.nodes.clone()).escaped()),
             observed_by: nodes.to_vec(),
             count: self.findings.len() as u64,
             evidence,
             ..ObservedFault::default()
         };
-        let mut diagnosis = Diagnosis { role: Some(Role::Cause), ..build_diagnosis(&template, observed, self) };
+        let severity = self.rule.severity;
+        finding::Finding {
+            source: Source::Compare,
+            rule: &self.rule.id,
+            role: Some(Role::Cause),
+            severity,
+            precedence: confidence,
+            observed,
+            scope: Scope { effect: (severity >= Severity::Error).then_some(Effect::DataAtRisk), ..Scope::default() },
+            text: Box::new(self),
+        }
+    }
+
+    fn decision(&self) -> &'static str {
+        match (self.is_kept, self.blame.nodes.is_empty()) {
+            (true, _) => "The node specified with --keep is treated as authoritative.",
+            (false, true) => "There is no majority, so the comparison cannot determine which node is correct.",
+            (false, false) => "The other nodes agree, but the majority is not necessarily correct.",
+        }
+    }
+}
+
+impl FindingText for FindingGroup<'_> {
+    fn write(&self, observed: ObservedFault) -> Diagnosis {
+        let CompareRule { id, title, cause, why, impact, remedy, .. } = self.rule;
+        let (category, alternatives, verify, sources) = ("consistency", &[], &[], &[]);
+        let template =
+            DiagnosisTemplate { id, title, category, cause, why, impact, alternatives, verify, remedy, sources };
+        let mut diagnosis = build_diagnosis(&template, observed, self);
         if let Some(fix) = diagnosis.remedy.iter_mut().find(|step| step.detail.kind == RemedyKind::Fix) {
             let mut commands: Vec<String> = Vec::new();
             for command in self.findings.iter().filter_map(|finding| finding.command.clone()) {
@@ -177,14 +192,6 @@ impl FindingGroup<'_> {
             fix.paste = commands.join("\n");
         }
         diagnosis
-    }
-
-    fn decision(&self) -> &'static str {
-        match (self.is_kept, self.blame.nodes.is_empty()) {
-            (true, _) => "The node specified with --keep is treated as authoritative.",
-            (false, true) => "There is no majority, so the comparison cannot determine which node is correct.",
-            (false, false) => "The other nodes agree, but the majority is not necessarily correct.",
-        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Relates findings to the cluster model: which nodes each one is about, and which can be the cause of another.
+//! Relates rule matches to the cluster model: which nodes each one is about, and which can be the cause of another.
 
 use galera_rca_model::cluster::thresholds::CLOCK_SKEW;
 use galera_rca_model::cluster::{ClusterModel, Moment, Span};
@@ -6,36 +6,37 @@ use galera_rca_rules::schema::{ResolvedBy, Role, Rule, Severity};
 use galera_rca_rules::table::RuleTable;
 
 use super::blame::{self, BlamedNode};
-use super::finding::Finding;
-use super::recovery::{Fault, Involvement};
+use super::recovery::{FaultScope, Involvement};
+use super::rule_match::RuleMatch;
 use super::transfer_peers::TransferPeers;
 
-/// The findings of one analysis with the nodes that they are about. Findings are identified by their index.
+/// The rule matches of one analysis with the nodes that they are about. Rule matches are identified by their index.
 pub(crate) struct Causality<'a> {
     pub table: &'a RuleTable,
     pub model: &'a ClusterModel<'a>,
-    pub findings: &'a [Finding],
-    /// The node at fault for each finding.
+    pub rule_matches: &'a [RuleMatch],
+    /// The node at fault for each rule match.
     pub blamed: Vec<BlamedNode>,
-    /// The donor and joiner for each finding of a rule about state transfers.
+    /// The donor and joiner for each rule match of a rule about state transfers.
     transfers: Vec<TransferPeers<'a>>,
-    /// For each finding, the other node that its line mentions by name, UUID or address.
+    /// For each rule match, the other node that its line mentions by name, UUID or address.
     mentioned: Vec<Option<String>>,
 }
 
 impl<'a> Causality<'a> {
-    /// Determines the nodes that each finding is about.
-    pub(crate) fn new(table: &'a RuleTable, model: &'a ClusterModel<'a>, findings: &'a [Finding]) -> Self {
+    /// Determines the nodes that each rule match is about.
+    pub(crate) fn new(table: &'a RuleTable, model: &'a ClusterModel<'a>, rule_matches: &'a [RuleMatch]) -> Self {
         let logs = model.logs();
         let (mut blamed, mut transfers) = (Vec::new(), Vec::new());
-        for finding in findings {
-            blamed.push(blame::node_at_fault(model, table, finding));
-            let is_transfer = table.rule(finding.rule).is_some_and(|compiled| compiled.rule.transfer);
-            let burst = finding.burst(logs).filter(|_| is_transfer);
-            transfers.push(burst.map(|burst| TransferPeers::at_burst(&logs[finding.log], burst)).unwrap_or_default());
+        for rule_match in rule_matches {
+            blamed.push(blame::node_at_fault(model, table, rule_match));
+            let is_transfer = table.rule(rule_match.rule).is_some_and(|compiled| compiled.rule.transfer);
+            let burst = rule_match.burst(logs).filter(|_| is_transfer);
+            transfers
+                .push(burst.map(|burst| TransferPeers::at_burst(&logs[rule_match.log], burst)).unwrap_or_default());
         }
-        let mentioned = findings.iter().map(|finding| blame::captured_peer(model, table, finding)).collect();
-        Self { table, model, findings, blamed, transfers, mentioned }
+        let mentioned = rule_matches.iter().map(|rule_match| blame::captured_peer(model, table, rule_match)).collect();
+        Self { table, model, rule_matches, blamed, transfers, mentioned }
     }
 
     /// Returns whether the model allows `cause` to explain `effect`: both belong to one outage, and the effect is not
@@ -49,10 +50,11 @@ impl<'a> Causality<'a> {
     /// Returns whether `effect` is a fault that another log shows, or that another node has, and that began before the
     /// server process of `cause` was started.
     fn is_earlier_fault(&self, cause: usize, effect: usize) -> bool {
-        let (logs, finding) = (self.model.logs(), &self.findings[cause]);
+        let (logs, rule_match) = (self.model.logs(), &self.rule_matches[cause]);
         let is_elsewhere = self.observer(effect) != self.observer(cause) || self.blamed[effect] != self.blamed[cause];
-        let log = &logs[finding.log];
-        let started = finding.burst(logs).and_then(|burst| log.cluster_time(log.process(burst.process)?.started?.time));
+        let log = &logs[rule_match.log];
+        let started =
+            rule_match.burst(logs).and_then(|burst| log.cluster_time(log.process(burst.process)?.started?.time));
         let began = self.span(effect).and_then(|span| span.first.at);
         let is_earlier = began.zip(started).is_some_and(|(began, started)| started - began > CLOCK_SKEW);
         is_earlier && is_elsewhere && self.rule(effect).is_some_and(|rule| rule.role == Role::Cause)
@@ -74,20 +76,25 @@ impl<'a> Causality<'a> {
             }
             Some(ResolvedBy::History) => cause_span.first.may_precede(effect_span.last),
             Some(ResolvedBy::Restart) => {
-                let burst = |index: usize| self.findings[index].burst(self.model.logs());
+                let burst = |index: usize| self.rule_matches[index].burst(self.model.logs());
                 let is_same_process =
                     burst(cause).zip(burst(effect)).is_some_and(|(own, other)| own.shares_process(other));
-                self.findings[cause].log == self.findings[effect].log && is_same_process
+                self.rule_matches[cause].log == self.rule_matches[effect].log && is_same_process
             }
             _ => false,
         }
     }
 
+    /// Returns the donor and the joiner of a rule match, and the other node that its line mentions.
+    pub(crate) fn parties(&self, rule_match: usize) -> [Option<&str>; 3] {
+        let TransferPeers { donor, joiner } = self.transfers[rule_match];
+        [donor, joiner, self.mentioned[rule_match].as_deref()]
+    }
+
     /// Returns false if `effect` is known to be about a node that has no part in `cause`.
     fn concerns_same_nodes(&self, cause: usize, effect: usize) -> bool {
         let Some(at_fault) = &self.blamed[cause].names else { return true };
-        let TransferPeers { donor, joiner } = self.transfers[cause];
-        let parties = [donor, joiner, self.mentioned[cause].as_deref()];
+        let parties @ [donor, joiner, _] = self.parties(cause);
         let takes_part = |name: &str| at_fault.contains(name) || parties.contains(&Some(name));
         let observer = self.observer(effect);
         if takes_part(observer) {
@@ -108,25 +115,25 @@ impl<'a> Causality<'a> {
         donor.is_none() || joiner.is_none() || donor == joiner || !self.rule(effect).is_some_and(is_server_failure)
     }
 
-    /// Returns whether both findings name the same seqno. All members log the votes of all others on a write-set.
+    /// Returns whether both rule matches name the same seqno. All members log the votes of all others on a write-set.
     fn concerns_same_write_set(&self, cause: usize, effect: usize) -> bool {
-        let seqno = |finding: usize| {
-            let captures = self.findings[finding].burst(self.model.logs())?.first.captures();
+        let seqno = |rule_match: usize| {
+            let captures = self.rule_matches[rule_match].burst(self.model.logs())?.first.captures();
             captures.iter().find(|(name, _)| name == "seqno").map(|(_, value)| value)
         };
         seqno(cause).is_some_and(|own| seqno(effect) == Some(own))
     }
 
-    /// Describes one fault for [`super::recovery`]. `members` are its findings, which share a rule and a node at fault,
-    /// and `consequences` are the findings that are folded under them. Returns `None` if there are no members.
-    pub(crate) fn fault(&self, members: &[usize], consequences: &[usize]) -> Option<Fault<'_>> {
+    /// Describes one fault for [`super::recovery`]. `members` are its rule matches, which share a rule and a node at fault,
+    /// and `consequences` are the rule matches that are folded under them. Returns `None` if there are no members.
+    pub(crate) fn fault(&'a self, members: &[usize], consequences: &[usize]) -> Option<FaultScope<'a>> {
         let logs = self.model.logs();
         // The order of lines within one second is known only for the log of the node at fault.
-        let is_own = |index: usize| self.blamed[index].log == Some(self.findings[index].log);
+        let is_own = |index: usize| self.blamed[index].log == Some(self.rule_matches[index].log);
         let last =
             *members.iter().max_by_key(|&&index| (self.last_line(index).and_then(|line| line.at), is_own(index)))?;
-        let burst = self.findings[last].burst(logs)?;
-        let cluster = logs[self.findings[last].log].cluster;
+        let burst = self.rule_matches[last].burst(logs)?;
+        let cluster = logs[self.rule_matches[last].log].cluster;
         let node = |name| self.model.node(cluster, name);
 
         let mut involved = Vec::new();
@@ -139,7 +146,7 @@ impl<'a> Causality<'a> {
             }
         }
         let peer = burst.first.captures().iter().find(|(name, _)| name == "peer");
-        Some(Fault {
+        Some(FaultScope {
             rule: self.rule(last)?,
             cluster,
             at_fault: self.blamed[last].names.iter().flat_map(|names| names.iter()).filter_map(node).collect(),
@@ -150,20 +157,20 @@ impl<'a> Causality<'a> {
         })
     }
 
-    fn rule(&self, finding: usize) -> Option<&'a Rule> {
-        self.table.rule(self.findings[finding].rule).map(|compiled| &compiled.rule)
+    fn rule(&self, rule_match: usize) -> Option<&'a Rule> {
+        self.table.rule(self.rule_matches[rule_match].rule).map(|compiled| &compiled.rule)
     }
 
-    fn span(&self, finding: usize) -> Option<Span> {
-        self.findings[finding].span(self.model.logs())
+    fn span(&self, rule_match: usize) -> Option<Span> {
+        self.rule_matches[rule_match].span(self.model.logs())
     }
 
-    fn last_line(&self, finding: usize) -> Option<Moment> {
-        self.span(finding).map(|span| span.last)
+    fn last_line(&self, rule_match: usize) -> Option<Moment> {
+        self.span(rule_match).map(|span| span.last)
     }
 
-    /// Returns the name of the node that logged a finding.
-    fn observer(&self, finding: usize) -> &'a str {
-        self.model.logs()[self.findings[finding].log].name()
+    /// Returns the name of the node that logged a rule match.
+    fn observer(&self, rule_match: usize) -> &'a str {
+        self.model.logs()[self.rule_matches[rule_match].log].name()
     }
 }

@@ -1,486 +1,119 @@
-//! Evaluates rules against the collected logs and produces findings.
+//! The typed result that every source of diagnoses produces: log rules, configuration checks, status snapshots, stall
+//! rules, comparisons and the cluster model.
 //!
-//! A finding is a burst (a run of matching lines) that meets its rule's threshold, minimum duration, required
-//! conditions and version ranges. Optional evidence conditions then raise or lower its confidence.
+//! [`crate::pipeline`] folds and ranks findings by these values alone. Their text is written afterward.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use chrono::NaiveDateTime;
+use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_document::{Diagnosis, Effect, Evidence, FoldedSymptom, Resolution, Source};
+use galera_rca_model::cluster::incidents::IncidentId;
+use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 
-use chrono::{NaiveDateTime, TimeDelta};
-use galera_rca_model::burst::Burst;
-use galera_rca_model::cluster::{ClusterModel, Span};
-use galera_rca_model::ids::{BurstId, BurstRef, LogId, bursts_with_ids, logs_with_ids};
-use galera_rca_model::log::Log;
-use galera_rca_rules::schema::{NodeRelation, Role, TimeRelation};
-use galera_rca_rules::table::{CompiledCondition, MatchGroupId, MatchId, RuleTable};
+/// One problem that one source has found.
+pub(crate) struct Finding<'a> {
+    pub source: Source,
+    /// The id of the rule or check.
+    pub rule: &'a str,
+    /// `None` for a configuration check, which reports a risk rather than something that happened.
+    pub role: Option<Role>,
+    pub severity: Severity,
+    /// How well the finding explains the evidence, from 0 to 1. It orders findings that are otherwise equal. Unlike the
+    /// confidence, it does not depend on how well the rule is proven or on which logs are missing.
+    pub precedence: f64,
+    pub observed: ObservedFault,
+    pub scope: Scope<'a>,
+    pub text: Box<dyn FindingText + 'a>,
+}
 
-use super::interval_index::{IntervalIndex, VisitAction};
-use super::releases::RunningVersions;
-use super::trace::RuleTrace;
+/// Writes the sentences and commands of a finding.
+pub(crate) trait FindingText {
+    /// Fills the text of the rule with `observed` and with the values that the source has captured.
+    fn write(&self, observed: ObservedFault) -> Diagnosis;
+}
 
-/// Time window for matching lines across nodes when a rule does not specify one.
-pub(crate) const DEFAULT_WINDOW_SECONDS: i64 = 120;
-
-/// The search of other logs stops once a condition is satisfied and has this many bursts, because more add no
-/// information.
-const MAX_SUPPORTING_BURSTS: usize = 100;
-
-/// Upper limit of the confidence. Logs alone never give certainty, because the host itself was not inspected.
-const MAX_CONFIDENCE: f64 = 0.99;
-
-/// A rule that fired on one burst of one log.
-#[derive(Clone, Debug)]
-pub struct Finding {
-    pub rule: MatchId,
-    /// The log that contains the burst.
-    pub log: LogId,
-    /// The burst among the rule's bursts in that log.
-    pub burst: BurstId,
-    /// Confidence from 0 to 1, after the evidence conditions were applied.
+/// The data observed for one finding. Most fields are copied to the fields of the same name in [`Diagnosis`]. Node
+/// names and evidence lines are escaped.
+#[derive(Default)]
+pub(crate) struct ObservedFault {
+    /// Confidence from 0 to 1.
     pub confidence: f64,
-    /// The bursts that meet a required condition or raise the confidence.
-    pub supports: Vec<BurstRef>,
-    /// The bursts that lower the confidence.
-    pub contradicts: Vec<BurstRef>,
-    /// The sorted logs whose nodes the rule's conditions identify as being at fault.
-    pub blamed_logs: Vec<LogId>,
+    /// The nodes at fault, if known.
+    pub node: Option<NodeNames>,
+    /// The nodes in whose logs or files the fault appears.
+    pub observed_by: Vec<String>,
+    /// The other nodes that the lines mention, such as the donor of a failed joiner.
+    pub peers: Vec<String>,
+    pub first_seen: Option<ReportTimestamp>,
+    pub last_seen: Option<ReportTimestamp>,
+    /// The time of `first_seen` after clock correction.
+    pub began: Option<NaiveDateTime>,
+    /// Start of the most recent occurrence, by the clock of its log.
+    pub onset: Option<ReportTimestamp>,
+    /// The key of the cluster in diagnosis ids.
+    pub cluster: Option<String>,
+    /// Start and end of the most recent occurrence in clock-corrected time.
+    pub latest: Option<(NaiveDateTime, NaiveDateTime)>,
+    pub follows_error: bool,
+    /// Number of matching lines.
+    pub count: u64,
+    pub evidence: Vec<Evidence>,
+    /// The consequences that are folded under this finding.
+    pub explains: Vec<FoldedSymptom>,
+    /// `None` while the fault may still be active.
+    pub resolved: Option<Resolved>,
 }
 
-impl Finding {
-    /// Returns the burst on which the rule fired, or `None` if `logs` does not contain it.
-    pub fn burst<'a>(&self, logs: &'a [Log]) -> Option<&'a Burst> {
-        BurstRef { log: self.log, match_id: self.rule, burst: self.burst }.resolve(logs)
-    }
-
-    /// Returns the first and the last line of that burst.
-    pub fn span(&self, logs: &[Log]) -> Option<Span> {
-        Some(Span::of_burst(self.log, self.burst(logs)?))
-    }
+/// When and how a fault ended.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Resolved {
+    /// The time as printed in the log.
+    pub since: ReportTimestamp,
+    /// The same time on the cluster's clock.
+    pub at: NaiveDateTime,
+    pub how: Resolution,
 }
 
-/// Evaluates rules one by one and keeps their findings, because the conditions of later rules can refer to them.
-struct RuleEvaluator<'a> {
-    table: &'a RuleTable,
-    model: &'a ClusterModel<'a>,
-    logs: &'a [Log],
-    nodes: &'a LogTopology,
-    /// For each subject (rule or event), the logs that have bursts of it.
-    logs_by_subject: BTreeMap<MatchId, Vec<LogId>>,
-    /// Time indexes of the bursts that conditions search for in other logs, built on first use per subject group and
-    /// scope.
-    interval_cache: BTreeMap<(MatchGroupId, LogScope), IntervalIndex<ConditionBurstRef>>,
-    /// The findings of each cause or symptom rule that has been evaluated.
-    findings: BTreeMap<MatchId, Vec<Finding>>,
+/// How a finding relates to the cluster and to other findings.
+#[derive(Default)]
+pub(crate) struct Scope<'a> {
+    /// `None` for a finding about the present that is not tied to an outage.
+    pub incident: Option<IncidentId>,
+    /// The escaped names of the nodes whose open outage the finding belongs to.
+    pub nodes_out: Vec<String>,
+    /// The effect that the source has observed itself, such as blocked commits.
+    pub effect: Option<Effect>,
+    /// What ends the fault. Only log rules declare it.
+    pub resolved_by: Option<ResolvedBy>,
+    /// The lines are errors that a start, transfer or backup in progress is retrying.
+    pub is_retried: bool,
+    /// The fault keeps a stopped cluster from forming a primary component.
+    pub prevents_bootstrap: bool,
+    /// The ids of the rules from other sources whose findings this one confirms or causes.
+    pub explains: &'a [String],
+    /// The finding shows only that a node is out of service, which a failure of that node explains.
+    pub is_state: bool,
 }
 
-/// Returns the findings of all cause and symptom rules, ordered by rule, log and burst.
-pub fn evaluate_rules(table: &RuleTable, model: &ClusterModel<'_>, nodes: &LogTopology) -> Vec<Finding> {
-    let logs = model.logs();
-    let mut logs_by_subject: BTreeMap<MatchId, Vec<LogId>> = BTreeMap::new();
-    for (log, entry) in logs_with_ids(logs) {
-        for &subject in entry.bursts.keys() {
-            logs_by_subject.entry(subject).or_default().push(log);
-        }
-    }
-    let mut evaluator = RuleEvaluator {
-        table,
-        model,
-        logs,
-        nodes,
-        logs_by_subject,
-        interval_cache: BTreeMap::new(),
-        findings: BTreeMap::new(),
-    };
-    for &rule in &table.evaluation_order {
-        if evaluator.logs_by_subject.contains_key(&rule)
-            && table.rule(rule).is_some_and(|compiled| matches!(compiled.rule.role, Role::Cause | Role::Symptom))
-        {
-            let rule_findings = evaluator.evaluate_rule(rule);
-            evaluator.findings.insert(rule, rule_findings);
-        }
-    }
-    evaluator.findings.into_values().flatten().collect()
-}
-
-impl RuleEvaluator<'_> {
-    fn evaluate_rule(&mut self, rule: MatchId) -> Vec<Finding> {
-        let logs = self.logs;
-        let mut findings = Vec::new();
-        for log in self.logs_by_subject.get(&rule).cloned().unwrap_or_default() {
-            for (burst, _) in bursts_with_ids(&logs[log], rule) {
-                findings.extend(self.evaluate_burst(rule, log, burst));
-            }
-        }
-        findings
+impl Finding<'_> {
+    /// Iterates over the nodes at fault or, if they are unknown, the nodes that observed the fault.
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = &str> {
+        let observers = self.observed.observed_by.iter().filter(|_| self.observed.node.is_none());
+        self.observed.node.iter().flat_map(NodeNames::iter).chain(observers.map(String::as_str))
     }
 
-    /// Returns the finding for one burst, or `None` if the burst does not meet all requirements of the rule.
-    fn evaluate_burst(&mut self, rule: MatchId, log: LogId, burst: BurstId) -> Option<Finding> {
-        let (table, logs) = (self.table, self.logs);
-        let compiled = table.rule(rule)?;
-        let candidate = BurstRef { log, match_id: rule, burst }.resolve(logs)?;
-        let trace = RuleTrace { compiled, log: &logs[log], burst: candidate };
-        if compiled.threshold.is_some() && !candidate.meets_threshold {
-            trace.below_threshold();
-            return None;
-        }
-        let duration_seconds = candidate.period().map(|(from, to)| (to - from).num_seconds());
-        if compiled.lasting.is_some_and(|min_seconds| duration_seconds.is_none_or(|seconds| seconds < min_seconds)) {
-            trace.too_short(duration_seconds);
-            return None;
-        }
-        if compiled.rule.cluster_running && !self.model.may_have_running_peer(Span::of_burst(log, candidate).first) {
-            trace.cluster_down();
-            return None;
-        }
-        let mut finding = Finding {
-            rule,
-            log,
-            burst,
-            confidence: compiled.rule.confidence,
-            supports: Vec::new(),
-            contradicts: Vec::new(),
-            blamed_logs: Vec::new(),
-        };
-        for (index, condition) in compiled.require.iter().enumerate() {
-            let outcome = self.evaluate_condition(log, candidate, condition);
-            if outcome.holds == condition.absent {
-                trace.requirement_failed(index);
-                return None;
-            }
-            finding.record_evidence(condition, &outcome, true);
-        }
-        let running = RunningVersions { logs, log: &logs[log], burst: candidate };
-        let releases = &compiled.rule.releases;
-        if !releases.is_empty() && !releases.iter().any(|wanted| running.matches(wanted)) {
-            trace.release_mismatch();
-            return None;
-        }
-        for (index, condition) in compiled.evidence.iter().enumerate() {
-            let outcome = self.evaluate_condition(log, candidate, condition);
-            if outcome.holds != condition.absent {
-                let confidence = adjust_confidence(finding.confidence, condition.weight);
-                trace.evidence_applied(index, finding.confidence, confidence);
-                finding.confidence = confidence;
-                finding.record_evidence(condition, &outcome, condition.weight >= 0.0);
-            }
-        }
-        trace.matched(finding.confidence);
-        Some(finding)
+    /// Returns whether `node` is at fault or has observed the fault.
+    pub(crate) fn involves(&self, node: &str) -> bool {
+        self.nodes().any(|own| own == node) || self.observed.observed_by.iter().any(|observer| observer == node)
     }
 
-    /// Searches for the bursts that a condition asks for around the `candidate` burst. The caller applies the
-    /// condition's `absent` flag.
-    fn evaluate_condition(
-        &mut self,
-        own_log: LogId,
-        candidate: &Burst,
-        condition: &CompiledCondition,
-    ) -> ConditionOutcome {
-        let (table, logs) = (self.table, self.logs);
-        let subjects = table.group(condition.group);
-        let mut matches = ConditionMatches { nodes: BTreeSet::new(), count: 0, bursts: Vec::new() };
-        if condition.node != NodeRelation::Peer {
-            for (order, &subject) in subjects.iter().enumerate() {
-                for (burst, other) in bursts_with_ids(&logs[own_log], subject) {
-                    let burst_ref = ConditionBurstRef { log: own_log, subject_index: order, burst };
-                    let is_same_outage = || {
-                        condition.within.is_none()
-                            || condition.across_outages
-                            || !self
-                                .model
-                                .are_separated(Span::of_burst(own_log, candidate), Span::of_burst(own_log, other))
-                    };
-                    if is_in_window(candidate, other, condition.when, condition.within)
-                        && is_same_outage()
-                        && captures_agree(candidate, other, condition)
-                        && is_valid_evidence(&self.findings, burst_ref.to_burst_ref(subjects))
-                    {
-                        matches.add(self.nodes, other, burst_ref);
-                    }
-                }
-            }
-        }
-        if condition.when != TimeRelation::Previous {
-            self.search_other_logs(own_log, candidate, condition, &mut matches);
-        }
-        matches.bursts.sort();
-        let silent_peers =
-            if condition.on_some_peer { self.silent_peers(own_log, candidate, subjects, &matches) } else { Vec::new() };
-        ConditionOutcome {
-            holds: if condition.on_some_peer { silent_peers.is_empty() } else { matches.satisfies(condition) },
-            silent_peers,
-            bursts: matches.bursts.iter().map(|matched| matched.to_burst_ref(subjects)).collect(),
-        }
+    /// Returns whether the fault may still be active.
+    pub(crate) fn is_open(&self) -> bool {
+        self.observed.resolved.is_none()
     }
 
-    /// Returns the logs of the peers that have none of the `matches`, although they were in service at the time of
-    /// `candidate` according to their own logs. A log that has dropped old bursts of the `subjects` proves nothing.
-    fn silent_peers(
-        &self,
-        own_log: LogId,
-        candidate: &Burst,
-        subjects: &[MatchId],
-        matches: &ConditionMatches,
-    ) -> Vec<LogId> {
-        let mut silent = Vec::new();
-        for node in self.model.nodes_of(self.logs[own_log].cluster) {
-            let Some(log) = node.log.filter(|log| self.nodes.are_peers(*log, own_log)) else { continue };
-            let interval = candidate.first.instant().and_then(|time| node.interval_at(time));
-            let was_in_service =
-                interval.is_some_and(|interval| interval.state.is_available() && interval.start.log == log);
-            let mut bursts = subjects.iter().filter_map(|subject| self.logs[log].bursts.get(subject));
-            if was_in_service
-                && !self.logs[log].is_arbitrator()
-                && !matches.nodes.contains(&self.nodes.node_of_log[log.index()])
-                && bursts.all(|bursts| bursts.dropped_hits == 0)
-            {
-                silent.push(log);
-            }
-        }
-        silent
-    }
-
-    /// Adds matching bursts from the other logs in the condition's scope, latest first, until there are enough.
-    fn search_other_logs(
-        &mut self,
-        own_log: LogId,
-        candidate: &Burst,
-        condition: &CompiledCondition,
-        matches: &mut ConditionMatches,
-    ) {
-        let (logs, nodes, subjects) = (self.logs, self.nodes, self.table.group(condition.group));
-        let scope = nodes.scope(own_log, condition.node);
-        let span = candidate.period();
-        let Some(span) = span.filter(|_| nodes.logs(scope).len() > 1) else { return };
-        let entry = self.interval_cache.entry((condition.group, scope));
-        let intervals = entry.or_insert_with(|| IntervalIndex::new(burst_intervals(logs, nodes.logs(scope), subjects)));
-        let (since, until) = search_window(span, condition.when, condition.within);
-        let limit = if condition.absent && !condition.on_some_peer { 1 } else { MAX_SUPPORTING_BURSTS };
-        intervals.visit(since, until, |burst_ref| {
-            if matches.bursts.len() >= limit && matches.satisfies(condition) {
-                return VisitAction::Stop;
-            }
-            let is_peer = nodes.are_peers(burst_ref.log, own_log);
-            let is_eligible = burst_ref.log != own_log && (is_peer || condition.node != NodeRelation::Peer);
-            let other_ref = burst_ref.to_burst_ref(subjects);
-            if is_eligible
-                && let Some(other) = other_ref.resolve(logs)
-                && (condition.across_outages
-                    || !self
-                        .model
-                        .are_separated(Span::of_burst(own_log, candidate), Span::of_burst(burst_ref.log, other)))
-                && captures_agree(candidate, other, condition)
-                && is_valid_evidence(&self.findings, other_ref)
-            {
-                matches.add(nodes, other, burst_ref);
-            }
-            VisitAction::Keep
-        });
-    }
-}
-
-/// Returns whether a burst may satisfy a condition of another rule. A burst of a cause or symptom rule may do so only
-/// if it is a finding itself.
-fn is_valid_evidence(findings: &BTreeMap<MatchId, Vec<Finding>>, burst: BurstRef) -> bool {
-    let Some(rule_findings) = findings.get(&burst.match_id) else { return true };
-    rule_findings.binary_search_by_key(&(burst.log, burst.burst), |finding| (finding.log, finding.burst)).is_ok()
-}
-
-/// Identifies a burst of one of the subjects that a condition asks for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct ConditionBurstRef {
-    log: LogId,
-    /// Index of the subject within the condition's group.
-    subject_index: usize,
-    burst: BurstId,
-}
-
-impl ConditionBurstRef {
-    /// Converts the reference, given the members of the condition's group.
-    fn to_burst_ref(self, subjects: &[MatchId]) -> BurstRef {
-        BurstRef { log: self.log, match_id: subjects[self.subject_index], burst: self.burst }
-    }
-}
-
-/// Returns the start, end and reference of each timestamped burst of these subjects in these logs.
-fn burst_intervals(
-    logs: &[Log],
-    log_ids: &[LogId],
-    subjects: &[MatchId],
-) -> impl Iterator<Item = (NaiveDateTime, NaiveDateTime, ConditionBurstRef)> {
-    let mut intervals = Vec::new();
-    for &log in log_ids {
-        for (subject_index, &subject) in subjects.iter().enumerate() {
-            for (burst_id, burst) in bursts_with_ids(&logs[log], subject) {
-                if let Some((from, to)) = burst.period() {
-                    intervals.push((from, to, ConditionBurstRef { log, subject_index, burst: burst_id }));
-                }
-            }
-        }
-    }
-    intervals.into_iter()
-}
-
-/// The bursts that have matched a condition so far.
-struct ConditionMatches {
-    /// The distinct nodes on which the bursts were found.
-    nodes: BTreeSet<usize>,
-    /// Total number of hits in the bursts.
-    count: u64,
-    bursts: Vec<ConditionBurstRef>,
-}
-
-impl ConditionMatches {
-    fn add(&mut self, nodes: &LogTopology, burst: &Burst, burst_ref: ConditionBurstRef) {
-        self.nodes.insert(nodes.node_of_log[burst_ref.log.index()]);
-        self.count += burst.count;
-        self.bursts.push(burst_ref);
-    }
-
-    /// Returns whether the matches reach the condition's minimum numbers of hits and nodes.
-    fn satisfies(&self, condition: &CompiledCondition) -> bool {
-        let enough = self.count >= u64::from(condition.count) && self.nodes.len() >= condition.nodes as usize;
-        enough && !self.bursts.is_empty()
-    }
-}
-
-impl Finding {
-    /// Records the bursts of a condition as supporting or contradicting, and their logs as blamed if the condition
-    /// identifies the node at fault.
-    fn record_evidence(&mut self, condition: &CompiledCondition, outcome: &ConditionOutcome, supports: bool) {
-        if condition.absent {
-            self.blamed_logs.extend(outcome.silent_peers.iter().filter(|_| condition.names));
-            return;
-        }
-        let list = if supports { &mut self.supports } else { &mut self.contradicts };
-        list.extend(&outcome.bursts);
-        if condition.names {
-            for BurstRef { log, .. } in &outcome.bursts {
-                if !self.blamed_logs.contains(log) {
-                    self.blamed_logs.push(*log);
-                }
-            }
-            self.blamed_logs.sort();
-        }
-    }
-}
-
-/// Moves the confidence toward 1 for a positive weight and toward 0 for a negative one, by that fraction of the
-/// distance.
-fn adjust_confidence(confidence: f64, weight: f64) -> f64 {
-    let adjusted = if weight >= 0.0 { confidence + (1.0 - confidence) * weight } else { confidence * (1.0 + weight) };
-    adjusted.clamp(0.0, MAX_CONFIDENCE)
-}
-
-/// The result of evaluating a condition.
-struct ConditionOutcome {
-    /// Whether enough matching bursts were found.
-    holds: bool,
-    bursts: Vec<BurstRef>,
-    /// For a condition with `on_some_peer`, the logs of the peers without a matching burst.
-    silent_peers: Vec<LogId>,
-}
-
-/// Groups logs by node and by cluster. A node can have several logs, such as backup logs, which are not peers of each
-/// other.
-pub struct LogTopology {
-    /// For each log, a number that identifies its node.
-    node_of_log: Vec<usize>,
-    cluster_of_log: Vec<usize>,
-    logs_by_scope: BTreeMap<LogScope, Vec<LogId>>,
-}
-
-/// A set of logs: those of one node, or those of a whole cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum LogScope {
-    Node(usize),
-    Cluster(usize),
-}
-
-impl LogTopology {
-    /// Groups the logs. Logs with the same cluster and node name belong to one node.
-    pub fn new(logs: &[Log]) -> Self {
-        let mut numbers: HashMap<(usize, &str), usize> = HashMap::new();
-        let mut nodes = Self { node_of_log: Vec::new(), cluster_of_log: Vec::new(), logs_by_scope: BTreeMap::new() };
-        for (log, entry) in logs_with_ids(logs) {
-            let next = numbers.len();
-            let node = *numbers.entry((entry.cluster, entry.name())).or_insert(next);
-            nodes.node_of_log.push(node);
-            nodes.cluster_of_log.push(entry.cluster);
-            for scope in [LogScope::Node(node), LogScope::Cluster(entry.cluster)] {
-                nodes.logs_by_scope.entry(scope).or_default().push(log);
-            }
-        }
-        nodes
-    }
-
-    /// Returns the scope that contains the logs with this relation to `log`. A cluster scope also includes the node's
-    /// own logs.
-    pub fn scope(&self, log: LogId, relation: NodeRelation) -> LogScope {
-        match relation {
-            NodeRelation::Same => LogScope::Node(self.node_of_log[log.index()]),
-            NodeRelation::Peer | NodeRelation::Any => LogScope::Cluster(self.cluster_of_log[log.index()]),
-        }
-    }
-
-    /// Returns whether two logs belong to different nodes.
-    pub fn are_peers(&self, left: LogId, right: LogId) -> bool {
-        self.node_of_log[left.index()] != self.node_of_log[right.index()]
-    }
-
-    /// Returns the logs in a scope.
-    pub fn logs(&self, scope: LogScope) -> &[LogId] {
-        self.logs_by_scope.get(&scope).map(Vec::as_slice).unwrap_or_default()
-    }
-}
-
-/// Returns whether two bursts share a value for the capture named by the condition's `same` field, or `true` if it
-/// names none. Only the hits that the bursts retain are compared.
-fn captures_agree(candidate: &Burst, other: &Burst, condition: &CompiledCondition) -> bool {
-    let Some(name) = &condition.same else { return true };
-    let mut own_captures = candidate.hits().flat_map(|hit| hit.captures()).filter(|(known, _)| known == name);
-    own_captures.any(|capture| other.hits().any(|hit| hit.captures().contains(capture)))
-}
-
-/// Returns whether `other` has the timing that a condition requires relative to `candidate`, a burst of the same log.
-///
-/// `within` is in seconds. Without it, or without timestamps, both bursts must belong to the same server process.
-fn is_in_window(candidate: &Burst, other: &Burst, when: TimeRelation, within: Option<i64>) -> bool {
-    if when == TimeRelation::Previous {
-        return other.process + 1 == candidate.process;
-    }
-    if within.is_none() {
-        let after = other.last().position() >= candidate.first.position();
-        let before = other.first.position() <= candidate.last().position();
-        return candidate.shares_process(other) && is_in_order(when, before, after);
-    }
-    let times = (candidate.first.instant(), candidate.last().instant(), other.first.instant(), other.last().instant());
-    let (Some(from), Some(to), Some(other_from), Some(other_to)) = times else {
-        return candidate.shares_process(other);
-    };
-    let (since, until) = search_window((from, to), when, within);
-    other_to >= since && other_from <= until
-}
-
-/// Extends the period of a burst by `within` seconds in the direction of `when`. A matching burst must overlap the
-/// result.
-fn search_window(
-    (from, to): (NaiveDateTime, NaiveDateTime),
-    when: TimeRelation,
-    within: Option<i64>,
-) -> (NaiveDateTime, NaiveDateTime) {
-    let margin = TimeDelta::seconds(within.unwrap_or(DEFAULT_WINDOW_SECONDS));
-    match when {
-        TimeRelation::After => (from, to + margin),
-        TimeRelation::Before | TimeRelation::Previous => (from - margin, to),
-        TimeRelation::Around => (from - margin, to + margin),
-    }
-}
-
-fn is_in_order(when: TimeRelation, before: bool, after: bool) -> bool {
-    match when {
-        TimeRelation::Before | TimeRelation::Previous => before,
-        TimeRelation::After => after,
-        TimeRelation::Around => true,
+    /// Returns whether the fault may still be active and is at least an error.
+    pub(crate) fn is_open_error(&self) -> bool {
+        self.is_open() && self.severity >= Severity::Error
     }
 }

@@ -9,28 +9,27 @@ use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, MissingEvidence};
 use galera_rca_model::cluster::gaps::LogGaps;
 use galera_rca_model::log::{Log, LogFileStats};
-use galera_rca_rules::schema::Severity;
 
 /// A requested log should cover this much time before and after the top diagnosis.
 const REQUEST_MARGIN_MINUTES: i64 = 5;
 
-/// Requests the log of each cluster member that is not among the inputs, except the arbitrator. Returns nothing unless
-/// some diagnosis is at least an error.
-pub(crate) fn missing_member_logs(logs: &[Log], diagnoses: &[Diagnosis]) -> Vec<MissingEvidence> {
-    if diagnoses.iter().all(|diagnosis| diagnosis.severity < Severity::Error) {
-        return Vec::new();
-    }
+/// Returns the escaped names of the cluster members whose log is not among the inputs, except the arbitrator.
+pub(super) fn absent_members(logs: &[Log]) -> Vec<String> {
     let mut names_with_log = BTreeSet::new();
     for log in logs {
         names_with_log.extend([log.name(), log.stem.as_str()]);
         names_with_log.extend(log.identity.own_name());
     }
     let members: BTreeSet<&str> = logs.iter().flat_map(|log| log.identity.member_names()).collect();
-    let span = requested_period(diagnoses);
     let absent = members.difference(&names_with_log).filter(|name| **name != "garb");
-    let mut absent: Vec<String> = absent.map(|name| printable(name.as_bytes())).collect();
-    // The first screen has space for one request, and a node that the diagnosis mentions is most likely to decide it.
-    absent.sort_by_key(|name| !diagnoses.first().is_some_and(|first| first.cause.contains(name)));
+    absent.map(|name| printable(name.as_bytes())).collect()
+}
+
+/// Requests the logs of the [`absent_members`] for the time of the `first` diagnosis.
+pub(super) fn missing_member_logs(logs: &[Log], first: &Diagnosis) -> Vec<MissingEvidence> {
+    let (mut absent, span) = (absent_members(logs), requested_period(first));
+    // The first screen has space for one request, and a node that the diagnosis concerns is most likely to decide it.
+    absent.sort_by_key(|name| (!first.node.contains(name), !first.peers.contains(name)));
     absent
         .into_iter()
         .map(|name| MissingEvidence {
@@ -41,8 +40,7 @@ pub(crate) fn missing_member_logs(logs: &[Log], diagnoses: &[Diagnosis]) -> Vec<
 }
 
 /// Formats the period that a requested log should cover. The result is empty if the top diagnosis has no timestamps.
-fn requested_period(diagnoses: &[Diagnosis]) -> String {
-    let Some(first) = diagnoses.first() else { return String::new() };
+fn requested_period(first: &Diagnosis) -> String {
     match (
         first.first_seen.map(ReportTimestamp::truncated_to_second),
         first.last_seen.map(ReportTimestamp::truncated_to_second),

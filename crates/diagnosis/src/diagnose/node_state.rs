@@ -6,13 +6,14 @@
 use std::collections::BTreeMap;
 
 use galera_rca_document::MissingEvidence;
-use galera_rca_document::history::QuotedLine;
+use galera_rca_document::history::{LogPosition, QuotedLine};
 use galera_rca_document::node_status::{Liveness, NodeStatus, STATE_QUERY, ShutdownInitiator};
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_model::burst::Hit;
+use galera_rca_model::cluster::live::{ProcessProbe, UnitState};
 use galera_rca_model::cluster::thresholds::STOP_SIGNAL_WINDOW;
 use galera_rca_model::cluster::{Basis, ClusterModel, Moment, NodeHistory, NodeKey, StateInterval};
 use galera_rca_model::ids::{LogId, logs_with_ids};
@@ -20,13 +21,14 @@ use galera_rca_model::log::Log;
 use galera_rca_model::process::ServerProcess;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::command::platform::Supervisor;
-use galera_rca_rules::schema::{ExitCause, Role};
+use galera_rca_rules::schema::{Blame, ExitCause, ResolvedBy, Role, Rule, Severity};
 use galera_rca_rules::table::RuleTable;
 
 use super::fill;
-use super::finding::Finding;
 use super::history::{log_position, node_name, sanitize};
 use super::platform_detection::detect_platform;
+use super::progress::is_fatal;
+use super::rule_match::RuleMatch;
 
 /// A line that shows who or what ended a server.
 pub(crate) struct ExitEvidence<'a> {
@@ -36,12 +38,17 @@ pub(crate) struct ExitEvidence<'a> {
 }
 
 /// The exit evidence of each node.
-type ExitsByNode<'a> = BTreeMap<NodeKey<'a>, Vec<ExitEvidence<'a>>>;
+pub(crate) type ExitsByNode<'a> = BTreeMap<NodeKey<'a>, Vec<ExitEvidence<'a>>>;
 
 /// Collects the lines of rules that declare how a server ended. Lines of a process that is no longer retained, or that
 /// a later start has already marked as killed, are skipped.
-pub(crate) fn collect_exit_evidence<'a>(table: &RuleTable, logs: &'a [Log], findings: &[Finding]) -> ExitsByNode<'a> {
-    let mut bursts: Vec<_> = findings.iter().map(|finding| (finding.rule, finding.log, finding.burst(logs))).collect();
+pub(crate) fn collect_exit_evidence<'a>(
+    table: &RuleTable,
+    logs: &'a [Log],
+    rule_matches: &[RuleMatch],
+) -> ExitsByNode<'a> {
+    let mut bursts: Vec<_> =
+        rule_matches.iter().map(|rule_match| (rule_match.rule, rule_match.log, rule_match.burst(logs))).collect();
     for (id, log) in logs_with_ids(logs) {
         let is_context = |subject: &_| table.rule(*subject).is_some_and(|compiled| compiled.rule.role == Role::Context);
         let context_rules = log.match_ids().into_iter().filter(is_context);
@@ -49,9 +56,14 @@ pub(crate) fn collect_exit_evidence<'a>(table: &RuleTable, logs: &'a [Log], find
     }
     let mut exits = ExitsByNode::new();
     for (subject, id, burst) in bursts {
-        let Some((cause, burst)) = table.rule(subject).and_then(|compiled| compiled.rule.ends).zip(burst) else {
-            continue;
-        };
+        let Some((compiled, burst)) = table.rule(subject).zip(burst) else { continue };
+        // A server that logs an error about a setting which fails every start does not continue.
+        let Rule { ends, resolved_by, severity, blame, .. } = compiled.rule;
+        let fails_start =
+            resolved_by == Some(ResolvedBy::Setting) && severity == Severity::Critical && blame == Blame::Own;
+        let is_starting = logs[id].process(burst.process).is_some_and(|process| !process.synced);
+        let is_abort = fails_start && is_starting && !compiled.rule.transfer && is_fatal(burst.last());
+        let Some(cause) = ends.or(is_abort.then_some(ExitCause::Abort)) else { continue };
         let log = &logs[id];
         if log.process(burst.process).is_some_and(|process| process.ending != ProcessEnding::Killed) {
             exits.entry((log.cluster, log.name())).or_default().push(ExitEvidence {
@@ -102,14 +114,22 @@ pub(crate) fn node_states(model: &ClusterModel<'_>, exits: &ExitsByNode<'_>) -> 
     let confirmed = model.confirmed_by_peers();
     let mut states = Vec::new();
     for node in model.nodes() {
-        let Some(log) = model.log_of(node) else { continue };
+        let Some(log) = model.log_of(node) else {
+            let reported = node.live.status().map(|status| status_from_observation(node, status.state));
+            states.extend(reported.map(|status| NodeStatus { alive: Some(Liveness::Status), ..status }));
+            continue;
+        };
         let key = (node.cluster, node.name);
         let status = status_with_log(model, node, log, exits.get(&key).map_or(&[], Vec::as_slice));
-        states.push(apply_liveness(status, log, confirmed.contains(&key)));
+        let status = apply_liveness(status, node, log, confirmed.contains(&key));
+        states.push(NodeStatus {
+            unit: node.live.unit.map(|(unit, _)| UnitState { name: sanitize(&unit.name), ..*unit }),
+            ..status
+        });
     }
     let without_log: Vec<NodeStatus> = model
         .nodes()
-        .filter(|node| node.log.is_none())
+        .filter(|node| node.log.is_none() && node.live.status().is_none())
         .filter_map(|node| Some(status_without_log(model, node, node.current()?, &states)))
         .collect();
     states.extend(without_log);
@@ -118,10 +138,24 @@ pub(crate) fn node_states(model: &ClusterModel<'_>, exits: &ExitsByNode<'_>) -> 
 }
 
 fn status_from_interval(model: &ClusterModel<'_>, node: &NodeHistory<'_>, interval: &StateInterval) -> NodeStatus {
+    if interval.basis == Basis::Live {
+        return status_from_observation(node, interval.state);
+    }
     let log = &model.logs()[interval.start.log];
     let place = log_position(log, interval.start.position);
     let proof = QuotedLine { node: node_name(log), place, text: interval.reason.to_string() };
     NodeStatus::new(sanitize(node.name), interval.state, Some(proof))
+}
+
+/// Returns a status that cites the observation from which the model has the node's present state.
+fn status_from_observation(node: &NodeHistory<'_>, state: OperationalState) -> NodeStatus {
+    let name = sanitize(node.name);
+    let proof = node.live.present.and_then(|observation| observation.citation.as_ref()).map(|line| QuotedLine {
+        node: name.clone(),
+        place: LogPosition { input: sanitize(&line.input), line: line.line, time: None, at: None },
+        text: sanitize(&line.text),
+    });
+    NodeStatus::new(name, state, proof)
 }
 
 /// Returns the last state of a node whose server log is `log`.
@@ -131,7 +165,7 @@ fn status_with_log(
     log: &Log,
     exits: &[ExitEvidence<'_>],
 ) -> NodeStatus {
-    let Some(current) = node.current().filter(|_| !log.is_reversed()) else {
+    let Some(current) = node.current().filter(|current| !log.is_reversed() || current.basis == Basis::Live) else {
         return NodeStatus::new(sanitize(node.name), OperationalState::Unknown, None);
     };
     let status = status_from_interval(model, node, current);
@@ -203,29 +237,42 @@ fn with_shutdown_initiator(
 
 /// Changes an available state to `Unknown` unless there is a sign that the server is alive, and adds a command that
 /// checks the node. `is_watched` means that a running peer would have logged the loss of the node.
-fn apply_liveness(mut node: NodeStatus, log: &Log, is_watched: bool) -> NodeStatus {
-    if node.state == OperationalState::Stopped && node.stopped_by != Some(ShutdownInitiator::Operator) {
-        node.run = shutdown_initiator_command(log);
+fn apply_liveness(status: NodeStatus, node: &NodeHistory<'_>, log: &Log, is_watched: bool) -> NodeStatus {
+    if node.live.status().is_some() {
+        return NodeStatus { alive: Some(Liveness::Status), ..status };
     }
-    if !node.may_be_dead() {
-        return node;
+    if status.state == OperationalState::Stopped && status.stopped_by != Some(ShutdownInitiator::Operator) {
+        return NodeStatus { run: shutdown_initiator_command(log), ..status };
     }
-    if node.suppressed_lines.is_some() {
-        node.run = platform_command(log, STATE_QUERY);
-        return node;
+    if !status.may_be_dead() {
+        return status;
     }
-    node.run = liveness_command(log);
-    let is_member = node.state.is_available() || node.state == OperationalState::Unknown;
-    if is_member {
-        node.last_state = Some(node.state).filter(|state| state.is_available());
-        (node.state, node.since) = (OperationalState::Unknown, log.last_time.map(ReportTimestamp::from));
+    let has_logged_state = status.state != OperationalState::Unknown;
+    let is_member = status.state.is_available() || !has_logged_state;
+    let is_log_complete = status.suppressed_lines.is_none();
+    // Each sign of life, and whether it also shows that the last logged state still holds.
+    let (alive, is_state_current) = match node.live.probe {
+        _ if log.is_growing && is_log_complete => (Some(Liveness::GrowingLog), true),
+        _ if is_member && is_watched && is_log_complete => (Some(Liveness::Peer), true),
+        Some(ProcessProbe::WritesLog) => (Some(Liveness::Process), has_logged_state),
+        Some(ProcessProbe::GrowingLog) => (Some(Liveness::GrowingLog), is_log_complete),
+        Some(ProcessProbe::Running) => (Some(Liveness::Process), false),
+        None => (None, false),
+    };
+    if is_state_current || (alive.is_some() && !is_member) {
+        return NodeStatus {
+            alive,
+            state: if has_logged_state { status.state } else { OperationalState::Running },
+            ..status
+        };
     }
-    if let Some(liveness) =
-        log.is_growing.then_some(Liveness::GrowingLog).or((is_member && is_watched).then_some(Liveness::Peer))
-    {
-        node.mark_alive(liveness);
+    let run =
+        if alive.is_some() || !is_log_complete { platform_command(log, STATE_QUERY) } else { liveness_command(log) };
+    if !is_member || !is_log_complete {
+        return NodeStatus { alive, run, ..status };
     }
-    node
+    let (last_state, since) = (has_logged_state.then_some(status.state), log.last_time.map(ReportTimestamp::from));
+    NodeStatus { state: OperationalState::Unknown, last_state, since, alive, run, ..status }
 }
 
 /// Returns a command that shows whether the server is running.

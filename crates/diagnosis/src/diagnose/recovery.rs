@@ -6,17 +6,18 @@
 
 use std::collections::BTreeSet;
 
-use chrono::NaiveDateTime;
 use galera_rca_document::Resolution;
-use galera_rca_log::parse::timestamp::Timestamp;
+use galera_rca_model::cluster::incidents::{IncidentId, Incidents};
 use galera_rca_model::cluster::thresholds::QUIET_PERIOD;
 use galera_rca_model::cluster::{ClusterModel, Moment, NodeHistory, NodeKey, Outage};
 use galera_rca_model::ids::logs_with_ids;
 use galera_rca_model::process::ServerProcess;
 use galera_rca_rules::schema::{ResolvedBy, Role, Rule, Severity};
 
-/// The latest occurrence of a fault.
-pub(crate) struct Fault<'a> {
+use super::finding::Resolved;
+
+/// One occurrence of a fault, with the nodes that it concerns.
+pub(crate) struct FaultScope<'a> {
     pub rule: &'a Rule,
     /// Index of the cluster.
     pub cluster: usize,
@@ -38,16 +39,6 @@ pub(crate) struct Involvement<'a> {
     pub line: Moment,
 }
 
-/// When and how a fault ended.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Resolved {
-    /// The time as printed in the log.
-    pub since: Timestamp,
-    /// The same time on the cluster's clock.
-    pub at: NaiveDateTime,
-    pub how: Resolution,
-}
-
 /// An outage that a fault belongs to.
 #[derive(Clone, Copy)]
 struct NodeOutage<'a> {
@@ -59,7 +50,7 @@ struct NodeOutage<'a> {
 ///
 /// A fault whose own node has recovered stays open while a node that it took down is still out of service, unless
 /// another open fault accounts for that node.
-pub(crate) fn resolve_all(model: &ClusterModel<'_>, faults: &[Fault<'_>]) -> Vec<Option<Resolved>> {
+pub(crate) fn resolve_all(model: &ClusterModel<'_>, faults: &[FaultScope<'_>]) -> Vec<Option<Resolved>> {
     let mut resolutions: Vec<_> = faults.iter().map(|fault| fault.resolve(model, faults)).collect();
     let mut accounted_for = BTreeSet::new();
     for (fault, resolved) in faults.iter().zip(&resolutions) {
@@ -77,17 +68,28 @@ pub(crate) fn resolve_all(model: &ClusterModel<'_>, faults: &[Fault<'_>]) -> Vec
     resolutions
 }
 
-impl<'a> Fault<'a> {
-    /// Returns when the outages of the fault ended, or `None` if it has none or one of them has not ended.
-    pub(crate) fn outage_end(&self, model: &ClusterModel<'_>) -> Option<NaiveDateTime> {
+impl<'a> FaultScope<'a> {
+    /// Returns the incident of the outages that the fault belongs to, or `None` if it belongs to none.
+    pub(crate) fn incident(&self, model: &'a ClusterModel<'a>, incidents: &Incidents<'_>) -> Option<IncidentId> {
+        // The latest outage is the one that the fault has caused. An earlier one was already in progress.
+        let own = self.own_outages(model);
+        let outages = if own.is_empty() { self.involved_outages(model) } else { own };
+        let tied = outages.into_iter().max_by_key(|tied| tied.outage.start.at)?;
+        incidents.of_outage(tied.node, tied.outage)
+    }
+
+    /// Returns the nodes that are still in an outage that the fault belongs to.
+    pub(crate) fn nodes_out(&self, model: &'a ClusterModel<'a>) -> Vec<&'a NodeHistory<'a>> {
         let mut outages = self.own_outages(model);
         outages.extend(self.involved_outages(model));
-        let ends: Option<Vec<NaiveDateTime>> = outages.iter().map(|tied| tied.outage.end?.at).collect();
-        ends?.into_iter().max()
+        if outages.is_empty() && self.may_concern_any_node() {
+            outages = outages_at(model, model.nodes_of(self.cluster), self.last);
+        }
+        outages.into_iter().filter(|tied| tied.outage.end.is_none()).map(|tied| tied.node).collect()
     }
 
     /// Returns the resolution according to the fault's rule. `faults` holds all faults of the analysis.
-    fn resolve(&self, model: &ClusterModel<'_>, faults: &[Fault<'_>]) -> Option<Resolved> {
+    pub(crate) fn resolve(&self, model: &ClusterModel<'_>, faults: &[FaultScope<'_>]) -> Option<Resolved> {
         let (line, how) = match self.rule.resolved_by.unwrap_or_default() {
             ResolvedBy::Restart => (self.next_restart(model)?, Resolution::Restart),
             ResolvedBy::Sst | ResolvedBy::SharedHistory => match self.recovery_by_sst(model) {
@@ -100,11 +102,11 @@ impl<'a> Fault<'a> {
             ResolvedBy::Time => self.end_of_event(model)?,
             ResolvedBy::Rejoin | ResolvedBy::Reconnect | ResolvedBy::Setting => self.end_of_outage(model, faults)?,
         };
-        Some(Resolved { since: line.position.time?, at: line.at?, how })
+        resolved_at(line, how)
     }
 
     /// Resolves a fault that takes nodes out of service or keeps them from joining.
-    fn end_of_outage(&self, model: &ClusterModel<'_>, faults: &[Fault<'_>]) -> Option<(Moment, Resolution)> {
+    fn end_of_outage(&self, model: &ClusterModel<'_>, faults: &[FaultScope<'_>]) -> Option<(Moment, Resolution)> {
         let own = self.own_outages(model);
         if !own.is_empty() {
             let ends: Option<Vec<_>> = own.iter().map(|&tied| self.end_for_node(model, tied, faults)).collect();
@@ -141,7 +143,7 @@ impl<'a> Fault<'a> {
         &self,
         model: &ClusterModel<'_>,
         tied: NodeOutage<'_>,
-        faults: &[Fault<'_>],
+        faults: &[FaultScope<'_>],
     ) -> Option<(Moment, Resolution)> {
         if let Some(end) = tied.outage.end {
             return Some((end, Resolution::Rejoin));
@@ -207,7 +209,7 @@ impl<'a> Fault<'a> {
         &self,
         model: &ClusterModel<'_>,
         node: &NodeHistory<'_>,
-        faults: &[Fault<'_>],
+        faults: &[FaultScope<'_>],
     ) -> Option<Moment> {
         let (log_id, log) = node.log.zip(model.log_of(node))?;
         let stage =
@@ -286,4 +288,13 @@ fn outages_at<'a>(
 /// Returns whether the logs continue for at least the quiet period after `line`.
 fn is_long_ago(model: &ClusterModel<'_>, line: Moment) -> bool {
     model.end_time().zip(line.at).is_some_and(|(end, at)| end - at >= QUIET_PERIOD)
+}
+
+/// Returns the resolution that a line shows, or `None` if the line has no timestamp.
+pub(super) fn resolved_at(line: Moment, how: Resolution) -> Option<Resolved> {
+    let at = line.at?;
+    if line.is_after_log() {
+        return Some(Resolved { since: at.into(), at, how: Resolution::Status });
+    }
+    Some(Resolved { since: line.position.time?.into(), at, how })
 }

@@ -12,7 +12,7 @@ use galera_rca_rules::schema::{CaptureType, RunOn};
 
 use super::fill::fill_with;
 use super::quote::single_quote;
-use crate::check::NodeConfig;
+use crate::node_config::NodeConfig;
 
 /// Programs that an ordinary user can run with the arguments that rules use.
 #[rustfmt::skip]

@@ -9,17 +9,14 @@ const MAX_LISTED_NAMES: usize = 4;
 const IRREGULAR_PLURALS: [(&str, &str); 5] =
     [("reaches", "reach"), ("is", "are"), ("was", "were"), ("has", "have"), ("does", "do")];
 
-/// Returns the sentence that is appended to a cause that does not name its nodes.
-pub(crate) fn affected_nodes_sentence(nodes: &str) -> String {
-    format!("This affects {nodes}.")
-}
-
 /// The nodes that a diagnosis is about.
 pub(crate) struct DiagnosisNodes<'a> {
     /// The nodes at fault, or an empty list if the logs do not identify them.
     pub nodes: Vec<&'a str>,
     /// The nodes that logged the evidence.
     pub observers: Vec<&'a str>,
+    /// The further nodes on which the same event happened at the same time.
+    pub also_on: Vec<&'a str>,
 }
 
 impl DiagnosisNodes<'_> {
@@ -28,16 +25,17 @@ impl DiagnosisNodes<'_> {
         let with_node_verb = pluralize_verb(template, "node", &self.nodes);
         let title = self.join_names(render(&pluralize_verb(&with_node_verb, "observers", &self.observers)));
         if self.mentions_node(template, &title) {
-            title
+            if self.also_on.is_empty() {
+                title
+            } else {
+                format!("{title} (also on {})", format_name_list(&self.also_on))
+            }
         } else if self.nodes.is_empty() {
             format!("{title} (reported by {})", format_name_list(&self.observers))
-        } else if title.contains(": the cluster ") {
-            // A condition of the whole cluster, such as a split brain, is not located on one node.
-            format!("{title} (detected on {})", format_name_list(&self.nodes))
-        } else if let Some((event, reason)) = title.split_once(": ") {
-            format!("{event} on {}: {reason}", format_name_list(&self.nodes))
+        } else if let Some((event, reason)) = template.split_once(": ") {
+            format!("{} on {}: {}", render(event), self.all_names(), render(reason))
         } else {
-            format!("{}: {title}", format_name_list(&self.nodes))
+            format!("{}: {title}", self.all_names())
         }
     }
 
@@ -45,13 +43,22 @@ impl DiagnosisNodes<'_> {
     /// placeholders.
     pub(crate) fn cause(&self, template: &str, render: impl Fn(&str) -> String) -> String {
         let cause = self.join_names(render(template));
-        if self.mentions_node(template, &cause) {
-            cause
-        } else if self.nodes.is_empty() {
+        if !self.mentions_node(template, &cause) && self.nodes.is_empty() {
             format!("{cause} This was reported by {}.", format_name_list(&self.observers))
+        } else if !self.mentions_node(template, &cause) {
+            format!("{cause} This affects {}.", self.all_names())
+        } else if self.also_on.is_empty() {
+            cause
         } else {
-            format!("{cause} {}", affected_nodes_sentence(&format_name_list(&self.nodes)))
+            format!("{cause} This also happened on {} at the same time.", format_name_list(&self.also_on))
         }
+    }
+
+    /// Lists the nodes at fault together with the further nodes of the event.
+    fn all_names(&self) -> String {
+        let mut names = [self.nodes.as_slice(), &self.also_on].concat();
+        names.sort_unstable();
+        format_name_list(&names)
     }
 
     /// Rewrites the comma-separated node names from a placeholder as prose, such as `node1 and node2`.

@@ -12,7 +12,7 @@ use galera_rca_rules::schema::{Condition, NodeRelation, TimeRelation};
 use galera_rca_rules::table::{CompiledExplains, CompiledRule, RuleTable};
 use tracing::{Level, debug, info};
 
-use super::finding::Finding;
+use super::rule_match::RuleMatch;
 
 /// A rule and a burst of its matching lines, displayed as `RULE at FILE:LINE`.
 pub(crate) struct RuleTrace<'a> {
@@ -22,11 +22,15 @@ pub(crate) struct RuleTrace<'a> {
 }
 
 impl<'a> RuleTrace<'a> {
-    fn from_finding(table: &'a RuleTable, logs: &'a [Log], finding: &Finding) -> Option<Self> {
-        Some(Self { compiled: table.rule(finding.rule)?, log: &logs[finding.log], burst: finding.burst(logs)? })
+    fn from_match(table: &'a RuleTable, logs: &'a [Log], rule_match: &RuleMatch) -> Option<Self> {
+        Some(Self {
+            compiled: table.rule(rule_match.rule)?,
+            log: &logs[rule_match.log],
+            burst: rule_match.burst(logs)?,
+        })
     }
 
-    /// Reports that the burst became a finding with this confidence.
+    /// Reports that the burst became a rule match with this confidence.
     pub(crate) fn matched(&self, confidence: f64) {
         info!("rule {self} matched in the log of {} with confidence {confidence:.2}", self.log.name());
     }
@@ -89,14 +93,14 @@ impl fmt::Display for RuleTrace<'_> {
 pub(crate) fn explained(
     table: &RuleTable,
     logs: &[Log],
-    effect: &Finding,
-    cause: &Finding,
+    effect: &RuleMatch,
+    cause: &RuleMatch,
     explains: &CompiledExplains,
     replaces_other: bool,
 ) {
     if tracing::enabled!(Level::DEBUG)
-        && let Some(effect) = RuleTrace::from_finding(table, logs, effect)
-        && let Some(cause) = RuleTrace::from_finding(table, logs, cause)
+        && let Some(effect) = RuleTrace::from_match(table, logs, effect)
+        && let Some(cause) = RuleTrace::from_match(table, logs, cause)
     {
         let node = describe_node(explains.node);
         let window = explains.within.map_or_else(|| "the default window".to_owned(), |seconds| format!("{seconds} s"));
@@ -105,15 +109,15 @@ pub(crate) fn explained(
     }
 }
 
-/// Reports each finding that was folded. `roots` holds the index of each finding's root cause, if it has one.
-pub(crate) fn folded(table: &RuleTable, logs: &[Log], findings: &[Finding], roots: &[Option<usize>]) {
+/// Reports each rule match that was folded. `roots` holds the index of each rule match's root cause, if it has one.
+pub(crate) fn folded(table: &RuleTable, logs: &[Log], rule_matches: &[RuleMatch], roots: &[Option<usize>]) {
     if !tracing::enabled!(Level::INFO) {
         return;
     }
-    for (finding, root) in findings.iter().zip(roots) {
+    for (rule_match, root) in rule_matches.iter().zip(roots) {
         if let Some(root) = *root
-            && let Some(effect) = RuleTrace::from_finding(table, logs, finding)
-            && let Some(cause) = RuleTrace::from_finding(table, logs, &findings[root])
+            && let Some(effect) = RuleTrace::from_match(table, logs, rule_match)
+            && let Some(cause) = RuleTrace::from_match(table, logs, &rule_matches[root])
         {
             info!("rule {effect} folded under {cause}");
         }

@@ -14,33 +14,33 @@ use galera_rca_model::log::Log;
 use galera_rca_model::recent::MAX_LOGS;
 use galera_rca_model::resolve::{NodeResolver, first_peer_host, host_of_node, name_of_host};
 use galera_rca_rules::command::platform::{Platform, Supervisor};
-use galera_rca_rules::placeholder::FACTS;
+use galera_rca_rules::placeholder::{FACTS, TemplateSegment, parse_template};
 use galera_rca_rules::schema::{Blame, CaptureType, RunOn};
 use galera_rca_rules::table::CompiledRule;
 
 use super::blame::BlamedNode;
 use super::commands::{CommandTarget, Placeholders, TargetNode};
 use super::fill;
-use super::finding::Finding;
 use super::history::sanitize;
 use super::platform_detection::{detect_platform, is_stateful_set_pod};
 use super::releases::{RunningVersions, latest_server_version};
+use super::rule_match::RuleMatch;
 use super::transfer_peers::TransferPeers;
 
 /// The placeholder values for one diagnosis of a log rule.
-pub(super) struct FindingPlaceholders<'a> {
+pub(super) struct MatchPlaceholders<'a> {
     names: &'a NodeResolver<'a>,
     logs: &'a [Log],
     compiled: &'a CompiledRule,
-    finding: &'a Finding,
+    rule_match: &'a RuleMatch,
     blamed: &'a BlamedNode,
     /// The names of all nodes that logged the fault, joined by `", "` for display.
     observers: String,
-    /// The donor and joiner at the time of the finding.
+    /// The donor and joiner at the time of the rule match.
     transfer: TransferPeers<'a>,
 }
 
-impl Placeholders for FindingPlaceholders<'_> {
+impl Placeholders for MatchPlaceholders<'_> {
     fn get(&self, name: &str, log: Option<LogId>) -> Option<(String, CaptureType)> {
         let node = |name: Option<&str>| Some((name?.to_owned(), CaptureType::Node));
         match name {
@@ -62,11 +62,11 @@ impl Placeholders for FindingPlaceholders<'_> {
     /// Renders rule text. If the node at fault is unknown, a `{node}` without a default becomes "a peer".
     fn render_text(&self, text: &str) -> String {
         let text = text.replace("{node}", "{node|a peer}");
-        sanitize(&fill::fill_text(&text, &|name| self.get(name, Some(self.finding.log))))
+        sanitize(&fill::fill_text(&text, &|name| self.get(name, Some(self.rule_match.log))))
     }
 
     fn server_versions(&self) -> Vec<Version> {
-        let blamed_log = &self.logs[self.blamed.log.unwrap_or(self.finding.log)];
+        let blamed_log = &self.logs[self.blamed.log.unwrap_or(self.rule_match.log)];
         let cluster = self.logs.iter().filter(|log| log.cluster == blamed_log.cluster);
         std::iter::once(blamed_log).chain(cluster).filter_map(latest_server_version).collect()
     }
@@ -109,19 +109,36 @@ impl Placeholders for FindingPlaceholders<'_> {
     }
 }
 
-impl<'a> FindingPlaceholders<'a> {
-    /// Creates the values from `finding`, which represents the findings of all `observers`.
+impl<'a> MatchPlaceholders<'a> {
+    /// Creates the values from `rule match`, which represents the rule matches of all `observers`.
     pub(crate) fn new(
         names: &'a NodeResolver<'a>,
         logs: &'a [Log],
         compiled: &'a CompiledRule,
-        finding: &'a Finding,
+        rule_match: &'a RuleMatch,
         blamed: &'a BlamedNode,
         observers: &[String],
     ) -> Self {
-        let transfer =
-            finding.burst(logs).map(|burst| TransferPeers::at_burst(&logs[finding.log], burst)).unwrap_or_default();
-        Self { names, logs, compiled, finding, blamed, observers: observers.join(", "), transfer }
+        let transfer = rule_match
+            .burst(logs)
+            .map(|burst| TransferPeers::at_burst(&logs[rule_match.log], burst))
+            .unwrap_or_default();
+        Self { names, logs, compiled, rule_match, blamed, observers: observers.join(", "), transfer }
+    }
+
+    /// Returns whether the cause of the rule shows the same values for both, apart from the names of the two nodes. A
+    /// different table or option means a different fault.
+    pub(super) fn have_same_cause(&self, other: &Self) -> bool {
+        for segment in parse_template(&self.compiled.rule.diagnosis.cause) {
+            let TemplateSegment::Placeholder { name, .. } = segment else { continue };
+            let value = |values: &Self| values.get(name, Some(values.rule_match.log)).unwrap_or_default().0;
+            let (own_value, other_value) = (value(self), value(other));
+            let differs_only_in_node = own_value.replace(self.observer(), other.observer()) == other_value;
+            if own_value != other_value && !differs_only_in_node {
+                return false;
+            }
+        }
+        true
     }
 
     /// Returns the host of a peer whose name is unknown: the address in the line or, if any peer will do, a host that
@@ -145,7 +162,7 @@ impl<'a> FindingPlaceholders<'a> {
 
     /// Returns the nodes that a role may refer to when no line names one.
     fn candidate_nodes(&self, on: RunOn) -> Vec<&str> {
-        let observer_log = &self.logs[self.finding.log];
+        let observer_log = &self.logs[self.rule_match.log];
         let cluster = || self.logs.iter().take(MAX_LOGS).filter(|log| log.cluster == observer_log.cluster);
         let members = cluster().flat_map(|log| log.identity.member_names());
         let absent = members.filter(|member| !cluster().any(|log| log.belongs_to(member)));
@@ -162,8 +179,8 @@ impl<'a> FindingPlaceholders<'a> {
     /// Returns a node as a command target. A node without a log is assumed to run on the same kind of platform as the
     /// observer.
     fn target_node(&self, name: &str) -> TargetNode {
-        let observer_log = &self.logs[self.finding.log];
-        let log = if name == observer_log.name() { Some(self.finding.log) } else { self.names.first_log(name) };
+        let observer_log = &self.logs[self.rule_match.log];
+        let log = if name == observer_log.name() { Some(self.rule_match.log) } else { self.names.first_log(name) };
         let log = log.filter(|log| self.logs[*log].cluster == observer_log.cluster);
         let mut platform =
             log.map_or_else(|| detect_platform(observer_log).without_target(), |log| detect_platform(&self.logs[log]));
@@ -183,7 +200,7 @@ impl<'a> FindingPlaceholders<'a> {
         } else {
             (self.transfer.joiner, self.transfer.donor)
         };
-        let observer_had_role = opposite.is_none() && self.node_fact("sst_role", self.finding.log) == Some(role);
+        let observer_had_role = opposite.is_none() && self.node_fact("sst_role", self.rule_match.log) == Some(role);
         from_line.or(side).or(observer_had_role.then(|| self.observer()))
     }
 
@@ -196,19 +213,19 @@ impl<'a> FindingPlaceholders<'a> {
         let from_capture =
             self.typed_capture("peer").filter(|(_, kind)| *kind == CaptureType::Node).map(|(name, _)| name);
         let at_address = || {
-            let (host, burst) = (host_of(self.capture("peer_address")?), self.finding.burst(self.logs)?);
-            name_of_host(self.names, self.logs, self.finding.log, host, burst.first.instant())
+            let (host, burst) = (host_of(self.capture("peer_address")?), self.rule_match.burst(self.logs)?);
+            name_of_host(self.names, self.logs, self.rule_match.log, host, burst.first.instant())
         };
         let opposite = self.transfer.counterpart(self.observer()).filter(|_| self.compiled.rule.transfer);
         let name = from_capture.or_else(at_address).or(opposite.map(str::to_owned))?;
         (name != self.observer()).then(|| NodeNames::from(name.as_str()))
     }
 
-    /// Returns the path of the file that contains the finding or, for another log, of its latest server file.
+    /// Returns the path of the file that contains the rule match or, for another log, of its latest server file.
     fn log_file(&self, log: LogId) -> Option<String> {
         let files = &self.logs[log].files;
-        let file = if log == self.finding.log {
-            files.get(self.finding.burst(self.logs)?.first.file)
+        let file = if log == self.rule_match.log {
+            files.get(self.rule_match.burst(self.logs)?.first.file)
         } else {
             files.iter().rfind(|file| !file.is_optional || file.prefixed_lines > 0)
         };
@@ -218,14 +235,14 @@ impl<'a> FindingPlaceholders<'a> {
     fn running_versions(&self) -> Option<RunningVersions<'_>> {
         Some(RunningVersions {
             logs: self.logs,
-            log: &self.logs[self.finding.log],
-            burst: self.finding.burst(self.logs)?,
+            log: &self.logs[self.rule_match.log],
+            burst: self.rule_match.burst(self.logs)?,
         })
     }
 
-    /// Returns the name of the node that logged the finding.
+    /// Returns the name of the node that logged the rule match.
     fn observer(&self) -> &str {
-        self.logs[self.finding.log].name()
+        self.logs[self.rule_match.log].name()
     }
 
     /// Returns the host of the peer that the line names or that is at fault, else the first host that this node tries
@@ -233,7 +250,7 @@ impl<'a> FindingPlaceholders<'a> {
     ///
     /// If no log shows an address for the peer, its name is used, because the node name defaults to the host name.
     fn peer_host(&self) -> Option<&str> {
-        let (names, logs, observer) = (self.names, self.logs, self.finding.log);
+        let (names, logs, observer) = (self.names, self.logs, self.rule_match.log);
         match (self.capture("peer"), &self.blamed.names) {
             (Some(address), _) if address.contains("://") => Some(host_of(address)),
             (Some(id), _) => host_of_node(names, logs, observer, id).or_else(|| names.name_of_id(&logs[observer], id)),
@@ -245,9 +262,9 @@ impl<'a> FindingPlaceholders<'a> {
         }
     }
 
-    /// Returns the first value of a capture in the finding's burst. A group member is reduced to its node name.
+    /// Returns the first value of a capture in the rule match's burst. A group member is reduced to its node name.
     fn capture(&self, name: &str) -> Option<&str> {
-        let burst = self.finding.burst(self.logs)?;
+        let burst = self.rule_match.burst(self.logs)?;
         let captures = burst.hits().flat_map(|hit| hit.captures());
         let mut values = captures.filter(|(capture, _)| capture == name).map(|(_, value)| value.as_str());
         let mut value = values.next()?;
@@ -267,7 +284,7 @@ impl<'a> FindingPlaceholders<'a> {
         let value = self.capture(name)?.to_owned();
         let kind = self.compiled.rule.captures.get(name).copied().unwrap_or_default();
         if name == "peer" || kind == CaptureType::Uuid {
-            let named = self.names.name_of_id(&self.logs[self.finding.log], &value).map(str::to_owned);
+            let named = self.names.name_of_id(&self.logs[self.rule_match.log], &value).map(str::to_owned);
             return Some(named.map_or((value, kind), |named| (named, CaptureType::Node)));
         }
         Some((value, kind))

@@ -153,7 +153,7 @@ impl AlertTracker {
     /// fault was resolved.
     pub fn has_failure(&self, final_document: Option<&Document>) -> bool {
         let worst_alert = self.open.iter().map(|alert| alert.severity).max();
-        worst_alert.max(final_document.and_then(Document::worst_severity)) >= Some(Severity::Error)
+        worst_alert.max(final_document.and_then(|document| document.worst_severity)) >= Some(Severity::Error)
     }
 
     /// Declares that an earlier run read the logs up to `last_line`, or read no line at all. A fault after that time

@@ -1,19 +1,16 @@
 //! Gathers the facts that the planner needs and that are not part of any report.
 
-use galera_rca_document::recovery::{FollowUpDetail, HostFacts, RecoveryFacts, RemedyDetail, RemedyTarget};
+use galera_rca_document::recovery::{HostFacts, RecoveryFacts};
 use galera_rca_log::parse::version::Version;
 use galera_rca_model::cluster::server_logs;
 use galera_rca_model::log::Log;
 use galera_rca_model::state::OperationalState;
 use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
-use galera_rca_rules::schema::{Remedy, RunOn, StepTarget};
 
 use crate::bootstrap::decision::BootstrapDecision;
 use crate::check::NodeConfig;
 use crate::check::gaps::NO_SERVER_PROCESS;
 use crate::check::node_files::NodeFiles;
-use crate::diagnose::commands::Placeholders;
-use crate::diagnose::fill::bind;
 use crate::diagnose::history::node_name;
 use crate::diagnose::operations::usable_directory;
 use crate::diagnose::platform_detection::detect_platform;
@@ -44,7 +41,11 @@ pub fn gather(
             state_dir: log.facts.get("state_dir").and_then(usable_directory),
             may_have_provider_plugin: version.is_none_or(|version| version >= Version(11, 0, 0)),
             is_arbitrator: log.is_arbitrator(),
-            live_state: if has_no_process { Some(OperationalState::Stopped) } else { status.as_ref().map(live_state) },
+            live_state: if has_no_process {
+                Some(OperationalState::Stopped)
+            } else {
+                status.as_ref().map(|status| OperationalState::from_status(|name| status.text(name)))
+            },
             seqno: status
                 .and_then(|status| status.seqno("wsrep_last_committed"))
                 .or(stored_seqno)
@@ -67,44 +68,4 @@ fn latest_status(files: &NodeFiles, node: &str) -> Option<StatusSnapshot> {
     let inputs = files.statuses.iter().filter(|status| status.node.as_deref() == Some(node));
     let mut snapshots = inputs.flat_map(|status| parse_snapshots(&status.text));
     snapshots.rfind(|snapshot| snapshot.text("wsrep_cluster_status").is_some())
-}
-
-fn live_state(status: &StatusSnapshot) -> OperationalState {
-    let cluster_status = status.text("wsrep_cluster_status").unwrap_or_default().to_lowercase();
-    match (cluster_status.as_str(), status.text("wsrep_local_state_comment").unwrap_or_default()) {
-        (_, "Inconsistent") => OperationalState::Disconnected,
-        ("primary", state) if state.starts_with("Joining") => OperationalState::Joining,
-        ("primary", _) => OperationalState::Synced,
-        ("non-primary", _) => OperationalState::NonPrimary,
-        _ => OperationalState::Disconnected,
-    }
-}
-
-/// Fills in the nodes and commands of a rule's remedy step.
-pub(crate) fn remedy_detail(remedy: &Remedy, values: &dyn Placeholders) -> RemedyDetail {
-    let roles = remedy.on.clone().unwrap_or_else(|| vec![StepTarget::Node]);
-    let mut targets = Vec::new();
-    for role in roles {
-        let on = match role {
-            StepTarget::Node | StepTarget::Every => None,
-            StepTarget::Observer => Some(RunOn::This),
-            StepTarget::Peer => Some(RunOn::Peer),
-            StepTarget::Donor => Some(RunOn::Donor),
-            StepTarget::Joiner => Some(RunOn::Joiner),
-        };
-        targets.push(RemedyTarget { role, nodes: on.map(|on| values.command_target(on).nodes).unwrap_or_default() });
-    }
-    RemedyDetail {
-        kind: remedy.kind,
-        then: remedy.then.map(|action| FollowUpDetail {
-            action,
-            fix_text: values.render_text(&remedy.step),
-            joiners: values.command_target(RunOn::Joiner).nodes,
-        }),
-        is_online: remedy.online,
-        // Without a log, only captures are filled in. The planner inserts the data directory of each node.
-        values: bind(&remedy.run, &|name| values.get(name, None)),
-        run: remedy.run.clone(),
-        targets,
-    }
 }

@@ -4,11 +4,14 @@
 use std::collections::BTreeSet;
 
 use chrono::{NaiveDateTime, TimeDelta};
+use galera_rca_document::history::{LogPosition, QuotedLine};
 use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::printable::printable;
 use galera_rca_document::stall::{BlockingConnection, StallDetails};
-use galera_rca_document::{AlternativeCause, Diagnosis, Evidence, EvidenceRole, RemedyStep};
+use galera_rca_document::{AlternativeCause, Diagnosis, Effect, Evidence, EvidenceRole, RemedyStep, Source};
 use galera_rca_model::identity::id::host_of;
+use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::{CaptureType, Risk, Severity};
 use galera_rca_rules::tables::condition::NodeMeasure;
 use galera_rca_rules::tables::stall::{COMMITS_BLOCKED_INDICATOR, IndicatorTarget, StallRule, StallScope};
@@ -17,9 +20,11 @@ use super::evaluator::{StallEvaluator, StallMatch};
 use super::metric::{StallCitation, flow_control_paused_percent, node_metric};
 use super::sample::{NodeSample, SampledConnection, WaitKind};
 use crate::check::CheckFinding;
-use crate::diagnose::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, ObservedFault, build_diagnosis};
+use crate::diagnose::commands::Placeholders;
+use crate::diagnose::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
 use crate::diagnose::fill;
-use crate::diagnose::title::format_name_list;
+use crate::diagnose::finding::{Finding, FindingText, ObservedFault, Scope};
+use crate::diagnose::title::{DiagnosisNodes, format_name_list};
 
 /// Caps the confidence of a diagnosis whose command targets a connection that is only suspected.
 const MAX_SUSPECT_CONFIDENCE: f64 = 0.7;
@@ -35,55 +40,113 @@ pub(crate) struct StallDiagnosisBuilder<'a> {
     node: &'a NodeSample,
     /// The nodes whose commits are held up, including `node`. Empty if the rule affects only some clients.
     affected: Vec<&'a NodeSample>,
+    /// The affected nodes that are not at fault in any match.
+    victims: Vec<&'a str>,
 }
 
 impl<'a> StallDiagnosisBuilder<'a> {
-    /// Determines the affected nodes. Returns `None` if the match has no node.
-    pub(crate) fn new(matched: &'a StallMatch<'a>, evaluator: &'a StallEvaluator<'a>) -> Option<Self> {
+    /// Determines the affected nodes. `blamed_nodes` lists the nodes at fault in any match. Returns `None` if the match
+    /// has no node.
+    pub(crate) fn new(
+        matched: &'a StallMatch<'a>,
+        evaluator: &'a StallEvaluator<'a>,
+        blamed_nodes: &BTreeSet<&str>,
+    ) -> Option<Self> {
         let node = *matched.nodes.first()?;
         let hangs = |sample| evaluator.evaluate_indicator(COMMITS_BLOCKED_INDICATOR, sample).is_some();
         // Peers keep committing until the receive queue of a hanging node is full and triggers flow control.
         let waits = |peer: &&'a NodeSample| {
             peer.has_counters() && (hangs(peer) || !hangs(node) || flow_control_paused_percent(peer) > Some(0.0))
         };
-        let affected = match matched.rule.holds_up {
+        let affected: Vec<&NodeSample> = match matched.rule.holds_up {
             StallScope::Cluster => [node].into_iter().chain(node.peers(evaluator.nodes).filter(waits)).collect(),
             StallScope::Node => matched.nodes.clone(),
             StallScope::Clients => Vec::new(),
         };
-        Some(Self { matched, evaluator, node, affected })
+        // Victims are listed only if some node is blamed. Otherwise any of them could be the cause.
+        let names = affected.iter().map(|node| node.name.as_str()).filter(|_| matched.blames_nodes());
+        let victims = names.filter(|name| !blamed_nodes.contains(name)).collect();
+        Some(Self { matched, evaluator, node, affected, victims })
     }
 
-    /// Builds the diagnosis. `blamed_nodes` lists the nodes at fault in any match, which are never reported as victims.
-    pub(crate) fn build(&self, blamed_nodes: &BTreeSet<&str>) -> Diagnosis {
+    /// Returns the finding, whose text this builder writes later.
+    pub(crate) fn into_finding(self) -> Finding<'a> {
         let rule = self.matched.rule;
-        let (lines, connection) = (self.citations(), self.blocking_connection());
-        let values = self.placeholder_values(&lines, connection.as_ref());
-        let lookup = |name: &str| values.values.get(name).cloned();
-        let command = fill::fill_command(&rule.command, &lookup);
-        let is_aimed_at_suspect = self.is_culprit_unproven() && !rule.command.is_empty();
         let (began, now) = (self.start_time(), self.node.sampled_at());
+        let confidence =
+            if self.is_aimed_at_suspect() { rule.confidence.min(MAX_SUSPECT_CONFIDENCE) } else { rule.confidence };
+        let observed_by = Vec::from_iter(self.matched.nodes.iter().map(|node| escape(&node.name)));
         let observed = ObservedFault {
-            confidence: if is_aimed_at_suspect { rule.confidence.min(MAX_SUSPECT_CONFIDENCE) } else { rule.confidence },
-            node: self.matched.blames_nodes().then(|| values.node.escaped()),
-            observed_by: self.matched.nodes.iter().map(|node| escape(&node.name)).collect(),
+            confidence,
+            node: self.matched.blames_nodes().then(|| observed_by.iter().collect()),
+            observed_by,
             first_seen: began.or(now).map(Into::into),
             last_seen: now.map(Into::into),
             began,
             count: 1,
-            evidence: lines.iter().take(MAX_EVIDENCE_LINES).map(to_evidence).collect(),
-            paste: if command.missing.is_empty() { escape(&command.text) } else { String::new() },
+            evidence: self.citations().iter().take(MAX_EVIDENCE_LINES).map(to_evidence).collect(),
             ..ObservedFault::default()
         };
         let severity = if self.is_hanging() { rule.severity.max(Severity::Error) } else { rule.severity };
-        let mut result = build_diagnosis(&template(rule, severity), observed, &values);
-        let stall = self.stall_details(blamed_nodes, &fill::fill_text(&rule.avoid, &lookup));
+        let effect = (severity >= Severity::Error).then_some(Effect::ClientsFailing);
+        let scope = Scope { effect, explains: &rule.explains, ..Scope::default() };
+        let (source, role, precedence) = (Source::Stall, Some(rule.role), confidence);
+        Finding { source, rule: &rule.id, role, severity, precedence, observed, scope, text: Box::new(self) }
+    }
+
+    /// Changes the state of the serving nodes that the stall affects to blocking, stalled or waiting. Such nodes still
+    /// report `Synced`.
+    pub(crate) fn mark_stalled_nodes(&self, statuses: &mut [NodeStatus]) {
+        let origin_state = match self.matched.rule.holds_up {
+            StallScope::Cluster if self.matched.blames_nodes() => OperationalState::Blocking,
+            StallScope::Cluster | StallScope::Node if self.is_hanging() => OperationalState::Stalled,
+            _ => return,
+        };
+        let lines = Vec::from_iter(self.citations().iter().map(to_evidence));
+        for status in statuses.iter_mut().filter(|status| status.state.is_available()) {
+            let is_victim = self.victims.iter().any(|victim| escape(victim) == status.node);
+            if !is_victim && self.matched.nodes.iter().all(|node| escape(&node.name) != status.node) {
+                continue;
+            }
+            let line = lines.iter().find(|line| line.node == status.node).or(lines.first());
+            status.proof = line.map(|line| QuotedLine {
+                node: line.node.clone(),
+                place: LogPosition { input: line.input.clone(), line: line.line, time: None, at: None },
+                text: line.text.clone(),
+            });
+            status.state = if is_victim { OperationalState::Waiting } else { origin_state };
+            status.since = self.start_time().map(Into::into);
+        }
+    }
+
+    fn is_aimed_at_suspect(&self) -> bool {
+        self.is_culprit_unproven() && !self.matched.rule.command.is_empty()
+    }
+}
+
+impl FindingText for StallDiagnosisBuilder<'_> {
+    fn write(&self, observed: ObservedFault) -> Diagnosis {
+        let rule = self.matched.rule;
+        let connection = self.blocking_connection();
+        let values = self.placeholder_values(&self.citations(), connection.as_ref());
+        let lookup = |name: &str| values.values.get(name).cloned();
+        let command = fill::fill_command(&rule.command, &lookup);
+        let mut result = build_diagnosis(&template(rule), observed, &values);
+        let nodes = result.node.iter().filter(|_| result.node_known).collect();
+        let observers = result.observed_by.iter().map(String::as_str).collect();
+        let subject = DiagnosisNodes { nodes, observers, also_on: Vec::new() };
+        let render = |text: &str| values.render_text(text);
+        (result.title, result.cause) = (subject.title(&rule.title, render), subject.cause(&rule.cause, render));
+        if let Some(first) = result.remedy.first_mut().filter(|_| command.missing.is_empty()) {
+            first.paste = escape(&command.text);
+        }
+        let stall = self.stall_details(&fill::fill_text(&rule.avoid, &lookup));
         result.impact = self.impact_text(&stall.victims);
         // The checks of a rule with a command only serve to find the connection, so they are dropped once the command
         // is complete.
         result.verify.retain(|_| rule.command.is_empty() || !command.missing.is_empty());
         result.alternatives.extend(self.other_suspects());
-        if let Some(first) = result.remedy.first_mut().filter(|_| is_aimed_at_suspect) {
+        if let Some(first) = result.remedy.first_mut().filter(|_| self.is_aimed_at_suspect()) {
             first.step = format!("This connection is only a suspect, so check with its owner first. {}", first.step);
         }
         if !stall.avoid.is_empty() {
@@ -96,15 +159,17 @@ impl<'a> StallDiagnosisBuilder<'a> {
         }
         Diagnosis { connection, stall: Some(stall), ..result }
     }
+}
 
+impl<'a> StallDiagnosisBuilder<'a> {
     /// Returns whether commits hang on any affected node.
-    pub(crate) fn is_hanging(&self) -> bool {
+    fn is_hanging(&self) -> bool {
         self.affected.iter().any(|node| self.evaluator.evaluate_indicator(COMMITS_BLOCKED_INDICATOR, node).is_some())
     }
 
     /// Returns when the longest wait began. Returns `None` if that is unknown, or if the affected nodes are slow but
     /// not hanging.
-    pub(crate) fn start_time(&self) -> Option<NaiveDateTime> {
+    fn start_time(&self) -> Option<NaiveDateTime> {
         let waited = self.longest_wait_secs().filter(|_| self.is_hanging() || self.affected.is_empty())?;
         self.node.sampled_at()?.checked_sub_signed(TimeDelta::try_seconds(waited as i64)?)
     }
@@ -236,10 +301,8 @@ impl<'a> StallDiagnosisBuilder<'a> {
         escape(&sentences.into_iter().flatten().collect::<Vec<_>>().join(" "))
     }
 
-    fn stall_details(&self, blamed_nodes: &BTreeSet<&str>, avoid: &str) -> StallDetails {
-        // Victims are listed only if some node is blamed. Otherwise any of them could be the cause.
-        let names = self.affected.iter().map(|node| node.name.as_str()).filter(|_| self.matched.blames_nodes());
-        let victims: Vec<&str> = names.filter(|name| !blamed_nodes.contains(name)).collect();
+    fn stall_details(&self, avoid: &str) -> StallDetails {
+        let victims = self.victims.clone();
         let warning = match victims[..] {
             [] => String::new(),
             [victim] => format!("Do not restart {victim}: it is not the cause."),
@@ -270,12 +333,11 @@ impl<'a> StallDiagnosisBuilder<'a> {
     }
 }
 
-fn template(rule: &StallRule, severity: Severity) -> DiagnosisTemplate<'_> {
+fn template(rule: &StallRule) -> DiagnosisTemplate<'_> {
     let StallRule {
         id, title, category, cause, why, verify, remedy, alternative: alternatives, source: sources, ..
     } = rule;
-    let (role, impact) = (Some(rule.role), "");
-    DiagnosisTemplate { id, title, category, severity, role, cause, why, impact, alternatives, verify, remedy, sources }
+    DiagnosisTemplate { id, title, category, cause, why, impact: "", alternatives, verify, remedy, sources }
 }
 
 fn to_evidence(line: &StallCitation) -> Evidence {

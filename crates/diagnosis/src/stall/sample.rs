@@ -10,6 +10,7 @@ use galera_rca_node::activity::session::{HeldLock, LockWait, ProcessListEntry, T
 use galera_rca_node::status::StatusSnapshot;
 use strum::{Display, IntoStaticStr};
 
+use crate::check::node_files::NodeFiles;
 use crate::check::status::attribution::StatusByNode;
 use crate::check::status::interval::{comparison_pair, seconds_between};
 use crate::check::status::names::own_address;
@@ -71,6 +72,11 @@ pub struct SampledConnection {
 }
 
 impl NodeSample {
+    /// Returns the sampled state of each running node, from the status inputs of `files` alone.
+    pub fn from_files(files: &NodeFiles) -> Vec<Self> {
+        Self::take_all(&mut files.status_by_node(&[], &[]), files.options.interval)
+    }
+
     /// Builds a sample for each node, moving the activities out of `by_node`. `interval` gives the seconds between
     /// snapshots that do not show it themselves.
     pub(crate) fn take_all(by_node: &mut StatusByNode, interval: Option<f64>) -> Vec<Self> {

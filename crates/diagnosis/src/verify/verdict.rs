@@ -1,33 +1,15 @@
-//! Updates the confidence and ranking of diagnoses from the results of their checks.
+//! Evaluates the results of the checks of one diagnosis.
 
-use galera_rca_document::{CheckOutcome, CheckResult, DiagnosisCheck, Document};
+use galera_rca_document::{CheckOutcome, CheckResult, DiagnosisCheck};
 
-/// Minimum confidence of a diagnosis that a check has confirmed.
-const CONFIRMED_CONFIDENCE: f64 = 0.99;
-/// Maximum confidence of a diagnosis that its checks have refuted.
-const REFUTED_CONFIDENCE: f64 = 0.01;
-
-/// Derives a verdict for each diagnosis from its check results, adjusts its confidence, and ranks the diagnoses again.
-pub fn apply_check_results(document: &mut Document) {
-    for diagnosis in &mut document.diagnoses {
-        diagnosis.verified = combined_outcome(&diagnosis.verify);
-        // A confirmed claim shows that the fault still exists, even if the logs suggest a recovery.
-        let mut claims = diagnosis.verify.iter().filter(|check| check.spec.claim.is_some());
-        if claims.any(|check| check.answer.as_ref().is_some_and(|answer| answer.result == CheckResult::Confirmed)) {
-            diagnosis.reopen();
-        }
-        match diagnosis.verified.as_ref().map(|answer| answer.result) {
-            Some(CheckResult::Confirmed) => diagnosis.confidence = diagnosis.confidence.max(CONFIRMED_CONFIDENCE),
-            Some(CheckResult::Refuted) => diagnosis.confidence = diagnosis.confidence.min(REFUTED_CONFIDENCE),
-            _ => {}
-        }
-    }
-    document.finalize();
+/// Returns whether a check has confirmed a claim about the present state of a host.
+pub(crate) fn confirms_claim(check: &DiagnosisCheck) -> bool {
+    check.spec.claim.is_some() && check.answer.as_ref().is_some_and(|answer| answer.result == CheckResult::Confirmed)
 }
 
 /// Combines the results of the checks that have an expected outcome. One confirmation is enough, but refuting requires
 /// that none is unclear or was skipped. Returns `None` if no such check has a result.
-fn combined_outcome(checks: &[DiagnosisCheck]) -> Option<CheckOutcome> {
+pub(crate) fn combined_outcome(checks: &[DiagnosisCheck]) -> Option<CheckOutcome> {
     let mut outcomes = Vec::new();
     for check in checks {
         let spec = &check.spec;

@@ -1,6 +1,8 @@
 //! The fixed list of commands that `collect` runs on each node, in addition to copying the server's files. Keep the
 //! user documentation of these commands in sync.
 
+use galera_rca_node::layout::UNIT_FILE;
+
 /// The kind of a command's output, which determines how it is run and stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OutputKind {
@@ -40,7 +42,7 @@ pub(super) const STATUS_FILE: &str = "status-1.txt";
 
 /// The commands in execution order. Server queries come last, because the server may hang and logs a refused login. In
 /// a container, only the host information commands run, since it has no journal and its server requires a password.
-pub(super) const COLLECT_COMMANDS: [CollectCommand; 17] = [
+pub(super) const COLLECT_COMMANDS: [CollectCommand; 18] = [
     row("journal.log", OutputKind::ServerJournal, "journalctl --no-pager -o short-iso --since=@{since}"),
     row("kernel.log", OutputKind::Journal, "journalctl --no-pager -o short-iso --since=@{since} _TRANSPORT=kernel"),
     row("versions.txt", OutputKind::HostMetrics, "mariadbd --version"),
@@ -49,6 +51,11 @@ pub(super) const COLLECT_COMMANDS: [CollectCommand; 17] = [
         "versions.txt",
         OutputKind::HostMetrics,
         "grep -h -e ^PRETTY_NAME -e ^[0-9] /etc/os-release /proc/sys/kernel/osrelease",
+    ),
+    row(
+        UNIT_FILE,
+        OutputKind::HostMetrics,
+        "systemctl show --property=Id,LoadState,ActiveState,UnitFileState mariadb.service mysql.service mysqld.service",
     ),
     row("clock.txt", OutputKind::HostMetrics, "date +%Y-%m-%dT%H:%M:%S%z"),
     row("clock.txt", OutputKind::HostMetrics, "timedatectl show"),

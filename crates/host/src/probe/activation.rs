@@ -8,7 +8,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
 use std::time::Duration;
 
-use galera_rca_diagnosis::check::gaps::NO_SERVER_PROCESS;
+use galera_rca_diagnosis::check::gaps::{NO_SERVER_PROCESS, SERVER_STOPPED};
 
 use super::local_node::is_local_host;
 use super::process::{self, PortListener};
@@ -45,7 +45,7 @@ pub(crate) enum ActivationError {
     #[error("{}, and a connection could start one (socket activation)", NO_SERVER_PROCESS)]
     NoServerProcess,
     /// The systemd socket unit `unit` listens in place of the server.
-    #[error("the server is stopped, and a connection would start it through {unit}")]
+    #[error("{}, and a connection would start it through {unit}", SERVER_STOPPED)]
     WaitingSocketUnit { unit: String },
 }
 

@@ -7,9 +7,8 @@ use std::slice::from_ref;
 use std::time::{Duration, SystemTime};
 
 use galera_rca_diagnosis::diagnose::history::node_name;
-use galera_rca_document::Document;
-use galera_rca_document::node_status::Liveness;
 use galera_rca_input::with_rotated_files;
+use galera_rca_model::cluster::live::{LiveFact, LiveObservation, ProcessProbe};
 use galera_rca_model::cluster::server_logs;
 use galera_rca_model::log::Log;
 
@@ -21,25 +20,31 @@ const GROWTH_WAIT: Duration = Duration::from_millis(500);
 /// Number of polls into which that wait is divided.
 const GROWTH_POLLS: u32 = 10;
 
-/// Marks nodes that might be dead as alive if there is local evidence, and finalizes the document again. `read_started`
-/// is when reading the logs began.
-pub fn update_liveness(document: &mut Document, logs: &[Log], read_started: SystemTime) {
+/// Looks for a sign of life for each log that does not record the end of its server. `read_started` is when reading the
+/// logs began.
+pub fn probe_servers(logs: &[Log], read_started: SystemTime) -> Vec<LiveObservation> {
     let mut servers = None;
     let mut polls_left = GROWTH_POLLS;
-    for log in server_logs(logs) {
-        let name = node_name(log);
-        let Some(node) = document.now.iter_mut().find(|node| node.node == name && node.may_be_dead()) else { continue };
+    let mut observations = Vec::new();
+    for log in server_logs(logs).filter(|log| log.last_process().is_none_or(|process| !process.has_ended())) {
         let servers = servers.get_or_insert_with(process::trusted_servers);
-        if servers.iter().any(|server| is_writer_of(server, log)) {
-            node.mark_alive(Liveness::Process);
+        let probe = if servers.iter().any(|server| is_writer_of(server, log)) {
+            ProcessProbe::WritesLog
         } else if servers.iter().any(|server| is_named_in(server, log)) {
             // The log is a copy or comes from the journal, which drops lines without notice until the next one arrives.
-            node.runs_in_unknown_state(Liveness::Process);
-        } else if is_growing(log, read_started, &mut polls_left) {
-            node.mark_alive(Liveness::GrowingLog);
-        }
+            ProcessProbe::Running
+        } else if log.is_growing || is_growing(log, read_started, &mut polls_left) {
+            ProcessProbe::GrowingLog
+        } else {
+            continue;
+        };
+        observations.push(LiveObservation {
+            node: log.name().to_owned(),
+            fact: LiveFact::Probe(probe),
+            citation: None,
+        });
     }
-    document.finalize();
+    observations
 }
 
 /// Watches the local server processes that write the followed logs. A killed server logs nothing, so without the logs of

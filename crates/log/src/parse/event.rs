@@ -762,6 +762,9 @@ events! {
     "ist-received" => IstReceived { position: Gtid },
     /// `Will never receive state. Need to abort.` (`gcs/src/gcs_group.cpp`).
     "never-receives" => NeverReceives,
+    /// `STR v0: assuming backup request, skipping cert. index preload.` (`galera/src/replicator_str.cpp`). The donor
+    /// logs it if the requester is not a server, such as `garbd --sst`.
+    "backup-request" => BackupRequest,
     /// `WSREP_SST: [INFO] Proceeding with SST`, `WSREP_SST: [INFO] Preparing the backup at /var/lib/mysql/.sst`
     /// (`scripts/wsrep_sst_mariabackup.sh`), both on the joiner.
     "sst-step" => SstStep {

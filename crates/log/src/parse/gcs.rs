@@ -66,8 +66,8 @@ fn exchange_waiting(input: &[u8]) -> FieldResult<'_, Event> {
     value(waiting, tag("Waiting for state UUID")).parse(input)
 }
 
-/// Reads `Quorum results:` and its rows (`gcs/src/gcs_group.cpp`). Percona prints two `members` rows; the one marked
-/// `(joined/total)` is used. Returns `None` if the block is truncated before its group UUID.
+/// Reads `Quorum results:` and its rows (`gcs/src/gcs_group.cpp`). Percona may print two `members` rows, of which the
+/// later one, marked `(joined/total)`, is used. Returns `None` if the block is truncated before its group UUID.
 pub(crate) fn quorum(message: &[u8]) -> Option<Event> {
     let table = message.strip_prefix(b"Quorum results:")?;
     let (mut component, mut conf_id, mut members, mut act_id, mut group_uuid) = (None, None, None, None, None);
@@ -95,9 +95,9 @@ pub(crate) fn quorum(message: &[u8]) -> Option<Event> {
     })
 }
 
-/// Parses `2/3 (joined/total)`, or a plain `2/3` at the end of the input.
+/// Parses `2/3 (joined/total)`, `2/3 (primary/total)`, or a plain `2/3` at the end of the input.
 fn joined_of_total(input: &[u8]) -> FieldResult<'_, (u32, u32)> {
-    let suffix = alt((tag(" (joined/total)"), eof));
+    let suffix = alt((tag(" (joined/total)"), tag(" (primary/total)"), eof));
     terminated(separated_pair(number32, char('/'), number32), suffix).parse(input)
 }
 

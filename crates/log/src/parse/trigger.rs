@@ -173,6 +173,7 @@ pub const TRIGGERS: &[Trigger] = &[
     first_line("async IST sender starting to serve ", wsrep::ist_sending),
     first_line("IST received: ", wsrep::ist_received),
     first_line("Will never receive state", wsrep::never_receives),
+    first_line("assuming backup request", wsrep::backup_request),
     any_line("WSREP_SST: [INFO] Proceeding with SST", wsrep::sst_step),
     any_line("WSREP_SST: [INFO] Preparing the backup at ", wsrep::sst_step),
     first_line("IST first seqno ", wsrep::ist_first_missing),

@@ -318,6 +318,11 @@ pub(crate) fn never_receives(message: &[u8]) -> Option<Event> {
     split_first(message, b"Will never receive state").map(|_| Event::NeverReceives)
 }
 
+/// Reads `STR v0: assuming backup request, skipping cert. index preload.` (`galera/src/replicator_str.cpp`).
+pub(crate) fn backup_request(message: &[u8]) -> Option<Event> {
+    split_first(message, b"assuming backup request").map(|_| Event::BackupRequest)
+}
+
 /// Reads the progress of the joiner's SST script: `Proceeding with SST` and `Preparing the backup at …`
 /// (`scripts/wsrep_sst_mariabackup.sh`).
 pub(crate) fn sst_step(message: &[u8]) -> Option<Event> {

@@ -7,19 +7,26 @@
 //! 3. The intervals in which a node is out of service form its [`Outage`]s. A fault belongs to an outage, and the end
 //!    of an outage separates the evidence before it from the evidence after it.
 //!
-//! The [`views`], state [`transfers`], [`votes`], [`gaps`] in the evidence and the [`history`] of the data are reconstructed on demand.
+//! [`ClusterModel::observe`] then adds the [`live`] evidence from hosts and servers.
+//!
+//! The [`incidents`], [`operations`], [`views`], state [`transfers`], [`votes`], [`gaps`] in the evidence and the
+//! [`history`] of the data are reconstructed on demand.
 //!
 //! All durations are in [`thresholds`]. The model borrows the logs, whose size is bounded.
 
 mod current;
 mod events;
+mod failures;
 pub mod gaps;
 pub mod history;
+pub mod incidents;
 pub mod lineage;
+pub mod live;
 mod liveness;
 mod member_names;
 mod moment;
 mod node;
+pub mod operations;
 mod own_log;
 mod peers;
 pub mod positions;
@@ -98,6 +105,12 @@ impl<'a> ClusterModel<'a> {
             let own = own_intervals.remove(key).unwrap_or_default();
             peers::merge(logs, node, own, &observations.remove(key).unwrap_or_default());
             node.update_outages();
+        }
+        let backup_clients = model.nodes.iter().filter(|(_, node)| model.is_departed_backup_client(node));
+        for key in Vec::from_iter(backup_clients.map(|(key, _)| *key)) {
+            model.nodes.remove(&key);
+        }
+        for node in model.nodes.values() {
             let returns = node.outages.iter().filter_map(|outage| outage.end?.at);
             model.recoveries.entry(node.cluster).or_default().extend(returns);
         }

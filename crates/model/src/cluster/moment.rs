@@ -42,6 +42,17 @@ impl Moment {
         Self { log, position: LinePosition { file: hit.file, line: hit.line, time: hit.time }, at: hit.instant() }
     }
 
+    /// Returns a moment that follows every line of `log`, for a fact that the log does not contain. `at` is the end of
+    /// the evidence in cluster time.
+    pub(super) fn after_log(log: LogId, at: Option<NaiveDateTime>) -> Self {
+        Self { log, position: LinePosition { file: usize::MAX, line: 0, time: None }, at }
+    }
+
+    /// Returns whether this moment stands for live evidence rather than a line.
+    pub fn is_after_log(self) -> bool {
+        self.position.file == usize::MAX
+    }
+
     /// Returns whether this line was logged before `other`, or so close to it in another log that the order is unknown.
     /// Lines of different logs without timestamps have no order.
     pub fn may_precede(self, other: Self) -> bool {

@@ -6,6 +6,7 @@ use chrono::{NaiveDateTime, TimeDelta};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::live::LiveEvidence;
 use super::moment::Moment;
 use super::thresholds::{CLOCK_SKEW, EvsTimeouts};
 use crate::ids::LogId;
@@ -21,6 +22,8 @@ pub enum Basis {
     PeerLog,
     /// The host reported the end of the process, as the kernel and systemd do.
     Host,
+    /// A status snapshot or a probe showed the state, at an unknown time after the end of the log.
+    Live,
 }
 
 /// A period in which a node was in one state. It lasts until the next interval starts.
@@ -71,12 +74,20 @@ pub struct NodeHistory<'a> {
     pub primary_entries: Vec<Moment>,
     /// When the node received a full SST.
     pub ssts: Vec<Moment>,
+    /// What was observed on the node's host and server.
+    pub live: LiveEvidence<'a>,
 }
 
 impl<'a> NodeHistory<'a> {
     pub(super) fn new(cluster: usize, name: &'a str, log: Option<LogId>) -> Self {
         let (intervals, outages, primary_entries, ssts) = Default::default();
-        Self { name, cluster, log, intervals, outages, primary_entries, ssts }
+        Self { name, cluster, log, intervals, outages, primary_entries, ssts, live: LiveEvidence::default() }
+    }
+
+    /// Returns the state at the end of the evidence. Unlike [`Self::current`], it covers a node that only a status
+    /// snapshot shows.
+    pub fn present_state(&self) -> Option<OperationalState> {
+        self.current().map(|current| current.state).or(self.live.status().map(|status| status.state))
     }
 
     /// Returns the last known state.
@@ -163,6 +174,6 @@ impl StateInterval {
     /// Returns whether the state results from a failure. A server that disconnects without a shutdown request has
     /// failed, whereas its peers cannot distinguish that from a shutdown.
     fn is_failure(&self) -> bool {
-        self.state.has_failed() || (self.state == OperationalState::Disconnected && self.basis == Basis::OwnLog)
+        self.state.has_failed() || (self.state == OperationalState::Disconnected && self.basis != Basis::PeerLog)
     }
 }

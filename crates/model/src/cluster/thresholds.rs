@@ -38,6 +38,14 @@ pub const MIN_SPLIT_OVERLAP: TimeDelta = TimeDelta::seconds(10);
 /// `pc.wait_prim_timeout`.
 pub const MAX_CONNECT_TIME: TimeDelta = TimeDelta::seconds(60);
 
+/// An operation whose error keeps recurring for this long makes no progress, and counts as a failure. It is the default
+/// `pc.wait_prim_timeout`, after which the provider itself stops waiting for its peers.
+pub const MAX_RETRY_TIME: TimeDelta = TimeDelta::seconds(30);
+
+/// A failure in a log is taken as the cause of a stall only if its last line is within this time of the stall's start.
+/// It is the default time window of a rule's conditions.
+pub const MAX_CAUSE_TO_STALL_GAP: TimeDelta = TimeDelta::seconds(120);
+
 /// A log is an outdated copy if a peer saw its node as a member more than this long after its last line. It is twice the
 /// default `evs.suspect_timeout`, because clocks that share no event cannot be aligned.
 pub const STALE_LOG_MARGIN: TimeDelta = TimeDelta::seconds(10);

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use galera_rca_document::ranking::EmptyReason;
+use galera_rca_document::outcome::EmptyReason;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Document, Evidence, EvidenceRole, Verdict};
 use galera_rca_log::parse::line_prefix::parse_line_prefix;

@@ -30,7 +30,7 @@ impl Redactor {
             self.add_path(&status.input);
             self.learn_from_file(status.text.as_bytes());
         }
-        inputs.node_files.node_samples().iter().for_each(|node| self.learn_from_node_sample(node));
+        NodeSample::from_files(&inputs.node_files).iter().for_each(|node| self.learn_from_node_sample(node));
     }
 
     /// Learns from the option files and state files that the user named, and from the paths and node names of all

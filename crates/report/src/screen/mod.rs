@@ -365,7 +365,9 @@ impl<'a> SummaryScreen<'a> {
 
     /// Lists the further diagnoses. `has_headline` means that the first diagnosis is already shown.
     fn add_other_diagnoses(&mut self, has_headline: bool) {
-        let others = &self.document.diagnoses[usize::from(has_headline)..];
+        // An error that a successful operation has retried would only alarm the reader.
+        let is_listed = |diagnosis: &&Diagnosis| diagnosis.severity > Severity::Info || !diagnosis.is_resolved();
+        let others = Vec::from_iter(self.document.diagnoses.iter().skip(usize::from(has_headline)).filter(is_listed));
         let mut summaries: Vec<String> =
             others.iter().take(MAX_OTHER_DIAGNOSES).map(|diagnosis| self.summarize_diagnosis(diagnosis)).collect();
         // Advice about a setting has the same title for each node.

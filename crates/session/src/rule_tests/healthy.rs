@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use galera_rca_diagnosis::diagnose::diagnose;
-use galera_rca_diagnosis::diagnose::finding::{Finding, LogTopology, evaluate_rules};
-use galera_rca_document::ToolInfo;
+use galera_rca_diagnosis::diagnose::rule_match::{LogTopology, RuleMatch, evaluate_rules};
+use galera_rca_diagnosis::pipeline::analyze_logs;
 use galera_rca_log::block::file_line_number;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::log::Log;
@@ -38,8 +37,7 @@ fn check_case(runner: &RuleTestRunner, case: &Path) -> Vec<LintDiagnostic> {
     for finding in evaluate_rules(runner.table(), &ClusterModel::new(&logs), &LogTopology::new(&logs)) {
         diagnostics.extend(check_error_cause(runner, case, &logs, &finding, &mut reported_rules));
     }
-    let tool = ToolInfo::with_rules(0);
-    for diagnosis in diagnose(runner.table(), &logs, tool).diagnoses {
+    for diagnosis in analyze_logs(runner.table(), &logs).diagnoses {
         if diagnosis.severity >= Severity::Error && !reported_rules.contains(&diagnosis.rule) {
             let line = diagnosis
                 .evidence
@@ -58,7 +56,7 @@ fn check_error_cause(
     runner: &RuleTestRunner,
     case: &Path,
     logs: &[Log],
-    finding: &Finding,
+    finding: &RuleMatch,
     reported_rules: &mut BTreeSet<String>,
 ) -> Option<LintDiagnostic> {
     let compiled = runner.table().rule(finding.rule)?;

@@ -1,9 +1,11 @@
 //! Tests the stall rules against their examples. With all rules active, each example must yield its own rule as the
 //! first diagnosis.
 
-use galera_rca_diagnosis::check::node_files::{NodeFiles, StatusInput};
-use galera_rca_diagnosis::stall::analyze_stalls;
-use galera_rca_document::{Document, ToolInfo};
+use std::sync::Arc;
+
+use galera_rca_diagnosis::check::node_files::{NodeFiles, StatusInput, UnknownHost};
+use galera_rca_diagnosis::pipeline::{AnalysisOptions, analyze_node_files};
+use galera_rca_document::Source;
 use galera_rca_rules::lint::LintDiagnostic;
 use galera_rca_rules::tables::stall::{StallRule, StallRuleSet};
 
@@ -25,10 +27,10 @@ fn example_failure(rule: &StallRule, rules: &StallRuleSet) -> Option<String> {
         input: node.clone(),
         text: text.clone(),
     };
-    let files = NodeFiles { statuses: rule.example.iter().map(status).collect(), ..NodeFiles::default() };
-    let mut document = Document::empty(ToolInfo::with_rules(0));
-    analyze_stalls(&mut document, &files.node_samples(), rules);
-    match document.diagnoses.first() {
+    let (statuses, stalls) = (rule.example.iter().map(status).collect(), Some(Arc::new(rules.clone())));
+    let files = NodeFiles { statuses, stalls, ..NodeFiles::default() };
+    let document = analyze_node_files(&files, &UnknownHost, &AnalysisOptions::default());
+    match document.diagnoses.iter().find(|diagnosis| diagnosis.source == Source::Stall) {
         None => Some("its example produces no diagnosis".to_owned()),
         Some(first) if first.rule != rule.id || Some(&first.node.to_string()) != rule.example.keys().next() => {
             Some(format!("its example produces '{}' on {}", first.rule, first.node))

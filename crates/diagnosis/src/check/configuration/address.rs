@@ -8,7 +8,7 @@ use galera_rca_node::configuration::address::{ClusterAddress, HostAndPort, is_wi
 use galera_rca_rules::tables::StartupOutcome;
 
 use crate::check::finding::CheckFinding;
-use crate::check::node::NodeConfig;
+use crate::node_config::NodeConfig;
 
 /// Runs all address checks on one node.
 pub(crate) fn findings(node: &NodeConfig) -> Vec<CheckFinding> {

@@ -2,7 +2,7 @@
 //! suites.
 
 use crate::check::finding::CheckFinding;
-use crate::check::node::NodeConfig;
+use crate::node_config::NodeConfig;
 
 /// Reports ineffective and weak entries in the cipher list. Empty if TLS is off or no list is set.
 pub(crate) fn findings(node: &NodeConfig) -> Vec<CheckFinding> {

@@ -4,7 +4,7 @@
 use super::provider_options::loses_tls;
 use super::sst::SstEncryption;
 use crate::check::finding::CheckFinding;
-use crate::check::node::NodeConfig;
+use crate::node_config::NodeConfig;
 
 /// Runs the encryption checks on one node.
 pub(crate) fn findings(node: &NodeConfig) -> Vec<CheckFinding> {

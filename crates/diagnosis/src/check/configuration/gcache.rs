@@ -3,7 +3,7 @@
 use galera_rca_rules::tables::value::parse_size;
 
 use crate::check::finding::CheckFinding;
-use crate::check::node::NodeConfig;
+use crate::node_config::NodeConfig;
 
 /// The downtime and write rate that the gcache must cover.
 #[derive(Clone, Copy, Debug, Default)]

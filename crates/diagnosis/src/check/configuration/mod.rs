@@ -17,7 +17,7 @@ mod timeout;
 pub use gcache::GcacheTargets;
 
 use super::finding::{CheckFinding, ProviderOptionChange};
-use super::node::NodeConfig;
+use crate::node_config::NodeConfig;
 
 /// Returns all findings about the configuration of one node. Checks that matter only in a cluster run only if Galera is
 /// enabled.

@@ -4,7 +4,7 @@ use galera_rca_node::configuration::ServerSetting;
 use galera_rca_node::configuration::address::{HostAndPort, is_wildcard};
 
 use crate::check::finding::CheckFinding;
-use crate::check::node::NodeConfig;
+use crate::node_config::NodeConfig;
 
 /// A port that the node listens on.
 struct PortUse<'a> {

@@ -7,7 +7,7 @@ use galera_rca_rules::tables::{OptionRestriction, ProviderOptionSpec, provider_o
 
 use super::spelling::intended_name;
 use crate::check::finding::CheckFinding;
-use crate::check::node::NodeConfig;
+use crate::node_config::NodeConfig;
 
 /// Reports malformed, unknown, invalid and discouraged provider options. If a key is repeated, only its effective value
 /// is checked.

@@ -4,7 +4,7 @@
 use galera_rca_rules::tables::StartupOutcome;
 
 use crate::check::finding::CheckFinding;
-use crate::check::node::NodeConfig;
+use crate::node_config::NodeConfig;
 
 const TYPOGRAPHIC_QUOTES: [char; 10] = ['“', '”', '„', '‘', '’', '‚', '″', '′', '«', '»'];
 const ASCII_QUOTES: [char; 2] = ['"', '\''];

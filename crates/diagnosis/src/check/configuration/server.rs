@@ -5,7 +5,7 @@ use galera_rca_node::configuration::server::parse_bool;
 use galera_rca_rules::schema::CaptureType;
 
 use crate::check::finding::CheckFinding;
-use crate::check::node::NodeConfig;
+use crate::node_config::NodeConfig;
 
 /// Variables that are set only on a server that is meant to be part of a cluster.
 const CLUSTER_VARIABLES: [&str; 3] = ["wsrep_cluster_address", "wsrep_cluster_name", "wsrep_node_address"];

@@ -4,7 +4,7 @@
 use galera_rca_log::parse::vocabulary::SstMethod;
 
 use crate::check::finding::CheckFinding;
-use crate::check::node::NodeConfig;
+use crate::node_config::NodeConfig;
 
 /// The valid values of `ssl-mode`.
 const SSL_MODES: [&str; 4] = ["DISABLED", "REQUIRED", "VERIFY_CA", "VERIFY_IDENTITY"];

@@ -4,7 +4,7 @@ use galera_rca_rules::tables::provider_option_specs;
 use galera_rca_rules::tables::value::{parse_bool, parse_duration_seconds};
 
 use crate::check::finding::CheckFinding;
-use crate::check::node::NodeConfig;
+use crate::node_config::NodeConfig;
 
 /// Lowest reasonable `evs.suspect_timeout`. A peer that is silent for a shorter time may only be busy.
 const MIN_SUSPECT_TIMEOUT_SECS: f64 = 2.0;

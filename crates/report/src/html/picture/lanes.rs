@@ -177,6 +177,6 @@ pub(crate) fn band_class(state: OperationalState) -> Option<&'static str> {
         State::Running | State::Blocking | State::Stalled | State::Waiting => Some("up"),
         State::NonPrimary | State::Unreachable => Some("lost"),
         State::Disconnected | State::Standalone | State::Stopping => Some("out"),
-        State::Killed | State::Crashed | State::Aborted | State::Stopped | State::Unknown => None,
+        State::Killed | State::Crashed | State::Aborted | State::Down | State::Stopped | State::Unknown => None,
     }
 }

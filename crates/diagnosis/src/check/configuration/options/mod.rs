@@ -16,7 +16,7 @@ use galera_rca_node::configuration::table::{OptionTable, option_tables, tables_f
 use galera_rca_rules::tables::variable_notes;
 
 use crate::check::finding::CheckFinding;
-use crate::check::node::NodeConfig;
+use crate::node_config::NodeConfig;
 
 /// Maximum number of lines that are reported. A file with more is probably not an option file.
 const MAX_REPORTED_LINES: usize = 100;

@@ -2,9 +2,8 @@
 
 use std::sync::LazyLock;
 
-use galera_rca_document::{Document, ToolInfo, Verdict};
+use galera_rca_document::{Document, Verdict};
 use galera_rca_log::decode::Block;
-use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::collect::{Collector, TimeWindow};
 use galera_rca_model::compare::compare;
 use galera_rca_model::log::{Log, LogFileStats};
@@ -26,7 +25,7 @@ fn diagnose_chunks<'t>(chunks: impl IntoIterator<Item = &'t str>) -> Document {
         first_line += scanned.lines;
     }
     let logs = compare(vec![collector]);
-    super::diagnose_without_history(&SCANNER.table, &mut ClusterModel::new(&logs), ToolInfo::with_rules(0))
+    super::analyze_logs(&SCANNER.table, &logs)
 }
 
 /// Returns the verdict and the diagnosed rules for a log, and asserts that reading it whole and line by line gives the

@@ -1,0 +1,93 @@
+//! Converts status snapshots and the files of `collect` into live evidence for the cluster model.
+
+use galera_rca_document::MissingEvidence;
+use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::cluster::live::{Citation, LiveFact, LiveObservation, StatusReport, UnitState};
+use galera_rca_model::state::OperationalState;
+use galera_rca_node::layout::{Grouping, node_dir};
+use galera_rca_node::pod::find_stopped_server;
+use galera_rca_node::status::StatusSnapshot;
+
+use super::status::interval::comparison_pair;
+use crate::diagnose::history::sanitize;
+
+/// Returns what the latest snapshot of each node shows. Nodes with only settings, but no status variables, are omitted.
+pub(crate) fn status_observations(snapshots: &[StatusSnapshot]) -> Vec<LiveObservation> {
+    let mut names = Vec::from_iter(snapshots.iter().map(|snapshot| snapshot.node.as_str()));
+    names.sort_unstable();
+    names.dedup();
+    let mut observations = Vec::new();
+    for name in names {
+        let of_node = Vec::from_iter(snapshots.iter().filter(|snapshot| snapshot.node == name));
+        let Some(status) = comparison_pair(&of_node).1 else { continue };
+        let settings = of_node.iter().rfind(|snapshot| snapshot.has_settings());
+        let state = OperationalState::from_status(|name| status.text(name).or_else(|| settings?.text(name)));
+        let report = StatusReport {
+            state,
+            seqno: status.seqno("wsrep_last_committed"),
+            member_id: status.text("wsrep_gcomm_uuid").map(String::from),
+            cluster_size: status.text("wsrep_cluster_size").and_then(|size| size.parse().ok()),
+            follows_logs: node_dir(&status.input).1 == Grouping::Server,
+        };
+        let decisive =
+            if state == OperationalState::NonPrimary { "wsrep_cluster_status" } else { "wsrep_local_state_comment" };
+        let citation = status.get(decisive).map(|variable| Citation {
+            input: status.input.clone(),
+            line: variable.line,
+            text: variable.text.clone(),
+        });
+        observations.push(LiveObservation { node: name.to_owned(), fact: LiveFact::Status(report), citation });
+    }
+    observations
+}
+
+/// Reads the output of `systemctl show` for the units that a server may have, as `collect` saves it in the file
+/// `input`. Returns the active unit, else a masked one, else the first that exists, or `None` if none exists.
+pub fn unit_observation(node: &str, input: &str, text: &str) -> Option<LiveObservation> {
+    let lines = Vec::from_iter((1..).zip(text.lines()));
+    let mut units = Vec::new();
+    for block in lines.split(|(_, line)| line.is_empty()) {
+        let property = |name: &str| {
+            block.iter().find_map(|&(number, line)| Some((number, line.strip_prefix(name)?.strip_prefix('=')?)))
+        };
+        let value = |name| property(name).map_or("", |(_, value)| value);
+        let Some((line, load_state)) = property("LoadState").filter(|(_, state)| *state != "not-found") else {
+            continue;
+        };
+        let unit = UnitState {
+            name: value("Id").to_owned(),
+            is_active: !matches!(value("ActiveState"), "inactive" | "failed" | ""),
+            is_enabled: value("UnitFileState").starts_with("enabled"),
+            is_masked: load_state == "masked" || value("UnitFileState").starts_with("masked"),
+        };
+        units.push((unit, Citation { input: input.to_owned(), line, text: format!("LoadState={load_state}") }));
+    }
+    let (unit, citation) = units.into_iter().min_by_key(|(unit, _)| (!unit.is_active, !unit.is_masked))?;
+    Some(LiveObservation { node: node.to_owned(), fact: LiveFact::Unit(unit), citation: Some(citation) })
+}
+
+/// Reads the description of a node's pod or container in the file `input`. Returns `None` if the server's container is
+/// running or is being created.
+pub fn container_observation(node: &str, input: &str, description: &str) -> Option<LiveObservation> {
+    let (line, text) = find_stopped_server(description)?;
+    let citation = Some(Citation { input: input.to_owned(), line, text });
+    Some(LiveObservation { node: node.to_owned(), fact: LiveFact::NotRunning, citation })
+}
+
+/// Reports each node whose snapshot and log disagree on whether it serves clients, unless the snapshot is known to be
+/// the newer one.
+pub(super) fn conflicts(model: &ClusterModel<'_>) -> Vec<MissingEvidence> {
+    let mut requests = Vec::new();
+    for node in model.nodes() {
+        let Some(conflict) = node.live.conflict else { continue };
+        let (reported, logged) = (conflict.reported.display_parts().0, conflict.logged.display_parts().0);
+        let newer = if conflict.is_snapshot_newer { "snapshot" } else { "log" };
+        requests.push(MissingEvidence {
+            what: sanitize(&format!("a status snapshot and the log of {} from the same time", node.name)),
+            why: format!(
+                "the snapshot shows the node as {reported}, but the logs end with it {logged}; the {newer} was taken to be newer"
+            ),
+        });
+    }
+    requests
+}

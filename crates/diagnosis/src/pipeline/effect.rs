@@ -1,0 +1,168 @@
+//! Determines what each open fault does to the cluster at the end of the evidence.
+//!
+//! A rule knows one line, so its severity is only a proposal. A fault is a failure if it has an [`Effect`], and at most
+//! a warning otherwise. After this step, "open and at least an error" therefore means "failure" everywhere.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use galera_rca_document::{CheckResult, Effect, Source};
+use galera_rca_model::cluster::incidents::Incidents;
+use galera_rca_model::cluster::thresholds::{INCIDENT_GAP, SAME_EVENT_WINDOW};
+use galera_rca_model::cluster::{ClusterModel, NodeHistory};
+use galera_rca_model::state::OperationalState;
+use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
+
+use super::ReadSummary;
+use super::fold::Fault;
+use crate::diagnose::finding::Finding;
+use crate::diagnose::history::sanitize;
+
+/// What is wrong with the cluster at the end of the evidence, according to the model.
+pub(super) struct ClusterEffects<'a> {
+    pub model: &'a ClusterModel<'a>,
+    pub incidents: &'a Incidents<'a>,
+    pub read: ReadSummary,
+    /// The user asks whether the configuration is right, so an error in it is a failure even on a serving node.
+    pub judges_configuration: bool,
+    /// All nodes, by their escaped name.
+    nodes: BTreeMap<String, &'a NodeHistory<'a>>,
+    /// The members whose absence is a failure, by their escaped name.
+    pub failing: BTreeMap<String, &'a NodeHistory<'a>>,
+    /// The node that left service last, if it is failing and no node of the main cluster is in service.
+    pub last_of_down_cluster: Option<&'a NodeHistory<'a>>,
+    without: &'a [String],
+}
+
+impl<'a> ClusterEffects<'a> {
+    /// Queries the model. `without` names the members that were removed on purpose.
+    pub(super) fn new(
+        model: &'a ClusterModel<'a>,
+        incidents: &'a Incidents<'a>,
+        read: ReadSummary,
+        without: &'a [String],
+    ) -> Self {
+        let nodes: BTreeMap<String, &NodeHistory<'_>> = model.nodes().map(|node| (sanitize(node.name), node)).collect();
+        let mut failing = nodes.clone();
+        failing.retain(|name, node| {
+            let since = node.current().and_then(|current| current.start.position.time);
+            let is_after_range = since.zip(read.until).is_some_and(|(since, until)| since.time > until);
+            model.is_failing(node) && !is_after_range && !without.contains(name)
+        });
+        let has_peers = model.nodes_of(0).nth(1).is_some();
+        // In logs alone, a cluster whose last member was shut down cleanly is stopped, whatever has failed before.
+        let is_failing = |last: &&NodeHistory<'_>| failing.contains_key(&sanitize(last.name));
+        let last_of_down_cluster = model.last_node_of_down_cluster(0).filter(is_failing).filter(|_| has_peers);
+        Self { model, incidents, read, judges_configuration: false, nodes, failing, last_of_down_cluster, without }
+    }
+
+    /// Sets the effect of each open fault, and adjusts its severity to match.
+    pub(super) fn assess(&self, faults: &mut [Fault<'_>]) {
+        let mut explained = BTreeSet::new();
+        for fault in faults.iter_mut().filter(|fault| fault.root.is_open_error()) {
+            self.assess_error(fault);
+            if fault.effect.is_some() && fault.root.role == Some(Role::Cause) {
+                explained.extend(fault.root.scope.nodes_out.iter().cloned());
+            }
+        }
+        // The only report of a member's loss, or of a joiner's endless wait, may be a warning.
+        let needs_cause = |node: &str| self.failing.contains_key(node) && !explained.contains(node);
+        for fault in faults.iter_mut().filter(|fault| fault.root.is_open() && fault.root.severity == Severity::Warning)
+        {
+            let Finding { scope, observed, .. } = &fault.root;
+            let is_about_membership = matches!(scope.resolved_by, Some(ResolvedBy::Rejoin | ResolvedBy::Reconnect));
+            let is_at_fault = |node: &str| observed.node.as_ref().is_some_and(|nodes| nodes.contains(node));
+            if is_about_membership && scope.nodes_out.iter().any(|node| is_at_fault(node) && needs_cause(node)) {
+                fault.effect = Some(self.outage_effect(&fault.root));
+                fault.root.severity = Severity::Error;
+            }
+        }
+    }
+
+    fn assess_error(&self, fault: &mut Fault<'_>) {
+        let is_confirmed = fault.has_check_result(CheckResult::Confirmed)
+            || fault.confirmations.iter().any(|check| check.severity >= Severity::Error);
+        let root = &mut fault.root;
+        if root.source != Source::Log {
+            let failing =
+                Vec::from_iter(root.nodes().filter(|node| self.failing.contains_key(*node)).map(String::from));
+            root.scope.nodes_out.extend(failing);
+        }
+        let nodes_out = &mut root.scope.nodes_out;
+        let is_only_about_removed = !nodes_out.is_empty() && nodes_out.iter().all(|node| self.without.contains(node));
+        nodes_out.retain(|node| !self.without.contains(node));
+        nodes_out.sort();
+        nodes_out.dedup();
+        fault.effect = self.effect(root, is_confirmed);
+        root.severity = match fault.effect {
+            Some(Effect::DataAtRisk) => root.severity,
+            _ if is_only_about_removed => {
+                fault.effect = None;
+                Severity::Info
+            }
+            Some(_) => root.severity,
+            None => Severity::Warning,
+        };
+    }
+
+    /// Returns the effect of an open error. `is_confirmed` means that a check has shown its cause to be present.
+    fn effect(&self, finding: &Finding<'_>, is_confirmed: bool) -> Option<Effect> {
+        let scope = &finding.scope;
+        let keeps_out_failing = scope.nodes_out.iter().any(|node| self.failing.contains_key(node));
+        if scope.is_retried && !keeps_out_failing {
+            return None;
+        }
+        // Diverged data on a node that has left the cluster can do no further harm.
+        let has_diverged = match scope.resolved_by {
+            Some(ResolvedBy::SharedHistory | ResolvedBy::Resync) => true,
+            Some(ResolvedBy::Sst) => scope.nodes_out.is_empty(),
+            _ => false,
+        };
+        let observed = if has_diverged { Some(Effect::DataAtRisk) } else { scope.effect };
+        let outage = (!scope.nodes_out.is_empty()).then(|| self.outage_effect(finding));
+        if let Some(effect) = observed.max(outage) {
+            return Some(effect);
+        }
+        let is_harmless = match finding.source {
+            Source::Log => !is_confirmed && self.is_outlived(finding),
+            Source::Check => !self.judges_configuration && self.are_in_service(finding),
+            Source::Status | Source::Stall | Source::Compare | Source::Model => false,
+        };
+        (!is_harmless).then_some(Effect::ClientsFailing)
+    }
+
+    /// Returns whether a finding that keeps nodes out of service is a cause of the cluster's outage or only of theirs.
+    fn outage_effect(&self, finding: &Finding<'_>) -> Effect {
+        let Some(last) = self.last_of_down_cluster else { return Effect::MemberOut };
+        let Some(outage) = last.open_outage() else { return Effect::MemberOut };
+        let nodes_out = &finding.scope.nodes_out;
+        let began = finding.observed.latest.map(|(from, _)| from);
+        let began_in_time = began.zip(outage.start.at).is_some_and(|(began, down)| began - down <= SAME_EVENT_WINDOW);
+        // After a clean shutdown, the last node is the one to bootstrap, so its failed start keeps the cluster down.
+        let stops_last_node = nodes_out.contains(&sanitize(last.name)) && (began_in_time || outage.is_planned);
+        let failing_count = nodes_out.iter().filter(|node| self.failing.contains_key(*node)).count();
+        if stops_last_node || failing_count > 1 || finding.scope.prevents_bootstrap {
+            Effect::ClusterDown
+        } else {
+            Effect::MemberOut
+        }
+    }
+
+    /// Returns whether the nodes of an error in the logs have stayed in service and have stopped logging it.
+    fn is_outlived(&self, finding: &Finding<'_>) -> bool {
+        // These last until somebody acts, although they are logged only once.
+        if matches!(finding.scope.resolved_by, Some(ResolvedBy::Restart | ResolvedBy::Replication)) {
+            return false;
+        }
+        let end = self.read.until.or(self.model.end_time());
+        let Some((end, (_, last_line))) = end.min(self.model.end_time()).zip(finding.observed.latest) else {
+            return false;
+        };
+        end - last_line > INCIDENT_GAP && self.are_in_service(finding)
+    }
+
+    /// Returns whether all nodes of a finding are known to be in service.
+    fn are_in_service(&self, finding: &Finding<'_>) -> bool {
+        let state = |name: &str| self.nodes.get(name)?.present_state();
+        finding.nodes().all(|name| state(name).is_some_and(OperationalState::is_available))
+    }
+}

@@ -1,0 +1,175 @@
+//! Combines the findings of all sources that describe one fault.
+//!
+//! A finding confirms a fault from the logs, is folded under the failure of which it is a symptom, or is the root of a
+//! new fault. The lines of the logs have already been folded among themselves by [`crate::diagnose::folding`].
+
+use std::collections::BTreeMap;
+
+use chrono::NaiveDateTime;
+use galera_rca_document::id::{cluster_key, short_hash};
+use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck, Effect, Source};
+use galera_rca_model::cluster::thresholds::MAX_CAUSE_TO_STALL_GAP;
+use galera_rca_rules::schema::{Role, Severity};
+
+use crate::diagnose::finding::Finding;
+use crate::verify::verdict::{combined_outcome, confirms_claim};
+
+/// Minimum confidence of a fault that a check has confirmed.
+const CONFIRMED_CONFIDENCE: f64 = 0.99;
+/// Maximum confidence of a fault that its checks have refuted.
+const REFUTED_CONFIDENCE: f64 = 0.01;
+
+/// A root finding with the findings of other sources that belong to it. It becomes one diagnosis.
+pub(super) struct Fault<'a> {
+    /// The stable id of the diagnosis.
+    pub id: String,
+    pub root: Finding<'a>,
+    /// The checks of files and settings that show the same cause as the root.
+    pub confirmations: Vec<Finding<'a>>,
+    pub symptoms: Vec<Fault<'a>>,
+    /// What the fault does to the cluster at the end of the evidence. Only an open failure has an effect.
+    pub effect: Option<Effect>,
+    /// The combined result of the checks that `galera-rca verify` has run.
+    pub verified: Option<CheckOutcome>,
+}
+
+impl<'a> Fault<'a> {
+    pub(super) fn new(root: Finding<'a>) -> Self {
+        let (id, confirmations, symptoms, effect, verified) = Default::default();
+        Self { id, root, confirmations, symptoms, effect, verified }
+    }
+
+    /// Returns whether the executed checks have this combined result.
+    pub(super) fn has_check_result(&self, result: CheckResult) -> bool {
+        self.verified.as_ref().is_some_and(|outcome| outcome.result == result)
+    }
+
+    fn add_confirmation(&mut self, check: Finding<'a>) {
+        if check.severity >= Severity::Error {
+            self.root.observed.resolved = None;
+        }
+        self.root.observed.confidence = self.root.observed.confidence.max(check.observed.confidence);
+        self.root.precedence = self.root.precedence.max(check.precedence);
+        self.confirmations.push(check);
+    }
+
+    fn add_symptom(&mut self, symptom: Self) {
+        if !symptom.root.scope.is_state {
+            self.root.severity = self.root.severity.max(symptom.root.severity);
+        }
+        self.root.scope.nodes_out.extend_from_slice(&symptom.root.scope.nodes_out);
+        self.root.scope.effect = self.root.scope.effect.max(symptom.root.scope.effect);
+        self.symptoms.push(symptom);
+    }
+}
+
+/// Folds `findings` into faults. The findings of the logs must come first. A fault that was resolved only after `until`
+/// counts as open.
+pub(super) fn fold(findings: Vec<Finding<'_>>, until: Option<NaiveDateTime>) -> Vec<Fault<'_>> {
+    let mut faults: Vec<Fault<'_>> = Vec::new();
+    for mut finding in findings {
+        if let Some(until) = until
+            && finding.observed.resolved.take_if(|resolved| resolved.since.truncated_to_second() > until).is_some()
+        {
+            finding.scope.effect = Some(Effect::MemberOut);
+        }
+        if let Some(confirmed) = most_current(&mut faults, |root| confirms(&finding, root)) {
+            confirmed.add_confirmation(finding);
+            continue;
+        }
+        let mut fault = Fault::new(finding);
+        for consequence in Vec::from_iter(faults.extract_if(.., |other| causes(&fault.root, &other.root))) {
+            fault.add_symptom(consequence);
+        }
+        match most_current(&mut faults, |root| is_symptom_of(&fault.root, root)) {
+            Some(cause) => cause.add_symptom(fault),
+            None => faults.push(fault),
+        }
+    }
+    faults
+}
+
+/// Returns the fault that is most likely to be in force among those whose root satisfies `predicate`.
+fn most_current<'f, 'a>(
+    faults: &'f mut [Fault<'a>],
+    predicate: impl Fn(&Finding<'_>) -> bool,
+) -> Option<&'f mut Fault<'a>> {
+    faults.iter_mut().filter(|fault| predicate(&fault.root)).max_by_key(|fault| {
+        let root = &fault.root;
+        (root.is_open(), root.role == Some(Role::Cause), root.observed.last_seen, (root.precedence * 100.0) as i64)
+    })
+}
+
+/// Returns whether a check of files or settings shows the same cause as a finding in the logs.
+fn confirms(check: &Finding<'_>, logged: &Finding<'_>) -> bool {
+    let is_same_cause = check.rule == logged.rule || check.scope.explains.iter().any(|rule| rule == logged.rule);
+    matches!(check.source, Source::Check | Source::Status)
+        && logged.source == Source::Log
+        && is_same_cause
+        && check.nodes().any(|node| logged.involves(node))
+}
+
+/// Returns whether a stall is the cause of an open finding on one of its nodes.
+fn causes(stall: &Finding<'_>, other: &Finding<'_>) -> bool {
+    stall.source == Source::Stall
+        && stall.scope.explains.iter().any(|rule| rule == other.rule)
+        && other.is_open()
+        && stall.observed.observed_by.iter().any(|node| other.nodes().eq([node.as_str()]))
+}
+
+/// Returns whether a finding about the present is only a symptom of an open failure in the logs.
+fn is_symptom_of(symptom: &Finding<'_>, failure: &Finding<'_>) -> bool {
+    if failure.source != Source::Log || !failure.is_open_error() {
+        return false;
+    }
+    if symptom.scope.is_state {
+        return symptom.nodes().any(|node| failure.involves(node));
+    }
+    if symptom.source != Source::Stall || symptom.role != Some(Role::Symptom) || failure.role != Some(Role::Cause) {
+        return false;
+    }
+    if symptom.observed.node.is_some() {
+        return symptom.nodes().eq(failure.nodes());
+    }
+    let Some((logged, began)) = failure.observed.last_seen.zip(symptom.observed.first_seen) else { return false };
+    (began.truncated_to_second() - logged.truncated_to_second()).abs() <= MAX_CAUSE_TO_STALL_GAP
+}
+
+/// Gives each fault an id that is derived from its cluster, rule, node and onset time.
+///
+/// External systems store these ids, so an id must not depend on anything that varies between runs or machines: file
+/// paths, line numbers, rule text, or times adjusted for clock skew.
+pub(super) fn assign_ids(faults: &mut [Fault<'_>], cluster: &ClusterInfo) {
+    let mut occurrences: BTreeMap<String, usize> = BTreeMap::new();
+    for fault in faults {
+        let nodes = fault.root.nodes().collect::<NodeNames>().to_string();
+        let observed = &mut fault.root.observed;
+        let onset = observed.onset.or(observed.first_seen).map(ReportTimestamp::format_date_time).unwrap_or_default();
+        let key =
+            observed.cluster.get_or_insert_with(|| cluster_key(cluster.label.as_deref(), cluster.name.as_deref()));
+        let id = short_hash(&[key, fault.root.rule, &nodes, &onset]);
+        // An option file can violate the same configuration check twice, so duplicates get distinct ids.
+        let occurrence = *occurrences.entry(id.clone()).and_modify(|count| *count += 1).or_insert(1);
+        fault.id = if occurrence == 1 { id } else { short_hash(&[&id, &occurrence.to_string()]) };
+    }
+}
+
+/// Applies the results of `galera-rca verify`, which are keyed by the id of a fault.
+pub(super) fn apply_executed_checks(faults: &mut [Fault<'_>], executed: &BTreeMap<String, Vec<DiagnosisCheck>>) {
+    for fault in faults {
+        let Some(checks) = executed.get(&fault.id) else { continue };
+        let (observed, outcome) = (&mut fault.root.observed, combined_outcome(checks));
+        // A confirmed claim shows that the fault still exists, even if the logs suggest a recovery.
+        if checks.iter().any(confirms_claim) {
+            observed.resolved = None;
+        }
+        match outcome.as_ref().map(|outcome| outcome.result) {
+            Some(CheckResult::Confirmed) => observed.confidence = observed.confidence.max(CONFIRMED_CONFIDENCE),
+            Some(CheckResult::Refuted) => observed.confidence = observed.confidence.min(REFUTED_CONFIDENCE),
+            _ => {}
+        }
+        fault.verified = outcome;
+    }
+}

@@ -1,0 +1,37 @@
+//! Parses the inputs other than logs once, for the model, the checks and the stall rules.
+
+use galera_rca_model::cluster::live::LiveObservation;
+use galera_rca_model::log::Log;
+
+use crate::check::NodeConfig;
+use crate::check::gaps::CollectionGap;
+use crate::check::live::status_observations;
+use crate::check::node_files::{HostEnv, NodeFiles};
+use crate::check::status::attribution::StatusByNode;
+use crate::diagnose::summary::summarize_cluster;
+use crate::stall::sample::NodeSample;
+
+/// The option files, status inputs and observations of all nodes, attributed to the nodes in the logs.
+pub struct NodeEvidence<'a> {
+    pub(super) files: &'a NodeFiles,
+    pub(super) host_env: &'a dyn HostEnv,
+    pub(super) configurations: Vec<NodeConfig>,
+    pub(super) statuses: StatusByNode,
+    pub(super) samples: Vec<NodeSample>,
+    /// The live evidence for the model. Status snapshots come last, because `collect` takes them last.
+    pub(super) observations: Vec<LiveObservation>,
+}
+
+impl<'a> NodeEvidence<'a> {
+    /// Parses `files`. `host_env` supplies what the checks need from the host.
+    pub fn new(files: &'a NodeFiles, logs: &[Log], host_env: &'a dyn HostEnv) -> Self {
+        let configurations = files.configured_nodes(logs, host_env);
+        let logged_nodes = if files.statuses.is_empty() { Vec::new() } else { summarize_cluster(logs).nodes };
+        let mut statuses = files.status_by_node(&logged_nodes, &configurations);
+        let samples = NodeSample::take_all(&mut statuses, files.options.interval);
+        let mut observations = files.observations.clone();
+        observations.extend(files.gaps.iter().filter_map(CollectionGap::observation));
+        observations.extend(status_observations(&statuses.snapshots));
+        Self { files, host_env, configurations, statuses, samples, observations }
+    }
+}

@@ -1,0 +1,187 @@
+//! Orders the faults. The order of the fields of [`RankKey`] is the whole policy.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use chrono::NaiveDateTime;
+use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::{CheckResult, Effect, Source};
+use galera_rca_model::cluster::incidents::Incidents;
+use galera_rca_model::cluster::thresholds::INCIDENT_GAP;
+use galera_rca_rules::schema::{Role, Severity};
+use galera_rca_rules::tables::{StartupOutcome, config_check};
+
+use super::fold::Fault;
+use crate::diagnose::finding::Finding;
+
+/// The position of a fault among the others. A smaller key ranks first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct RankKey {
+    is_refuted: bool,
+    urgency: Urgency,
+    effect: Reverse<Option<Effect>>,
+    /// The number of later incidents that have a fault of the same urgency and effect.
+    newer_incidents: usize,
+    /// Another open fault of the same incident began long after the last line of this one.
+    is_superseded: bool,
+    role: RoleOrder,
+    is_unconfirmed: bool,
+    severity: Reverse<Severity>,
+    startup: Reverse<Option<StartupOutcome>>,
+    /// [`Finding::precedence`] in percent.
+    precedence: Reverse<i64>,
+    symptoms: Reverse<usize>,
+    began: Option<NaiveDateTime>,
+    name: (String, NodeNames),
+}
+
+/// How urgently a fault needs attention, most urgent first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Urgency {
+    OpenFailure,
+    OpenWarning,
+    ResolvedFailure,
+    ResolvedWarning,
+    /// Advice on the configuration.
+    Advice,
+    Note,
+    ResolvedNote,
+}
+
+/// How close a finding is to the root cause, closest first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum RoleOrder {
+    Cause,
+    Symptom,
+    /// The line only reports that an earlier step failed.
+    FollowsError,
+    /// A check of files or status variables.
+    Check,
+    /// The model shows an effect, but no cause.
+    Effect,
+}
+
+impl Urgency {
+    fn of(finding: &Finding<'_>) -> Self {
+        match (finding.severity, finding.is_open()) {
+            (Severity::Info, true) => Self::Note,
+            (Severity::Info, false) => Self::ResolvedNote,
+            (Severity::Warning, true) if finding.source == Source::Check => Self::Advice,
+            (Severity::Warning, true) => Self::OpenWarning,
+            (Severity::Warning, false) => Self::ResolvedWarning,
+            (_, true) => Self::OpenFailure,
+            (_, false) => Self::ResolvedFailure,
+        }
+    }
+
+    fn describe(self) -> &'static str {
+        match self {
+            Self::OpenFailure => "an open failure",
+            Self::OpenWarning => "an open warning about service",
+            Self::ResolvedFailure => "a resolved failure",
+            Self::ResolvedWarning => "a resolved warning",
+            Self::Advice => "advice on the configuration",
+            Self::Note => "a note",
+            Self::ResolvedNote => "a note on something that is over",
+        }
+    }
+}
+
+impl RankKey {
+    /// Returns why this key precedes `next`, as a clause that names the first field in which they differ.
+    pub(super) fn reason_before(&self, next: &Self) -> String {
+        if self.is_refuted == next.is_refuted && self.urgency != next.urgency {
+            return format!("{} precedes {}", self.urgency.describe(), next.urgency.describe());
+        }
+        let reasons = [
+            (self.is_refuted != next.is_refuted, "a diagnosis that its checks have refuted comes last"),
+            (self.effect != next.effect, "the cause of the worse effect comes first"),
+            (self.newer_incidents != next.newer_incidents, "a newer incident precedes an older one"),
+            (self.is_superseded != next.is_superseded, "a much later fault of the same incident comes first"),
+            (self.role != next.role, "a cause precedes a symptom, and both precede checks and unexplained effects"),
+            (self.is_unconfirmed != next.is_unconfirmed, "a diagnosis that a check has confirmed comes first"),
+            (self.severity != next.severity, "the higher severity comes first"),
+            (self.startup != next.startup, "the worse effect on startup comes first"),
+            (self.precedence != next.precedence, "the rule that fits the evidence better comes first"),
+            (self.symptoms != next.symptoms, "the diagnosis that explains more symptoms comes first"),
+            (self.began != next.began, "the earlier fault comes first"),
+        ];
+        let first_difference = reasons.into_iter().find(|(differs, _)| *differs);
+        first_difference.map_or("equal diagnoses are ordered by rule and node", |(_, reason)| reason).to_owned()
+    }
+}
+
+/// Returns the faults in rank order, each with its key.
+pub(super) fn rank<'a>(faults: Vec<Fault<'a>>, incidents: &Incidents<'_>) -> Vec<(RankKey, Fault<'a>)> {
+    let effects = Vec::from_iter(faults.iter().map(|fault| (&fault.root, ranked_effect(fault, &faults))));
+    let keys = Vec::from_iter(
+        faults.iter().zip(&effects).map(|(fault, (_, effect))| rank_key(fault, *effect, &effects, incidents)),
+    );
+    let mut ranked = Vec::from_iter(keys.into_iter().zip(faults));
+    ranked.sort_by(|(left, _), (right, _)| left.cmp(right));
+    ranked
+}
+
+/// Returns the effect by which a fault ranks. A symptom in the logs does not overtake the causes that precede it in its
+/// incident, because a member that was already out of service has contributed to the later loss of quorum.
+fn ranked_effect(fault: &Fault<'_>, all: &[Fault<'_>]) -> Option<Effect> {
+    let symptom = &fault.root;
+    let is_earlier_cause = |other: &&Fault<'_>| {
+        let cause = &other.root;
+        let is_earlier = cause.observed.began <= symptom.observed.began;
+        cause.role == Some(Role::Cause) && cause.scope.incident == symptom.scope.incident && is_earlier
+    };
+    if symptom.source != Source::Log || (symptom.role == Some(Role::Cause) && !symptom.observed.follows_error) {
+        return fault.effect;
+    }
+    let causes = all.iter().filter(|other| !other.root.observed.follows_error).filter(is_earlier_cause);
+    causes.filter_map(|cause| cause.effect).max().map_or(fault.effect, |worst| fault.effect.min(Some(worst)))
+}
+
+/// Returns the key of a fault that ranks by `effect`. `all` has the root and the ranked effect of every fault.
+fn rank_key(
+    fault: &Fault<'_>,
+    effect: Option<Effect>,
+    all: &[(&Finding<'_>, Option<Effect>)],
+    incidents: &Incidents<'_>,
+) -> RankKey {
+    let (root, urgency) = (&fault.root, Urgency::of(&fault.root));
+    let incident_start = |finding: &Finding<'_>| incidents.get(finding.scope.incident?).from;
+    let (mut newer_incidents, mut is_superseded) = (BTreeSet::new(), false);
+    // A finding without an incident applies now, so no incident is newer.
+    if let Some(start) = incident_start(root) {
+        for (other, _) in
+            all.iter().filter(|(other, its_effect)| *its_effect == effect && Urgency::of(other) == urgency)
+        {
+            newer_incidents.extend(incident_start(other).filter(|other_start| *other_start > start));
+            if let Some(((_, end), (later, _))) = root.observed.latest.zip(other.observed.latest) {
+                let is_same_incident = other.scope.incident == root.scope.incident;
+                is_superseded |= root.is_open() && is_same_incident && later - end > INCIDENT_GAP;
+            }
+        }
+    }
+    let role = match root.role {
+        _ if root.source == Source::Model => RoleOrder::Effect,
+        Some(_) if root.observed.follows_error => RoleOrder::FollowsError,
+        Some(Role::Cause) => RoleOrder::Cause,
+        Some(_) => RoleOrder::Symptom,
+        None => RoleOrder::Check,
+    };
+    let check = config_check(root.rule).filter(|_| root.source == Source::Check);
+    let logged_symptoms = root.observed.explains.iter().filter(|symptom| symptom.count > 0).count();
+    RankKey {
+        is_refuted: fault.has_check_result(CheckResult::Refuted),
+        urgency,
+        effect: Reverse(effect),
+        newer_incidents: newer_incidents.len(),
+        is_superseded,
+        role,
+        is_unconfirmed: !fault.has_check_result(CheckResult::Confirmed),
+        severity: Reverse(root.severity),
+        startup: Reverse(check.and_then(|check| check.startup)),
+        precedence: Reverse((root.precedence * 100.0).round() as i64),
+        symptoms: Reverse(logged_symptoms + fault.symptoms.len()),
+        began: root.observed.began,
+        name: (root.rule.to_owned(), root.nodes().collect()),
+    }
+}

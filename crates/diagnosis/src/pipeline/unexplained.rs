@@ -1,0 +1,138 @@
+//! Reports the effects that no finding explains, so that an outage without an error line is still a failure.
+
+use galera_rca_document::node_status::NodeStatus;
+use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_document::{CheckResult, Document, Effect, Source};
+use galera_rca_model::cluster::NodeHistory;
+use galera_rca_model::cluster::incidents::IncidentId;
+use galera_rca_model::state::OperationalState;
+use galera_rca_rules::schema::Role;
+
+use super::effect::ClusterEffects;
+use super::fold::Fault;
+use crate::check::CheckFinding;
+use crate::diagnose::platform_detection::detect_platform;
+use crate::diagnose::title::format_name_list;
+
+/// A failing member, and its state as the document reports it.
+#[derive(Clone, Copy)]
+struct FailingMember<'a> {
+    node: &'a NodeHistory<'a>,
+    status: &'a NodeStatus,
+}
+
+/// Returns a fault for an outage of the whole cluster, and for each group of failing members in the same state, unless
+/// one of `faults` explains it. `document` supplies the states of the nodes.
+pub(super) fn faults(effects: &ClusterEffects<'_>, faults: &[Fault<'_>], document: &Document) -> Vec<Fault<'static>> {
+    let failures = Vec::from_iter(faults.iter().filter(|fault| fault.effect.is_some()));
+    let mut members = Vec::new();
+    for status in &document.now {
+        members.extend(effects.failing.get(&status.node).map(|node| FailingMember { node, status }));
+    }
+    let mut result = Vec::new();
+    let is_outage_explained = failures.iter().any(|fault| fault.effect >= Some(Effect::ClusterDown));
+    let is_cluster_reported = effects.last_of_down_cluster.is_some() && !is_outage_explained;
+    if is_cluster_reported {
+        let last = effects.last_of_down_cluster.map_or("", |node| node.name);
+        let check = finding_for("cluster-out-of-service", &members).with_text("last", last);
+        result.extend(to_fault(check, Effect::ClusterDown, &members, effects));
+    }
+    let mut groups: Vec<Vec<FailingMember<'_>>> = Vec::new();
+    for member in members {
+        if let Some((unit, observation)) = member.node.live.unit.filter(|(unit, _)| unit.is_masked) {
+            let mut check = CheckFinding::new("member-unit-masked", member.node.name).with_text("unit", &unit.name);
+            if let Some(line) = &observation.citation {
+                check = check.with_evidence(&line.input, line.line, &line.text);
+            }
+            result.extend(to_fault(check, Effect::MemberOut, &[member], effects));
+        } else if !is_cluster_reported && !failures.iter().any(|fault| explains(fault, member, effects)) {
+            match groups.iter_mut().find(|group| group[0].node.present_state() == member.node.present_state()) {
+                Some(group) => group.push(member),
+                None => groups.push(vec![member]),
+            }
+        }
+    }
+    for group in groups {
+        let check = finding_for("member-out-of-service", &group)
+            .with_text("node", format_name_list(&Vec::from_iter(group.iter().map(|member| member.node.name))))
+            .with_text("state", describe_state(&group, document.end_time()))
+            .with_text("unexplained", describe_missing_cause(&group, effects));
+        result.extend(to_fault(check, Effect::MemberOut, &group, effects));
+    }
+    result
+}
+
+/// Returns whether a failure accounts for the absence of a member. A refuted one does, because `verify` has then seen
+/// the present state of the node, and the logs are out of date.
+fn explains(failure: &Fault<'_>, member: FailingMember<'_>, effects: &ClusterEffects<'_>) -> bool {
+    let scope = &failure.root.scope;
+    let is_same_incident = scope.incident.is_some() && scope.incident == incident_of(member, effects);
+    scope.nodes_out.contains(&member.status.node)
+        || failure.root.nodes().any(|node| node == member.status.node)
+        || (is_same_incident && !scope.nodes_out.is_empty() && !member.node.live.is_not_running())
+        || failure.has_check_result(CheckResult::Refuted)
+}
+
+fn incident_of(member: FailingMember<'_>, effects: &ClusterEffects<'_>) -> Option<IncidentId> {
+    effects.incidents.of_outage(member.node, member.node.open_outage()?)
+}
+
+/// Creates a finding about `members` that cites the line that proves the state of each.
+fn finding_for(check_id: &'static str, members: &[FailingMember<'_>]) -> CheckFinding {
+    let mut check = CheckFinding::for_nodes(check_id, &Vec::from_iter(members.iter().map(|member| member.node.name)));
+    for member in members {
+        if let Some(line) = member.node.live.present.and_then(|observation| observation.citation.as_ref()) {
+            check = check.with_evidence(&line.input, line.line, &line.text);
+        } else if let Some(proof) = &member.status.proof {
+            check = check.with_evidence(&proof.place.input, proof.place.line, &proof.text);
+        }
+    }
+    check
+}
+
+fn to_fault(
+    mut check: CheckFinding,
+    effect: Effect,
+    members: &[FailingMember<'_>],
+    effects: &ClusterEffects<'_>,
+) -> Option<Fault<'static>> {
+    let own_platform = effects.model.log_of(members.first()?.node).map(detect_platform);
+    let peer_platform = || Some(detect_platform(effects.model.logs().first()?).without_target());
+    check.platform = own_platform.or_else(peer_platform).unwrap_or_default();
+    let mut finding = check.into_finding(Source::Model)?;
+    let starts = members.iter().filter_map(|member| member.node.current()).map(|current| current.start.at);
+    let began = starts.min().flatten();
+    finding.role = Some(Role::Symptom);
+    finding.observed.first_seen = members.iter().filter_map(|member| member.status.since).min();
+    finding.observed.last_seen = members.iter().filter_map(|member| member.status.since).max();
+    (finding.observed.began, finding.observed.latest) = (began, began.zip(began));
+    finding.scope.incident = members.iter().filter_map(|member| incident_of(*member, effects)).max();
+    finding.scope.nodes_out = members.iter().map(|member| member.status.node.clone()).collect();
+    Some(Fault { effect: Some(effect), ..Fault::new(finding) })
+}
+
+/// Describes the common state of a group as the predicate of a sentence, such as `are still unreachable`.
+fn describe_state(group: &[FailingMember<'_>], logs_end: Option<ReportTimestamp>) -> String {
+    let (FailingMember { node, status }, verb) = (group[0], if group.len() == 1 { "is" } else { "are" });
+    match node.present_state() {
+        Some(OperationalState::Unreachable) => format!("{verb} still unreachable"),
+        Some(OperationalState::Joining) => format!("{verb} stuck joining the cluster"),
+        Some(OperationalState::Stopped) => format!("{verb} down after a clean shutdown"),
+        _ if group.len() == 1 && status.since.is_some() => format!("has been {}", status.describe(logs_end)),
+        _ => format!("{verb} {}", status.describe_briefly()),
+    }
+}
+
+/// Returns a sentence that says why there is no cause to report.
+fn describe_missing_cause(group: &[FailingMember<'_>], effects: &ClusterEffects<'_>) -> &'static str {
+    let began = group.iter().filter_map(|member| member.status.since).min();
+    if began.zip(effects.read.since).is_some_and(|(began, since)| began.truncated_to_second() < since) {
+        "This began before the requested time range; use an earlier --since to find the cause."
+    } else if group.iter().all(|member| member.node.log.is_none()) {
+        "The logs of the other members do not show why."
+    } else if group[0].status.state == OperationalState::Stopped {
+        "The logs show no later start."
+    } else {
+        "The logs do not show why."
+    }
+}

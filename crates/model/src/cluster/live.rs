@@ -1,0 +1,216 @@
+//! Adds what was observed on running hosts and servers to the model: status snapshots, process probes and the state of
+//! units and containers.
+//!
+//! An observation has no time that can be compared with a log, so its order is decided here. It counts as newer than
+//! the logs, unless it is a snapshot that contradicts them and may be older; see [`StatusReport::is_newer`]. The
+//! evidence that loses is kept in [`LiveEvidence::conflict`], so that reports can show it.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{Basis, ClusterModel, Moment, NodeHistory, StateInterval};
+use crate::log::Log;
+use crate::state::OperationalState;
+
+/// One fact about a node that does not come from a log.
+#[derive(Clone, Debug)]
+pub struct LiveObservation {
+    /// The node's display name.
+    pub node: String,
+    pub fact: LiveFact,
+    /// The line of an input file that shows the fact. `None` for a probe of the local host.
+    pub citation: Option<Citation>,
+}
+
+/// A line of an input file other than a log. Its text is not escaped.
+#[derive(Clone, Debug)]
+pub struct Citation {
+    pub input: String,
+    /// The line number, starting at 1.
+    pub line: u64,
+    pub text: String,
+}
+
+/// What a [`LiveObservation`] shows.
+#[derive(Clone, Debug)]
+pub enum LiveFact {
+    /// The server answered a status query.
+    Status(StatusReport),
+    /// The host has no server process, or the server's container is not running.
+    NotRunning,
+    /// The state of the server's systemd unit. A server can also be started without its unit, so this does not show
+    /// whether the server is running.
+    Unit(UnitState),
+    Probe(ProcessProbe),
+}
+
+/// The status variables that place a server in the history of its cluster.
+#[derive(Clone, Debug)]
+pub struct StatusReport {
+    /// The result of [`OperationalState::from_status`].
+    pub state: OperationalState,
+    /// `wsrep_last_committed`.
+    pub seqno: Option<i64>,
+    /// `wsrep_gcomm_uuid`.
+    pub member_id: Option<String>,
+    /// `wsrep_cluster_size`, which includes arbitrators.
+    pub cluster_size: Option<usize>,
+    /// The snapshot is known to have been taken after the logs were read, as by `collect`.
+    pub follows_logs: bool,
+}
+
+/// A sign on the local host that the server behind a log is running.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ProcessProbe {
+    /// A server process writes to the log, so the log has every line up to now.
+    WritesLog,
+    /// The process that the log names is running, but the log is a copy or comes from the journal.
+    Running,
+    /// The log file grew while it was read.
+    GrowingLog,
+}
+
+/// The state of a server's systemd unit, as `systemctl show` printed it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct UnitState {
+    /// The name of the unit, such as `mariadb.service`.
+    pub name: String,
+    /// The unit is active, or is being started or stopped.
+    pub is_active: bool,
+    /// The unit starts at boot.
+    pub is_enabled: bool,
+    /// The unit cannot be started until it is unmasked.
+    pub is_masked: bool,
+}
+
+/// The observations of one node.
+#[derive(Clone, Debug, Default)]
+pub struct LiveEvidence<'a> {
+    /// The observation that gives the node's present state: a status snapshot or the absence of a process.
+    pub present: Option<&'a LiveObservation>,
+    pub conflict: Option<StatusConflict>,
+    /// The state of the unit, and the observation that contains it.
+    pub unit: Option<(&'a UnitState, &'a LiveObservation)>,
+    pub probe: Option<ProcessProbe>,
+}
+
+/// A status snapshot and a log that disagree on whether a node serves clients.
+#[derive(Clone, Copy, Debug)]
+pub struct StatusConflict {
+    pub reported: OperationalState,
+    pub logged: OperationalState,
+    /// Whether the model follows the snapshot rather than the log.
+    pub is_snapshot_newer: bool,
+}
+
+impl LiveEvidence<'_> {
+    /// Returns the status snapshot that gives the node's present state, if there is one.
+    pub fn status(&self) -> Option<&StatusReport> {
+        match &self.present?.fact {
+            LiveFact::Status(status) => Some(status),
+            _ => None,
+        }
+    }
+
+    /// Returns whether the node's server was seen not to be running.
+    pub fn is_not_running(&self) -> bool {
+        self.present.is_some_and(|observation| matches!(observation.fact, LiveFact::NotRunning))
+    }
+}
+
+impl StatusReport {
+    /// Returns whether the snapshot is newer than a log that contradicts it. `logged` is the last state in that log,
+    /// and `logged_seqno` the seqno of its last state change. If nothing proves the order, the evidence of a failure
+    /// wins.
+    fn is_newer(&self, log: Option<&Log>, logged: OperationalState, logged_seqno: Option<i64>) -> bool {
+        if self.follows_logs {
+            return true;
+        }
+        let seqnos = self.seqno.zip(logged_seqno);
+        if !self.state.is_available() {
+            // A joiner has the seqno with which it then becomes Synced.
+            let margin = i64::from(self.state == OperationalState::Joining);
+            return seqnos.is_none_or(|(reported, logged)| reported.saturating_sub(margin) >= logged);
+        }
+        let Some(log) = log else { return false };
+        let has_ids = log.identity.own_ids().next().is_some();
+        let is_later_process = has_ids && self.member_id.as_ref().is_some_and(|id| !log.identity.is_own_id(id));
+        let has_advanced = seqnos.is_some_and(|(reported, logged)| reported > logged);
+        let is_behind = seqnos.is_some_and(|(reported, logged)| reported < logged);
+        match logged {
+            // A start is no evidence of a failure, and Synced is what follows it.
+            OperationalState::Joining => !is_behind,
+            // An idle or busy server logs no seqno before it dies, so a higher one does not prove a later time.
+            _ if logged.has_ended() => is_later_process && !is_behind,
+            _ => has_advanced,
+        }
+    }
+}
+
+impl<'a> ClusterModel<'a> {
+    /// Adds observations of hosts and servers. A node that no log mentions becomes a node of the first cluster.
+    pub fn observe(&mut self, observations: &'a [LiveObservation]) {
+        for observation in observations {
+            let name = observation.node.as_str();
+            let key = self.nodes.keys().copied().find(|(_, known)| *known == name);
+            let key = key.unwrap_or((0, self.display_name(0, name)));
+            let mut node = match self.nodes.remove(&key) {
+                Some(node) => node,
+                None if matches!(observation.fact, LiveFact::Status(_)) => NodeHistory::new(key.0, key.1, None),
+                // A host without a log or a server may be a proxy or a client.
+                None => continue,
+            };
+            match &observation.fact {
+                LiveFact::Status(status) => self.observe_status(&mut node, observation, status),
+                LiveFact::NotRunning => self.observe_absence(&mut node, observation),
+                LiveFact::Unit(unit) => node.live.unit = Some((unit, observation)),
+                LiveFact::Probe(probe) => node.live.probe = Some(*probe),
+            }
+            self.nodes.insert(key, node);
+        }
+    }
+
+    fn observe_status(&self, node: &mut NodeHistory<'a>, snapshot: &'a LiveObservation, status: &StatusReport) {
+        let (log, reported) = (self.log_of(node), status.state);
+        let logged = node.current().map_or(OperationalState::Unknown, |current| current.state);
+        if log.is_some() && logged != OperationalState::Unknown && logged.is_available() != reported.is_available() {
+            let is_snapshot_newer = status.is_newer(log, logged, self.current_seqno(node));
+            let conflict = StatusConflict { reported, logged, is_snapshot_newer };
+            node.live.conflict = (!status.follows_logs).then_some(conflict);
+            if !is_snapshot_newer {
+                return;
+            }
+        }
+        node.live.present = Some(snapshot);
+        // A snapshot without `wsrep_local_state_comment` shows less than a log that ends in service.
+        if reported != OperationalState::Running || !logged.is_available() {
+            self.push_live_state(node, reported);
+        }
+    }
+
+    fn observe_absence(&self, node: &mut NodeHistory<'a>, observation: &'a LiveObservation) {
+        // The process of an arbitrator has another name, so the host was not searched for it.
+        if self.log_of(node).is_some_and(Log::is_arbitrator) {
+            return;
+        }
+        node.live.present = Some(observation);
+        let logged = node.current().map(|current| current.state);
+        if logged.is_none_or(|state| !state.has_ended() || state == OperationalState::Unreachable) {
+            self.push_live_state(node, OperationalState::Down);
+        }
+    }
+
+    /// Appends a state that began at an unknown time after the node's last line.
+    fn push_live_state(&self, node: &mut NodeHistory<'a>, state: OperationalState) {
+        let Some(log) = node.log.or(node.current().map(|current| current.start.log)) else { return };
+        node.push(StateInterval {
+            state,
+            start: Moment::after_log(log, self.end_time()),
+            reason: "observed on the node".into(),
+            basis: Basis::Live,
+            process: None,
+            not_before: self.logs[log].end_time(),
+        });
+        node.update_outages();
+    }
+}
