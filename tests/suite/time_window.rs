@@ -6,15 +6,17 @@ use std::path::PathBuf;
 use std::sync::{Arc, LazyLock};
 
 use chrono::{NaiveDateTime, TimeDelta};
-use galera_rca_log::context::server_time;
+use galera_rca_log::context::{may_affect_state, server_time};
 use galera_rca_log::index::InMemoryBlockStore;
+use galera_rca_log::parse::record::records;
 use galera_rca_model::collect::TimeWindow;
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::{Session, SessionSettings};
 use proptest::prelude::*;
 use serde_json::Value;
 
-use crate::support::{Sandbox, read_sample};
+use crate::support::chaos::{Recording, TrueState};
+use crate::support::{Sandbox, read_sample, repo_root};
 
 static SCANNER: LazyLock<Scanner> =
     LazyLock::new(|| Scanner::new(galera_rca_builtin::rule_table(&[]).expect("valid rules")).expect("a scanner"));
@@ -133,10 +135,106 @@ proptest! {
         }
         let window = TimeWindow { since: Some(since), until: has_until.then(|| since + TimeDelta::seconds(5)) };
         let (partial, full) = (analyze(&paths, window, false), analyze(&paths, window, true));
-        for field in ["diagnoses", "verdict", "unexplained"] {
+        for field in ["diagnoses", "verdict", "now", "unexplained"] {
             prop_assert_eq!(&partial[field], &full[field], "{}", field);
         }
     }
+}
+
+/// Returns harmless warnings of about `kilobytes` in total, in lines that are long so that they are cheap to scan.
+fn aborted_connections(at: NaiveDateTime, kilobytes: usize) -> String {
+    let (timestamp, user) = (at.format("%F %T"), "x".repeat(880));
+    let reason = "Got an error reading communication packets";
+    format!("{timestamp} 77 [Warning] Aborted connection 77 to db: 'shop' user: '{user}' host: '10.9.9.9' ({reason})\n")
+        .repeat(kilobytes)
+}
+
+/// Returns the logs of the chaos recording up to the checkpoint with the index `last`, and the time at which they end.
+/// Each node that can log does so at every checkpoint, and for several megabytes after the last one.
+fn padded_chaos_logs(recording: &Recording, last: usize) -> (Vec<(&str, String)>, NaiveDateTime) {
+    let mut logs: Vec<(&str, String)> = recording.logs.keys().map(|node| (node.as_str(), String::new())).collect();
+    let mut now = NaiveDateTime::MIN;
+    for (index, checkpoint) in recording.checkpoints[..=last].iter().enumerate() {
+        for (node, log) in &mut logs {
+            let start = index.checked_sub(1).map_or(0, |previous| recording.checkpoints[previous].log_lengths[*node]);
+            for line in recording.logs[*node].split_inclusive('\n').take(checkpoint.log_lengths[*node]).skip(start) {
+                now = now.max(server_time(line.trim_end().as_bytes()).unwrap_or(now));
+                log.push_str(line);
+            }
+        }
+        for (node, log) in &mut logs {
+            if matches!(checkpoint.states[*node], TrueState::Synced | TrueState::NonPrimary | TrueState::Disconnected) {
+                // Only the latest gaps are wide enough to be skipped, which keeps the logs small.
+                *log += &aborted_connections(now, if index + 6 > last { 550 } else { 1 });
+                if index == last {
+                    *log += &aborted_connections(now, 2600);
+                    *log += &aborted_connections(now + TimeDelta::seconds(120), 5);
+                }
+            }
+        }
+    }
+    (logs, now)
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 16, max_shrink_iters: 0, failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn verdict_and_node_states_of_a_chaos_run_are_those_of_a_full_read(
+        checkpoint in any::<prop::sample::Index>(),
+        since_seconds in prop_oneof![1 => -60..=0_i64, 2 => 1..180_i64],
+        until_seconds in prop::option::of(0..200_i64),
+        rotation in prop::option::of(any::<prop::sample::Index>()),
+    ) {
+        let recording = Recording::load(&repo_root().join("tests/chaos"));
+        let (logs, end) = padded_chaos_logs(&recording, checkpoint.index(recording.checkpoints.len()));
+        let sandbox = Sandbox::new();
+        let mut paths = Vec::new();
+        for (node, log) in &logs {
+            let cut = rotation.map_or(0, |offset| log[..offset.index(log.len())].rfind("\n20").map_or(0, |end| end + 1));
+            paths.push(sandbox.write(&format!("{node}.log"), &log[cut..]));
+            if cut > 0 {
+                paths.push(sandbox.write(&format!("{node}.log.1"), &log[..cut]));
+            }
+        }
+        let since = end + TimeDelta::seconds(since_seconds);
+        let window = TimeWindow { since: Some(since), until: until_seconds.map(|seconds| since + TimeDelta::seconds(seconds)) };
+        let (partial, full) = (analyze(&paths, window, false), analyze(&paths, window, true));
+        // The exit status follows from the verdict and the coverage.
+        for field in ["verdict", "now", "coverage", "diagnoses"] {
+            prop_assert_eq!(&partial[field], &full[field], "{}", field);
+        }
+    }
+}
+
+#[test]
+fn padded_chaos_logs_are_read_only_in_part() {
+    let recording = Recording::load(&repo_root().join("tests/chaos"));
+    let (logs, end) = padded_chaos_logs(&recording, recording.checkpoints.len() - 1);
+    let sandbox = Sandbox::new();
+    sandbox.write("node1.log", &logs[0].1);
+    let since = (end + TimeDelta::seconds(60)).format("--since=%FT%T").to_string();
+    let ran = sandbox.run(&["analyze", "-v", &since, "node1.log"]);
+    assert!(ran.stderr.contains("bytes skipped before --since"), "{}", ran.stderr);
+}
+
+#[test]
+fn no_record_with_a_lasting_event_can_be_skipped() {
+    // These events only serve the findings within the window.
+    const PASSING_KINDS: [&str; 4] = ["tls-failed", "call-failed", "exited", "login-abandoned"];
+    let rules = SCANNER.table.rules.iter();
+    let mut texts: Vec<String> =
+        rules.flat_map(|compiled| compiled.rule.examples.iter().map(|example| example.log.clone())).collect();
+    texts.extend(INCIDENTS.iter().flat_map(|incident| (1..=3).map(|node| sample(incident, node))));
+    texts.extend(Recording::load(&repo_root().join("tests/chaos")).logs.into_values());
+    let mut missed = Vec::new();
+    for record in texts.iter().flat_map(|text| records(text.as_bytes())).filter(|record| !may_affect_state(record.raw))
+    {
+        if SCANNER.scan_text(record.raw.to_vec()).events.iter().any(|event| !PASSING_KINDS.contains(&event.kind())) {
+            missed.push(String::from_utf8_lossy(record.raw));
+        }
+    }
+    assert!(missed.is_empty(), "{missed:#?}");
 }
 
 #[test]
@@ -147,9 +245,9 @@ fn skipped_lines_are_counted_and_reported() {
     sandbox.write("db.log.1", quiet_lines("2026-10-01T00:00:00", 4000));
     let ran = sandbox.run(&["analyze", "-v", "--format=json", "--since", SAMPLE_DAY, "db.log", "db.log.1"]);
     assert!(ran.stderr.contains(&format!("of {} bytes skipped before --since", log.len())), "{}", ran.stderr);
-    assert!(ran.stderr.contains("db.log.1: skipped, because it ends before --since"), "{}", ran.stderr);
+    assert_eq!(ran.stderr.matches("bytes skipped before --since").count(), 2, "{}", ran.stderr);
     let document = ran.json();
-    assert_eq!(document["inputs"].as_array().map(Vec::len), Some(1));
+    assert_eq!(document["inputs"].as_array().map(Vec::len), Some(2));
     let input = &document["inputs"][0];
     assert_eq!((&input["lines"], &input["bytes"]), (&log.lines().count().into(), &log.len().into()));
     assert_eq!(input["node"], "node3");

@@ -13,10 +13,10 @@ use std::path::Path;
 
 use super::content::CompressionFormat;
 use super::directory::file_name;
-use super::name::LogName;
 use super::open::open;
 use super::problem::InputProblem;
 use super::rotation_group::LogFile;
+use galera_rca_log::file_name::LogName;
 
 /// Shorter logs never count as copies. Excerpts from different nodes can be identical, because nodes print the same
 /// lines and timestamps may lack fractions of a second.

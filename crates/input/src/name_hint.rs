@@ -1,7 +1,7 @@
 //! Guesses from its name whether a file found in a directory is a log. Files that the user names explicitly are not
 //! subject to this check.
 
-use super::name::{LogName, is_generic, strip_suffix_ignore_case};
+use galera_rca_log::file_name::{LogName, is_generic, strip_suffix_ignore_case};
 
 /// Extensions of files that are found next to logs and may contain text or timestamps, but are not logs.
 const NON_LOG_EXTENSIONS: &[&str] = &[

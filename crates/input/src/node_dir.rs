@@ -11,9 +11,9 @@ use galera_rca_node::layout::{self, FileKind, Grouping};
 use galera_rca_node::pod::PodEvent;
 
 use super::directory::file_name;
-use super::name::LogName;
 use super::problem::InputProblem;
 use super::source::{LogSource, MergeSource, dir_name};
+use galera_rca_log::file_name::LogName;
 
 /// Limits the system logs used per node. Collection tools dump the journal with many different filters, and the dumps
 /// with the shortest names are the complete ones.

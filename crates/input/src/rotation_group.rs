@@ -8,8 +8,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::directory::file_name;
-use super::name::LogName;
 use super::problem::InputProblem;
+use galera_rca_log::file_name::LogName;
 
 /// A log file or stream, with the values derived from its first bytes.
 #[derive(Debug, Clone)]

@@ -13,8 +13,8 @@ use galera_rca_node::layout::parse_node_dir_name;
 use galera_rca_node::pod::PodEvent;
 
 use super::directory::file_name;
-use super::name::{is_generic, is_generic_dir};
 use super::rotation_group::RotationGroup;
+use galera_rca_log::file_name::{is_generic, is_generic_dir};
 
 /// One log: a file with its rotated files, a pipe, or standard input (`-`).
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

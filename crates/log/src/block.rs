@@ -3,6 +3,8 @@
 //!
 //! A record is one log message: a line that starts with a timestamp, plus its continuation lines.
 
+use std::ops::Range;
+
 use crate::format::{DecodedLines, LineOrigin, SourceServer};
 
 /// The last record is held back in case more continuation lines follow, but only up to this size. A longer record is
@@ -50,8 +52,51 @@ impl Block {
             text: self.text.split_off(start),
             first_line: self.first_line + lines_before as u64,
             origins: inner,
-            server: None,
+            server: self.server.clone(),
         }
+    }
+
+    /// Returns this block preceded by the lines of `earlier`, which must be from the same server.
+    pub(super) fn appended_to(mut self, earlier: Option<Self>) -> Self {
+        let Some(mut joined) = earlier else { return self };
+        let next_line = joined.first_line + memchr::memchr_iter(b'\n', &joined.text).count() as u64;
+        if !joined.origins.is_empty() || !self.origins.is_empty() || next_line != self.first_line {
+            joined.ensure_origins();
+            self.ensure_origins();
+        }
+        joined.text.append(&mut self.text);
+        joined.origins.append(&mut self.origins);
+        Self { server: self.server, ..joined }
+    }
+
+    /// Replaces each line break within the byte `ranges` with a space. The ranges must be in ascending order.
+    pub(super) fn join_lines(&mut self, ranges: &[Range<usize>]) {
+        if ranges.is_empty() {
+            return;
+        }
+        self.drop_origins(|line_start| line_start > 0 && is_in_ranges(ranges, line_start - 1));
+        for range in ranges {
+            self.text[range.clone()].iter_mut().filter(|byte| **byte == b'\n').for_each(|byte| *byte = b' ');
+        }
+    }
+
+    /// Removes the byte `ranges`, which must consist of whole lines and be in ascending order. The other lines keep their
+    /// numbers.
+    pub(super) fn remove_lines(&mut self, ranges: &[Range<usize>]) {
+        let length = self.text.len();
+        self.drop_origins(|line_start| is_in_ranges(ranges, line_start));
+        for range in ranges.iter().rev() {
+            // The last line may just have been given its missing newline.
+            let end = if range.end == length { self.text.len() } else { range.end };
+            self.text.drain(range.start..end);
+        }
+    }
+
+    /// Removes the origin of each line whose byte offset `is_dropped` accepts.
+    fn drop_origins(&mut self, is_dropped: impl Fn(usize) -> bool) {
+        self.ensure_origins();
+        let mut line_starts = std::iter::once(0).chain(memchr::memchr_iter(b'\n', &self.text).map(|end| end + 1));
+        self.origins.retain(|_| !line_starts.next().is_some_and(&is_dropped));
     }
 
     /// Fills in `origins` for a plain-text block, so that each line keeps its number when lines are moved.
@@ -76,6 +121,11 @@ impl Block {
     pub fn server_index(&self) -> usize {
         self.server.as_ref().map_or(0, |server| server.index)
     }
+}
+
+/// Returns whether one of `ranges`, which are in ascending order, contains `offset`.
+fn is_in_ranges(ranges: &[Range<usize>], offset: usize) -> bool {
+    ranges.get(ranges.partition_point(|range| range.end <= offset)).is_some_and(|range| range.contains(&offset))
 }
 
 /// Packs a line's chronological `rank` and its `line` number in the file into one number.

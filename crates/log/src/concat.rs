@@ -2,16 +2,17 @@
 //!
 //! A boundary is a point where time jumps backward. A clock reset, or rotated files joined in the wrong order, also
 //! cause such a jump. A new log therefore starts only if the server below the boundary reports a different name,
-//! address or UUID.
+//! address or UUID, or if one side is an unnamed server that starts while the other side is running. The owner of such
+//! a start is unknown, and it must not be attributed to the named node.
 
 use std::collections::VecDeque;
 
-use chrono::NaiveDateTime;
+use chrono::{NaiveDateTime, TimeDelta};
 
 use crate::block::Block;
 use crate::format::SourceServer;
 use crate::parse::line_prefix::{LinePrefix, Producer, parse_line_prefix};
-use crate::parse::self_identity::IdentityHint;
+use crate::parse::self_identity::{IdentityHint, own_name_in_view};
 
 /// How many bytes at the start of a segment are parsed line by line for the server's identity. After a boundary, this
 /// much is buffered before the segment is assigned to a server.
@@ -22,6 +23,9 @@ const PROBE_INTERVAL_BYTES: usize = 16 << 10;
 
 /// Splitting stops at this many boundaries, because such a file is not a concatenation of logs.
 const MAX_BOUNDARIES: usize = 24;
+
+/// The last lines of a healthy node report that a peer has left, and that peer is usually started within this time.
+const MAX_RESTART_DELAY: TimeDelta = TimeDelta::seconds(60);
 
 /// Assigns the blocks of one file to servers, where no envelope names the server.
 #[derive(Clone, Debug, Default)]
@@ -54,8 +58,8 @@ struct ConcatSegment {
     first_uuid: Option<ReportedValue>,
     /// The UUID at the end of the segment, if it is known.
     last_uuid: Option<ReportedValue>,
-    /// Whether the segment contains a server start.
-    has_started: bool,
+    /// The time of the first server start in the segment.
+    first_start: Option<NaiveDateTime>,
 }
 
 /// A value that a server logged about itself, and the time since which it has held.
@@ -141,6 +145,9 @@ impl ConcatSegment {
                     return boundary;
                 }
                 self.record_identity(prefix.message, time);
+                if prefix.message.starts_with(b"====") {
+                    self.record_name_in_view(&text[start..], time);
+                }
             }
         }
         None
@@ -167,7 +174,9 @@ impl ConcatSegment {
             }
         };
         match IdentityHint::parse(message) {
-            Some(IdentityHint::ServerStart) => (self.has_started, self.last_uuid) = (true, None),
+            Some(IdentityHint::ServerStart) => {
+                (self.first_start, self.last_uuid) = (self.first_start.or(Some(time)), None)
+            }
             Some(IdentityHint::Name(name)) => {
                 update(&mut self.name, name);
                 self.first_name.get_or_insert_with(|| (name.to_vec(), time));
@@ -175,11 +184,20 @@ impl ConcatSegment {
             Some(IdentityHint::Address(address)) => update(&mut self.address, address),
             Some(IdentityHint::Uuid(uuid)) => {
                 update(&mut self.last_uuid, uuid);
-                if !self.has_started && self.first_uuid.is_none() {
+                if self.first_start.is_none() && self.first_uuid.is_none() {
                     update(&mut self.first_uuid, uuid);
                 }
             }
             None => {}
+        }
+    }
+
+    /// Records the server's own name in the view with which `record` starts, unless the segment already has a name. The
+    /// last lines of a log often have no other.
+    fn record_name_in_view(&mut self, record: &[u8], time: NaiveDateTime) {
+        if self.name.is_none() {
+            self.name = own_name_in_view(record).map(|name| (name, time));
+            self.first_name.clone_from(&self.name);
         }
     }
 
@@ -196,15 +214,18 @@ impl ConcatSegment {
             || differs(&self.address, &above.address).or(differs(&self.first_uuid, &above.last_uuid));
         let is_concurrent_start = || self.is_failed_start_during(above) || above.is_failed_start_during(self);
         differs(&self.first_name, &above.name).unwrap_or_else(|| {
-            self.last_time > above.first_time && by_address_or_uuid().unwrap_or_else(is_concurrent_start)
+            let is_overlapping = self.last_time > above.first_time;
+            by_address_or_uuid().map_or_else(is_concurrent_start, |differs| differs && is_overlapping)
         })
     }
 
-    /// Returns whether this segment is a server start that ends before it logs a name or address, at a time covered by
-    /// the named node `member`.
+    /// Returns whether this segment has a server start but no name, at about the time that the log of the named node
+    /// `member` covers.
     fn is_failed_start_during(&self, member: &Self) -> bool {
-        let is_unknown = self.has_started && self.name.is_none() && self.address.is_none();
-        is_unknown && member.name.is_some() && member.first_time <= self.last_time && self.last_time <= member.last_time
+        let (Some(start), Some(end)) = (self.first_start, self.last_time) else { return false };
+        let (Some(member_start), Some(member_end)) = (member.first_time, member.last_time) else { return false };
+        let is_concurrent = member_start - end <= MAX_RESTART_DELAY && start - member_end <= MAX_RESTART_DELAY;
+        self.name.is_none() && member.name.is_some() && is_concurrent
     }
 
     /// Replaces this segment with `next`, a later segment of the same server, keeping any name and address that `next`

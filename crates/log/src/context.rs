@@ -1,12 +1,56 @@
 //! Finds the lines before a time window that its analysis depends on, without parsing the text around them.
 //!
-//! A few *markers* locate the places where the server logs its version, name, peers and state. A caller searches a log
-//! backward from the window, keeps the lines around the last occurrence of each marker, and skips the rest.
+//! A reader of a local file keeps all text for which [`may_affect_state`] holds. `collect` has to limit what it copies
+//! from another host, and keeps only the lines around the last occurrence of each marker of a [`ContextSearch`].
 
+use std::sync::LazyLock;
+
+use aho_corasick::{AhoCorasick, MatchKind};
 use chrono::NaiveDateTime;
 use memchr::memmem;
 
 use crate::parse::line_prefix::{Producer, parse_line_prefix};
+
+/// Texts of which at least one occurs in every record that can change the state or identity of a node.
+/// `tests/suite/time_window.rs` checks this against the examples of all rules and against all samples.
+const STATE_MARKERS: [&str; 25] = [
+    // Everything from the provider, its scripts and `garbd`, and all errors.
+    "WSREP",
+    "[Galera]",
+    " INFO: ",
+    " WARN: ",
+    "ERROR",
+    "FATAL",
+    // The start and end of a server.
+    SERVER_START,
+    SERVER_READY,
+    "Normal shutdown",
+    "Received SHUTDOWN",
+    "Received shutdown",
+    "Shutdown complete",
+    " got signal ",
+    "Assertion ",
+    "Query (",
+    "did not exist",
+    "[Entrypoint]",
+    " ==> ",
+    "for post-processing",
+    "based on MariaDB",
+    "Suppressed ",
+    // Asynchronous replication.
+    "Slave ",
+    "Replica ",
+    "binlog_dump",
+    "connecting slave",
+];
+
+/// Returns whether `text` may contain a record that the state of a node depends on. Other text, such as warnings about
+/// client connections, matters only within the time window.
+pub fn may_affect_state(text: &[u8]) -> bool {
+    static SEARCHER: LazyLock<Option<AhoCorasick>> =
+        LazyLock::new(|| AhoCorasick::builder().match_kind(MatchKind::LeftmostFirst).build(STATE_MARKERS).ok());
+    SEARCHER.as_ref().is_none_or(|searcher| searcher.is_match(text))
+}
 
 /// Occurs in `Starting MariaDB … as process 812` and `mysqld (…) starting as process 812`.
 const SERVER_START: &str = " as process ";
@@ -54,12 +98,6 @@ impl ContextSearch {
             }
         }
         has_found
-    }
-
-    /// Returns whether the last server start, view and state change have been found. Many nodes never run an SST, so a
-    /// missing one is no reason to open older files.
-    pub fn is_complete(&self) -> bool {
-        self.missing.iter().all(|marker| *marker == SST_COMMAND)
     }
 }
 

@@ -1,12 +1,15 @@
 //! Decodes the bytes of one file into blocks of the servers' own lines, in chronological order. All commands read logs
 //! through [`LogDecoder`].
 //!
-//! The data passes through three steps. A reader removes the *envelopes* that syslog, a container runtime or a log
+//! The data passes through five steps. A reader removes the *envelopes* that syslog, a container runtime or a log
 //! aggregator puts around each line, which leaves the lines as the server wrote them. The reorderer then restores the
-//! chronological order, and the splitter separates the logs of several servers that were concatenated.
+//! chronological order. The joiner makes one line of a message that quotes a multi-line statement, and the replay filter
+//! removes lines that were sent twice. Finally, the splitter separates the logs of servers that were concatenated.
 //!
 //! Input is fed in chunks, so a growing file is decoded exactly like a complete one. Decoding does not fail; problems
 //! are reported by [`LogDecoder::warnings`].
+
+use std::collections::BTreeMap;
 
 pub use crate::block::Block;
 use crate::concat::ConcatSplitter;
@@ -17,7 +20,9 @@ use crate::lines::{LineStreamDecoder, RecordChunker};
 use crate::order::BlockReorderer;
 use crate::parse::line_prefix::parse_line_prefix;
 use crate::parse::timestamp::Timestamp;
+use crate::replay::ReplayFilter;
 use crate::spill::Spill;
+use crate::statement_lines::StatementJoiner;
 
 /// How many bytes are processed at a time. A block of this size fits in the CPU cache together with the scanner's
 /// search filters.
@@ -49,6 +54,8 @@ pub struct LogDecoder {
     first_line: u64,
     stage: DecodeStage,
     reorderer: BlockReorderer,
+    /// The steps that keep state for each server, by server index.
+    filters: BTreeMap<usize, (StatementJoiner, ReplayFilter)>,
     splitter: ConcatSplitter,
 }
 
@@ -72,6 +79,7 @@ impl LogDecoder {
             first_line,
             stage: DecodeStage::Sampling { head: Vec::new(), required_bytes: 0 },
             reorderer,
+            filters: BTreeMap::new(),
             splitter: ConcatSplitter::default(),
         }
     }
@@ -132,9 +140,17 @@ impl LogDecoder {
                 return Some(block);
             }
             let Some(block) = self.reorderer.next_block() else { break };
-            self.splitter.push(block);
+            let (joiner, replay_filter) = self.filters.entry(block.server_index()).or_default();
+            if let Some(block) = joiner.push(block).and_then(|block| replay_filter.push(block)) {
+                self.splitter.push(block);
+            }
         }
         if self.reorderer.has_ended {
+            for (joiner, mut replay_filter) in std::mem::take(&mut self.filters).into_values() {
+                if let Some(block) = joiner.finish().and_then(|block| replay_filter.push(block)) {
+                    self.splitter.push(block);
+                }
+            }
             // The splitter holds back the last segment, and no further input will arrive to complete it.
             self.splitter.assign_segment();
         }

@@ -6,6 +6,7 @@
 //!   envelopes, log aggregator exports, and the artifacts of copying from a terminal or ticket.
 //! - [`parse`] turns a line into its prefix and a message into a typed event, and locates sensitive values.
 //! - [`context`] finds the lines before a time window that its analysis depends on.
+//! - [`file_name`] splits the name of a log file into its base name and rotation suffixes.
 //! - [`quotation`] finds the parts of a line that only quote other text, and [`spill`] moves buffered lines to disk.
 //!
 //! The crate opens no files and accepts any bytes. Input that it does not recognize is passed through as text, and a
@@ -24,10 +25,13 @@ pub mod block;
 mod concat;
 pub mod context;
 pub mod decode;
+pub mod file_name;
 pub mod format;
 pub mod index;
 mod lines;
 mod order;
 pub mod parse;
 pub mod quotation;
+mod replay;
 pub mod spill;
+mod statement_lines;

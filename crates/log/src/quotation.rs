@@ -53,6 +53,8 @@ enum End {
     First(&'static str),
     /// At the last occurrence, because the quotation itself can contain the text.
     Last(&'static str),
+    /// Before the quote that precedes the final error code of a replication message.
+    ErrorCode,
     /// Before a final `: 32 (Broken pipe)`.
     ExitStatus,
     /// The whole line is a quotation, including what precedes the marker.
@@ -60,13 +62,14 @@ enum End {
 }
 
 /// The text that precedes each kind of quotation, and where that quotation ends.
-const MARKERS: [(&str, End); 14] = [
+const MARKERS: [(&str, End); 15] = [
     // Our own JSON output, which reaches the journal when `follow` runs as a service.
     ("\"schema\":\"galera-rca/", End::WholeLine),
     // The server passes its own arguments to the SST script (`sql/wsrep_sst.cc`).
     (" --mysqld-args ", End::ExitStatus),
     // Statements: replication errors, lock conflicts, failed schema changes, unsafe statements and crash reports.
-    (" Query: '", End::Last("', ")),
+    (" Query: '", End::ErrorCode),
+    (" syntax to use near '", End::First("' at line ")),
     (" query: ", End::Line),
     (" QUERY: ", End::Line),
     (" sql: ", End::Line),
@@ -107,7 +110,7 @@ pub struct Quotations<'a> {
 }
 
 impl<'a> Quotations<'a> {
-    /// Finds the quotations in a decoded line. Later lines of a statement that spans several lines are not recognized.
+    /// Finds the quotations in a decoded line.
     pub fn find(line: &'a [u8]) -> Self {
         static SEARCHER: LazyLock<Option<AhoCorasick>> = LazyLock::new(|| {
             AhoCorasick::builder().match_kind(MatchKind::LeftmostFirst).build(MARKERS.map(|(marker, _)| marker)).ok()
@@ -126,6 +129,7 @@ impl<'a> Quotations<'a> {
                 End::Line => None,
                 End::First(text) => memmem::find(rest, text.as_bytes()),
                 End::Last(text) => memmem::rfind(rest, text.as_bytes()),
+                End::ErrorCode => error_code_start(rest).and_then(|code| memchr::memrchr(b'\'', &rest[..code])),
                 End::ExitStatus => exit_status_start(rest),
             };
             position = start + length.unwrap_or(rest.len());
@@ -167,6 +171,16 @@ impl<'a> Quotations<'a> {
     pub fn is_only_match(&self, matches: impl Fn(&[u8]) -> bool) -> bool {
         self.ranges.iter().any(|range| matches(&self.line[range.clone()])) && !matches(&self.unquoted_text())
     }
+}
+
+/// Returns the offset of the `, Internal MariaDB error code: 1050` or `, Error_code: MY-001050` with which a replication
+/// message ends.
+pub(crate) fn error_code_start(line: &[u8]) -> Option<usize> {
+    const LABELS: [&str; 3] = [", Internal MariaDB error code: ", ", Error_code: ", ", Error_code: MY-"];
+    let line = line.trim_ascii_end();
+    let label_end = line.iter().rposition(|byte| !byte.is_ascii_digit())? + 1;
+    let before = LABELS.iter().find_map(|label| line[..label_end].strip_suffix(label.as_bytes()))?;
+    (label_end < line.len()).then_some(before.len())
 }
 
 /// Returns the offset of `: 32 (Broken pipe)` behind a command line.

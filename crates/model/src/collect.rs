@@ -7,6 +7,7 @@ mod blocked_host;
 mod capture;
 mod inference;
 mod lifecycle;
+mod long_names;
 mod replica;
 mod times;
 mod vote_outcome;
@@ -26,6 +27,7 @@ use galera_rca_rules::table::{MatchId, RuleTable};
 use galera_rca_scan::block::{EventMatches, EventSignatureRef, HitLine, ScannedBlock};
 use galera_rca_scan::line::event_matches;
 use inference::{VoteTracker, detect_duplicate_name, detect_history_mismatch};
+use long_names::LongNames;
 use replica::ReplicaTracker;
 use smallvec::SmallVec;
 use times::TimeTracker;
@@ -100,6 +102,7 @@ pub struct Collector<'a> {
     replica: ReplicaTracker,
     blocked_hosts: BlockedHostDetector,
     script_server: ScriptServer,
+    long_names: LongNames,
     /// Other servers write to the same files.
     pub shares_files: bool,
     /// The result so far.
@@ -121,6 +124,7 @@ impl<'a> Collector<'a> {
             replica: ReplicaTracker::default(),
             blocked_hosts: BlockedHostDetector::default(),
             script_server: ScriptServer::default(),
+            long_names: LongNames::default(),
             shares_files: false,
             log,
         }
@@ -224,6 +228,7 @@ impl<'a> Collector<'a> {
             {
                 continue;
             }
+            self.long_names.apply(event);
             let record =
                 EventRecord { matched_signatures: event_matches.for_event(line.events.start + index), ..record };
             self.process_event(file, line, event, time, record, in_window);

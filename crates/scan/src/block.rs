@@ -358,7 +358,12 @@ fn record_end(text: &[u8], line_end: usize) -> usize {
         if end + 1 >= limit || begins_record(&text[end + 1..limit]) {
             break;
         }
-        end = memchr::memchr(b'\n', &text[end + 1..limit]).map_or(limit, |newline| end + 1 + newline);
+        end = match memchr::memchr(b'\n', &text[end + 1..limit]) {
+            Some(newline) => end + 1 + newline,
+            None if limit == text.len() => limit,
+            // A line that the limit cuts would give a parser only the start of a value.
+            None => break,
+        };
     }
     end
 }

@@ -12,7 +12,7 @@ use galera_rca_log::format::aggregator::required_sample_bytes;
 use galera_rca_model::log::{Log, LogFileStats};
 
 use super::scanned_inputs::SessionProblem;
-use super::window::{FileParts, FilePlan, ReadPlan};
+use super::window::{FileParts, ReadPlan};
 
 /// The buffer sizes and the line length limit for reading log files, in bytes.
 const READ_LIMITS: ChunkLimits = ChunkLimits {
@@ -159,14 +159,13 @@ impl Iterator for BlockReader<'_> {
     fn next(&mut self) -> Option<ReadStep> {
         let mut current = match self.current.take() {
             Some(current) => current,
-            None => loop {
+            None => {
                 let (log, file, path) = self.files.next()?;
                 match self.plan.take(log, file) {
-                    None => break CurrentFile::open(log, file, path, &self.options),
-                    Some(FilePlan::Parts(parts)) => break CurrentFile::of_parts(log, file, path, parts, &self.options),
-                    Some(FilePlan::Skip(_)) => {}
+                    None => CurrentFile::open(log, file, path, &self.options),
+                    Some(parts) => CurrentFile::of_parts(log, file, path, parts, &self.options),
                 }
-            },
+            }
         };
         match current.next_block() {
             Some(block) => {

@@ -1,8 +1,8 @@
 //! Decides which parts of a log must be read to analyze it from `--since` on.
 //!
-//! A binary search finds the start of the window. From there, the log is searched backward for the context that the
-//! model needs; see [`galera_rca_log::context`]. The parts that are kept consist of consecutive lines and take the same
-//! path as those of a full read. Everything after `--until` is read, because it shows the last state of each node.
+//! A binary search finds the start of the window. Before it, only text that cannot affect the state of any node is
+//! skipped; see [`may_affect_state`]. The parts that are kept consist of consecutive lines and take the same path as
+//! those of a full read. Everything after `--until` is read, because it shows the last state of each node.
 //!
 //! If anything casts doubt on the order or format of the lines, the whole log is read.
 
@@ -12,10 +12,8 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use chrono::{NaiveDateTime, TimeDelta};
-use galera_rca_input::{
-    ChunkReader, CompressionFormat, LogSource, MergeSource, SeekableFile, is_archive_entry, is_stream, open,
-};
-use galera_rca_log::context::{ContextSearch, last_server_time, next_server_line, server_time};
+use galera_rca_input::{CompressionFormat, LogSource, MergeSource, SeekableFile, is_archive_entry, is_stream, open};
+use galera_rca_log::context::{last_server_time, may_affect_state, next_server_line, server_time};
 use galera_rca_log::decode::{DecodeOptions, decode_all};
 use galera_rca_log::format::LogFormat;
 use galera_rca_model::log::Log;
@@ -40,15 +38,7 @@ const MIN_CLOCK_STEP: TimeDelta = TimeDelta::seconds(10);
 
 /// The files that are not read in full, by log index and file index.
 #[derive(Debug, Default)]
-pub(crate) struct ReadPlan(BTreeMap<(usize, usize), FilePlan>);
-
-/// What is read of one file.
-#[derive(Debug)]
-pub(crate) enum FilePlan {
-    /// Nothing. The file has this size in bytes.
-    Skip(u64),
-    Parts(FileParts),
-}
+pub(crate) struct ReadPlan(BTreeMap<(usize, usize), FileParts>);
 
 /// The parts of a file that are read, in order. The first begins at the start of the file, and the last has no end.
 #[derive(Debug)]
@@ -92,9 +82,10 @@ impl ReadPlan {
                 let paths = &source.files[run.clone()];
                 match plan_files(paths, since, options) {
                     Ok(files) => {
-                        for (index, plan) in files {
-                            plan.log(&paths[index]);
-                            plans.insert((log, run.start + index), plan);
+                        for (index, parts) in files {
+                            let (path, skipped, size) = (paths[index].display(), parts.skipped_bytes, parts.file.size);
+                            tracing::info!("input {path}: {skipped} of {size} bytes skipped before --since");
+                            plans.insert((log, run.start + index), parts);
                         }
                     }
                     Err(reason) => {
@@ -110,15 +101,8 @@ impl ReadPlan {
 
     /// Records in the still empty `log`, which has the index `index`, what is not read of its files.
     pub(crate) fn record_skipped(&self, index: usize, log: &mut Log) {
-        for (&(_, file), plan) in self.0.range((index, 0)..(index + 1, 0)) {
-            match plan {
-                FilePlan::Skip(bytes) => {
-                    // The report omits an optional file without lines.
-                    log.files[file].is_optional = true;
-                    log.recent.skip(*bytes);
-                }
-                FilePlan::Parts(parts) => log.recent.skip(parts.skipped_bytes),
-            }
+        for (_, parts) in self.0.range((index, 0)..(index + 1, 0)) {
+            log.recent.skip(parts.skipped_bytes);
         }
     }
 
@@ -128,23 +112,8 @@ impl ReadPlan {
     }
 
     /// Removes and returns the plan for a file.
-    pub(crate) fn take(&mut self, log: usize, file: usize) -> Option<FilePlan> {
+    pub(crate) fn take(&mut self, log: usize, file: usize) -> Option<FileParts> {
         self.0.remove(&(log, file))
-    }
-}
-
-impl FilePlan {
-    fn log(&self, path: &Path) {
-        match self {
-            Self::Skip(_) => tracing::info!("input {}: skipped, because it ends before --since", path.display()),
-            Self::Parts(FileParts { file, skipped_bytes, .. }) => {
-                tracing::info!(
-                    "input {}: {skipped_bytes} of {} bytes skipped before --since",
-                    path.display(),
-                    file.size
-                );
-            }
-        }
     }
 }
 
@@ -168,12 +137,12 @@ fn server_log_runs(source: &LogSource) -> Vec<Range<usize>> {
     runs
 }
 
-/// Returns the index and plan of each file that need not be read in full. `paths` are consecutive files, oldest first.
+/// Returns the index and parts of each file that need not be read in full. `paths` are consecutive files, oldest first.
 fn plan_files(
     paths: &[PathBuf],
     since: NaiveDateTime,
     options: &DecodeOptions,
-) -> Result<Vec<(usize, FilePlan)>, FullReadReason> {
+) -> Result<Vec<(usize, FileParts)>, FullReadReason> {
     let mut samples = Vec::new();
     for path in paths {
         samples.push(FileSample::read(path, options)?);
@@ -182,43 +151,25 @@ fn plan_files(
     if times.windows(2).any(|pair| pair[0] - pair[1] >= MIN_CLOCK_STEP) {
         return Err(FullReadReason::ClockStep);
     }
-    let mut search = BackwardSearch { since, context: ContextSearch::default(), missing_margin: MARGIN_BYTES };
+    let mut search = BackwardSearch { since, missing_margin: MARGIN_BYTES };
     let mut plans = Vec::new();
-    let mut needs_older_files = true;
     for (index, (path, sample)) in paths.iter().zip(samples).enumerate().rev() {
         // The read reports why an empty or unreadable file has no sample.
         let Some(sample) = sample else { continue };
-        if !needs_older_files {
-            plans.push((index, FilePlan::Skip(sample.size)));
-            continue;
-        }
         if !sample.is_seekable {
-            tracing::info!(
-                "input {}: read in full despite --since, because it is compressed or UTF-16",
-                path.display()
-            );
+            let path = path.display();
+            tracing::info!("input {path}: read in full despite --since, because it is compressed or UTF-16");
+        } else if sample.times.first().is_some_and(|first| *first < since) {
+            plans.extend(search.plan_file(SeekableFile::open(path)?)?.map(|parts| (index, parts)));
         }
-        if sample.times.first().is_none_or(|first| *first >= since) {
-            continue;
-        }
-        if sample.is_seekable {
-            plans.extend(search.plan_file(SeekableFile::open(path)?)?.map(|parts| (index, FilePlan::Parts(parts))));
-        } else if index > 0 {
-            search.search_stream(path)?;
-        }
-        // Lines without a timestamp take their time from the end of the previous file.
-        needs_older_files = !(search.is_complete() && sample.starts_with_timestamp);
     }
     Ok(plans)
 }
 
 /// What a few reads reveal about a file.
 struct FileSample {
-    /// The stored size in bytes.
-    size: u64,
     /// Whether the file is neither compressed nor UTF-16.
     is_seekable: bool,
-    starts_with_timestamp: bool,
     /// Timestamps from all over a seekable file, or the first one of any other file, in the order of their lines.
     times: Vec<NaiveDateTime>,
 }
@@ -241,9 +192,7 @@ impl FileSample {
         }
         let mut lines = head.split(|byte| *byte == b'\n');
         let mut sample = Self {
-            size: opened.bytes_on_disk.unwrap_or_default(),
             is_seekable: opened.compression == CompressionFormat::Plain && !opened.is_utf16,
-            starts_with_timestamp: lines.clone().next().and_then(server_time).is_some(),
             times: vec![lines.find_map(server_time).ok_or(FullReadReason::NoTimestamps)?],
         };
         if sample.is_seekable {
@@ -293,19 +242,15 @@ struct Segment {
 /// The state of the search for context, from the start of the window backward through the files of a log.
 struct BackwardSearch {
     since: NaiveDateTime,
-    context: ContextSearch,
     /// How much of [`MARGIN_BYTES`] has not been read yet.
     missing_margin: u64,
 }
 
 impl BackwardSearch {
-    fn is_complete(&self) -> bool {
-        self.missing_margin == 0 && self.context.is_complete()
-    }
-
     /// Returns the parts to read of a file that starts before the window, or `None` if nothing can be skipped.
     ///
-    /// The skipped text is still read once, to count its lines. That also checks one timestamp of each segment.
+    /// The skipped text is still read once, to search it and to count its lines. That also checks one timestamp of each
+    /// segment.
     fn plan_file(&mut self, mut file: SeekableFile) -> Result<Option<FileParts>, FullReadReason> {
         let mut end = find_window_start(&mut file, self.since)?;
         // Newest first. The first segment holds the window, and also whatever is appended meanwhile.
@@ -314,8 +259,8 @@ impl BackwardSearch {
         while end > 0 {
             let (text, time) = read_segment(&mut file, end)?;
             let start = end - text.len() as u64;
-            // The start of a file shows its format and its first time.
-            let is_required = self.missing_margin > 0 || start == 0;
+            // The start of a file shows its format and its first time, and its end shows when the server last logged.
+            let is_required = self.missing_margin > 0 || start == 0 || segments.len() == 1;
             if let Some(time) = time {
                 if time - later_time >= MIN_CLOCK_STEP || (time >= self.since && !is_required) {
                     return Err(FullReadReason::ClockStep);
@@ -323,7 +268,7 @@ impl BackwardSearch {
                 later_time = time;
             }
             // A marker may be at either end of its segment, so both neighbors are kept too.
-            let has_marker = self.context.search(text);
+            let has_marker = may_affect_state(text);
             if has_marker && let Some(following) = segments.last_mut() {
                 following.is_kept = true;
             }
@@ -333,20 +278,6 @@ impl BackwardSearch {
             (end, precedes_marker) = (start, has_marker);
         }
         Ok(Some(FileParts::new(file, segments.into_iter().rev())).filter(|parts| parts.skipped_bytes > 0))
-    }
-
-    /// Searches the part of a compressed file that precedes the window, to learn whether older files are needed.
-    fn search_stream(&mut self, path: &Path) -> io::Result<()> {
-        let mut reader = ChunkReader::new(open(path).map_err(io::Error::other)?.reader, 1);
-        while !self.is_complete()
-            && let Some(chunk) = reader.next_chunk()?
-            && last_server_time(&chunk.bytes).is_some_and(|time| time < self.since)
-        {
-            self.context.search(&chunk.bytes);
-            self.missing_margin = self.missing_margin.saturating_sub(chunk.bytes.len() as u64);
-            reader.recycle(chunk.bytes);
-        }
-        Ok(())
     }
 }
 

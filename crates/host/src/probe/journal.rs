@@ -1,12 +1,11 @@
 //! Reads the server's entries from the journal of this host.
 
-use std::io::{self, BufRead, BufReader};
+use std::io;
 use std::path::Path;
 use std::process::Child;
 
 use chrono::{Local, NaiveDateTime};
 use galera_rca_diagnosis::plan::RECOVERY_UNIT;
-use galera_rca_log::context::ContextSearch;
 use galera_rca_node::configuration::load::OPTION_FILES;
 
 use super::program;
@@ -25,21 +24,17 @@ const TEXT_FORMAT: &str = "--output=short-iso-precise";
 /// Limits a query that has no start time. This many entries cover months.
 const MAX_ENTRIES: &str = "200000";
 
-/// How many entries are read before the oldest marker of the context, which include the end of the previous process.
-const MARGIN_ENTRIES: usize = 2000;
-
-/// Returns the server and SST entries from the local time `since` on, preceded by the entries back to the last server
-/// start and view before that time. Without `since`, returns the latest entries.
+/// Returns all server and SST entries from the local time `since` on, preceded by the latest ones before that time, on
+/// which the state of the nodes depends. Without `since`, returns the latest entries.
 ///
 /// # Errors
 /// Fails if no trusted `journalctl` is found, or if it cannot be started or read.
 pub fn read(since: Option<NaiveDateTime>) -> io::Result<Vec<u8>> {
-    let limit = match since {
-        Some(since) => format!("--since=@{}", unix_seconds(since)),
-        None => format!("--lines={MAX_ENTRIES}"),
-    };
-    let mut text = since.map_or(Ok(Vec::new()), read_context)?;
-    text.append(&mut spawn(&[TEXT_FORMAT, &limit])?.wait_with_output()?.stdout);
+    let query = |options: &[&str]| -> io::Result<Vec<u8>> { Ok(spawn(options)?.wait_with_output()?.stdout) };
+    let Some(since) = since.map(unix_seconds) else { return query(&[TEXT_FORMAT, &format!("--lines={MAX_ENTRIES}")]) };
+    let newest_first = query(&[TEXT_FORMAT, "-r", "-n", MAX_ENTRIES, &format!("--until=@{since}")])?;
+    let mut text = reverse_entries(&newest_first);
+    text.append(&mut query(&[TEXT_FORMAT, &format!("--since=@{since}")])?);
     Ok(text)
 }
 
@@ -72,37 +67,18 @@ pub(crate) fn journal_matches(units: &[&str]) -> Vec<String> {
     matches
 }
 
-fn read_context(since: NaiveDateTime) -> io::Result<Vec<u8>> {
-    let until = format!("--until=@{}", unix_seconds(since));
-    let mut child = spawn(&[TEXT_FORMAT, "-r", "-n", MAX_ENTRIES, &until])?;
-    let context =
-        child.stdout.take().map_or(Ok(Vec::new()), |output| context_from_newest_first(BufReader::new(output)));
-    // The remaining entries are not needed. This fails only if the program has already ended.
-    let _ = child.kill();
-    child.wait()?;
-    context
-}
-
-/// Reads entries that are listed newest first until the context is complete, and returns them oldest first.
-fn context_from_newest_first(output: impl BufRead) -> io::Result<Vec<u8>> {
-    let mut search = ContextSearch::default();
-    let mut entries: Vec<Vec<u8>> = Vec::new();
-    let mut missing_margin = MARGIN_ENTRIES;
-    for line in output.split(b'\n') {
-        let mut line = line?;
-        line.push(b'\n');
-        search.search(&line);
-        match entries.last_mut() {
-            // The further lines of an entry are indented.
-            Some(entry) if line.starts_with(b" ") => entry.append(&mut line),
-            _ if missing_margin == 0 => break,
-            _ => {
-                missing_margin -= usize::from(search.is_complete());
-                entries.push(line);
-            }
+/// Reverses the order of entries. The further lines of an entry are indented, and keep their order.
+fn reverse_entries(text: &[u8]) -> Vec<u8> {
+    let mut reversed = Vec::with_capacity(text.len());
+    let (mut start, mut entry_end) = (text.len(), text.len());
+    for line in text.split_inclusive(|byte| *byte == b'\n').rev() {
+        start -= line.len();
+        if !line.starts_with(b" ") {
+            reversed.extend_from_slice(&text[start..entry_end]);
+            entry_end = start;
         }
     }
-    Ok(entries.into_iter().rev().flatten().collect())
+    reversed
 }
 
 fn spawn(options: &[&str]) -> io::Result<Child> {
@@ -121,11 +97,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn context_is_reversed_and_ends_before_the_last_start() {
-        let newest = "4 Shifting JOINED -> SYNCED\n3 view(view_id(PRIM\n  member\n2 Starting MariaDB as process 7\n";
-        let output = newest.to_owned() + &"1 older\n".repeat(2 * MARGIN_ENTRIES);
-        let context = String::from_utf8(context_from_newest_first(output.as_bytes()).expect("readable")).expect("text");
-        let expected = "2 Starting MariaDB as process 7\n3 view(view_id(PRIM\n  member\n4 Shifting JOINED -> SYNCED\n";
-        assert_eq!(context, "1 older\n".repeat(MARGIN_ENTRIES - 1) + expected);
+    fn entries_are_reversed_with_their_further_lines() {
+        assert_eq!(
+            reverse_entries(b"3 synced\n2 view(\n  member\n1 start\n"),
+            b"1 start\n2 view(\n  member\n3 synced\n"
+        );
     }
 }

@@ -14,8 +14,8 @@ use rawzip::{CompressionMethod, ZipArchive};
 
 use super::index::{self, ArchiveMember, ZipEntryInfo};
 use crate::decoder::ByteStream;
-use crate::name::{strip_suffix_ignore_case, without_compression};
 use crate::problem::{InputProblem, display_path};
+use galera_rca_log::file_name::{strip_suffix_ignore_case, without_compression};
 
 /// Entries with a longer name are rejected.
 const MAX_NAME_BYTES: usize = 1024;

@@ -18,7 +18,7 @@ use super::position::{FINGERPRINT_BYTES, FilePosition, HEAD_BYTES, ReadProgress,
 use super::reader::{open_regular, read_full};
 use crate::content::CompressionFormat;
 use crate::decoder;
-use crate::name::{LogName, without_compression};
+use galera_rca_log::file_name::{LogName, without_compression};
 
 /// Only this many rotated files, the newest ones, are inspected.
 const MAX_ROTATED_FILES: usize = 1000;

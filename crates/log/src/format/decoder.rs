@@ -8,6 +8,7 @@ use std::borrow::Cow;
 use super::calendar::YearTracker;
 use super::container::ContainerExit;
 use super::envelope::{BYTE_ORDER_MARK, Envelope, StdStream};
+use super::heading::{Headings, is_heading};
 use super::journal_export::{self, JournalExportItem};
 use super::origin::{DecodedLines, OriginTracker, split_lines};
 use super::paste::PasteArtifacts;
@@ -15,7 +16,7 @@ use super::prefix::CustomPrefix;
 use super::servers::{ServerRegistry, SourceNames, is_server_line, is_server_program, record_name};
 use super::table::{DecodeMethod, LogFormat};
 use super::word_wrap::{self, WordWrap};
-use super::{color, embedded, hard_wrap, heading, json, syslog};
+use super::{color, embedded, hard_wrap, json, syslog};
 use crate::parse::line_prefix::parse_line_prefix;
 use crate::parse::timestamp::Timestamp;
 use crate::quotation::is_quoting_program;
@@ -69,10 +70,8 @@ pub struct EnvelopeDecoder {
     paste: PasteArtifacts,
     /// Whether some lines contain a whole log with escaped newlines.
     has_embedded_logs: bool,
-    /// Whether the input has headings, such as shell prompts, that name the host whose log follows.
-    has_host_headings: bool,
-    /// The host named by the latest heading.
-    heading_host: Option<Vec<u8>>,
+    /// The state of the headings that show whose log follows, such as shell prompts, if the input has any.
+    headings: Option<Headings>,
     /// The column at which lines were hard-wrapped, if they were.
     hard_wrap_width: Option<usize>,
     /// If lines were word-wrapped, the wrap width and the previous raw line.
@@ -112,8 +111,7 @@ impl EnvelopeDecoder {
             prefix: CustomPrefix::default(),
             paste: PasteArtifacts::default(),
             has_embedded_logs: false,
-            has_host_headings: false,
-            heading_host: None,
+            headings: None,
             hard_wrap_width: None,
             word_wrap: None,
             has_manual_breaks: false,
@@ -148,10 +146,11 @@ impl EnvelopeDecoder {
         self.has_embedded_logs = matches!(format, LogFormat::Plain | LogFormat::Prefixed)
             && lines().any(|line| embedded::parse(line).is_some());
         // A heading must precede the first server line. Otherwise, the lines above it would belong to no host.
-        self.has_host_headings =
-            lines().take_while(|line| !is_server_line(line)).any(|line| heading::parse_host(line).is_some());
+        if self.headings.is_none() && lines().take_while(|line| !is_server_line(line)).any(is_heading) {
+            self.headings = Some(Headings::default());
+        }
         let is_broken = self.hard_wrap_width.is_some() || self.word_wrap.is_some() || self.has_manual_breaks;
-        is_broken || self.has_embedded_logs || self.has_host_headings || !self.paste.is_empty()
+        is_broken || self.has_embedded_logs || self.headings.is_some() || !self.paste.is_empty()
     }
 
     /// Returns whether words in the raw lines are escaped or wrapped onto other lines.
@@ -229,18 +228,19 @@ impl EnvelopeDecoder {
         if self.try_join_wrapped(line, out) {
             return;
         }
-        if self.has_host_headings
-            && let Some(name) = heading::parse_host(line)
-        {
-            self.heading_host = Some(name.to_vec());
+        let is_file_mark = self.headings.as_mut().is_some_and(|headings| headings.observe(line));
+        let heading = self.headings.as_ref().and_then(Headings::current).map(<[u8]>::to_vec);
+        // The excerpt of a file may begin in the middle of a record, or have no line that shows a server at all.
+        if let Some(name) = heading.as_deref().filter(|_| is_file_mark && format == LogFormat::Plain) {
+            self.servers.register(name);
         }
         let embedded = self.has_embedded_logs.then(|| embedded::parse(line)).flatten();
-        match (embedded.or_else(|| self.parse_envelope(line, format)), &self.heading_host) {
+        match (embedded.or_else(|| self.parse_envelope(line, format)), heading) {
             (Some(envelope), None) => self.process_envelope(envelope, self.tracker.line, out),
             (None, None) => self.pass_through(line, format, out),
             (envelope, Some(heading)) => {
                 let envelope = envelope.unwrap_or_else(|| Envelope::from_text(line));
-                let host = envelope.host.or_else(|| Some(Cow::Owned(heading.clone())));
+                let host = envelope.host.or(Some(Cow::Owned(heading)));
                 self.process_envelope(Envelope { host, ..envelope }, self.tracker.line, out);
             }
         }
@@ -250,7 +250,7 @@ impl EnvelopeDecoder {
     /// the pending line and returns `false`.
     fn try_join_wrapped(&mut self, row: &[u8], out: &mut DecodedLines) -> bool {
         let Some((wrap, previous_row)) = &mut self.word_wrap else { return false };
-        let separator = wrap.separator(previous_row, row).filter(|_| heading::parse_host(row).is_none());
+        let separator = wrap.separator(previous_row, row).filter(|_| !is_heading(row));
         row.clone_into(previous_row);
         let Some(mut part) = self.partial_line(StdStream::Stdout).take() else { return false };
         let Some(separator) = separator.filter(|_| part.text.len() < MAX_JOINED_LINE_BYTES) else {

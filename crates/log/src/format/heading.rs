@@ -1,7 +1,99 @@
-//! Recognizes headings that name the host whose log follows: the line that Ansible prints before each host's output,
-//! and the shell prompt in a pasted session.
+//! Recognizes headings that show whose log follows: the line that Ansible prints before each host's output, the shell
+//! prompt in a pasted session, and the `==> node1.log <==` that `tail` and `head` print before each file.
 
-/// Returns the host name in a heading, or `None` if `line` is not a heading.
+use crate::file_name::{LogName, is_generic, is_generic_dir};
+
+/// Limits how many files are distinguished in one input.
+const MAX_FILES: usize = 256;
+
+/// Tracks which server the headings so far assign the next line to.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Headings {
+    /// The host in the latest prompt or Ansible heading.
+    host: Option<Vec<u8>>,
+    /// The name of the server whose lines follow.
+    current: Option<Vec<u8>>,
+    /// The logs that file marks have announced, each with its server's name.
+    files: Vec<(MarkedLog, String)>,
+}
+
+/// Identifies a log, with its rotated files, among those that file marks announce.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct MarkedLog {
+    host: Option<Vec<u8>>,
+    directory: String,
+    base_name: String,
+}
+
+impl Headings {
+    /// Returns the name of the server whose lines follow, or `None` before the first heading.
+    pub(super) fn current(&self) -> Option<&[u8]> {
+        self.current.as_deref()
+    }
+
+    /// Applies `line` if it is a heading. Returns whether it is the mark of a file.
+    pub(super) fn observe(&mut self, line: &[u8]) -> bool {
+        if let Some(host) = parse_host(line) {
+            self.host = Some(host.to_vec());
+            self.current.clone_from(&self.host);
+        }
+        let Some(path) = parse_file_mark(line) else { return false };
+        self.current = Some(self.server_of_file(path));
+        true
+    }
+
+    /// Returns the name for the server that wrote the file at `path`. Different logs get different names.
+    fn server_of_file(&mut self, path: &str) -> Vec<u8> {
+        let (directory, file_name) = path.rsplit_once(['/', '\\']).unwrap_or(("", path));
+        let name = LogName::parse(file_name);
+        let stem = name.split_backup_name().map_or(name.stem(), |(node, _)| node);
+        let has_generic_name = stem.is_empty() || stem.split(['-', '_', '.']).all(is_generic);
+        let mut parents = directory.rsplit(['/', '\\']);
+        let parent = parents.find(|parent| !parent.trim_matches('.').is_empty() && !is_generic_dir(parent));
+        let label = match (has_generic_name, parent, &self.host) {
+            (true, Some(parent), _) => parent,
+            (true, None, Some(host)) => return host.clone(),
+            _ if stem.is_empty() => name.stem(),
+            _ => stem,
+        };
+        // A backup log belongs to the server that it is named after.
+        if name.split_backup_name().is_some() {
+            return label.into();
+        }
+        let log = MarkedLog { host: self.host.clone(), directory: directory.to_owned(), base_name: name.base.clone() };
+        if let Some((_, server)) = self.files.iter().find(|(known, _)| *known == log) {
+            return server.clone().into();
+        }
+        // Servers are distinguished by their host names without the domain.
+        let is_address = label.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
+        let short_label =
+            if is_address { label } else { label.split('.').find(|part| !part.is_empty()).unwrap_or(label) };
+        let mut server = short_label.to_owned();
+        for number in 2.. {
+            if self.files.iter().all(|(_, taken)| *taken != server) {
+                break;
+            }
+            server = format!("{}-{number}", short_label.replace('.', "-"));
+        }
+        if self.files.len() < MAX_FILES {
+            self.files.push((log, server.clone()));
+        }
+        server.into()
+    }
+}
+
+/// Returns whether `line` is a heading of any kind.
+pub(super) fn is_heading(line: &[u8]) -> bool {
+    parse_host(line).is_some() || parse_file_mark(line).is_some()
+}
+
+/// Parses `==> logs/node1.log <==`, and returns the path.
+fn parse_file_mark(line: &[u8]) -> Option<&str> {
+    let path = line.trim_ascii_end().strip_prefix(b"==> ")?.strip_suffix(b" <==")?;
+    std::str::from_utf8(path).ok().filter(|path| !path.is_empty())
+}
+
+/// Returns the host name in a prompt or Ansible heading, or `None` if `line` is neither.
 pub(super) fn parse_host(line: &[u8]) -> Option<&[u8]> {
     parse_ansible_host(line).or_else(|| parse_prompt_host(line))
 }
@@ -43,6 +135,24 @@ fn valid_name_if(name: &[u8], condition: bool) -> Option<&[u8]> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_marked_log_gets_its_own_name() {
+        let mut headings = Headings::default();
+        for (line, server) in [
+            ("==> node1.log <==", "node1"),
+            ("==> node2.example.com.err <==", "node2"),
+            ("==> node1.log.1 <==", "node1"),
+            ("==> old/node1.log <==", "node1-2"),
+            ("==> db3/var/log/mysql/error.log <==", "db3"),
+            ("==> 10.0.0.4.log <==", "10.0.0.4"),
+            ("root@db5:~# tail /var/log/mysql/*", "db5"),
+            ("==> /var/log/mysql/mariadb-error.log <==", "db5"),
+        ] {
+            headings.observe(line.as_bytes());
+            assert_eq!(headings.current(), Some(server.as_bytes()), "{line}");
+        }
+    }
 
     #[test]
     fn host_is_parsed_from_headings() {

@@ -50,6 +50,13 @@ impl ServerRegistry {
         u16::try_from(index).unwrap_or_default()
     }
 
+    /// Adds a server that a heading announces, unless it is known.
+    pub(super) fn register(&mut self, name: &[u8]) {
+        if self.0.len() < MAX_SERVERS && self.0.iter().all(|known| known != name) {
+            self.0.push(name.to_vec());
+        }
+    }
+
     /// Returns the index of the server whose container has exited, or `None` if the container is not a server. A killed
     /// server that has not logged anything is registered here.
     ///

@@ -86,6 +86,10 @@ pub struct ViewMember {
     pub segment: Option<u32>,
 }
 
+/// The length to which a [`Event::ServerView`] cuts the names of its members (`WSREP_MEMBER_NAME_LEN` in `wsrep_api.h`; seen
+/// on MariaDB 10.11.19).
+pub const VIEW_NAME_BYTES: usize = 31;
+
 /// Provider options as printed in a log line: `evs.keepalive_period = PT1S; pc.weight = 1;`.
 ///
 /// The list is kept as one string and parsed on demand, because it has about sixty options and few are ever read.

@@ -1,7 +1,8 @@
 //! Extracts what a message reveals about the server that printed it, so that lines can be attributed to a node before
 //! the full scan.
 
-use super::server;
+use super::event::{Event, VIEW_NAME_BYTES};
+use super::{server, wsrep};
 
 /// A fact that one message reveals about the server that printed it.
 pub(crate) enum IdentityHint<'a> {
@@ -34,4 +35,16 @@ impl<'a> IdentityHint<'a> {
             (may_be_startup && server::start(message).is_some()).then_some(Self::ServerStart)
         }
     }
+}
+
+/// Returns the name of the server's own row in the view with which `text` starts, unless the view may have cut it.
+pub(crate) fn own_name_in_view(text: &[u8]) -> Option<Vec<u8>> {
+    /// A view of dozens of members is shorter than this.
+    const MAX_VIEW_BYTES: usize = 8 << 10;
+    let text = &text[..text.len().min(MAX_VIEW_BYTES)];
+    let record = super::record::records(&text[..memchr::memrchr(b'\n', text)?]).next()?.raw;
+    let message = &record[memchr::memmem::find(record, b"====")?..];
+    let Event::ServerView { members, own_index, .. } = wsrep::server_view(message)? else { return None };
+    let name = members.get(usize::try_from(own_index).ok()?)?.name.as_ref()?;
+    (name.len() != VIEW_NAME_BYTES && !name.is_empty() && *name != "unspecified").then(|| name.as_bytes().to_vec())
 }

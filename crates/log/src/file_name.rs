@@ -23,32 +23,32 @@ const BACKUP_TOOLS: &[&str] = &["mariabackup", "innobackup", "xtrabackup"];
 const BACKUP_PHASES: &[&str] = &["backup", "prepare", "move", "decompress"];
 
 /// Returns whether a name such as `error` or `mysql` is too generic to identify a node. Case is ignored.
-pub(super) fn is_generic(word: &str) -> bool {
+pub fn is_generic(word: &str) -> bool {
     let word = word.to_ascii_lowercase();
     GENERIC_NAMES.contains(&word.as_str())
 }
 
 /// Like [`is_generic`], but also accepts common directory names such as `log` and `var`.
-pub(super) fn is_generic_dir(word: &str) -> bool {
+pub fn is_generic_dir(word: &str) -> bool {
     is_generic(word) || GENERIC_DIR_NAMES.contains(&word.to_ascii_lowercase().as_str())
 }
 
 /// The components of a log file's name.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct LogName {
+pub struct LogName {
     /// The name without rotation and compression suffixes, such as `error.log`. All rotated files of a log share it.
-    pub(super) base: String,
+    pub base: String,
     /// The rotation number, or 0 if there is none. A higher number means an older file.
-    pub(super) number: u32,
+    pub number: u32,
     /// The digits of the date suffix. A smaller value means an older file.
-    pub(super) date: Option<String>,
+    pub date: Option<String>,
 }
 
 impl LogName {
     /// Parses a file name. For example, `error.log-20241124.gz` has the base `error.log` and the date `20241124`.
     ///
     /// A trailing number is a rotation number only after a log's name, so `192.168.1.11` has none.
-    pub(super) fn parse(file_name: &str) -> Self {
+    pub fn parse(file_name: &str) -> Self {
         let mut base = without_compression(file_name);
         if let Some(base) = current_name_for_previous(base) {
             return Self { base, number: 1, date: None };
@@ -75,7 +75,7 @@ impl LogName {
 
     /// Reinterprets `error.1.log` as rotation 1 of `error.log`. The caller must check that `error.log` exists, because
     /// `node.1.log` and `node.2.log` on their own are logs of two nodes.
-    pub(super) fn as_infix_rotation(&self) -> Option<Self> {
+    pub fn as_infix_rotation(&self) -> Option<Self> {
         let (stem, extension) = split_log_extension(&self.base)?;
         let (rest, digits) = stem.rsplit_once('.')?;
         let number = parse_rotation_number(digits).filter(|number| *number > 0)?;
@@ -85,18 +85,18 @@ impl LogName {
 
     /// Returns a key that sorts oldest first: by descending rotation number, then by date, with the unrotated file
     /// last.
-    pub(super) fn age_key(&self) -> (Reverse<u32>, bool, Option<&str>) {
+    pub fn age_key(&self) -> (Reverse<u32>, bool, Option<&str>) {
         (Reverse(self.number), self.date.is_none(), self.date.as_deref())
     }
 
     /// Returns the base name without its log extension, such as `node1` for `node1.log`.
-    pub(super) fn stem(&self) -> &str {
+    pub fn stem(&self) -> &str {
         split_log_extension(&self.base).map_or(&self.base, |(stem, _)| stem)
     }
 
     /// Splits the name of a backup tool's log into the node (`node3`, possibly empty) and the tool with its phase
     /// (`mariabackup.backup`). Returns `None` for other names.
-    pub(super) fn split_backup_name(&self) -> Option<(&str, &str)> {
+    pub fn split_backup_name(&self) -> Option<(&str, &str)> {
         let stem = self.stem();
         let (rest, phase) = stem.rsplit_once('.')?;
         let (node, tool) = rest.rsplit_once('.').unwrap_or(("", rest));
@@ -114,7 +114,7 @@ fn current_name_for_previous(name: &str) -> Option<String> {
 }
 
 /// Removes a compression extension, turning `error.log.1.gz` into `error.log.1`.
-pub(super) fn without_compression(name: &str) -> &str {
+pub fn without_compression(name: &str) -> &str {
     without_extension(name, COMPRESSION_EXTENSIONS)
 }
 
@@ -123,7 +123,7 @@ fn without_extension<'a>(name: &'a str, extensions: &[&str]) -> &'a str {
 }
 
 /// Removes `suffix`, ignoring ASCII case. Returns `None` if it does not match or if nothing would remain.
-pub(super) fn strip_suffix_ignore_case<'a>(name: &'a str, suffix: &str) -> Option<&'a str> {
+pub fn strip_suffix_ignore_case<'a>(name: &'a str, suffix: &str) -> Option<&'a str> {
     let (rest, tail) = name.split_at_checked(name.len().checked_sub(suffix.len())?)?;
     (!rest.is_empty() && tail.eq_ignore_ascii_case(suffix)).then_some(rest)
 }
