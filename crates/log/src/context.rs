@@ -13,7 +13,7 @@ use crate::parse::line_prefix::{Producer, parse_line_prefix};
 
 /// Texts of which at least one occurs in every record that can change the state or identity of a node.
 /// `tests/suite/time_window.rs` checks this against the examples of all rules and against all samples.
-const STATE_MARKERS: [&str; 25] = [
+const STATE_MARKERS: [&str; 26] = [
     // Everything from the provider, its scripts and `garbd`, and all errors.
     "WSREP",
     "[Galera]",
@@ -32,6 +32,7 @@ const STATE_MARKERS: [&str; 25] = [
     "Assertion ",
     "Query (",
     "did not exist",
+    "buffer pool(s) ",
     "[Entrypoint]",
     " ==> ",
     "for post-processing",
