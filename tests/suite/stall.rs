@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::support::{Sandbox, assert_snapshot, assert_terminal_safe, repo_root};
 
 /// For each fixture: its name, the expected rule, the nodes at fault, and the id of the blocking connection, if any.
-const FAULTS: [(&str, &str, &str, Option<u64>); 14] = [
+const FAULTS: [(&str, &str, &str, Option<u64>); 15] = [
     ("alter-rsu", "stall-rsu", "db3", Some(13)),
     ("alter-toi", "stall-schema-change", "node1", Some(14)),
     ("binlog-disk-full", "stall-disk-full", "maria-a", None),
@@ -25,6 +25,7 @@ const FAULTS: [(&str, &str, &str, Option<u64>); 14] = [
     ("row-lock-forgotten-commit", "stall-row-lock", "node2", Some(12)),
     ("slow-disk", "stall-slow-disk", "node2", None),
     ("starved-cpu", "stall-cpu-starved", "gal03", None),
+    ("streaming-transaction", "stall-streaming-transaction", "n1", Some(166)),
     ("too-many-connections", "stall-idle-connections", "db2", None),
 ];
 
@@ -136,7 +137,10 @@ fn each_fault_is_reported_once_with_node_and_connection() {
 #[test]
 fn partial_snapshots_never_blame_a_victim() {
     for (case, _, at_fault, _) in FAULTS {
-        for files in [snapshot_files(case), edited_files(case, r"^([^\t\n]*|.*\t.*\t.*|\t.*)\n", "")] {
+        // Counters alone do not distinguish a streaming transaction from a local one. The rule's check does.
+        let counters =
+            (case != "streaming-transaction").then(|| edited_files(case, r"^([^\t\n]*|.*\t.*\t.*|\t.*)\n", ""));
+        for files in [snapshot_files(case)].into_iter().chain(counters) {
             for subset in files.chunks(1).chain(files.windows(2)).chain([&files[..]]) {
                 let document = diagnose_stall(subset);
                 for diagnosis in document["diagnoses"].as_array().expect("a list") {
@@ -394,4 +398,15 @@ proptest! {
         let files = NodeFiles { statuses: snapshot_files(FAULTS[case].0).into_iter().map(corrupt).collect(), ..NodeFiles::default() };
         analyze_node_files(&files, &galera_rca_host::host::LocalHost, &AnalysisOptions::default());
     }
+}
+
+#[test]
+fn waiting_node_is_not_blamed_for_a_streaming_transaction() {
+    let mut files = snapshot_files("streaming-transaction");
+    assert_eq!(diagnose_stall(&files)["diagnoses"].as_array().map(Vec::len), Some(1));
+    files.retain(|(name, _)| name != "n1.txt");
+    let document = diagnose_stall(&files);
+    assert_eq!(top_diagnosis(&document), ("stall-remote-row-lock", "n2", None));
+    assert_eq!(document["diagnoses"][0]["node_known"], false);
+    assert!(!document["diagnoses"].to_string().contains("KILL"), "{document:#}");
 }

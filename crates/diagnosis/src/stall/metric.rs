@@ -8,7 +8,7 @@ use std::path::Path;
 
 use galera_rca_model::identity::id::host_of;
 use galera_rca_node::activity::host::{CounterRatio, HostMetric, HostMetricValue};
-use galera_rca_node::activity::session::{HeldLock, InputPosition};
+use galera_rca_node::activity::session::{HeldLock, InputPosition, Transaction};
 use galera_rca_node::configuration::ProviderOptionSet;
 use galera_rca_node::status::StatusSnapshot;
 use galera_rca_rules::tables::condition::{ConnectionColumn, Metric, NodeMeasure};
@@ -150,6 +150,9 @@ fn connection_metric(
             let applied = node.peers(all_nodes).filter_map(|peer| peer.longest_apply_secs).max_by(f64::total_cmp);
             applied.map(|age| number((process.time - age).abs()))
         }
+        ConnectionColumn::UnstreamedRows => {
+            of_transaction(transaction.and_then(|transaction| unstreamed_rows(transaction, node, all_nodes)))
+        }
         ConnectionColumn::Blocks => connection.blocks.first().map(|wait| {
             let text = format!("transaction {} waits for {} of connection {}", wait.waiting, wait.blocking, process.id);
             let table = node.activity.row_tables.get(&wait.blocking).cloned().unwrap_or_default();
@@ -221,6 +224,7 @@ pub(crate) fn node_metric(kind: NodeMeasure, node: &NodeSample, all_nodes: &[Nod
         NodeMeasure::MemoryPressure => pressure(node, "memory"),
         NodeMeasure::Throttled => cpu_throttled_percent(node),
         NodeMeasure::FullDisk => full_disk(node),
+        NodeMeasure::RemoteBlockers => remote_blockers(node),
         NodeMeasure::MostLoss => packet_loss_by_peer(node, all_nodes).pop(),
         NodeMeasure::LeastLoss => {
             Some(packet_loss_by_peer(node, all_nodes)).filter(|links| links.len() > 1)?.into_iter().next()
@@ -260,6 +264,29 @@ pub fn replication_latency_ms(node: &NodeSample) -> Option<(f64, f64)> {
     let (sum, count) =
         if is_same_period { (mean * count - old_mean * old_count, count - old_count) } else { (mean * count, count) };
     (count >= MIN_MESSAGES).then(|| (1e3 * sum / count, 1e3 * min))
+}
+
+/// Counts the blocking transactions that belong to no client of `node`, and cites the first. Returns `None` if there is none.
+fn remote_blockers(node: &NodeSample) -> Option<MetricValue> {
+    let first = node.remote_blockers().next()?;
+    let Transaction { id, connection, rows_modified, .. } = first;
+    let text = format!("transaction {id} | thread {connection}, not in the process list | {rows_modified} modified");
+    let table = node.activity.row_tables.get(id).cloned().unwrap_or_default();
+    let citation = StallCitation { table, ..StallCitation::new(node, &first.position, text) };
+    Some(MetricValue::new(node.remote_blockers().count(), Some(citation)))
+}
+
+/// Returns how many more rows `origin` has modified than the most similar blocking transaction on a peer of `node`.
+/// Returns `None` if each of those is larger or older than `origin`, and so cannot be a part of it.
+fn unstreamed_rows(origin: &Transaction, node: &NodeSample, all_nodes: &[NodeSample]) -> Option<f64> {
+    /// The nodes are sampled one after another, so their ages of one transaction differ by up to this many seconds.
+    const MAX_SAMPLING_GAP_SECS: f64 = 5.0;
+    let is_older = |part: &Transaction| match (part.age, origin.age) {
+        (Some(part_age), Some(origin_age)) => part_age > origin_age + MAX_SAMPLING_GAP_SECS,
+        _ => false,
+    };
+    let parts = node.peers(all_nodes).flat_map(NodeSample::remote_blockers).filter(|part| !is_older(part));
+    parts.map(|part| origin.rows_modified - part.rows_modified).filter(|rows| *rows >= 0.0).min_by(f64::total_cmp)
 }
 
 fn fc_limit(node: &NodeSample) -> Option<MetricValue> {

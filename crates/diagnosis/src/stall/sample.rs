@@ -47,7 +47,7 @@ pub struct NodeSample {
     pub interval_secs: Option<f64>,
     /// Process lists, transactions, locks and host metrics.
     pub activity: Activity,
-    /// The connections in the latest process list.
+    /// The connections in the latest process list, by ascending ID.
     pub connections: Vec<SampledConnection>,
     /// The connections in the process list before that, without transactions and locks.
     pub earlier_connections: Vec<SampledConnection>,
@@ -136,6 +136,23 @@ impl NodeSample {
     pub fn longest_wait_for(&self, kinds: &[WaitKind]) -> Option<f64> {
         let waiting = self.connections.iter().filter(|connection| kinds.contains(&connection.waits_for()));
         waiting.map(|connection| connection.process.time).max_by(f64::total_cmp)
+    }
+
+    /// Returns the transactions that block others but belong to no client of this node.
+    ///
+    /// The fragments of a streaming transaction (`wsrep_trx_fragment_size`) hold their row locks on every node until the
+    /// commit. `INNODB_TRX` shows them under a thread ID that the process list lacks (seen on MariaDB 10.11.19).
+    pub(crate) fn remote_blockers(&self) -> impl Iterator<Item = &Transaction> {
+        // A connection that was opened after the process list was read has a higher ID than all in the list.
+        let last_id = self.connections.last().map_or(0, |connection| connection.process.id);
+        let waits = self.activity.waits.last().map_or(&[][..], Vec::as_slice);
+        self.activity.transactions.last().into_iter().flatten().filter(move |transaction| {
+            // A recovered XA transaction has the ID 0.
+            (1..last_id).contains(&transaction.connection)
+                && self.connections.binary_search_by_key(&transaction.connection, |known| known.process.id).is_err()
+                && !transaction.is_waiting
+                && waits.iter().any(|wait| wait.blocking == transaction.id)
+        })
     }
 
     /// Returns whether a statement that waits for a table lock mentions the table of `lock`.

@@ -48,6 +48,8 @@ pub enum NodeMeasure {
     MostLoss,
     /// The share of TCP segments lost on the node's best link, if it has several.
     LeastLoss,
+    /// The number of transactions that block others on the node, but belong to none of its clients.
+    RemoteBlockers,
 }
 
 impl NodeMeasure {
@@ -105,6 +107,9 @@ pub enum ConnectionColumn {
     Apart,
     /// The number of waiting connections that belong to the same user.
     WaitingKin,
+    /// If a transaction that blocks others on a peer can be the replicated part of this connection's transaction, the
+    /// number of modified rows that it lacks.
+    UnstreamedRows,
 }
 
 impl ConnectionColumn {
