@@ -354,6 +354,41 @@ fn only_equal_rows_in_all_tables_clear_the_all_zero_uuid() {
 }
 
 #[test]
+fn every_differing_row_is_listed() {
+    let document = compare_rows(&[], "shop.orders", |nodes, _| nodes[2].extend((1..=60).map(|id| (id, 1))));
+    let differences = &document.comparison.as_ref().expect("a comparison").differences;
+    assert_eq!((differences.len(), &*differences[0].object, differences[0].count), (1, "shop.orders", 60));
+    let keys = differences[0].items.iter().map(|item| item.key.clone().expect("a key"));
+    assert!(keys.eq((1..=60).map(|id| format!("id={id}"))));
+}
+
+#[test]
+fn a_unique_key_of_not_null_columns_replaces_the_primary_key() {
+    let unique = ("123", "orders\tPRIMARY\tPRIMARY KEY", "orders\tby_id\tUNIQUE KEY");
+    let document = compare_rows(&[unique], "shop.orders", |nodes, _| nodes[0].extend([(5, 1)]));
+    assert_eq!((summary(&document), not_compared(&document)), ("rows-differ node1".into(), "".into()));
+
+    let nullable = ("123", "orders\tPRIMARY\tPRIMARY KEY (`id`)", "orders\tby_price\tUNIQUE KEY (`price`)");
+    assert_eq!(not_compared(&compare_rows(&[nullable], "shop.orders", |_, _| {})), "rows of shop.orders");
+}
+
+#[test]
+fn sequence_limits_view_algorithms_and_srids_are_compared() {
+    const END: &str = "end\t\tviews";
+    for (fact, usual, other) in [
+        ("options\tshop\tinvoice\t", "MAXVALUE 1000000 NOCYCLE", "MAXVALUE 50 CYCLE"),
+        ("algorithm\tshop\tcheap\t", "UNDEFINED", "TEMPTABLE"),
+        ("srid\tshop\torders\tnote", "4326", "3857"),
+    ] {
+        let [usual_row, other_row] = [usual, other].map(|value| format!("{fact}\t{value}\n{END}"));
+        let document = comparison(&[("13", END, &usual_row), ("2", END, &other_row)]).document();
+        assert_eq!(summary(&document), "definitions-differ node2");
+        assert!(document.diagnoses[0].evidence[0].text.ends_with(other), "{fact}");
+        assert_eq!(summary(&comparison(&[("123", END, &usual_row)]).document()), "");
+    }
+}
+
+#[test]
 fn the_start_time_of_a_row_version_may_differ() {
     // `MemoryRows` changes the second of the columns that are compared.
     let note = "column\tshop\torders\tnote\t";

@@ -16,6 +16,31 @@ pub struct ComparisonScope {
     pub rows: u64,
     /// The nodes, topics, tables and ranges that were not compared. `missing_evidence` gives the reasons.
     pub not_compared: Vec<String>,
+    /// Every object that differs or is unsafe. A diagnosis names only the first few.
+    #[serde(default)]
+    pub differences: Vec<DifferingObject>,
+}
+
+/// A table, account or setting, with everything that one rule has found about it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct DifferingObject {
+    /// The id of the rule, as in the diagnoses.
+    pub rule: String,
+    /// The name of the object, such as `shop.orders`.
+    pub object: String,
+    /// The number of `items`. For `--rows`, this is the number of rows that differ.
+    pub count: u64,
+    pub items: Vec<Difference>,
+}
+
+/// One row or definition that differs.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Difference {
+    /// The key of the row, such as `id=7`. Absent for a definition, and in a redacted report.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// Which node has which version, as in `row id=7: present on db1, db2; missing on db3`.
+    pub detail: String,
 }
 
 impl ComparisonScope {

@@ -12,8 +12,9 @@ use super::finding::{object_names, objects};
 use super::sql::{argument, client_command, identifier, is_plain, qualified};
 use crate::diagnose::quote::single_quote;
 
-/// The kinds of facts that define a schema, table or view.
-const TABLE_KINDS: [&str; 8] = ["schema", "table", "column", "index", "foreign key", "check", "partition", "view"];
+/// The kinds of facts that define a schema, table, view or sequence.
+const TABLE_KINDS: [&str; 11] =
+    ["schema", "table", "column", "srid", "index", "foreign key", "check", "partition", "view", "algorithm", "options"];
 
 /// The catalog sections that contain those facts.
 const TABLE_SECTIONS: [&str; 8] =
@@ -83,7 +84,7 @@ pub(super) fn describe_difference(
             finding.detail = format!("{label} of {object}: {}", describe_values(nodes, &labels));
         }
         match kind {
-            "column" | "index" | "foreign key" | "check" | "partition" | "trigger" | "grant" => {
+            "column" | "srid" | "index" | "foreign key" | "check" | "partition" | "trigger" | "grant" => {
                 finding.names.extend(part.split(['.', ' ']).map(|name| (NameKind::ColumnOrKey, name.to_owned())));
             }
             _ => {}
@@ -98,13 +99,17 @@ pub(super) fn describe_difference(
     Finding { object, ..finding }
 }
 
-/// Compares the definitions of schemas, tables and views.
+/// Compares the definitions of schemas, tables, views and sequences.
 pub(super) fn compare_tables(reading: &mut Reading<'_>) {
     let nodes = reading.nodes_for("table definitions", &TABLE_SECTIONS, &["SELECT", "SHOW VIEW"]);
     for ((schema, name), mut facts) in objects(&nodes, &TABLE_KINDS) {
         // The columns of a view follow from its query and its tables, which are compared themselves.
         for view in facts.iter_mut().filter(|facts| facts.iter().any(|fact| fact.kind == "view")) {
-            view.retain(|fact| fact.kind != "column");
+            view.retain(|fact| fact.kind != "column" && fact.kind != "srid");
+        }
+        // Each sequence is read by a query of its own. `find_unsafe_sequences` reports one that has failed.
+        if facts.iter().any(|facts| !facts.is_empty() && facts.iter().all(|fact| fact.kind != "options")) {
+            facts.iter_mut().for_each(|facts| facts.retain(|fact| fact.kind != "options"));
         }
         let versions: Vec<Definition<'_>> = facts.iter().map(definition).collect();
         let columns = |version: &Definition<'_>| version.keys().filter(|(kind, _)| *kind == "column").count();
@@ -167,8 +172,10 @@ fn alter_table(
                     };
                     if !current.contains_key(&key) {
                         format!("ADD COLUMN {part} {value} {position}")
-                    } else if current.contains_key(&("check", &*fact.part)) || commented.contains(&&*fact.part) {
-                        // MODIFY would drop the column's CHECK constraint or comment.
+                    } else if ["check", "srid"].iter().any(|kind| current.contains_key(&(*kind, &*fact.part)))
+                        || commented.contains(&&*fact.part)
+                    {
+                        // MODIFY would drop the column's CHECK constraint, SRID or comment.
                         return None;
                     } else {
                         format!("MODIFY {part} {value}")
@@ -274,6 +281,7 @@ pub(super) fn find_local_rows(reading: &mut Reading<'_>) {
         let mut evidence: Vec<_> = nodes.iter().zip(sizes.iter().map(|fact| **fact)).map(cite).collect();
         evidence.iter_mut().zip(&counts).for_each(|(line, count)| line.text += &format!(", {count} rows"));
         reading.findings.push(Finding {
+            key: None,
             rule: if are_equal { "compare-local-rows" } else { "compare-local-rows-differ" },
             // Writes change the counts of a replicated table on all nodes, so those must be stable to be a difference.
             state: if is_replicated { counts.join(" ") } else { String::new() },
@@ -345,11 +353,11 @@ pub(super) fn find_unsafe_sequences(reading: &mut Reading<'_>) {
                 evidence,
                 command,
                 names,
-                state: String::new(),
+                ..Finding::default()
             });
         } else if is_unread {
             reading.topics.retain(|topic| *topic != "sequences");
-            reading.gaps.push(Gap { names, ..Gap::new(object, "the increment of this sequence could not be read") });
+            reading.gaps.push(Gap { names, ..Gap::new(object, "the options of this sequence could not be read") });
         }
     }
 }

@@ -40,6 +40,8 @@ pub(super) struct Finding {
     pub rule: &'static str,
     /// The name of the object, for display.
     pub object: String,
+    /// The key of a row, if the report may show it.
+    pub key: Option<String>,
     /// What the nodes reported. A finding is confirmed if this is the same in every reading.
     pub state: String,
     /// The difference in a few words.

@@ -123,7 +123,7 @@ pub(super) fn check_events(reading: &mut Reading<'_>, is_whole_cluster: bool) {
         names.extend([(NameKind::User, user.to_owned()), (NameKind::Host, host.to_owned())]);
         let blame = Blame { run_on: vec![runner.name.clone()], ..blamed };
         let (state, command) = (detail.clone(), statement());
-        reading.findings.push(Finding { rule, object, state, detail, blame, evidence, command, names });
+        reading.findings.push(Finding { rule, object, key: None, state, detail, blame, evidence, command, names });
     }
 }
 
@@ -162,7 +162,7 @@ pub(super) fn check_channels(reading: &mut Reading<'_>) {
                 evidence: vec![node.cite(Some(fact), format!("replica of {source}: {}", fact.value))],
                 command: (can_start && is_word).then(|| client_command(&format!("START SLAVE \"{}\"", fact.name))),
                 names: vec![(NameKind::Host, host_of(source).to_owned()), (NameKind::Host, fact.name.clone())],
-                state: String::new(),
+                ..Finding::default()
             });
         }
     }

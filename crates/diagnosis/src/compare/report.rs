@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use galera_rca_document::comparison::ComparisonScope;
+use galera_rca_document::comparison::{ComparisonScope, Difference, DifferingObject};
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::node_status::{Liveness, NodeStatus};
 use galera_rca_document::recovery::HostFacts;
@@ -81,9 +81,29 @@ impl Comparison {
             tables: self.table_count,
             rows: self.row_count,
             not_compared: self.gaps.iter().map(|gap| sanitize(&gap.what)).collect(),
+            differences: list_differences(&self.findings),
         });
         pipeline::conclude(document, results, options)
     }
+}
+
+/// Groups all findings by rule and object.
+fn list_differences(findings: &[Finding]) -> Vec<DifferingObject> {
+    let mut groups: BTreeMap<(&str, &str), Vec<Difference>> = BTreeMap::new();
+    for finding in findings {
+        let difference = Difference { key: finding.key.as_deref().map(sanitize), detail: sanitize(&finding.detail) };
+        groups.entry((finding.rule, &finding.object)).or_default().push(difference);
+    }
+    let mut objects = Vec::new();
+    for ((rule, object), items) in groups {
+        objects.push(DifferingObject {
+            rule: rule.to_owned(),
+            object: sanitize(object),
+            count: items.len() as u64,
+            items,
+        });
+    }
+    objects
 }
 
 /// Plans the repair of the differences in a document from [`Comparison::document`]. Returns `None` if there are none.

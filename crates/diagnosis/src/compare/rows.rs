@@ -353,9 +353,9 @@ fn describe_row(
 ) -> Option<Finding> {
     let (blame, _) = reading.vote(nodes, &row.versions, |_| true)?;
     let (object, labels) = (format!("{}.{}", table.schema, table.name), label_versions(&row.versions));
-    let (key, columns) = (format!("row {}", table.describe_key(&row.key)), row.differing_columns(table));
+    let (key, columns) = (table.describe_key(&row.key), row.differing_columns(table));
     let is_missing = row.versions.contains(&None);
-    let mut subject = reading.disclose(&key, "a row").to_owned();
+    let mut subject = reading.disclose(&format!("row {key}"), "a row").to_owned();
     let mut names = object_names(&table.schema, &table.name);
     if !is_missing {
         let column_names: Vec<&str> = columns.iter().map(|column| column.name.as_str()).collect();
@@ -372,5 +372,6 @@ fn describe_row(
     let is_computed = !is_missing && columns.iter().all(|column| column.has_volatile_default);
     let rule = if is_computed { "compare-computed-values-differ" } else { "compare-rows-differ" };
     let detail = format!("{subject}: {}", describe_values(nodes, &labels));
-    Some(Finding { rule, object, detail, blame, evidence, names, ..Finding::default() })
+    let key = (reading.options.disclosure != Disclosure::Names).then_some(key);
+    Some(Finding { rule, object, key, detail, blame, evidence, names, ..Finding::default() })
 }

@@ -2,6 +2,8 @@
 
 use std::str::FromStr;
 
+use galera_rca_node::catalog::Fact;
+
 use super::finding::ObjectFacts;
 
 /// A database, or one table of it, as given to `--rows`.
@@ -27,14 +29,16 @@ impl FromStr for TableSelector {
     }
 }
 
-/// An InnoDB table with a primary key.
+/// An InnoDB table with a primary key, or with a unique key of NOT NULL columns, which identifies its rows just as well.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Table {
     pub schema: String,
     pub name: String,
     /// The stored columns that all nodes have. Virtual columns and the start time of a row version are left out.
     pub columns: Vec<Column>,
-    /// The columns of the primary key, in its order.
+    /// The name of the index that identifies the rows.
+    pub index: String,
+    /// The columns of that index, in its order.
     pub key: Vec<Column>,
 }
 
@@ -114,18 +118,23 @@ impl Table {
                 skipped.push(fact.part.clone());
             }
         }
-        let primary = value(first, "index", "PRIMARY").ok_or("the table has no primary key")?;
-        let mut key = Vec::new();
-        for part in quoted_names(&primary) {
+        let mut candidates: Vec<_> = first.iter().filter(|fact| identifies_rows(fact, first)).collect();
+        candidates.sort_by_key(|fact| fact.part != "PRIMARY");
+        let mut reason = "the table has neither a primary key nor a unique key of NOT NULL columns";
+        for index in candidates {
             // A different collation gives the same range of keys different rows.
-            let is_same = |facts| value(facts, "column", &part) == value(first, "column", &part);
-            let column = columns.iter().find(|column| column.name == part).filter(|_| facts.iter().all(is_same));
-            key.push(column.ok_or("the primary key differs between the nodes")?.clone());
+            let is_same =
+                |kind: &str, part: &str| facts.iter().all(|facts| value(facts, kind, part) == value(first, kind, part));
+            let key_column =
+                |part: &String| columns.iter().find(|column| column.name == *part && is_same("column", part)).cloned();
+            let key: Option<Vec<Column>> = quoted_names(&index.value).iter().map(key_column).collect();
+            if let Some(key) = key.filter(|key| !key.is_empty() && is_same("index", &index.part)) {
+                let (schema, name, index) = (schema.to_owned(), name.to_owned(), index.part.clone());
+                return Ok((Self { schema, name, columns, index, key }, skipped));
+            }
+            reason = "the key that identifies the rows differs between the nodes";
         }
-        if key.is_empty() || facts.iter().any(|facts| value(facts, "index", "PRIMARY").as_ref() != Some(&primary)) {
-            return Err("the primary key differs between the nodes");
-        }
-        Ok((Self { schema: schema.to_owned(), name: name.to_owned(), columns, key }, skipped))
+        Err(reason)
     }
 
     /// Formats a key for a reader, as in `id=7` or `code='a', day='2026-01-02'`.
@@ -165,6 +174,21 @@ impl Column {
             has_volatile_default: !default.starts_with('\'') && (has_fraction || is_random),
         }
     }
+}
+
+/// Returns whether `index`, one of the facts of `table`, is an index by which all rows can be read in a unique order.
+fn identifies_rows(index: &Fact, table: &ObjectFacts<'_>) -> bool {
+    let is_usable = |name: &String| {
+        let Some(column) = table.iter().find(|fact| fact.kind == "column" && fact.part == *name) else { return false };
+        // A unique key on a BLOB or TEXT column is a hash, which has no order.
+        let type_name = column.value.split(' ').next().unwrap_or_default();
+        let attributes = column.value.rsplit_once(" DEFAULT ").map_or(&*column.value, |(before, _)| before);
+        let is_not_null = attributes.ends_with(" NOT NULL") || attributes.ends_with(" NOT NULL auto_increment");
+        is_not_null && !["blob", "text", "VIRTUAL"].iter().any(|suffix| type_name.ends_with(suffix))
+    };
+    let is_unique = index.value.starts_with("UNIQUE ") && !index.value.ends_with(" IGNORED");
+    index.kind == "index"
+        && (index.part == "PRIMARY" || (is_unique && quoted_names(&index.value).iter().all(is_usable)))
 }
 
 /// Returns the names in backticks in a definition such as ``PRIMARY KEY (`a`,`b`(10))``.

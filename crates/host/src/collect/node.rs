@@ -349,7 +349,7 @@ impl NodeCollector<'_> {
         let mut text = catalog::header() + &self.read_catalog_sections(&catalog::sections(false), node)?;
         let sequences = catalog::sequence_sections(&Catalog::parse("", &text));
         // One argument of a command is limited to 128 KiB.
-        for sections in sequences.chunks(100) {
+        for sections in sequences.chunks(50) {
             text += &self.read_catalog_sections(sections, node)?;
         }
         self.bundle.append_text(CATALOG_FILE, &text)

@@ -186,6 +186,11 @@ fn table_queries() -> Vec<(&'static str, String)> {
     let of_constraint = |kind, view, cells| schema_facts(kind, view, "CONSTRAINT_SCHEMA", cells);
     // A comment can contain anything, so only the fact that a column has one leaves the server.
     let comments = of_table("comment", "COLUMNS", "TABLE_NAME, COLUMN_NAME, ''") + " AND COLUMN_COMMENT <> ''";
+    // `SHOW CREATE TABLE` omits REF_SYSTEM_ID, and only the columns that begin with `G_` name the column.
+    let reference_systems =
+        schema_facts("srid", "GEOMETRY_COLUMNS", "G_TABLE_SCHEMA", "G_TABLE_NAME, G_GEOMETRY_COLUMN, SRID")
+            + " AND SRID <> 0";
+    let algorithms = of_table("algorithm", "VIEWS", "TABLE_NAME, '', ALGORITHM");
     let references = of_table("foreign key", "KEY_COLUMN_USAGE", reference);
     let foreign_keys = format!(
         "{references} AND REFERENCED_TABLE_NAME IS NOT NULL {by_table}, CONSTRAINT_NAME UNION ALL {}",
@@ -199,23 +204,27 @@ fn table_queries() -> Vec<(&'static str, String)> {
             of_table("size", "TABLES", "TABLE_NAME, ENGINE, TABLE_ROWS")
                 + " AND TABLE_TYPE NOT IN ('VIEW', 'SEQUENCE')",
         ),
-        ("columns", format!("{comments}; {}", of_table("column", "COLUMNS", column))),
+        ("columns", format!("{comments}; {reference_systems}; {}", of_table("column", "COLUMNS", column))),
         ("indexes", format!("{} {by_table}, INDEX_NAME", of_table("index", "STATISTICS", index))),
         ("foreign keys", foreign_keys),
         ("checks", of_constraint("check", "CHECK_CONSTRAINTS", "TABLE_NAME, CONSTRAINT_NAME, CHECK_CLAUSE")),
         ("partitions", of_table("partition", "PARTITIONS", partition) + " AND PARTITION_NAME IS NOT NULL"),
-        ("views", of_table("view", "VIEWS", view)),
+        ("views", format!("{algorithms}; {}", of_table("view", "VIEWS", view))),
     ]
 }
 
-/// Returns one section for each sequence in `catalog`, which reads its increment without advancing it. MariaDB 10.11 has
-/// no view that lists the increments.
+/// Returns one section for each sequence in `catalog`, which reads its options without advancing it. MariaDB 10.11 has no
+/// view that lists them.
 pub(crate) fn sequence_sections(catalog: &Catalog) -> Vec<String> {
+    const OPTIONS: &str = "CONCAT_WS(' ', 'INCREMENT BY', increment, 'MINVALUE', minimum_value, 'MAXVALUE', maximum_value, \
+                           'START WITH', start_value, 'CACHE', cache_size, IF(cycle_option, 'CYCLE', 'NOCYCLE'))";
     let mut sections = Vec::new();
     for fact in catalog.of_kind("table").filter(|fact| fact.value.starts_with("SEQUENCE")) {
         let Some(sequence) = qualified(&fact.schema, &fact.name) else { continue };
-        let cells = format!("{}, {}, '', increment", string_literal(&fact.schema), string_literal(&fact.name));
-        sections.push(section("sequence", &facts("sequence", &cells, &sequence)));
+        let object = format!("{}, {}", string_literal(&fact.schema), string_literal(&fact.name));
+        let increment = facts("sequence", &format!("{object}, '', increment"), &sequence);
+        let options = facts("options", &format!("{object}, '', {OPTIONS}"), &sequence);
+        sections.push(section("sequence", &format!("{options}; {increment}")));
     }
     sections
 }

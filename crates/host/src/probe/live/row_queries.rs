@@ -45,10 +45,11 @@ pub(super) fn values(table: &Table, key: &Key, columns: &[&Column]) -> Option<St
 }
 
 /// Returns a query whose rows start with the cell `row`, so that no value can be mistaken for a message of the client.
-/// A covering secondary index would be read in full for each range, so the primary key is forced.
+/// A covering secondary index would be read in full for each range, so the index of the key is forced.
 fn select(table: &Table, cells: &str, condition: &str) -> Option<String> {
     let name = qualified(&table.schema, &table.name)?;
-    Some(format!("SELECT 'row' AS fact, {cells} FROM {name} FORCE INDEX (PRIMARY) WHERE {condition}"))
+    let index = identifier(&table.index)?;
+    Some(format!("SELECT 'row' AS fact, {cells} FROM {name} FORCE INDEX ({index}) WHERE {condition}"))
 }
 
 fn list<'a>(
