@@ -28,6 +28,7 @@ pub mod decode;
 pub mod file_name;
 pub mod format;
 pub mod index;
+mod keyword;
 mod lines;
 mod order;
 pub mod parse;

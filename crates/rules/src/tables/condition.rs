@@ -5,141 +5,105 @@
 
 use std::sync::OnceLock;
 
+use galera_rca_log::keyword_enum;
 use regex::{Regex, RegexBuilder};
 use serde::{Deserialize, Serialize};
-use strum::{Display, EnumString, IntoStaticStr, VariantNames};
+use strum::VariantNames;
 
 use crate::nearest::hint;
 
-/// A value computed for a node. Shares are percentages, measured between two samples.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display, EnumString, IntoStaticStr, VariantNames,
-)]
-#[strum(serialize_all = "snake_case")]
-pub enum NodeMeasure {
-    /// The share of time that replication was paused by flow control.
-    Paused,
-    /// The share of all flow control pauses that this node requested.
-    OwnPauses,
-    /// The group message latency in milliseconds, beyond twice the lowest latency.
-    Delay,
-    /// The share of the node's transactions that lost a conflict with another node.
-    Conflicts,
-    /// The number of rows scanned per row changed.
-    ScannedPerChange,
-    /// The share of `max_connections` that is in use.
-    Connected,
-    /// The share of the node's connections that are running a statement.
-    Running,
-    /// The flow control limit, `gcs.fc_limit`.
-    FcLimit,
-    /// The number of cluster members for which no data was provided.
-    Unseen,
-    /// The reason why the node did not answer.
-    Silence,
-    CpuPressure,
-    IoPressure,
-    MemoryPressure,
-    /// The share of scheduler periods in which the server's CPU was throttled.
-    Throttled,
-    /// The mount point of a full file system that the server uses.
-    FullDisk,
-    /// The share of TCP segments lost on the node's worst link.
-    MostLoss,
-    /// The share of TCP segments lost on the node's best link, if it has several.
-    LeastLoss,
-    /// The number of transactions that block others on the node, but belong to none of its clients.
-    RemoteBlockers,
-}
-
-impl NodeMeasure {
-    /// Returns the name that rules and reports use for this value.
-    pub fn as_str(self) -> &'static str {
-        self.into()
+keyword_enum! {
+    @case "snake_case"
+    /// A value computed for a node. Shares are percentages, measured between two samples.
+    pub enum NodeMeasure {
+        /// The share of time that replication was paused by flow control.
+        Paused,
+        /// The share of all flow control pauses that this node requested.
+        OwnPauses,
+        /// The group message latency in milliseconds, beyond twice the lowest latency.
+        Delay,
+        /// The share of the node's transactions that lost a conflict with another node.
+        Conflicts,
+        /// The number of rows scanned per row changed.
+        ScannedPerChange,
+        /// The share of `max_connections` that is in use.
+        Connected,
+        /// The share of the node's connections that are running a statement.
+        Running,
+        /// The flow control limit, `gcs.fc_limit`.
+        FcLimit,
+        /// The number of cluster members for which no data was provided.
+        Unseen,
+        /// The reason why the node did not answer.
+        Silence,
+        CpuPressure,
+        IoPressure,
+        MemoryPressure,
+        /// The share of scheduler periods in which the server's CPU was throttled.
+        Throttled,
+        /// The mount point of a full file system that the server uses.
+        FullDisk,
+        /// The share of TCP segments lost on the node's worst link.
+        MostLoss,
+        /// The share of TCP segments lost on the node's best link, if it has several.
+        LeastLoss,
+        /// The number of transactions that block others on the node, but belong to none of its clients.
+        RemoteBlockers,
     }
 }
 
-/// An attribute of a connection in the process list.
-#[derive(
-    Clone,
-    Copy,
-    Debug,
-    PartialEq,
-    Eq,
-    PartialOrd,
-    Ord,
-    Hash,
-    Display,
-    EnumString,
-    IntoStaticStr,
-    VariantNames,
-    Deserialize,
-    Serialize,
-)]
-#[strum(serialize_all = "snake_case")]
-#[serde(rename_all = "snake_case")]
-pub enum ConnectionColumn {
-    /// `client`, `applier` or `system`.
-    Kind,
-    User,
-    Command,
-    State,
-    Statement,
-    /// How long the statement has been running, or the connection has been idle, in seconds.
-    Time,
-    /// The age of the connection's transaction in seconds.
-    Age,
-    RowsLocked,
-    RowsModified,
-    LockedPerModified,
-    /// What the connection waits for: `row`, `table`, `backup`, `commit` or `nothing`.
-    WaitsFor,
-    /// The mode of any metadata lock that the connection holds.
-    Lock,
-    /// The mode of a metadata lock that it holds on a table named by a waiting statement.
-    WantedLock,
-    /// The number of transactions that wait for its row locks.
-    Blocks,
-    /// The number of seconds by which the connection, or its transaction, is older than the longest wait on its node.
-    Lead,
-    /// The number of seconds between its last statement and the start of the longest-running write-set that a peer
-    /// applies.
-    Apart,
-    /// The number of waiting connections that belong to the same user.
-    WaitingKin,
-    /// If a transaction that blocks others on a peer can be the replicated part of this connection's transaction, the
-    /// number of modified rows that it lacks.
-    UnstreamedRows,
-}
-
-impl ConnectionColumn {
-    /// Returns the name that rules and reports use for this value.
-    pub fn as_str(self) -> &'static str {
-        self.into()
+keyword_enum! {
+    @case "snake_case"
+    /// An attribute of a connection in the process list.
+    pub enum ConnectionColumn {
+        /// `client`, `applier` or `system`.
+        Kind,
+        User,
+        Command,
+        State,
+        Statement,
+        /// How long the statement has been running, or the connection has been idle, in seconds.
+        Time,
+        /// The age of the connection's transaction in seconds.
+        Age,
+        RowsLocked,
+        RowsModified,
+        LockedPerModified,
+        /// What the connection waits for: `row`, `table`, `backup`, `commit` or `nothing`.
+        WaitsFor,
+        /// The mode of any metadata lock that the connection holds.
+        Lock,
+        /// The mode of a metadata lock that it holds on a table named by a waiting statement.
+        WantedLock,
+        /// The number of transactions that wait for its row locks.
+        Blocks,
+        /// The number of seconds by which the connection, or its transaction, is older than the longest wait on its node.
+        Lead,
+        /// The number of seconds between its last statement and the start of the longest-running write-set that a peer
+        /// applies.
+        Apart,
+        /// The number of waiting connections that belong to the same user.
+        WaitingKin,
+        /// If a transaction that blocks others on a peer can be the replicated part of this connection's transaction, the
+        /// number of modified rows that it lacks.
+        UnstreamedRows,
     }
 }
 
-/// The nodes on which a referenced indicator must, or must not, hold.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display, EnumString, IntoStaticStr)]
-#[strum(serialize_all = "kebab-case")]
-pub enum IndicatorScope {
-    #[strum(serialize = "")]
-    Own,
-    Not,
-    #[strum(serialize = "a peer:")]
-    APeer,
-    #[strum(serialize = "no peer:")]
-    NoPeer,
-    #[strum(serialize = "every peer:")]
-    EveryPeer,
-    #[strum(serialize = "any node:")]
-    AnyNode,
-}
-
-impl IndicatorScope {
-    /// Returns the name that rules and reports use for this value.
-    pub fn as_str(self) -> &'static str {
-        self.into()
+keyword_enum! {
+    /// The nodes on which a referenced indicator must, or must not, hold.
+    pub enum IndicatorScope {
+        #[strum(serialize = "")]
+        Own,
+        Not,
+        #[strum(serialize = "a peer:")]
+        APeer,
+        #[strum(serialize = "no peer:")]
+        NoPeer,
+        #[strum(serialize = "every peer:")]
+        EveryPeer,
+        #[strum(serialize = "any node:")]
+        AnyNode,
     }
 }
 

@@ -5,49 +5,37 @@ use nom::Parser;
 use nom::bytes::complete::{tag, take_while1};
 use nom::combinator::opt;
 use nom::sequence::delimited;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use strum::{Display, IntoStaticStr};
 
 use super::source_location::GaleraSourceLocation;
+use crate::keyword_enum;
 use crate::parse::timestamp::{self, PrefixResult, Timestamp};
 
-/// The severity of a log line, ordered from the most severe to the least severe.
-///
-/// MariaDB has only `ERROR`, `Warning` and `Note`, so Galera's fatal and error levels both appear as `[ERROR]`
-/// (`wsrep_provider_v26.cpp`).
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display, IntoStaticStr, Serialize, Deserialize, JsonSchema,
-)]
-#[strum(serialize_all = "kebab-case")]
-#[serde(rename_all = "kebab-case")]
-pub enum Level {
-    /// `[ERROR]`, garbd `ERROR:` and `FATAL:`, socat `E` and `F`, stunnel `LOG0` to `LOG3`.
-    #[strum(serialize = "ERROR")]
-    #[serde(rename = "ERROR")]
-    Error,
-    /// `[Warning]`, garbd ` WARN:`, socat `W`, stunnel `LOG4`.
-    #[strum(serialize = "Warning")]
-    #[serde(rename = "Warning")]
-    Warning,
-    /// `[Note]`, garbd ` INFO:`, `WSREP_SST: [INFO]`, socat `N` and `I`, stunnel `LOG5` and `LOG6`.
-    #[strum(serialize = "Note")]
-    #[serde(rename = "Note")]
-    Note,
-    /// `[System]`, which only MySQL 8 prints, for server startup and shutdown.
-    #[strum(serialize = "System")]
-    #[serde(rename = "System")]
-    System,
-    /// `[Debug]` with `wsrep_debug`, garbd `DEBUG:`, socat `D`, stunnel `LOG7`.
-    #[strum(serialize = "Debug")]
-    #[serde(rename = "Debug")]
-    Debug,
-}
-
-impl Level {
-    /// Returns the name that rules and reports use for this value.
-    pub fn as_str(self) -> &'static str {
-        self.into()
+keyword_enum! {
+    /// The severity of a log line, ordered from the most severe to the least severe.
+    ///
+    /// MariaDB has only `ERROR`, `Warning` and `Note`, so Galera's fatal and error levels both appear as `[ERROR]`
+    /// (`wsrep_provider_v26.cpp`).
+    pub enum Level {
+        /// `[ERROR]`, garbd `ERROR:` and `FATAL:`, socat `E` and `F`, stunnel `LOG0` to `LOG3`.
+        #[strum(serialize = "ERROR")]
+        #[serde(rename = "ERROR")]
+        Error,
+        /// `[Warning]`, garbd ` WARN:`, socat `W`, stunnel `LOG4`.
+        #[strum(serialize = "Warning")]
+        #[serde(rename = "Warning")]
+        Warning,
+        /// `[Note]`, garbd ` INFO:`, `WSREP_SST: [INFO]`, socat `N` and `I`, stunnel `LOG5` and `LOG6`.
+        #[strum(serialize = "Note")]
+        #[serde(rename = "Note")]
+        Note,
+        /// `[System]`, which only MySQL 8 prints, for server startup and shutdown.
+        #[strum(serialize = "System")]
+        #[serde(rename = "System")]
+        System,
+        /// `[Debug]` with `wsrep_debug`, garbd `DEBUG:`, socat `D`, stunnel `LOG7`.
+        #[strum(serialize = "Debug")]
+        #[serde(rename = "Debug")]
+        Debug,
     }
 }
 
