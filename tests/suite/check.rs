@@ -371,7 +371,7 @@ fn check_cluster(directory: &TempDir, change: &str) -> Document {
 /// Faults that only a comparison of nodes reveals: the change on node3, the expected rule and the blamed nodes.
 const DIFFERENCES: [(&str, &str, &str); 10] = [
     ("wsrep_cluster_name = prod-galera", "cluster-name-mismatch", "node3"),
-    ("wsrep_node_name = node2", "duplicate-node-name", "node2, node3"),
+    ("wsrep_node_name = node2", "duplicate-node-name", "node3"),
     ("wsrep_node_address = 10.77.0.2", "duplicate-node-address", "node2, node3"),
     ("innodb_page_size = 8K", "server-setting-differs", "node3"),
     ("socket.ssl=no", "tls-on-some-nodes", "node3"),
@@ -562,7 +562,7 @@ proptest! {
             let known = galera_rca_rules::tables::config_check(finding.check_id);
             prop_assert!(known.is_some(), "{} is a practice", finding.check_id);
         }
-        galera_rca_diagnosis::check::cluster::findings(&nodes);
+        galera_rca_diagnosis::check::cluster::findings(&nodes, &[]);
     }
 }
 

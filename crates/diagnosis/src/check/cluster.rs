@@ -6,12 +6,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use galera_rca_model::identity::id::looks_like_ip_address;
 use galera_rca_node::configuration::ServerSetting;
 use galera_rca_node::configuration::server::parse_bool;
+use galera_rca_node::status::StatusSnapshot;
 use galera_rca_rules::tables::value::{self, parse_size};
 use galera_rca_rules::tables::{Uniformity, provider_option_specs};
 
 use super::configuration::sst::SstEncryption;
 use super::finding::CheckFinding;
 use crate::node_config::NodeConfig;
+
+/// The variable with the cluster's name, and its default value.
+const CLUSTER_NAME: (&str, &str) = ("wsrep_cluster_name", "my_wsrep_cluster");
 
 /// Server variables that SST or replication requires to be equal on all nodes, with their default values.
 const UNIFORM_VARIABLES: [(&str, &str); 5] = [
@@ -23,18 +27,23 @@ const UNIFORM_VARIABLES: [(&str, &str); 5] = [
 ];
 
 /// Returns the findings from comparing all nodes that have Galera enabled. Empty if there are fewer than two.
-pub fn findings(nodes: &[NodeConfig]) -> Vec<CheckFinding> {
+///
+/// `snapshots` show which nodes are in service, and with which values. Those outrank the majority of the files.
+pub fn findings(nodes: &[NodeConfig], snapshots: &[StatusSnapshot]) -> Vec<CheckFinding> {
     let nodes: Vec<&NodeConfig> = nodes.iter().filter(|node| node.is_galera_enabled()).collect();
     if nodes.len() < 2 {
         return Vec::new();
     }
-    let mut findings: Vec<CheckFinding> = check_cluster_name(&nodes).into_iter().collect();
+    let running = RunningValues(snapshots);
+    let mut findings = check_variable(&nodes, running, "cluster-name-mismatch", CLUSTER_NAME, str::to_owned);
     findings.extend(check_tls_uniform(&nodes));
     findings.extend(check_sst_uniform(&nodes));
     findings.extend(check_provider_options(&nodes));
-    findings.extend(UNIFORM_VARIABLES.iter().filter_map(|(name, default)| check_variable(&nodes, name, default)));
-    findings.extend(check_unique(&nodes, "duplicate-node-name", "wsrep_node_name"));
-    findings.extend(check_unique(&nodes, "duplicate-node-address", "wsrep_node_address"));
+    for variable in UNIFORM_VARIABLES {
+        findings.extend(check_variable(&nodes, running, "server-setting-differs", variable, normalize_value));
+    }
+    findings.extend(check_unique_names(&nodes));
+    findings.extend(check_unique_addresses(&nodes, running));
     findings
 }
 
@@ -92,13 +101,6 @@ fn mismatch<'a>(
     Some(finding.with_text("values", descriptions.collect::<Vec<_>>().join("; ")).with_text("right", recommended.0))
 }
 
-fn check_cluster_name(nodes: &[&NodeConfig]) -> Option<CheckFinding> {
-    mismatch(nodes, "cluster-name-mismatch", |node| {
-        let setting = node.server.get("wsrep_cluster_name");
-        (setting.map_or("my_wsrep_cluster", |setting| &setting.value).to_owned(), setting)
-    })
-}
-
 fn check_tls_uniform(nodes: &[&NodeConfig]) -> Option<CheckFinding> {
     let is_dynamic =
         |node: &&NodeConfig| node.provider.get("socket.dynamic").and_then(value::parse_bool).unwrap_or(false);
@@ -141,14 +143,59 @@ fn check_provider_options(nodes: &[&NodeConfig]) -> Vec<CheckFinding> {
     findings.collect()
 }
 
-fn check_variable(nodes: &[&NodeConfig], name: &str, default: &str) -> Option<CheckFinding> {
-    let finding = mismatch(nodes, "server-setting-differs", |node| {
-        let setting = node.server.get(name);
-        let value = setting.map_or(default, |setting| setting.value.as_str());
-        (normalize_value(value), setting)
-    })?;
-    let fix = format!("{name} = {}", finding.values.get("right").map_or("", |(right, _)| right));
-    Some(finding.with_text("variable", name).with_fix(fix))
+/// The variables of the nodes that status snapshots show in a primary component.
+#[derive(Clone, Copy)]
+struct RunningValues<'a>(&'a [StatusSnapshot]);
+
+impl<'a> RunningValues<'a> {
+    /// Returns the latest value of a variable on `node`, or `None` if it is unknown or the node is not in service.
+    fn of_node(self, node: &str, name: &str) -> Option<&'a str> {
+        let latest =
+            |name: &str| self.0.iter().rev().filter(|snapshot| snapshot.node == node).find_map(|last| last.text(name));
+        let is_in_service = latest("wsrep_cluster_status") == Some("Primary") && latest("wsrep_ready") != Some("OFF");
+        latest(name).filter(|_| is_in_service)
+    }
+
+    /// Returns the value of a variable if it is the same on all nodes in service.
+    fn common(self, name: &str) -> Option<&'a str> {
+        let values: BTreeSet<&str> = self.0.iter().filter_map(|snapshot| self.of_node(&snapshot.node, name)).collect();
+        values.first().copied().filter(|_| values.len() == 1)
+    }
+}
+
+/// Compares a variable, given with its default value, between the option files and with the running cluster.
+fn check_variable(
+    nodes: &[&NodeConfig],
+    running: RunningValues<'_>,
+    check_id: &'static str,
+    (name, default): (&str, &str),
+    normalize: fn(&str) -> String,
+) -> Vec<CheckFinding> {
+    let configured = |node: &NodeConfig| normalize(node.server.get(name).map_or(default, |setting| &setting.value));
+    let complete = |finding: CheckFinding| {
+        let fix = format!("{name} = {}", finding.values.get("right").map_or("", |(right, _)| right));
+        finding.with_text("variable", name).with_fix(fix)
+    };
+    // If no file has the variable, its running value may come from the command line.
+    let is_in_files = nodes.iter().any(|node| node.server.get(name).is_some());
+    let Some(right) = running.common(name).filter(|_| is_in_files).map(normalize) else {
+        return Vec::from_iter(
+            mismatch(nodes, check_id, |node| (configured(node), node.server.get(name))).map(complete),
+        );
+    };
+    let mut findings = Vec::new();
+    for node in nodes.iter().filter(|node| configured(node) != right) {
+        // A node in service has no problem until its next start.
+        let is_in_service = running.of_node(&node.name, name).is_some();
+        let finding =
+            CheckFinding::new(if is_in_service { "setting-differs-from-running" } else { check_id }, &node.name)
+                .with_settings(node.server.get(name).or(node.server.get("wsrep_on")))
+                .with_text("value", configured(node))
+                .with_text("values", format!("{} on {}; {right} on the running nodes", configured(node), node.name))
+                .with_text("right", &right);
+        findings.push(complete(finding));
+    }
+    findings
 }
 
 /// Normalizes sizes and booleans, so that `16k` equals `16384` and `ON` equals `1`.
@@ -160,21 +207,68 @@ fn normalize_value(value: &str) -> String {
     parse_size(decimal).or_else(as_boolean).map_or_else(|| value.to_owned(), |number| number.to_string())
 }
 
-/// Returns a finding for each value of the variable `name` that more than one node uses.
-fn check_unique(nodes: &[&NodeConfig], check_id: &'static str, name: &str) -> Vec<CheckFinding> {
-    let mut groups: BTreeMap<&str, Vec<(&NodeConfig, &ServerSetting)>> = BTreeMap::new();
-    for node in nodes {
-        if let Some(setting) = node.server.get(name).filter(|setting| !setting.value.is_empty()) {
-            groups.entry(&setting.value).or_default().push((node, setting));
+/// Nodes whose option files have the same value for a variable that must be unique.
+struct Duplicate<'a> {
+    value: &'a str,
+    nodes: Vec<&'a NodeConfig>,
+}
+
+impl<'a> Duplicate<'a> {
+    fn find_all(nodes: &[&'a NodeConfig], name: &str) -> Vec<Self> {
+        let mut groups: BTreeMap<&str, Vec<&NodeConfig>> = BTreeMap::new();
+        for node in nodes {
+            if let Some(setting) = node.server.get(name).filter(|setting| !setting.value.is_empty()) {
+                groups.entry(&setting.value).or_default().push(node);
+            }
         }
+        groups.into_iter().filter(|(_, nodes)| nodes.len() > 1).map(|(value, nodes)| Self { value, nodes }).collect()
     }
-    let duplicates = groups.into_iter().filter(|(_, group)| group.len() > 1);
+
+    /// Returns the name of the only node that `is_owner` accepts.
+    fn owner(&self, is_owner: impl Fn(&NodeConfig) -> bool) -> Option<&'a str> {
+        let mut owners = self.nodes.iter().copied().filter(|node| is_owner(node));
+        owners.next().filter(|_| owners.next().is_none()).map(|node| node.name.as_str())
+    }
+
+    /// Returns a finding that blames all nodes except the rightful `owner` of the value, and cites the variable `name`.
+    fn finding(&self, check_id: &'static str, name: &str, owner: Option<&str>) -> CheckFinding {
+        let (owners, copies): (Vec<&NodeConfig>, Vec<&NodeConfig>) =
+            self.nodes.iter().partition(|node| Some(node.name.as_str()) == owner);
+        let names: Vec<&str> = copies.iter().map(|node| node.name.as_str()).collect();
+        CheckFinding::for_nodes(check_id, &names)
+            .with_settings(copies.iter().chain(&owners).filter_map(|node| node.server.get(name)))
+            .with_text("value", self.value)
+    }
+}
+
+/// Returns whether the node is known, from its host or directory, by the name that its option files give it.
+fn has_own_name(node: &NodeConfig) -> bool {
+    node.server.value("wsrep_node_name") == Some(node.name.as_str())
+}
+
+fn check_unique_names(nodes: &[&NodeConfig]) -> Vec<CheckFinding> {
+    const NAME: &str = "wsrep_node_name";
+    let duplicates = Duplicate::find_all(nodes, NAME);
     duplicates
-        .map(|(value, group)| {
-            let names: Vec<&str> = group.iter().map(|(node, _)| node.name.as_str()).collect();
-            CheckFinding::for_nodes(check_id, &names)
-                .with_settings(group.into_iter().map(|(_, setting)| setting))
-                .with_text("value", value)
-        })
+        .iter()
+        .map(|duplicate| duplicate.finding("duplicate-node-name", NAME, duplicate.owner(has_own_name)))
         .collect()
+}
+
+fn check_unique_addresses(nodes: &[&NodeConfig], running: RunningValues<'_>) -> Vec<CheckFinding> {
+    const NAME: &str = "wsrep_node_address";
+    let mut findings = Vec::new();
+    for duplicate in Duplicate::find_all(nodes, NAME) {
+        // If a whole file was copied, the node name in it shows where it came from.
+        let node_names: BTreeSet<_> = duplicate.nodes.iter().map(|node| node.server.value("wsrep_node_name")).collect();
+        let by_name = duplicate.owner(has_own_name).filter(|_| node_names.len() == 1);
+        let by_status = || duplicate.owner(|node| running.of_node(&node.name, NAME) == Some(duplicate.value));
+        findings.push(match by_name.or_else(by_status) {
+            Some(owner) => {
+                duplicate.finding("node-address-of-another-node", NAME, Some(owner)).with_text("owner", owner)
+            }
+            None => duplicate.finding("duplicate-node-address", NAME, None),
+        });
+    }
+    findings
 }

@@ -9,6 +9,7 @@ mod corrections;
 mod divergence;
 pub mod finding;
 pub mod gaps;
+mod inodes;
 pub mod live;
 
 pub mod node_files;

@@ -31,7 +31,7 @@ pub use super::status::attribution::StatusInput;
 use super::status::names::KnownNode;
 use super::status::{self, NodePosition, STATUS_FORMAT};
 use super::tls::{self, TlsFile, TlsFileSet, ValidityWindow};
-use super::{CheckFinding, NodeConfig, cluster, divergence, live, startup, upgrade};
+use super::{CheckFinding, NodeConfig, cluster, divergence, inodes, live, startup, upgrade};
 use crate::bootstrap::Refusal;
 use crate::bootstrap::evidence::NodeStateFile;
 use crate::diagnose::finding::Finding;
@@ -136,7 +136,8 @@ impl NodeFiles {
         let mut findings: Vec<CheckFinding> =
             nodes.iter().flat_map(|node| configuration::findings(node, targets)).collect();
         document.corrections = nodes.iter().filter_map(|node| build_patch(node, targets)).collect();
-        findings.extend(cluster::findings(nodes));
+        findings.extend(cluster::findings(nodes, snapshots));
+        findings.extend(inodes::findings(&by_node.activities, nodes));
         // Logs and status snapshots also show the members that the address list leaves out.
         if logs.is_empty() && snapshots.is_empty() {
             findings.extend(cluster::check_two_nodes(nodes));

@@ -35,7 +35,13 @@ impl CheckFinding {
             severity: check.severity,
             precedence: check.confidence,
             observed,
-            scope: Scope { nodes_out, explains: &check.explains, is_state: check.is_symptom, ..Scope::default() },
+            scope: Scope {
+                nodes_out,
+                explains: &check.explains,
+                is_root_cause: check.is_root_cause,
+                is_state: check.is_symptom,
+                ..Scope::default()
+            },
             text: Box::new(CheckText { check, values: self }),
         })
     }

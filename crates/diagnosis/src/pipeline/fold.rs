@@ -75,6 +75,13 @@ pub(super) fn fold(findings: Vec<Finding<'_>>, until: Option<NaiveDateTime>) -> 
         {
             finding.scope.effect = Some(Effect::MemberOut);
         }
+        if finding.scope.is_root_cause
+            && let Some(mut fault) = take_consequences(&mut faults, &finding)
+        {
+            fault.add_confirmation(finding);
+            faults.push(fault);
+            continue;
+        }
         if let Some(confirmed) = most_current(&mut faults, |root| confirms(&finding, root)) {
             confirmed.add_confirmation(finding);
             continue;
@@ -89,6 +96,24 @@ pub(super) fn fold(findings: Vec<Finding<'_>>, until: Option<NaiveDateTime>) -> 
         }
     }
     faults
+}
+
+/// Removes the open faults that a check of files has found the `cause` of, and returns the worst of them with the others
+/// as its symptoms. Returns `None` if the nodes of `cause` have logged none.
+fn take_consequences<'a>(faults: &mut Vec<Fault<'a>>, cause: &Finding<'_>) -> Option<Fault<'a>> {
+    let own = faults.iter().enumerate().filter(|(_, fault)| fault.root.is_open() && confirms(cause, &fault.root));
+    let (index, _) = own.max_by_key(|(_, fault)| (fault.root.severity, fault.root.observed.last_seen))?;
+    let mut worst = faults.remove(index);
+    // The peers log symptoms and warnings about the same fault, but a failure of their own has a cause of its own.
+    let is_consequence = |other: &Finding<'_>| {
+        let is_minor = other.role == Some(Role::Symptom) || other.severity < Severity::Error;
+        let is_listed = cause.scope.explains.iter().any(|rule| rule == other.rule);
+        other.source == Source::Log && other.is_open() && is_listed && (is_minor || confirms(cause, other))
+    };
+    for consequence in faults.extract_if(.., |other| is_consequence(&other.root)) {
+        worst.add_symptom(consequence);
+    }
+    Some(worst)
 }
 
 /// Returns the fault that is most likely to be in force among those whose root satisfies `predicate`.

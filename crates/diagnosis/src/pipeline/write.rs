@@ -84,12 +84,21 @@ fn set_verdict(document: &mut Document, faults: &[Fault<'_>], effects: &ClusterE
 }
 
 /// Writes the root of a fault, and adds the evidence of its confirmations and symptoms. The fix of a confirming check
-/// is more specific than that of a log rule, so it becomes the first remedy.
+/// is more specific than that of a log rule, so it becomes the first remedy. A check that has found a deeper cause
+/// also replaces the explanation and the checks, and the remedies for the symptom are dropped.
 fn write_fault(fault: Fault<'_>) -> Diagnosis {
     let mut diagnosis =
         Diagnosis { id: fault.id, effect: fault.effect, verified: fault.verified, ..write_finding(fault.root) };
-    for check in fault.confirmations.into_iter().map(write_finding) {
+    for finding in fault.confirmations {
+        let is_root_cause = finding.scope.is_root_cause;
+        let check = write_finding(finding);
         add_supporting_lines(&mut diagnosis, check.evidence);
+        if is_root_cause {
+            (diagnosis.title, diagnosis.cause, diagnosis.why) = (check.title, check.cause, check.why);
+            (diagnosis.impact, diagnosis.verify) = (check.impact, check.verify);
+            diagnosis.alternatives.clear();
+            diagnosis.remedy.clear();
+        }
         diagnosis.remedy.splice(0..0, check.remedy);
     }
     for symptom in fault.symptoms.into_iter().map(write_fault) {

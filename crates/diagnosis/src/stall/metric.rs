@@ -331,7 +331,9 @@ fn cpu_throttled_percent(node: &NodeSample) -> Option<MetricValue> {
 fn full_disk(node: &NodeSample) -> Option<MetricValue> {
     let paths = || ["datadir", "log_bin_basename", "tmpdir"].into_iter().filter_map(|name| node.text(name));
     node.activity.host_metrics.iter().find_map(|metric| match &metric.value {
-        HostMetricValue::DiskFull(mount) if paths().any(|path| Path::new(path).starts_with(mount)) => {
+        HostMetricValue::DiskFull(mount) | HostMetricValue::InodesFull(mount)
+            if paths().any(|path| Path::new(path).starts_with(mount)) =>
+        {
             Some(MetricValue::new(mount, StallCitation::for_host_metric(node, metric)))
         }
         _ => None,

@@ -77,16 +77,18 @@ impl NodeSample {
         Self::take_all(&mut files.status_by_node(&[], &[]), files.options.interval)
     }
 
-    /// Builds a sample for each node, moving the activities out of `by_node`. `interval` gives the seconds between
-    /// snapshots that do not show it themselves.
+    /// Builds a sample for each node, moving the activities out of `by_node`, which keeps only their host metrics.
+    /// `interval` gives the seconds between snapshots that do not show it themselves.
     pub(crate) fn take_all(by_node: &mut StatusByNode, interval: Option<f64>) -> Vec<Self> {
-        let node = |(name, activity): (String, Activity)| {
+        let node = |(name, left): (&String, &mut Activity)| {
+            let activity = std::mem::take(left);
+            left.host_metrics.clone_from(&activity.host_metrics);
             let snapshots: Vec<&StatusSnapshot> =
-                by_node.snapshots.iter().filter(|snapshot| snapshot.node == name).collect();
+                by_node.snapshots.iter().filter(|snapshot| snapshot.node == *name).collect();
             (!snapshots.is_empty() || activity.has_server_data())
-                .then(|| Self::new(name, &snapshots, activity, interval))
+                .then(|| Self::new(name.clone(), &snapshots, activity, interval))
         };
-        std::mem::take(&mut by_node.activities).into_iter().filter_map(node).collect()
+        by_node.activities.iter_mut().filter_map(node).collect()
     }
 
     fn new(name: String, all_snapshots: &[&StatusSnapshot], mut activity: Activity, interval: Option<f64>) -> Self {

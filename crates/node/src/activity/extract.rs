@@ -124,7 +124,10 @@ impl ActivityRedactor<'_> {
         match &gauge.value {
             HostMetricValue::Pressure { .. } => gauge.text.clone(),
             HostMetricValue::Throttled(ratio) => format!("nr_periods {}\nnr_throttled {}", ratio.1, ratio.0),
-            HostMetricValue::DiskFull(mount) => format!("used 100% {}", (self.redact_text)(mount)),
+            HostMetricValue::DiskFull(mount) => format!("Use% Mounted on\nused 100% {}", (self.redact_text)(mount)),
+            HostMetricValue::InodesFull(mount) => {
+                format!("Inodes IFree IUse% Mounted on\nused 100% {}", (self.redact_text)(mount))
+            }
             HostMetricValue::TcpConnection { from, to, lost_outbound, lost_inbound } => format!(
                 "{} {}\n data_segs_out:{} data_segs_in:{} retrans:{} rcv_ooopack:{}",
                 endpoint(from),

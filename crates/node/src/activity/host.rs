@@ -22,6 +22,8 @@ pub enum HostMetricValue {
     Throttled(CounterRatio),
     /// The mount point of a file system that is 100% full.
     DiskFull(String),
+    /// The mount point of a file system that has no free inodes, from `df -i`.
+    InodesFull(String),
     /// A TCP connection with its endpoints and the segments lost in each direction.
     TcpConnection { from: String, to: String, lost_outbound: CounterRatio, lost_inbound: CounterRatio },
 }
@@ -50,14 +52,18 @@ pub(super) fn parse_host_metrics(
     position_of: &dyn Fn(u64) -> InputPosition,
 ) -> Vec<HostMetric> {
     let (mut metrics, mut source, mut previous_line) = (Vec::new(), name, "");
+    let mut lists_inodes = false;
     for (number, line) in (1..).zip(text.lines()) {
+        if line.contains(" Mounted on") {
+            lists_inodes = line.contains(" IFree ");
+        }
         if line.contains("pressure") {
             source = line;
         }
         let parsed = parse_pressure(source, line)
             .or_else(|| parse_throttling(previous_line, line))
             .or_else(|| parse_tcp_connection(previous_line, line));
-        metrics.extend(parsed.or_else(|| parse_full_disk(line)).map(|(value, text)| HostMetric {
+        metrics.extend(parsed.or_else(|| parse_full_disk(line, lists_inodes)).map(|(value, text)| HostMetric {
             position: position_of(number),
             text,
             value,
@@ -87,9 +93,10 @@ fn parse_throttling(previous_line: &str, line: &str) -> Option<(HostMetricValue,
     Some((HostMetricValue::Throttled(ratio), format!("nr_throttled {}", ratio.0)))
 }
 
-fn parse_full_disk(line: &str) -> Option<(HostMetricValue, String)> {
+fn parse_full_disk(line: &str, lists_inodes: bool) -> Option<(HostMetricValue, String)> {
     let (_, mount) = line.split_once(" 100% ").filter(|(_, mount)| mount.trim().starts_with('/'))?;
-    Some((HostMetricValue::DiskFull(mount.trim().to_owned()), line.split_whitespace().collect::<Vec<_>>().join(" ")))
+    let kind = if lists_inodes { HostMetricValue::InodesFull } else { HostMetricValue::DiskFull };
+    Some((kind(mount.trim().to_owned()), line.split_whitespace().collect::<Vec<_>>().join(" ")))
 }
 
 fn parse_tcp_connection(previous_line: &str, line: &str) -> Option<(HostMetricValue, String)> {

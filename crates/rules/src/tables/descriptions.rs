@@ -51,6 +51,10 @@ pub struct ConfigCheck {
     /// The rules whose log-based diagnoses this finding explains.
     #[serde(default)]
     pub explains: Vec<String>,
+    /// True if the finding is a deeper cause than the diagnoses that it explains. They then become one diagnosis with
+    /// the text of this check. Otherwise the finding only supports them.
+    #[serde(default)]
+    pub is_root_cause: bool,
 }
 
 /// What happens when a node starts with its option files. Later variants are worse.
