@@ -4,6 +4,7 @@
 use galera_rca_log::format::LogFormat;
 use galera_rca_model::log::{Log, LogFileStats};
 use galera_rca_node::layout;
+use galera_rca_node::pod::SERVER_CONTAINERS;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 
 /// Returns the platform of a log's server. The default is a host with systemd.
@@ -30,14 +31,11 @@ pub(crate) fn detect_platform(log: &Log) -> Platform {
                 .container
                 .clone()
                 .or_else(|| log.facts.get("kubectl_container").map(str::to_owned))
-                .filter(|name| is_safe_name(name) && SERVER_CONTAINER_NAMES.contains(&name.as_str()));
+                .filter(|name| is_safe_name(name) && SERVER_CONTAINERS.contains(&name.as_str()));
             Platform { supervisor: runner, target: pod_argument(log, file), container, ..host_platform }
         }
     }
 }
-
-/// Names of containers that run the server, as opposed to sidecars that only forward its log.
-const SERVER_CONTAINER_NAMES: [&str; 5] = ["galera", "mariadb", "mariadb-galera", "mysql", "pxc"];
 
 fn detect_runner(log: &Log, file: &LogFileStats) -> Supervisor {
     let has_format = |formats: &[LogFormat]| formats.iter().any(|transport| transport.name() == file.format);
