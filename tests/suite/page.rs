@@ -236,7 +236,7 @@ fn browser_does_not_interpret_markup_in_log_text() {
 }
 
 /// The snapshot holds the page without styles and scripts, one element per line. Update it with
-/// `INSTA_UPDATE=always cargo test --test suite page::`.
+/// `INSTA_UPDATE=always cargo test --test integration suite::page::`.
 #[test]
 fn html_report_matches_snapshot() {
     let page = sample_report("bootstrap-wrong-node");

@@ -1,7 +1,7 @@
 //! Tests the sample incidents: the first diagnosis is the one that `incident.toml` expects, and the reports match their
 //! snapshots.
 //!
-//! Update the snapshots with `INSTA_UPDATE=always cargo test --test suite samples::`, and review the diff before
+//! Update the snapshots with `INSTA_UPDATE=always cargo test --test integration suite::samples::`, and review the diff before
 //! committing.
 
 use std::collections::BTreeSet;

@@ -1,7 +1,7 @@
 //! Tests that the first screen (`--brief`) fits the headline and the STATUS, EVIDENCE and FIX sections into 22 rows for
 //! every diagnosis.
 //!
-//! `GALERA_RCA_CASES=DIR:DIR cargo test --test suite screen::` also checks each subdirectory of logs in the given
+//! `GALERA_RCA_CASES=DIR:DIR cargo test --test integration suite::screen::` also checks each subdirectory of logs in the given
 //! directories.
 
 use std::fs;
@@ -53,10 +53,14 @@ fn invalid_screens(document: &Document) -> Vec<String> {
             let shows = |part: &str| without_whitespace(&text).contains(&without_whitespace(part));
             let last_word = first.evidence[0].deciding.split_whitespace().last();
             let last_word = last_word.filter(|word| word.chars().all(char::is_alphabetic)).unwrap_or_default();
+            // Only a fix that is ready to paste, or the answers to all checks, make CHECK unnecessary.
+            let needs_check = first.verify.iter().any(|check| check.safe && check.answer.is_none())
+                && first.remedy.first().is_none_or(|fix| fix.paste.is_empty());
             ["STATUS", "EVIDENCE"].into_iter().all(has_section)
                 && shows(&format!("{}, {} confidence", first.rule, first.confidence_level))
                 && section(&text, "EVIDENCE").contains(last_word)
-                && (!has_section("CHECK") || first.verify.iter().any(|check| check.safe && shows(&check.run)))
+                && (first.verify.iter().any(|check| check.safe && shows(&check.run))
+                    || !(needs_check || has_section("CHECK")))
                 && first.remedy.first().is_none_or(|fix| section(&text, "FIX").contains(&without_whitespace(&fix.step)))
                 && !text.contains(['»', '«'])
         });
