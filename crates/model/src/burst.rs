@@ -6,13 +6,11 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use crate::cluster::thresholds::MAX_BURST_GAP_SECONDS;
 use chrono::NaiveDateTime;
 use compact_str::CompactString;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::timestamp::{Timestamp, seconds_between};
-
-/// A gap of more than this many seconds between two hits starts a new burst.
-const MAX_GAP_SECONDS: i64 = 300;
 
 /// Maximum number of bursts kept per match ID and log. The first burst is kept because it shows when the problem began,
 /// and the latest ones because they describe the current incident.
@@ -358,7 +356,11 @@ impl Bursts {
 /// close.
 #[inline(always)]
 fn is_within_gap(burst: &Burst, time: Option<NaiveDateTime>) -> bool {
-    burst.last().instant().zip(time).is_none_or(|(before, now)| seconds_between(before, now).abs() <= MAX_GAP_SECONDS)
+    burst
+        .last()
+        .instant()
+        .zip(time)
+        .is_none_or(|(before, now)| seconds_between(before, now).abs() <= MAX_BURST_GAP_SECONDS)
 }
 
 #[cfg(test)]

@@ -15,6 +15,7 @@ use super::clock::ClockAnchor;
 use super::copy_on_write::{CopyOnWrite, PagedQueue};
 use super::hash::{HashSet, fingerprint};
 use super::process::LinePosition;
+use crate::cluster::thresholds::MAX_DEDUP_GAP_SECONDS;
 
 /// How many of the latest events an [`EventLog`] keeps. Each event takes about 400 bytes.
 #[derive(Clone, Copy, Debug, Default)]
@@ -33,9 +34,6 @@ pub const TIMELINE_LIMITS: EventLimits = EventLimits { events: 20_000, connectio
 
 /// Number of the latest connection events that are searched for a duplicate.
 const MAX_DEDUP_LOOKBACK: usize = 32;
-
-/// A repeated connection event gets a new entry after a gap of more than this many seconds.
-const MAX_DEDUP_GAP_SECONDS: i64 = 60;
 
 /// Number of the latest clock anchors kept per log.
 const MAX_ANCHORS: usize = 2_000;

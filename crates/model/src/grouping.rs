@@ -15,9 +15,7 @@ use super::identity::id::{first_group, is_specific_host, short_host, short_id};
 use super::log::{Log, LogFileStats};
 use super::non_members::separate_non_members;
 use super::union_find::UnionFind;
-
-/// Periods must overlap by more than this many seconds to count as concurrent. A shorter overlap can be a restart.
-const OVERLAP_TOLERANCE_SECONDS: i64 = 10;
+use crate::cluster::thresholds::OVERLAP_TOLERANCE_SECONDS;
 
 /// Assigns each log its cluster index, gives unique labels to different nodes that have the same name, and marks the
 /// logs of servers that are not members.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use super::identity::history::IdentityFact;
 use super::log::Log;
+use crate::cluster::thresholds::CLOCK_SKEW;
 
 /// Returns two names or two UUIDs that the log reports as its own during the same period, or `None` if it looks like
 /// the log of a single node.
@@ -30,8 +31,6 @@ fn find_interleaved<'a>(
 ) -> Option<(&'a IdentityFact, &'a IdentityFact)> {
     /// Number of earlier facts to search, which is the most members expected to log in between.
     const MAX_LOOKBACK: usize = 9;
-    /// Seconds by which members' clocks may differ. A larger step back indicates another excerpt.
-    const MAX_CLOCK_SKEW_SECONDS: i64 = 2;
     /// At least one in this many facts must be a recurrence. Rarer ones occur by chance in logs with invented or
     /// redacted UUIDs.
     const MAX_FACTS_PER_RECURRENCE: usize = 6;
@@ -42,7 +41,8 @@ fn find_interleaved<'a>(
     let follows = |previous: &IdentityFact, next: &IdentityFact| {
         let times = previous.last_seen.zip(next.first_line.position.time);
         let is_later = times.is_some_and(|(last_seen, next_seen)| {
-            (next_seen.utc_or_local() - last_seen.utc_or_local()).num_seconds() >= -MAX_CLOCK_SKEW_SECONDS
+            // A larger step back indicates another excerpt.
+            (next_seen.utc_or_local() - last_seen.utc_or_local()).num_seconds() >= -CLOCK_SKEW.num_seconds()
         });
         is_later && position(previous).0 == position(next).0 && position(previous) < position(next)
     };

@@ -5,6 +5,7 @@ use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::{MemberState, ProcessEnding};
 
 use super::availability::Availability;
+use crate::cluster::thresholds::DUPLICATE_SHUTDOWN_SECONDS;
 
 /// The location and time of a line in a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,9 +94,6 @@ pub struct ServerProcess {
 
 /// Maximum number of bytes kept of an [`EvidenceLine`].
 const MAX_EVIDENCE_BYTES: usize = 300;
-
-/// Two shutdown messages within this many seconds refer to the same shutdown.
-const DUPLICATE_SHUTDOWN_SECONDS: i64 = 2;
 
 impl ServerProcess {
     /// Creates the process that may already be running when a log begins. Nothing is known about it.

@@ -11,11 +11,12 @@ use std::io::{self, Read};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use chrono::{NaiveDateTime, TimeDelta};
+use chrono::NaiveDateTime;
 use galera_rca_input::{CompressionFormat, LogSource, MergeSource, SeekableFile, is_archive_entry, is_stream, open};
 use galera_rca_log::context::{last_server_time, may_affect_state, next_server_line, server_time};
 use galera_rca_log::decode::{DecodeOptions, decode_all};
 use galera_rca_log::format::LogFormat;
+use galera_rca_model::cluster::thresholds::MIN_CLOCK_STEP_SECONDS;
 use galera_rca_model::log::Log;
 
 /// This much text directly before the window is always read, because a fault in the window often has a history.
@@ -32,9 +33,6 @@ const PROBE_BYTES: u64 = 16 << 10;
 
 /// How many evenly spaced timestamps of each file are compared before it is searched.
 const SAMPLE_COUNT: u64 = 64;
-
-/// Threads log slightly out of order, so a smaller step backward is not a change of the clock.
-const MIN_CLOCK_STEP: TimeDelta = TimeDelta::seconds(10);
 
 /// The files that are not read in full, by log index and file index.
 #[derive(Debug, Default)]
@@ -148,7 +146,7 @@ fn plan_files(
         samples.push(FileSample::read(path, options)?);
     }
     let times: Vec<NaiveDateTime> = samples.iter().flatten().flat_map(|sample| sample.times.iter().copied()).collect();
-    if times.windows(2).any(|pair| pair[0] - pair[1] >= MIN_CLOCK_STEP) {
+    if times.windows(2).any(|pair| (pair[0] - pair[1]).num_seconds() >= MIN_CLOCK_STEP_SECONDS) {
         return Err(FullReadReason::ClockStep);
     }
     let mut search = BackwardSearch { since, missing_margin: MARGIN_BYTES };
@@ -262,7 +260,7 @@ impl BackwardSearch {
             // The start of a file shows its format and its first time, and its end shows when the server last logged.
             let is_required = self.missing_margin > 0 || start == 0 || segments.len() == 1;
             if let Some(time) = time {
-                if time - later_time >= MIN_CLOCK_STEP || (time >= self.since && !is_required) {
+                if (time - later_time).num_seconds() >= MIN_CLOCK_STEP_SECONDS || (time >= self.since && !is_required) {
                     return Err(FullReadReason::ClockStep);
                 }
                 later_time = time;

@@ -14,6 +14,7 @@ use galera_rca_document::{AlternativeCause, CheckOutcome, CheckResult, DecidedAl
 use galera_rca_log::block::file_line_number;
 use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
 use galera_rca_log::parse::sensitive::may_contain_password;
+use galera_rca_model::cluster::thresholds::{RELATED_LINE_WINDOW, UNRELATED_LINE_DISTANCE};
 use galera_rca_model::ids::LogId;
 use galera_rca_model::log::Log;
 use galera_rca_model::recent::MAX_LOGS;
@@ -30,11 +31,6 @@ const MAX_ANSWERED_DIAGNOSES: usize = 8;
 const MAX_ANSWER_LINES: usize = 4;
 /// Lines longer than this are counted but not quoted.
 const MAX_LINE_BYTES: usize = 1_000;
-
-/// A line within this time of a fault is considered related to it.
-const RELATED_WINDOW: TimeDelta = TimeDelta::seconds(60);
-/// A line further than this from a fault is considered unrelated. A line between the two limits decides nothing.
-const UNRELATED_DISTANCE: TimeDelta = TimeDelta::minutes(30);
 
 /// Answers the checks that search the given logs and settles the alternatives that the logs decide.
 ///
@@ -146,7 +142,7 @@ impl<'t, 'a> FaultLogSearch<'t, 'a> {
         let search_log = |log: &LogId| {
             let searchable = self.logs.get(log.index())?;
             let covers_fault =
-                searchable.log.recent.has_entire_log() || searchable.begins_before(self.period?.0, RELATED_WINDOW);
+                searchable.log.recent.has_entire_log() || searchable.begins_before(self.period?.0, RELATED_LINE_WINDOW);
             covers_fault.then(|| (searchable, search.select(searchable.lines(), |line| &line.text)))
         };
         spec.logs.iter().map(search_log).collect()
@@ -187,8 +183,8 @@ impl<'t, 'a> FaultLogSearch<'t, 'a> {
         let mut lines: Vec<_> =
             lines.iter().filter(|line| line.has_prefix && line.text.len() <= MAX_LINE_BYTES).collect();
         lines.sort_by_key(|line| {
-            let distance = self.distance(line).unwrap_or(RELATED_WINDOW);
-            (distance > RELATED_WINDOW || !line.is_error, distance)
+            let distance = self.distance(line).unwrap_or(RELATED_LINE_WINDOW);
+            (distance > RELATED_LINE_WINDOW || !line.is_error, distance)
         });
         let mut shown: Vec<_> =
             lines.into_iter().filter(|line| !may_contain_password(&line.text)).take(limit).collect();
@@ -211,11 +207,11 @@ impl<'t, 'a> FaultLogSearch<'t, 'a> {
         }
     }
 
-    /// Confirms an alternative by citing the first matching line within [`RELATED_WINDOW`] of the fault.
+    /// Confirms an alternative by citing the first matching line within [`RELATED_LINE_WINDOW`] of the fault.
     fn confirm_by_line(&self, matches: &[LogMatches<'_, '_>]) -> Option<(bool, String)> {
         for (log, lines) in matches {
             for line in lines {
-                if self.distance(line).is_some_and(|distance| distance <= RELATED_WINDOW) {
+                if self.distance(line).is_some_and(|distance| distance <= RELATED_LINE_WINDOW) {
                     return Some((true, log.citation(line)));
                 }
             }
@@ -223,7 +219,7 @@ impl<'t, 'a> FaultLogSearch<'t, 'a> {
         None
     }
 
-    /// Rules out an alternative if no log has a matching line within [`UNRELATED_DISTANCE`] of the fault.
+    /// Rules out an alternative if no log has a matching line within [`UNRELATED_LINE_DISTANCE`] of the fault.
     ///
     /// The logs of all relevant nodes must be present and cover the time of the fault, because a line that is missing
     /// from an excerpt proves nothing.
@@ -232,10 +228,11 @@ impl<'t, 'a> FaultLogSearch<'t, 'a> {
         let has_no_related_line = |(searched, lines): &LogMatches<'_, '_>| {
             let log = searched.log;
             let mut starts = log.processes.iter().filter_map(|process| log.cluster_time(process.started?.time));
-            let covers_start = searched.begins_before(from, UNRELATED_DISTANCE)
+            let covers_start = searched.begins_before(from, UNRELATED_LINE_DISTANCE)
                 || log.recent.has_entire_log() && starts.any(|start| start <= from);
-            let is_far =
-                |line: &&SearchableLine<'_>| self.distance(line).is_some_and(|distance| distance > UNRELATED_DISTANCE);
+            let is_far = |line: &&SearchableLine<'_>| {
+                self.distance(line).is_some_and(|distance| distance > UNRELATED_LINE_DISTANCE)
+            };
             covers_start && log.end_time().is_some_and(|end| end >= to) && lines.iter().all(is_far)
         };
         let names: Vec<&str> = matches.iter().map(|(searched, _)| searched.log.name()).collect();

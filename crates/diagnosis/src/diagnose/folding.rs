@@ -16,12 +16,9 @@ use galera_rca_rules::table::{CompiledExplains, MatchId, RuleTable};
 
 use super::causality::Causality;
 use super::interval_index::{IntervalIndex, VisitAction};
-use super::rule_match::{DEFAULT_WINDOW_SECONDS, LogScope, LogTopology, RuleMatch};
+use super::rule_match::{LogScope, LogTopology, RuleMatch};
 use super::trace;
-use galera_rca_model::cluster::thresholds::EARLY_SYMPTOM;
-
-/// How long after a cause its effects may appear in the same log, unless the rule specifies a window.
-const SAME_LOG_WINDOW_SECONDS: i64 = 1_800;
+use galera_rca_model::cluster::thresholds::{DEFAULT_WINDOW_SECONDS, EARLY_SYMPTOM, SAME_LOG_WINDOW_SECONDS};
 
 /// Returns, for each rule match, the index of its root cause (not of its direct cause), or `None` if nothing explains it.
 pub(crate) fn fold(causality: &Causality<'_>, nodes: &LogTopology) -> Vec<Option<usize>> {

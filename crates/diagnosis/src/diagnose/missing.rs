@@ -8,10 +8,8 @@ use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, MissingEvidence};
 use galera_rca_model::cluster::gaps::LogGaps;
+use galera_rca_model::cluster::thresholds::LOG_REQUEST_MARGIN_MINUTES;
 use galera_rca_model::log::{Log, LogFileStats};
-
-/// A requested log should cover this much time before and after the top diagnosis.
-const REQUEST_MARGIN_MINUTES: i64 = 5;
 
 /// Returns the escaped names of the cluster members whose log is not among the inputs, except the arbitrator.
 pub(super) fn absent_members(logs: &[Log]) -> Vec<String> {
@@ -46,7 +44,7 @@ fn requested_period(first: &Diagnosis) -> String {
         first.last_seen.map(ReportTimestamp::truncated_to_second),
     ) {
         (Some(from), Some(to)) => {
-            let margin = TimeDelta::minutes(REQUEST_MARGIN_MINUTES);
+            let margin = TimeDelta::minutes(LOG_REQUEST_MARGIN_MINUTES);
             format!(" from {} to {}", (from - margin).format("%Y-%m-%d %H:%M"), (to + margin).format("%Y-%m-%d %H:%M"))
         }
         _ => String::new(),

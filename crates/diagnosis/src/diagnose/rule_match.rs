@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_model::burst::Burst;
+use galera_rca_model::cluster::thresholds::DEFAULT_WINDOW_SECONDS;
 use galera_rca_model::cluster::{ClusterModel, Span};
 use galera_rca_model::ids::{BurstId, BurstRef, LogId, bursts_with_ids, logs_with_ids};
 use galera_rca_model::log::Log;
@@ -16,9 +17,6 @@ use galera_rca_rules::table::{CompiledCondition, MatchGroupId, MatchId, RuleTabl
 use super::interval_index::{IntervalIndex, VisitAction};
 use super::releases::RunningVersions;
 use super::trace::RuleTrace;
-
-/// Time window for matching lines across nodes when a rule does not specify one.
-pub(crate) const DEFAULT_WINDOW_SECONDS: i64 = 120;
 
 /// The search of other logs stops once a condition is satisfied and has this many bursts, because more add no
 /// information.

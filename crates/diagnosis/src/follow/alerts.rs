@@ -14,6 +14,7 @@ use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Document, Resolution as FaultResolution};
 use galera_rca_log::parse::vocabulary::{TransferKind, TransferOutcome};
 use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::cluster::thresholds::RELATED_DIAGNOSIS_WINDOW;
 use galera_rca_model::log::Log;
 use galera_rca_rules::schema::Severity;
 use schemars::JsonSchema;
@@ -36,9 +37,6 @@ pub struct AlertTimeouts {
 
 /// Smaller changes of confidence do not cause an update, to avoid noise.
 const MIN_CONFIDENCE_CHANGE: f64 = 0.05;
-
-/// Diagnoses of the same category that started within this time are treated as the same problem.
-const RELATED_DIAGNOSIS_WINDOW: TimeDelta = TimeDelta::seconds(120);
 
 /// An alert for an active diagnosis.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

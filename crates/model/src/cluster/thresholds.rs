@@ -69,6 +69,49 @@ pub const VOTE_TRIGGER_WINDOW: TimeDelta = TimeDelta::seconds(5);
 /// `evs.suspect_timeout`.
 pub const LATE_LOG_START: TimeDelta = TimeDelta::seconds(5);
 
+/// A line within this time of a fault is considered related to it.
+pub const RELATED_LINE_WINDOW: TimeDelta = TimeDelta::seconds(60);
+
+/// A line further than this from a fault is considered unrelated. A line between the two limits decides nothing.
+pub const UNRELATED_LINE_DISTANCE: TimeDelta = TimeDelta::minutes(30);
+
+/// How long after a cause its effects may appear in the same log, unless the rule specifies a window.
+pub const SAME_LOG_WINDOW_SECONDS: i64 = 1_800;
+
+/// A requested log should cover this much time before and after the top diagnosis.
+pub const LOG_REQUEST_MARGIN_MINUTES: i64 = 5;
+
+/// Time window for matching lines across nodes when a rule does not specify one.
+pub const DEFAULT_WINDOW_SECONDS: i64 = 120;
+
+/// Diagnoses of the same category that started within this time are treated as the same problem.
+pub const RELATED_DIAGNOSIS_WINDOW: TimeDelta = TimeDelta::seconds(120);
+
+/// A gap of more than this many seconds between two hits starts a new burst.
+pub const MAX_BURST_GAP_SECONDS: i64 = 300;
+
+/// A server that is restarted within this many seconds of its previous start counts as short-lived.
+pub const MAX_SHORT_RUN_SECONDS: i64 = 600;
+
+/// The warnings of a starting server precede its start line by milliseconds, which may cross into the next second.
+pub const MAX_EARLY_WARNING_SECONDS: i64 = 1;
+
+/// Time must go back by at least this many seconds to count as a clock step, because threads can log slightly out of
+/// order.
+pub const MIN_CLOCK_STEP_SECONDS: i64 = 10;
+
+/// A loser closes its connections as soon as it has the result. A member that leaves later has another reason.
+pub const MAX_LEAVE_AFTER_VOTE: TimeDelta = TimeDelta::seconds(10);
+
+/// A repeated connection event gets a new entry after a gap of more than this many seconds.
+pub const MAX_DEDUP_GAP_SECONDS: i64 = 60;
+
+/// Periods must overlap by more than this many seconds to count as concurrent. A shorter overlap can be a restart.
+pub const OVERLAP_TOLERANCE_SECONDS: i64 = 10;
+
+/// Two shutdown messages within this many seconds refer to the same shutdown.
+pub const DUPLICATE_SHUTDOWN_SECONDS: i64 = 2;
+
 /// The failure detection timeouts of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EvsTimeouts {

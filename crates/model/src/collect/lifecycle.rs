@@ -7,6 +7,7 @@ use galera_rca_log::parse::server;
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 
+use crate::cluster::thresholds::{MAX_EARLY_WARNING_SECONDS, MAX_SHORT_RUN_SECONDS};
 use crate::log::Log;
 use crate::process::{EvidenceLine, LinePosition, ServerProcess};
 
@@ -15,12 +16,6 @@ const MAX_ERRORS: usize = 200;
 
 /// Number of the latest server processes kept when the list is trimmed, which happens at twice this size.
 const MAX_PROCESSES: usize = 200;
-
-/// A server that is restarted within this many seconds of its previous start counts as short-lived.
-const MAX_SHORT_RUN_SECONDS: i64 = 600;
-
-/// The warnings of a starting server precede its start line by milliseconds, which may cross into the next second.
-const MAX_EARLY_WARNING_SECONDS: i64 = 1;
 
 /// Ends the current process because a new one starts at `start`, and returns how it ended.
 ///

@@ -9,6 +9,7 @@ use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_rules::table::MatchId;
 use galera_rca_scan::block::HitLine;
 
+use crate::cluster::thresholds::MIN_CLOCK_STEP_SECONDS;
 use crate::log::Log;
 use crate::process::ServerProcess;
 
@@ -18,10 +19,6 @@ const RUNTIME_ABORT_MESSAGES: [&[u8]; 3] = [b"terminate called ", b"pure virtual
 
 /// Maximum number of hits that wait for the time of a later line. A crash or a startup script produces only a few.
 const MAX_UNDATED_HITS: usize = 100;
-
-/// Time must go back by at least this many seconds to count as a clock step, because threads can log slightly out of
-/// order.
-const MIN_CLOCK_STEP_SECONDS: i64 = 10;
 
 /// A hit without a timestamp that takes the time of the next server line.
 #[derive(Clone, Copy, Debug)]

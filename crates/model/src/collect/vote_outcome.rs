@@ -3,14 +3,12 @@
 //! The most frequent result wins a vote, whether it is success or an error (`gcs/src/gcs_group.cpp`). If an error wins,
 //! the members that logged it stay, and the members that applied the write-set leave.
 
-use chrono::{NaiveDateTime, TimeDelta};
+use crate::cluster::thresholds::MAX_LEAVE_AFTER_VOTE;
+use chrono::NaiveDateTime;
 use compact_str::CompactString;
 use galera_rca_log::parse::event::{Event, Gtid};
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::ViewStatus;
-
-/// A loser closes its connections as soon as it has the result. A member that leaves later has another reason.
-const MAX_LEAVE_DELAY: TimeDelta = TimeDelta::seconds(10);
 
 /// Limits the memory for one vote. Real clusters have fewer members.
 const MAX_ERRORS: usize = 64;
@@ -59,7 +57,7 @@ impl VoteOutcome {
             }
             Event::GcommView { status, left, partitioned, .. } => {
                 let delay = time?.utc_or_local() - self.decided_at.take()?;
-                if *status != ViewStatus::Primary || delay > MAX_LEAVE_DELAY {
+                if *status != ViewStatus::Primary || delay > MAX_LEAVE_AFTER_VOTE {
                     return None;
                 }
                 let departed = left.iter().chain(partitioned).next()?;
