@@ -57,10 +57,13 @@ fn stopped_nodes_ahead_of_the_bootstrap_are_about_to_be_lost() {
 #[test]
 fn state_file_alone_shows_that_a_node_is_ahead() {
     let sandbox = Sandbox::new();
-    sandbox.write("db1.log", recording("stale-bootstrap", "db1"));
+    sandbox.write("cluster/db1/error.log", recording("stale-bootstrap", "db1"));
     let outcome_with = |uuid: &str, seqno: i64| {
-        sandbox.write("db2.dat", format!("# GALERA saved state\nversion: 2.1\nuuid: {uuid}\nseqno: {seqno}\n"));
-        let document = sandbox.run(&["--format", "json", "db1.log", "--node", "db2=db2.dat"]).json();
+        sandbox.write(
+            "cluster/db2/grastate.dat",
+            format!("# GALERA saved state\nversion: 2.1\nuuid: {uuid}\nseqno: {seqno}\n"),
+        );
+        let document = sandbox.run(&["--format", "json", "cluster"]).json();
         outcome(&document).map(str::to_owned)
     };
     let uuid = "465cbac5-014f-11f2-9b3e-b640989a7285";

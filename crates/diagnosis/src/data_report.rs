@@ -136,15 +136,15 @@ impl ReportWriter<'_> {
             let mut names: Vec<&str> = group.iter().map(|loss| loss.node.as_str()).collect();
             names.sort_unstable();
             let (first, last) = (group[0], group[group.len() - 1]);
-            let text = format!("{} {}", describe_loss(&names, first), self.describe_copies(last));
+            let text = format!("{} {}", describe_loss(&names, first), self.describe_copies(&names, last));
             let lines = first.divergence.point.iter().map(|point| point.line).chain(group.iter().map(|loss| loss.line));
             statements.push(self.statement(first.answer(), &names, &text, lines, self.is_recent(last.line)));
         }
         statements
     }
 
-    /// Says where the lost transactions may survive.
-    fn describe_copies(&self, loss: &Loss) -> String {
+    /// Says where the lost transactions of the nodes called `names` may survive. `loss` is the latest of their losses.
+    fn describe_copies(&self, names: &[&str], loss: &Loss) -> String {
         if !loss.copies.is_empty() {
             let names = format_name_list(&Vec::from_iter(loss.copies.iter().map(String::as_str)));
             return format!("A copy may survive on {names}.");
@@ -152,9 +152,9 @@ impl ReportWriter<'_> {
         let log = self.model.node(self.cluster, &loss.node).and_then(|node| self.model.log_of(node));
         let datadir = log.and_then(|log| log.facts.get("datadir")).unwrap_or("DATADIR").trim_end_matches('/');
         format!(
-            "No other node is known to have a copy. One may survive in a backup, or in {datadir}.saved-* on {} if its \
+            "No other node is known to have a copy. One may survive in a backup, or in {datadir}.saved-* on {} if the \
              data was moved aside.",
-            loss.node
+            format_name_list(names)
         )
     }
 
@@ -206,11 +206,8 @@ impl ReportWriter<'_> {
     /// Returns whether a line belongs to the latest incident: no node has failed since the outages at that line ended.
     fn is_recent(&self, line: Moment) -> bool {
         let outages = || self.model.nodes_of(self.cluster).flat_map(|node| &node.outages);
-        let during = outages().filter(|outage| outage.start.at <= line.at);
-        let Some(ends) = during.map(|outage| outage.end.map(|end| end.at)).collect::<Option<Vec<_>>>() else {
-            return true;
-        };
-        let end = ends.into_iter().max().flatten().max(line.at);
+        let ends = outages().filter(|outage| outage.start.at <= line.at).filter_map(|outage| outage.end?.at);
+        let end = ends.max().max(line.at);
         outages().all(|outage| !outage.has_failure || outage.start.at <= end)
     }
 

@@ -198,11 +198,14 @@ fn add_burst(table: &RuleTable, log: &mut Log, at: Moment, event: &Event, number
     let (position, cluster_time) = (line.position, log.cluster_time(line.position.time));
     for signature in table.event_signatures(event.kind()).filter(|signature| event_matches(signature, event, None)) {
         let bursts = log.bursts.entry(signature.match_id).or_insert_with(|| empty_bursts(table, signature.match_id));
+        let is_repeat = bursts.list.last().is_some_and(|last| last.first.position() == (position.file, position.line));
         let hit = BorrowedHit { file: position.file, line: position.line, time: position.time, text: &line.text };
         let phase = Phase { process: *process, sync_count: number, loss_count: 0 };
         bursts.add(phase, hit, || CaptureSource::Ready(event_captures(signature, event)));
         bursts.finish(|_, _| Vec::new());
         if let Some(burst) = bursts.list.last_mut() {
+            // Several events can cite one line, which still occurred only once.
+            burst.count = u64::from(!is_repeat);
             burst.times_mut().for_each(|time| *time = cluster_time);
         }
     }

@@ -334,14 +334,16 @@ impl ClusterModel<'_> {
 
     /// Returns the nodes of each primary component if several are running, the main one first.
     fn sides(&self, cluster: usize) -> Vec<Vec<String>> {
-        let may_run = |log: &&Log| {
+        let may_run = |log: &Log| {
             let current = self.node(cluster, log.name()).and_then(|node| node.current());
             // The other side of a split lists a node as lost, which does not show that it has stopped.
             current.is_none_or(|current| current.basis == Basis::PeerLog || !current.state.has_ended())
         };
-        let logs: Vec<&Log> = self.logs.iter().filter(|log| log.cluster == cluster).filter(may_run).collect();
+        let logs: Vec<&Log> = self.logs.iter().filter(|log| log.cluster == cluster).collect();
+        let mut splits = ongoing_splits(&logs);
+        splits.retain(|split| may_run(logs[split.older]) && may_run(logs[split.younger]));
         let mut components: Vec<(_, Option<(GaleraId, u64)>, BTreeSet<&str>)> = Vec::new();
-        for index in ongoing_splits(&logs).iter().flat_map(|split| [split.older, split.younger]) {
+        for index in splits.iter().flat_map(|split| [split.older, split.younger]) {
             let log = logs[index];
             let Some((record, view)) = log.membership.views().next_back() else { continue };
             let members = view.members.iter().filter_map(|member| self.name_of_id(log, member));

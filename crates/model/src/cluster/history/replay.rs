@@ -76,6 +76,8 @@ pub(super) struct NodeState<'a> {
     /// The seqno of the latest vote, if an error won it.
     error_won_at: Option<i64>,
     donor: Option<&'a str>,
+    /// The branch from which the node has received a part of an IST.
+    ist_branch: Option<usize>,
     sst_detector: SstDetector,
 }
 
@@ -315,6 +317,7 @@ impl<'m, 'a> Replay<'m, 'a> {
         }
         (node.has_state, node.branch, node.line) = (true, Some(self.branch_of_view[view]), Some(line));
         (node.is_empty, node.is_unexplained, node.has_lost_vote) = (false, false, false);
+        node.ist_branch = None;
         (node.reached, node.donor_data) = (self.views[view].first_seqno(), node.data.clone());
     }
 
@@ -432,7 +435,10 @@ impl<'m, 'a> Replay<'m, 'a> {
             Event::TransferRequested { joiner, donor, .. } if self.model.logs[line.log].belongs_to(joiner) => {
                 node.donor = Some(donor.as_str());
             }
-            Event::IstReceiving { .. } | Event::Shift { to: MemberState::Joined | MemberState::Synced, .. }
+            Event::IstReceiving { .. } if !node.has_state => {
+                node.ist_branch = node.view.map(|view| self.branch_of_view[view]);
+            }
+            Event::Shift { to: MemberState::Joined | MemberState::Synced, .. }
                 if node.is_in_view && !node.has_state =>
             {
                 node.is_paused = false;
@@ -502,6 +508,13 @@ impl<'m, 'a> Replay<'m, 'a> {
 
     /// Makes the data of a node end at `gtid`. If its views cannot have led there, only the position remains known.
     pub(super) fn move_to(&mut self, index: usize, gtid: &Gtid) {
+        let is_further = |own: Gtid| own.uuid == gtid.uuid && own.seqno < gtid.seqno;
+        if let Some(branch) = self.nodes[index].ist_branch.take()
+            && self.nodes[index].data.position().is_some_and(is_further)
+        {
+            let group = self.branch_data(branch, gtid.seqno.min(self.branches[branch].until));
+            self.nodes[index].data.catch_up(&group);
+        }
         let node = &mut self.nodes[index];
         node.is_empty = false;
         if node.data.set_position(gtid) {

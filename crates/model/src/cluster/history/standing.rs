@@ -116,10 +116,14 @@ impl Replay<'_, '_> {
             |branch, after| node.data.pieces.iter().any(|piece| (piece.branch, piece.after) == (branch, after));
         let theirs = other.pieces.iter().find(|piece| !is_shared(piece.branch, piece.after)).map(|piece| piece.branch);
         let own = ranges.first().map(|range| range.branch).filter(|branch| !other.has_branch(*branch));
-        // The branch that began last ignored the other one.
-        let Some((branch, point)) =
-            theirs.max(own).and_then(|index| Some((index, self.branches[index].point.clone()?)))
-        else {
+        let start = |branch: Option<usize>| self.branches[branch?].point.as_ref()?.seqno;
+        // The fork is the branch that began at the earlier position, or else the one that began last.
+        let fork = match start(own).zip(start(theirs)) {
+            Some((own_start, their_start)) if own_start < their_start => own,
+            Some((own_start, their_start)) if own_start > their_start => theirs,
+            _ => theirs.max(own),
+        };
+        let Some((branch, point)) = fork.and_then(|index| Some((index, self.branches[index].point.clone()?))) else {
             let is_likely = node.was_rejected;
             let writes = if is_likely || writes == Writes::None { writes } else { Writes::Possible };
             return Divergence { is_likely, ranges, ..Divergence::new(Reason::AheadOfCluster, writes) };
