@@ -113,7 +113,7 @@ impl<'a> ClusterEffects<'a> {
         }
         // Diverged data on a node that has left the cluster can do no further harm.
         let has_diverged = match scope.resolved_by {
-            Some(ResolvedBy::SharedHistory | ResolvedBy::Resync) => true,
+            Some(ResolvedBy::SharedHistory | ResolvedBy::Resync | ResolvedBy::History) => true,
             Some(ResolvedBy::Sst) => scope.nodes_out.is_empty(),
             _ => false,
         };
