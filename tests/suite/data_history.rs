@@ -101,6 +101,15 @@ fn bootstrap_beside_an_idle_component_is_a_split_brain() {
 }
 
 #[test]
+fn healed_split_is_over_although_the_arbitrator_is_still_gone() {
+    let document = analyze("healed-split", &["fra1", "nyc1"]);
+    assert_eq!(document["diagnoses"][0]["node"], "garb", "{}", document["diagnoses"][0]);
+    let diagnoses = document["diagnoses"].as_array().expect("a list of diagnoses");
+    let splits = diagnoses.iter().filter(|diagnosis| diagnosis["rule"] == "quorum-lost-even-split");
+    assert!(splits.clone().count() > 0 && splits.clone().all(|split| !split["in_service_since"].is_null()));
+}
+
+#[test]
 fn none_lost_needs_the_log_of_every_member() {
     let log = |node| {
         (node, String::from_utf8_lossy(&read_sample(&format!("healthy/ctl-rolling-restart/{node}.log"))).into_owned())

@@ -56,7 +56,9 @@ impl ReportWriter<'_> {
             let names: Vec<&str> = nodes.iter().map(|node| node.name.as_str()).collect();
             let [its, it] = if nodes.len() == 1 { ["its", "it"] } else { ["their", "them"] };
             let advice = match (answer, divergence.reason) {
-                (DataAnswer::AboutToBeLost, _) => format!("Do not start {it} before you have saved {its} data."),
+                (DataAnswer::AboutToBeLost, _) => {
+                    format!("Do not start or reconnect {it} before you have saved {its} data.")
+                }
                 (_, Reason::OtherComponent) if !self.history.sides.is_empty() => {
                     "Stop the writes on one side, and save both before they reconnect.".to_owned()
                 }

@@ -13,6 +13,7 @@ use crate::burst::{BorrowedHit, CaptureSource, Phase};
 use crate::cluster::history::{
     BootstrapPoint, DataAnswer, DataHistory, Divergence, Formation, Loss, LossCause, Reason, SavedPosition, Writes,
 };
+use crate::cluster::thresholds::EvsTimeouts;
 use crate::cluster::{ClusterModel, Moment};
 use crate::collect::{empty_bursts, event_captures};
 use crate::identity::id::is_nil_uuid;
@@ -86,6 +87,8 @@ fn derive_events(model: &ClusterModel<'_>, cluster: usize, history: &DataHistory
                     line.map(|line| (line, Event::OtherHistory { member: node.name.as_str().into(), own, group })),
                 );
             }
+            // What keeps the node waiting is the present fault. The report still says that its data is at risk.
+            _ if log.is_some_and(|log| is_stuck_waiting(&model.logs()[log])) => {}
             _ => {
                 let point = divergence.point.as_ref().filter(|point| point.formation != Formation::Split);
                 forks.extend(point.filter(|point| !forks.contains(point)));
@@ -97,6 +100,19 @@ fn derive_events(model: &ClusterModel<'_>, cluster: usize, history: &DataHistory
     }
     events.extend(history.losses.iter().filter_map(|loss| Some((loss.line, overwrite_event(loss)?))));
     events
+}
+
+/// Returns whether a server has been waiting for a primary component for longer than a healthy start does.
+fn is_stuck_waiting(log: &Log) -> bool {
+    let Some(process) = log.processes.last().filter(|process| process.is_running()) else { return false };
+    let started = process.started.and_then(|start| log.cluster_time(start.time));
+    let Some((started, end)) = started.zip(log.end_time()) else { return false };
+    let has_view = log
+        .membership
+        .views()
+        .next_back()
+        .is_some_and(|(record, _)| log.cluster_time(record.position.time) >= Some(started));
+    process.availability.awaits_first_primary && has_view && end - started > EvsTimeouts::of(log).inactive * 2
 }
 
 /// Returns the first quorum result with the all-zero UUID in the latest run of such results in a log.

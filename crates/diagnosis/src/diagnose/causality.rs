@@ -1,8 +1,8 @@
 //! Relates rule matches to the cluster model: which nodes each one is about, and which can be the cause of another.
 
-use galera_rca_model::cluster::thresholds::CLOCK_SKEW;
+use galera_rca_model::cluster::thresholds::{CLOCK_SKEW, EARLY_SYMPTOM};
 use galera_rca_model::cluster::{ClusterModel, Moment, Span};
-use galera_rca_rules::schema::{ResolvedBy, Role, Rule, Severity};
+use galera_rca_rules::schema::{Blame, ResolvedBy, Role, Rule, Severity};
 use galera_rca_rules::table::RuleTable;
 
 use super::blame::{self, BlamedNode};
@@ -45,6 +45,24 @@ impl<'a> Causality<'a> {
         self.is_active_at(cause, effect)
             && (self.concerns_same_nodes(cause, effect) || self.concerns_same_write_set(cause, effect))
             && !self.is_earlier_fault(cause, effect)
+            && !self.is_earlier_loss_of_member(cause, effect)
+    }
+
+    /// Returns whether `cause` is a loss of contact, and `effect` is the failure of a member that was already out of
+    /// service. That member stays away when the contact returns.
+    fn is_earlier_loss_of_member(&self, cause: usize, effect: usize) -> bool {
+        let is_lost_contact = self.rule(cause).is_some_and(|rule| rule.resolved_by == Some(ResolvedBy::Reconnect));
+        let is_peer_failure =
+            self.rule(effect).is_some_and(|rule| rule.role == Role::Cause && rule.blame == Blame::Peer);
+        let (Some(names), Some(span)) = (&self.blamed[effect].names, self.span(cause)) else { return false };
+        let (cluster, Some(began)) = (self.model.logs()[span.first.log].cluster, span.first.at) else { return false };
+        let was_out = |name: &str| {
+            let outage = self.model.node(cluster, name).and_then(|node| node.outages_from(span.first).next());
+            outage.and_then(|outage| outage.start.at).is_some_and(|start| began - start > EARLY_SYMPTOM)
+        };
+        let at_fault = &self.blamed[cause].names;
+        let is_other = |name: &str| at_fault.as_ref().is_some_and(|own| !own.contains(name));
+        is_lost_contact && is_peer_failure && names.iter().all(|name| is_other(name) && was_out(name))
     }
 
     /// Returns whether `effect` is a fault that another log shows, or that another node has, and that began before the
