@@ -110,6 +110,17 @@ fn healed_split_is_over_although_the_arbitrator_is_still_gone() {
 }
 
 #[test]
+fn first_screen_warns_of_the_loss_before_any_fix() {
+    let sandbox = Sandbox::new();
+    for node in NODES {
+        sandbox.write(&format!("{node}.log"), recording("stale-bootstrap", node));
+    }
+    let text = sandbox.run(&["--brief", "db1.log", "db2.log", "db3.log"]).text();
+    let warning = text.find("About to be lost").unwrap_or_else(|| panic!("{text}"));
+    assert!(text.find("FIX").is_some_and(|fix| warning < fix), "{text}");
+}
+
+#[test]
 fn none_lost_needs_the_log_of_every_member() {
     let log = |node| {
         (node, String::from_utf8_lossy(&read_sample(&format!("healthy/ctl-rolling-restart/{node}.log"))).into_owned())

@@ -46,6 +46,21 @@ pub struct DataPosition {
     pub proof: Option<LogPosition>,
 }
 
+impl DataReport {
+    /// Iterates over the statements about the present state or the latest outage, most urgent first.
+    pub fn current(&self) -> impl Iterator<Item = &DataStatement> {
+        self.statements.iter().filter(|statement| statement.is_current)
+    }
+}
+
+impl DataStatement {
+    /// Returns the text, followed by the locations of its evidence.
+    pub fn with_evidence(&self) -> String {
+        let lines: Vec<String> = self.evidence.iter().map(|line| format!("{}:{}", line.input, line.line)).collect();
+        if lines.is_empty() { self.text.clone() } else { format!("{} See {}.", self.text, lines.join(", ")) }
+    }
+}
+
 impl DataPosition {
     /// Formats the position as `db1: UUID:48 (db1.log:335)`, with `or later` after a lower bound.
     pub fn summary(&self) -> String {

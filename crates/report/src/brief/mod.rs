@@ -41,6 +41,7 @@ pub fn brief(document: &Document, index: usize) -> Value {
         "headline": format!("{}: {}", summary::verdict_label(document), headline(document)),
         "now": summary::summarize_nodes(&document.now, document.end_time()),
         "cluster_outage": summary::describe_outage(document),
+        "data": Vec::from_iter(document.data.iter().flat_map(|data| data.current()).take(2).map(|statement| &statement.text)),
         "logs_end": document.end_time(),
         "next": node_to_check.filter(|node| !node.run.is_empty()).map(|node| json!({ "on": node.node, "run": node.run })),
         "bootstrap": document.bootstrap,

@@ -9,6 +9,7 @@ mod layout;
 use std::io::{self, Write};
 
 use anstyle::Style;
+use galera_rca_document::data::{DataAnswer, DataReport};
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, EvidenceRole, RemedyStep, UnexplainedSummary, Verdict};
 use galera_rca_log::parse::line_prefix::Level;
@@ -26,6 +27,9 @@ use super::text::{TextOptions, risk_suffix, verdict_style, wrap};
 
 /// Maximum number of further diagnoses that are listed.
 const MAX_OTHER_DIAGNOSES: usize = 4;
+
+/// Maximum number of statements about lost data that are shown.
+const MAX_DATA_STATEMENTS: usize = 2;
 
 /// Maximum number of remedy steps that are shown.
 const MAX_FIX_STEPS: usize = 3;
@@ -79,6 +83,7 @@ impl<'a> SummaryScreen<'a> {
         self.layout.add_text("", &diagnosis.recovery_note().unwrap_or_default(), &[(High, usize::MAX)]);
         self.add_status();
         self.add_cause(diagnosis);
+        self.add_data();
         if diagnosis.is_symptom() {
             self.add_possible_causes(diagnosis);
         }
@@ -141,6 +146,7 @@ impl<'a> SummaryScreen<'a> {
     fn add_empty_result(&mut self) {
         self.add_headline(summary::verdict_label(self.document), &summary::empty_report_headline(self.document));
         self.add_status();
+        self.add_data();
         if let Some(error) = self.unknown_errors().max_by_key(|error| (error.time, std::cmp::Reverse(error.line))) {
             self.add_unknown_error(error);
         } else if let Some(node) = summary::node_needing_attention(self.document) {
@@ -166,6 +172,21 @@ impl<'a> SummaryScreen<'a> {
         let lines = wrap_truncated(text, self.layout.text_width(), 3);
         let rows = self.layout.options.format_verdict(verdict_style(self.document), label, &lines);
         self.layout.add_section(None, [(Always, rows)]);
+    }
+
+    /// Adds whether data was lost or is at risk. It precedes every fix, because a start can destroy data.
+    fn add_data(&mut self) {
+        let statements = self.document.data.iter().flat_map(DataReport::current);
+        for (index, statement) in statements.take(MAX_DATA_STATEMENTS).enumerate() {
+            let lengths: &[_] = match (index, statement.answer) {
+                (0, DataAnswer::AboutToBeLost) => &[(Always, 2), (Highest, 5)],
+                (_, DataAnswer::NoneLost) => &[(Low, 3)],
+                (_, DataAnswer::Unknown) => &[(Medium, 3)],
+                (0, _) => &[(Highest, 2), (High, 5)],
+                _ => &[(High, 2), (Medium, 4)],
+            };
+            self.layout.add_text("DATA", &statement.text, lengths);
+        }
     }
 
     /// Adds the state of the nodes, any outage of the whole cluster, and the time that both refer to.
