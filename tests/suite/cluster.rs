@@ -119,7 +119,7 @@ proptest! {
 #[test]
 fn clock_offset_is_measured_within_a_second() {
     let sandbox = Sandbox::new();
-    for seconds in [5_400_i64, -61] {
+    for seconds in [5_000_i64, -61] {
         let document = analyze(&sandbox, "tls-untrusted-ca", Some((1, seconds)));
         let diagnoses = document["diagnoses"].as_array().expect("an array");
         let clock_diagnosis = diagnoses

@@ -125,7 +125,8 @@ fn vote_lists_failed_succeeded_and_expelled_nodes() {
     assert_eq!(vote["succeeded"], json!(["node1"]));
     assert_eq!(vote["winner"], "success");
     assert_eq!(vote["expelled"], json!(["node2"]));
-    assert_eq!(vote["majority_may_be_wrong"], false);
+    // One against one does not show whose data is right.
+    assert_eq!(vote["majority_may_be_wrong"], true);
     assert!(vote["write_set_file"].as_str().is_some_and(|file| file.contains("GRA_*_20")));
 }
 
@@ -228,7 +229,8 @@ fn quorum_loss_has_its_time_and_reason() {
     let losses = history_list(&document, "quorum_losses");
     assert_eq!(losses.len(), 1);
     assert_eq!(losses[0]["at"], "2026-11-24T08:10:09");
-    assert_eq!(losses[0]["reason"], format!("1 of 3 members remained; lost: {}, {}", ids[1], ids[2]));
+    let arithmetic = format!("{} had weight 1 of 3; {} and {} had weight 2 and stayed Primary", ids[0], ids[1], ids[2]);
+    assert_eq!(losses[0]["reason"], format!("{arithmetic} (unlogged weights count as 1)."));
     let views = history_list(&document, "views");
     assert_eq!(field_values(views, "id"), ["aaaaaaaa-1111,3", "aaaaaaaa-1111,3", "bbbbbbbb-2222,4"]);
     assert_eq!(field_values(views[0]["confirmed_by"].as_array().expect("an array"), "node"), ["db1", "db2"]);

@@ -45,6 +45,7 @@ mod outages;
 mod page;
 mod plan;
 mod properties;
+mod quorum;
 mod quotations;
 mod quoted_statements;
 mod reasons;

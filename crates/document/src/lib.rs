@@ -219,6 +219,10 @@ pub struct ClusterInfo {
     /// True if the nodes run different server release series or different provider versions at the end of the logs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub mixed: bool,
+    /// Present if the logs use several time zones: the one to which all times are converted, as `UTC` or as in `the
+    /// local time of db1`. Quoted lines are left as printed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time_zone: Option<String>,
     pub nodes: Vec<NodeInfo>,
 }
 
@@ -711,12 +715,13 @@ impl Document {
         }
     }
 
-    /// Returns ` (in UTC)` if any log has a known time zone other than UTC, and an empty string otherwise. Reports
-    /// append it to cluster times, which are converted to UTC when the zone is known.
-    pub fn time_zone_suffix(&self) -> &'static str {
+    /// Returns the zone of cluster times, such as ` (in UTC)`, or an empty string if that is the zone of every log.
+    /// Cluster times are converted to UTC when the zone is known.
+    pub fn time_zone_suffix(&self) -> String {
         let is_not_utc = |time: ReportTimestamp| time.offset().is_some_and(|offset| offset != 0);
         let has_other_zone = self.inputs.iter().any(|input| input.first_time.is_some_and(is_not_utc));
-        if has_other_zone { " (in UTC)" } else { "" }
+        let zone = self.cluster.time_zone.as_deref().or(has_other_zone.then_some("UTC"));
+        zone.map_or_else(String::new, |zone| format!(" (in {zone})"))
     }
 
     /// Returns the latest timestamp in any input, or `None` if no input has timestamps.

@@ -33,14 +33,15 @@ use smallvec::SmallVec;
 use times::TimeTracker;
 use vote_outcome::VoteOutcome;
 
-use super::burst::{BorrowedHit, Bursts, CaptureSource, PendingCaptures, Phase, RetentionPolicy};
+use super::burst::{BorrowedHit, Bursts, CaptureSource, PendingCaptures, RetentionPolicy};
 use super::copy_on_write::CopyOnWrite;
 use super::data_events::{HistoryLine, is_history_line};
 use super::event_log;
 use super::identity::{self, id};
 use super::log::{Log, LogFileStats, UnexplainedGroup};
-use super::membership::Membership;
 use super::process::{EvidenceLine, LinePosition, ServerProcess, SetupRun};
+use super::quorum_events::DerivedEvent;
+use super::quorum_log::EventSource;
 use super::template::template;
 
 /// Maximum number of bytes kept of a matching line.
@@ -283,8 +284,10 @@ impl<'a> Collector<'a> {
             process.observe(event, position);
         }
         let process_index = self.current_process();
+        let phase = self.log.current_phase();
         if let Some(process) = self.log.processes.last() {
             self.log.membership.observe(event, position, process, process_index);
+            self.log.quorum.observe(event, EventSource { position, text, phase, process, is_in_window: in_window });
         }
         self.log.event_log.record_anchor(event, time);
         self.log.facts.observe(event);
@@ -402,6 +405,22 @@ impl<'a> Collector<'a> {
         }
     }
 
+    /// Records an event that the cluster model derived. Unlike in [`Self::add_inferred_event`], its line may belong to
+    /// an earlier server process or outage.
+    pub(crate) fn add_derived_event(&mut self, DerivedEvent { phase, line, event, .. }: &DerivedEvent) {
+        let (table, LinePosition { file, line: number, time }) = (self.table, line.position);
+        if !self.window.contains(time) {
+            return;
+        }
+        for signature in table.event_signatures(event.kind()).filter(|signature| event_matches(signature, event, None))
+        {
+            let match_id = signature.match_id;
+            let bursts = self.log.bursts.entry(match_id).or_insert_with(|| empty_bursts(table, match_id));
+            let hit = BorrowedHit { file, line: number, time, text: &line.text };
+            bursts.add(*phase, hit, || CaptureSource::Ready(event_captures(signature, event)));
+        }
+    }
+
     /// Records an inferred event under every match ID whose event signature it matches.
     fn match_event(&mut self, file: usize, line: &HitLine, event: &Event, time: Option<Timestamp>, text: &[u8]) {
         let table = self.table;
@@ -441,8 +460,7 @@ impl<'a> Collector<'a> {
         text: &[u8],
         captures: impl FnOnce() -> CaptureSource,
     ) {
-        let Membership { sync_count, loss_count, .. } = self.log.membership;
-        let phase = Phase { process: self.current_process(), sync_count, loss_count };
+        let phase = self.log.current_phase();
         let awaits_primary = self.log.processes.last().is_some_and(|last| last.availability.awaits_first_primary);
         if awaits_primary && self.table.rule(match_id).is_some_and(|compiled| compiled.rule.members_only) {
             return;

@@ -23,7 +23,9 @@ use super::grouping::{disambiguate_names, group_logs};
 use super::hash::HashMap;
 use super::log::Log;
 use super::process::{EvidenceLine, LinePosition};
+use super::quorum_events;
 use super::state::OperationalState;
+use super::time_zone::{clock_errors, report_zones};
 
 /// Finishes all logs: assigns clusters, adds inferred events to the logs they concern, and converts all times to
 /// cluster time.
@@ -58,10 +60,16 @@ fn compare_all(mut collectors: Vec<Collector<'_>>) -> Vec<Log> {
     merge_duplicate_bootstraps(&mut collectors);
     // The model needs the logs in one slice, so they are lent to it.
     let logs: Vec<Log> = collectors.iter_mut().map(|collector| std::mem::take(&mut collector.log)).collect();
-    let model = ClusterModel::new(if logs.len() > 1 { &logs } else { &[] });
+    let is_needed = logs.len() > 1 || logs.iter().any(quorum_events::has_records);
+    let model = ClusterModel::new(if is_needed { &logs } else { &[] });
     let (silent_logs, deaths) = (find_silent_logs(&model), find_silent_deaths(&model));
+    let derived = quorum_events::derive_events(&model);
+    let zones = report_zones(&logs);
     for (collector, log) in collectors.iter_mut().zip(logs) {
-        collector.log = log;
+        collector.log = Log { report_zone: zones.get(&log.cluster).cloned(), ..log };
+    }
+    for event in &derived {
+        collectors[event.log.index()].add_derived_event(event);
     }
     infer_events(&mut collectors, silent_logs);
     extract_captures(&mut collectors);
@@ -117,15 +125,23 @@ fn date_silent_deaths(table: &RuleTable, logs: &mut [Log], deaths: &[SilentDeath
 /// Minimum number of anchors that a clock offset must be based on to be reported.
 const MIN_ANCHORS: usize = 2;
 
-/// Sets the clock correction of each log, and adds `Event::ClockOffset` where the offset is significant.
+/// Sets the clock correction of each log, and adds `Event::ClockOffset` where the offset is significant and is not that
+/// of a time zone.
 fn align_clocks(collectors: &mut [Collector<'_>]) {
     let anchors: Vec<_> = collectors.iter().map(|collector| collector.log.event_log.anchors()).collect();
     let clocks = align(&anchors);
     for (collector, clock) in collectors.iter_mut().zip(clocks) {
-        let worst = clock.segments.iter().filter(|segment| segment.anchor_count >= MIN_ANCHORS);
-        let worst =
-            worst.max_by(|left, right| left.offset_seconds.abs().total_cmp(&right.offset_seconds.abs())).copied();
         collector.log.clock = clock;
+    }
+    let logs: Vec<&Log> = collectors.iter().map(|collector| &collector.log).collect();
+    let mut errors = Vec::new();
+    for Collector { table, log, .. } in collectors.iter() {
+        let has_step = table.event_signatures("clock-step").any(|step| !log.bursts_of(step.match_id).is_empty());
+        errors.push(clock_errors(log, &logs, has_step));
+    }
+    for (collector, segments) in collectors.iter_mut().zip(errors) {
+        let worst = segments.into_iter().filter(|segment| segment.anchor_count >= MIN_ANCHORS);
+        let worst = worst.max_by(|left, right| left.offset_seconds.abs().total_cmp(&right.offset_seconds.abs()));
         if let Some(segment) =
             worst.filter(|segment| segment.offset_seconds.abs() - segment.spread_seconds > CLOCK_SKEW.as_seconds_f64())
         {

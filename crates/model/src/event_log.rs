@@ -62,6 +62,11 @@ const EXCLUDED_KINDS: &[&str] = &[
     "post-processing",
     "async-replication",
     "login-abandoned",
+    "arbitrator-start",
+    "view-restored",
+    "install-timed-out",
+    "weight-changed",
+    "weight-change-ends-primary",
 ];
 
 /// Event kinds that describe a connection between two nodes.

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use std::sync::LazyLock;
 
 use galera_rca_log::parse::event::{Event, OptionList};
+use galera_rca_log::parse::vocabulary::{TlsReason, TlsSide};
 
 /// Facts taken from an event field, as `(event kind, field, fact)`.
 const EVENT_FIELD_FACTS: &[(&str, &str, &str)] = &[
@@ -84,6 +85,9 @@ impl LogFacts {
         }
         match event {
             Event::ProviderOptions { options } => self.observe_options(options),
+            Event::TlsFailed { by: TlsSide::Own, reason: TlsReason::NotYetValid, .. } => {
+                self.set("rejected_future_certificate", "yes");
+            }
             Event::SstRun { command, .. } => {
                 if let Some(file) = option_value(command, "--defaults-file") {
                     self.set("config_file", &file);

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use chrono::NaiveDateTime;
 use galera_rca_log::index::BlockIndex;
 use galera_rca_log::parse::event::{Event, GaleraId};
-use galera_rca_log::parse::line_prefix::{Level, Producer, parse_line_prefix};
+use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_rules::table::MatchId;
 
 use super::availability::StateChange;
-use super::burst::{Burst, Bursts};
+use super::burst::{Burst, Bursts, Phase};
 use super::clock::ClockCorrection;
 use super::copy_on_write::{CopyOnWrite, PagedQueue};
 use super::data_events::HistoryLine;
@@ -21,7 +21,9 @@ use super::identity::LogIdentities;
 use super::membership::Membership;
 use super::non_members::has_galera_lines;
 use super::process::{EvidenceLine, LinePosition, ServerProcess};
+use super::quorum_log::QuorumLog;
 use super::recent::RecentLines;
+use super::time_zone::ReportZone;
 
 /// Statistics and metadata of one file of a log, as listed under `inputs` in the report.
 #[derive(Clone, Debug, Default)]
@@ -138,6 +140,10 @@ pub struct Log {
     pub event_log: EventLog,
     /// The node's views, and what it logged about the state of other members.
     pub membership: Membership,
+    /// The node's losses of quorum, and what it or other members waited for.
+    pub quorum: QuorumLog,
+    /// The zone that [`Self::report_time`] converts to, or `None` if all logs of the cluster use one zone.
+    pub report_zone: Option<ReportZone>,
     /// The offsets that convert the log's timestamps to cluster time.
     pub clock: ClockCorrection,
     /// The last timestamp of the log, as printed.
@@ -264,10 +270,10 @@ impl Log {
         process.suppressed.filter(|_| !is_from_log_file)
     }
 
-    /// Returns whether this is the log of an arbitrator (`garbd`), a member without data.
-    pub fn is_arbitrator(&self) -> bool {
-        let last = self.last_line.as_ref().and_then(|(_, _, text)| parse_line_prefix(text));
-        last.is_some_and(|prefix| prefix.producer == Producer::Garbd)
+    /// Returns the part of the log that the next line belongs to.
+    pub(crate) fn current_phase(&self) -> Phase {
+        let Membership { sync_count, loss_count, .. } = self.membership;
+        Phase { process: (self.dropped_processes + self.processes.len()).saturating_sub(1), sync_count, loss_count }
     }
 
     /// Makes clones cheap by switching the large collections to shared storage.
@@ -278,6 +284,7 @@ impl Log {
         self.history_lines.share();
         self.identity.share();
         self.event_log.share();
+        self.quorum.share();
         self.membership.records.share();
     }
 

@@ -11,6 +11,7 @@ use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_log::parse::event::{Event, Gtid};
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::cluster::arbitrator;
 use galera_rca_model::cluster::history::SavedPosition;
 use galera_rca_model::cluster::sightings::PeerSighting;
 use galera_rca_model::cluster::thresholds::STALE_LOG_MARGIN;
@@ -24,9 +25,6 @@ use super::split_brain::{
 };
 use super::{BootstrapCandidate, BootstrapEvidence, DuplicateInput, ProvenPosition, Refusal};
 use crate::diagnose::history::node_name;
-
-/// Default node name of the Galera arbitrator (`garbd`).
-const DEFAULT_ARBITRATOR_NAME: &str = "garb";
 
 /// Device and inode number of a file. Two paths with the same ID are the same file.
 pub type FileId = (u64, u64);
@@ -100,7 +98,7 @@ pub fn gather_evidence(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>) -
     let resolve_alias = |member: &str| aliases.get(member).cloned().unwrap_or_else(|| member.to_owned());
     let members: BTreeSet<String> =
         logs.iter().flat_map(|log| log.identity.member_names()).map(resolve_alias).collect();
-    let mut arbitrators: BTreeSet<String> = members.get(DEFAULT_ARBITRATOR_NAME).cloned().into_iter().collect();
+    let mut arbitrators: BTreeSet<String> = members.get(arbitrator::DEFAULT_NAME).cloned().into_iter().collect();
     let mut recoveries = Vec::new();
     let mut by_name: BTreeMap<String, Vec<LogId>> = BTreeMap::new();
     for (id, log) in logs_with_ids(logs).filter(|(_, log)| log.is_member() && !log.event_log.events.is_empty()) {

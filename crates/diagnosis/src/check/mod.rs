@@ -10,6 +10,7 @@ mod divergence;
 pub mod finding;
 pub mod gaps;
 mod inodes;
+mod layout;
 pub mod live;
 
 pub mod node_files;

@@ -31,7 +31,7 @@ pub use super::status::attribution::StatusInput;
 use super::status::names::KnownNode;
 use super::status::{self, NodePosition, STATUS_FORMAT};
 use super::tls::{self, TlsFile, TlsFileSet, ValidityWindow};
-use super::{CheckFinding, NodeConfig, cluster, divergence, inodes, live, startup, upgrade};
+use super::{CheckFinding, NodeConfig, cluster, divergence, inodes, layout, live, startup, upgrade};
 use crate::bootstrap::Refusal;
 use crate::bootstrap::evidence::NodeStateFile;
 use crate::diagnose::finding::Finding;
@@ -142,6 +142,7 @@ impl NodeFiles {
         if logs.is_empty() && snapshots.is_empty() {
             findings.extend(cluster::check_two_nodes(nodes));
         }
+        findings.extend(layout::findings(nodes));
         findings.extend(divergence::findings(nodes));
         let stopped = if snapshots.is_empty() { Vec::new() } else { self.stopped_positions(model) };
         let mut observed = status::findings(snapshots, &stopped);

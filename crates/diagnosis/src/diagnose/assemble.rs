@@ -1,6 +1,7 @@
 //! Groups the rule matches that nothing else explains into findings: one for each rule, node at fault and incident.
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use chrono::NaiveDateTime;
 use galera_rca_document::history::LogPosition;
@@ -33,6 +34,7 @@ use super::rule_match::RuleMatch;
 use super::simultaneous::{self, LastOccurrence, NodeFinding};
 use super::values::MatchPlaceholders;
 use super::{coverage, highlight, missing};
+use crate::quorum::{QuorumAnswers, RuleLines};
 
 /// Limits the evidence lines per node and role, so that one node cannot crowd out the others.
 const MAX_EVIDENCE_LINES_PER_NODE: usize = 4;
@@ -67,7 +69,7 @@ pub(crate) fn log_findings<'a>(
     for ((group, scope), resolved) in groups.iter().zip(&scopes).zip(resolutions) {
         findings.extend(builder.build(group, scope, resolved, lacks_member_log));
     }
-    simultaneous::merge(findings)
+    simultaneous::merge(findings, &Rc::new(QuorumAnswers::new(causality.model)))
 }
 
 /// The root matches of one rule and node at fault that become one finding. Both lists are in time order.
@@ -171,9 +173,11 @@ impl<'a> FindingBuilder<'a> {
             Vec::from_iter(members.iter().map(|&index| sanitize(self.logs[rule_matches[index].log].name())));
         observed_by.sort();
         observed_by.dedup();
-        let hits = || bursts.iter().flat_map(|burst| [&burst.first, burst.last()]).filter(|hit| hit.time.is_some());
-        let (first, last) = (hits().min_by_key(|hit| hit.instant()), hits().max_by_key(|hit| hit.instant()));
-        let onset = recent.iter().filter_map(|rule_match| rule_match.burst(self.logs)?.first.time).min();
+        let spans = || members.iter().filter_map(|&index| rule_matches[index].span(self.logs));
+        let lines = || spans().flat_map(|span| [span.first, span.last]).filter(|line| line.position.time.is_some());
+        let (first, last) = (lines().min_by_key(|line| line.at), lines().max_by_key(|line| line.at));
+        let onset =
+            recent.iter().filter_map(|rule_match| rule_match.span(self.logs)?.first.report_time(self.logs)).min();
         let values = MatchPlaceholders::new(model.names(), self.logs, compiled, best, blamed, &observed_by);
         let (confidence, maturity) = self.confidence(compiled, best, lacks_member_log);
         let observed = ObservedFault {
@@ -181,9 +185,9 @@ impl<'a> FindingBuilder<'a> {
             node: blamed.names.as_ref().map(NodeNames::escaped),
             observed_by,
             peers: self.causality.parties(group.recent[0]).into_iter().flatten().map(sanitize).collect(),
-            first_seen: first.and_then(|hit| hit.time).map(ReportTimestamp::from),
-            last_seen: last.and_then(|hit| hit.time).map(ReportTimestamp::from),
-            began: first.and_then(|hit| hit.instant()),
+            first_seen: first.and_then(|line| line.report_time(self.logs)).map(ReportTimestamp::from),
+            last_seen: last.and_then(|line| line.report_time(self.logs)).map(ReportTimestamp::from),
+            began: first.and_then(|line| line.at),
             onset: onset.map(ReportTimestamp::from),
             cluster: self.cluster_keys.get(&self.logs[best.log].cluster).cloned(),
             latest,
@@ -214,7 +218,20 @@ impl<'a> FindingBuilder<'a> {
             scope,
             values,
             last_occurrence,
+            lines: self.rule_lines(&group.recent),
         })
+    }
+
+    /// Returns the rules and lines of these root matches and their consequences.
+    fn rule_lines(&self, members: &[usize]) -> Vec<RuleLines<'a>> {
+        let mut lines = Vec::new();
+        for &index in members.iter().chain(members.iter().flat_map(|&member| &self.folded[member])) {
+            let rule_match = &self.rule_matches[index];
+            if let Some((compiled, span)) = self.table.rule(rule_match.rule).zip(rule_match.span(self.logs)) {
+                lines.push(RuleLines { rule: &compiled.rule, span });
+            }
+        }
+        lines
     }
 
     /// Returns the joiners that make no progress, if these root matches or their consequences are about state transfers.
@@ -404,7 +421,7 @@ impl<'a> FindingBuilder<'a> {
                 input,
                 line: hit.line,
                 node: node.clone(),
-                time: hit.time.map(ReportTimestamp::from),
+                time: hit.time.map(|time| log.report_time(time).into()),
                 deciding: highlight::event_reason(hit, &text),
                 note: String::new(),
                 text,

@@ -7,6 +7,7 @@ use chrono::TimeDelta;
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, MissingEvidence};
+use galera_rca_model::cluster::arbitrator::is_arbitrator;
 use galera_rca_model::cluster::gaps::LogGaps;
 use galera_rca_model::cluster::thresholds::LOG_REQUEST_MARGIN_MINUTES;
 use galera_rca_model::log::{Log, LogFileStats};
@@ -19,7 +20,7 @@ pub(super) fn absent_members(logs: &[Log]) -> Vec<String> {
         names_with_log.extend(log.identity.own_name());
     }
     let members: BTreeSet<&str> = logs.iter().flat_map(|log| log.identity.member_names()).collect();
-    let absent = members.difference(&names_with_log).filter(|name| **name != "garb");
+    let absent = members.difference(&names_with_log).filter(|name| !is_arbitrator(name, None));
     absent.map(|name| printable(name.as_bytes())).collect()
 }
 

@@ -271,7 +271,10 @@ fn apply_liveness(status: NodeStatus, node: &NodeHistory<'_>, log: &Log, is_watc
     if !is_member || !is_log_complete {
         return NodeStatus { alive, run, ..status };
     }
-    let (last_state, since) = (has_logged_state.then_some(status.state), log.last_time.map(ReportTimestamp::from));
+    let (last_state, since) = (
+        has_logged_state.then_some(status.state),
+        log.last_time.map(|time| ReportTimestamp::from(log.report_time(time))),
+    );
     NodeStatus { state: OperationalState::Unknown, last_state, since, alive, run, ..status }
 }
 

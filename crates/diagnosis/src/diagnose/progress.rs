@@ -69,7 +69,7 @@ pub(super) fn progress<'m>(
         }
         _ if is_in_progress && !has_fatal_line => Progress::Retrying,
         Some(end) if !is_in_progress && !blames_failed_peer(model, scope) => {
-            Progress::Overcome(resolved_at(end, Resolution::Rejoin))
+            Progress::Overcome(resolved_at(model, end, Resolution::Rejoin))
         }
         _ => Progress::None,
     }

@@ -102,7 +102,7 @@ impl<'a> FaultScope<'a> {
             ResolvedBy::Time => self.end_of_event(model)?,
             ResolvedBy::Rejoin | ResolvedBy::Reconnect | ResolvedBy::Setting => self.end_of_outage(model, faults)?,
         };
-        resolved_at(line, how)
+        resolved_at(model, line, how)
     }
 
     /// Resolves a fault that takes nodes out of service or keeps them from joining.
@@ -291,10 +291,10 @@ fn is_long_ago(model: &ClusterModel<'_>, line: Moment) -> bool {
 }
 
 /// Returns the resolution that a line shows, or `None` if the line has no timestamp.
-pub(super) fn resolved_at(line: Moment, how: Resolution) -> Option<Resolved> {
+pub(super) fn resolved_at(model: &ClusterModel<'_>, line: Moment, how: Resolution) -> Option<Resolved> {
     let at = line.at?;
     if line.is_after_log() {
         return Some(Resolved { since: at.into(), at, how: Resolution::Status });
     }
-    Some(Resolved { since: line.position.time?.into(), at, how })
+    Some(Resolved { since: line.report_time(model.logs())?.into(), at, how })
 }

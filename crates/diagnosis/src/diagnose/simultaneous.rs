@@ -2,6 +2,7 @@
 //! and writes the text of a finding from the logs.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_document::node_names::NodeNames;
@@ -19,6 +20,7 @@ use super::finding::{Finding, FindingText, ObservedFault, Scope};
 use super::rule_match::RuleMatch;
 use super::title::{DiagnosisNodes, format_name_list};
 use super::values::MatchPlaceholders;
+use crate::quorum::{QuorumAnswers, RuleLines};
 
 /// A finding of one rule about one node at fault, before it is merged with those of other nodes.
 pub(super) struct NodeFinding<'a> {
@@ -30,6 +32,8 @@ pub(super) struct NodeFinding<'a> {
     pub scope: Scope<'a>,
     pub values: MatchPlaceholders<'a>,
     pub last_occurrence: LastOccurrence,
+    /// The matches of the latest occurrence, and their consequences.
+    pub lines: Vec<RuleLines<'a>>,
 }
 
 /// The cluster and time of the most recent rule match of a finding.
@@ -77,7 +81,7 @@ impl LastOccurrence {
 
 /// Merges the findings that describe one event on different nodes. Findings that blame a peer are not merged into
 /// others. The finding of an event that fits the evidence best supplies the text.
-pub(super) fn merge(mut findings: Vec<NodeFinding<'_>>) -> Vec<Finding<'_>> {
+pub(super) fn merge<'a>(mut findings: Vec<NodeFinding<'a>>, answers: &Rc<QuorumAnswers<'a>>) -> Vec<Finding<'a>> {
     findings.sort_by(|left, right| {
         let order =
             |finding: &NodeFinding<'_>| (finding.observed.resolved.is_some(), std::cmp::Reverse(finding.severity));
@@ -109,16 +113,19 @@ pub(super) fn merge(mut findings: Vec<NodeFinding<'_>>) -> Vec<Finding<'_>> {
             None => similar_events.push(vec![finding]),
         }
     }
-    events.into_values().flatten().filter_map(merge_event).collect()
+    events.into_values().flatten().filter_map(|event| merge_event(event, answers)).collect()
 }
 
 /// Merges the findings of one event into the first. Returns `None` if there are none.
-fn merge_event(event: Vec<NodeFinding<'_>>) -> Option<Finding<'_>> {
+fn merge_event<'a>(event: Vec<NodeFinding<'a>>, answers: &Rc<QuorumAnswers<'a>>) -> Option<Finding<'a>> {
     let mut event = event.into_iter();
-    let NodeFinding { rule, severity, precedence, maturity, mut observed, mut scope, values, .. } = event.next()?;
-    let mut text = LogText { rule, maturity, node: observed.node.clone(), values, others: Vec::new() };
+    let NodeFinding { rule, severity, precedence, maturity, mut observed, mut scope, values, lines, .. } =
+        event.next()?;
+    let (node, answers) = (observed.node.clone(), Rc::clone(answers));
+    let mut text = LogText { rule, maturity, node, values, others: Vec::new(), answers, lines };
     for other in event {
         text.others.push((other.observed.node.clone().unwrap_or_default(), other.values));
+        text.lines.extend(other.lines);
         scope.nodes_out.extend(other.scope.nodes_out);
         scope.is_retried &= other.scope.is_retried;
         merge_into(&mut observed, other.observed);
@@ -162,10 +169,21 @@ struct LogText<'a> {
     values: MatchPlaceholders<'a>,
     /// The further nodes on which the event happened, each with its values.
     others: Vec<(NodeNames, MatchPlaceholders<'a>)>,
+    answers: Rc<QuorumAnswers<'a>>,
+    /// The lines of the event on all nodes, which select among the `answers`.
+    lines: Vec<RuleLines<'a>>,
 }
 
 impl FindingText for LogText<'_> {
     fn write(&self, observed: ObservedFault) -> Diagnosis {
+        let mut diagnosis = self.write_rule_text(observed);
+        self.answers.explain(&mut diagnosis, self.rule, &self.lines);
+        diagnosis
+    }
+}
+
+impl LogText<'_> {
+    fn write_rule_text(&self, observed: ObservedFault) -> Diagnosis {
         let Rule { id, title, area: category, alternatives, verify, remedy, sources, diagnosis: texts, .. } = self.rule;
         let (cause, why, impact) = (&texts.cause, &texts.why, &texts.impact);
         let template =

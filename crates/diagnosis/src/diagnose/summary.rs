@@ -12,6 +12,7 @@ use galera_rca_log::block::file_line_number;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::log::Log;
+use galera_rca_model::time_zone::ReportZone;
 use galera_rca_rules::placeholder::generic_title;
 use galera_rca_rules::schema::Role;
 use galera_rca_rules::table::{MatchId, RuleTable};
@@ -40,8 +41,8 @@ fn cluster_outage(model: &ClusterModel<'_>) -> Option<ClusterOutage> {
     let outage = model.last_cluster_outage(0)?;
     let end = outage.end.map_or_else(|| model.end_time(), |end| end.at)?;
     Some(ClusterOutage {
-        from: outage.start.position.time?.into(),
-        to: outage.end.and_then(|end| end.position.time).map(ReportTimestamp::from),
+        from: outage.start.report_time(model.logs())?.into(),
+        to: outage.end.and_then(|end| end.report_time(model.logs())).map(ReportTimestamp::from),
         seconds: (end - outage.start.at?).num_seconds().max(0),
     })
 }
@@ -61,8 +62,8 @@ fn summarize_inputs(logs: &[Log]) -> Vec<InputSummary> {
                 format: file.format.to_owned(),
                 lines: file.lines,
                 bytes: file.bytes,
-                first_time: file.first_time.map(ReportTimestamp::from),
-                last_time: file.last_time.map(ReportTimestamp::from),
+                first_time: file.first_time.map(|time| log.report_time(time).into()),
+                last_time: file.last_time.map(|time| log.report_time(time).into()),
                 problems: file.problems.iter().map(|problem| sanitize(problem)).collect(),
             });
         }
@@ -91,6 +92,10 @@ pub(crate) fn summarize_cluster(logs: &[Log]) -> ClusterInfo {
         label,
         name: (!names.is_empty()).then(|| sanitize(&names.join(", "))),
         mixed: releases::has_mixed_versions(logs),
+        time_zone: logs.iter().find_map(|log| log.report_zone.as_ref()).map(|zone| match zone {
+            ReportZone::Utc => "UTC".to_owned(),
+            ReportZone::LocalTimeOf(node) => format!("the local time of {}", sanitize(node)),
+        }),
         nodes,
     }
 }
@@ -128,7 +133,7 @@ fn collect_unexplained(logs: &[Log]) -> Vec<UnexplainedSummary> {
                 node: sanitize(log.name()),
                 input: log.files.get(message.file).map_or_else(String::new, |file| sanitize(&file.path)),
                 line: file_line_number(message.line),
-                time: message.time.map(ReportTimestamp::from),
+                time: message.time.map(|time| log.report_time(time).into()),
                 text: printable(&message.text),
                 most_likely: Vec::new(),
             })

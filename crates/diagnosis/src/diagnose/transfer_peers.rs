@@ -25,6 +25,7 @@ impl<'a> TransferPeers<'a> {
                 Event::TransferRequested { joiner, donor, .. } => {
                     Self { donor: display_name(donor), joiner: display_name(joiner) }
                 }
+                Event::NoDonor { joiner, .. } => Self { donor: None, joiner: display_name(joiner) },
                 // The joiner's SST script starts before a donor is selected.
                 event @ Event::SstRun { .. } if event.field("role").is_some_and(|role| role == "joiner") => {
                     Self { donor: None, joiner: Some(log.name()) }

@@ -85,7 +85,7 @@ fn describe_vote(vote: &Vote) -> Highlight {
         text.push_str(&format!("; {} left the cluster", join_names(&vote.expelled)));
     }
     if vote.majority_may_be_wrong {
-        text.push_str("; the majority may have the wrong data");
+        text.push_str("; the nodes that stayed may have the wrong data");
     }
     Highlight { at: vote.at, text }
 }

@@ -35,7 +35,7 @@ pub struct ClusterHistory {
 pub struct LogPosition {
     pub input: String,
     pub line: u64,
-    /// The time as printed in the log.
+    /// The time as printed in the log, converted to the zone of the report if the logs use several zones.
     pub time: Option<ReportTimestamp>,
     /// The time in cluster time (adjusted for clock skew).
     pub at: Option<ReportTimestamp>,
@@ -135,7 +135,7 @@ pub struct NodeLogPosition {
     pub place: LogPosition,
 }
 
-/// A component that stopped being the primary component.
+/// The end of a primary view in which at least one component was left without quorum.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct QuorumLoss {
     /// When the first of its nodes logged the loss, in cluster time.
@@ -144,11 +144,42 @@ pub struct QuorumLoss {
     pub nodes: Vec<NodeLogPosition>,
     /// The number of members in the last primary view.
     pub of: usize,
-    /// The number of those members that stayed connected to each other.
+    /// The number of those members in the non-primary component with the most weight.
     pub remained: usize,
-    /// The members that became unreachable.
+    /// The other members, except those that left gracefully.
     pub lost: Vec<String>,
+    /// `minority`, `even-split`, `decisive-weight`, `successive-losses` or `disagreement`.
+    #[serde(default)]
+    pub kind: String,
+    /// The weight of the members that remained.
+    #[serde(default)]
+    pub weight: u32,
+    /// The weight of which quorum requires more than half.
+    #[serde(default)]
+    pub total_weight: u32,
+    /// The members of the last primary view, sorted by name.
+    #[serde(default)]
+    pub members: Vec<QuorumMember>,
+    /// The arithmetic as a sentence.
     pub reason: String,
+}
+
+/// A member of the last primary view before a loss of quorum.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct QuorumMember {
+    pub node: String,
+    /// Its `pc.weight`. Null if no log shows it, in which case it counts as 1.
+    pub weight: Option<u32>,
+    /// Its `gmcast.segment`.
+    pub segment: Option<u32>,
+    /// True for `garbd`.
+    pub arbitrator: bool,
+    /// `non-primary`, `stayed-primary`, `left-gracefully`, `left-uncounted`, `killed`, `crashed`, `aborted`, `silent` or
+    /// `unreachable`.
+    pub fate: String,
+    /// For `non-primary`, the number of its component. Component 0 has the most weight.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub component: Option<usize>,
 }
 
 /// A state transfer (SST or IST) from a donor to a joiner.
@@ -223,8 +254,8 @@ pub struct Vote {
     pub winner: Option<VoteWinner>,
     /// Nodes that are inconsistent with the group and leave it.
     pub expelled: Vec<String>,
-    /// True if the nodes that could not apply the write-set outvoted the node that could. The majority may then be the
-    /// side with the wrong data.
+    /// True if the nodes that could not apply the write-set outvoted the node that could, or if success won without a
+    /// majority. The nodes that stayed may then be the side with the wrong data.
     pub majority_may_be_wrong: bool,
     /// The file in which each failed node saved the write-set for inspection.
     pub write_set_file: String,

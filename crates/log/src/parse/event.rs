@@ -411,6 +411,31 @@ events! {
     },
     /// Derived: this node and a peer each bootstrapped a cluster with the same name and remained its only member.
     "founded-twice" => FoundedTwice { peer: CompactString, group: CompactString, history: GaleraId, peer_history: GaleraId },
+    /// Derived: this node's component lost quorum.
+    "quorum-lost" => QuorumLost {
+        /// `minority`, `even-split`, `decisive-weight`, `successive-losses` or `disagreement`.
+        kind: CompactString,
+        /// The number of members in the last primary view.
+        members: u32,
+        /// The number of members in the component that were not in that view.
+        newcomers: u32,
+        /// Whether all members outside the component are known to have stopped working.
+        are_others_down as "others_down": bool,
+    },
+    /// Derived: this node waits for a member of its saved view that is running, and its connections time out.
+    "saved-member-unreachable" => SavedMemberUnreachable { peer: CompactString },
+    /// Derived: a joiner was refused a donor because `peer`, which it would be given, is desynced.
+    "donor-desynced" => DonorDesynced {
+        joiner: CompactString,
+        peer: CompactString,
+        /// For how long the joiner was refused.
+        seconds: i64,
+    },
+    /// Derived: this arbitrator's log ends in a primary component of which it is the only member.
+    "arbitrator-alone" => ArbitratorAlone {
+        /// `stopped`, `failed`, or `serving` if the data nodes have formed another primary component.
+        data_nodes: CompactString,
+    },
     /// Derived: after an SST, an asynchronous replica started at an earlier GTID position than it had reached.
     "replica-rewound" => ReplicaRewound {
         /// The position that it had reached. None if the server ended without logging it.
@@ -455,6 +480,13 @@ events! {
         /// The options. The list is incomplete if the server truncated the message.
         options: OptionList,
     },
+    /// `Read config:` and its rows (`garb/garb_main.cpp`), the first message of an arbitrator.
+    "arbitrator-start" => ArbitratorStart {
+        /// The provider options that garbd was given. All others have their default values.
+        options: OptionList,
+    },
+    /// `restore pc from disk successfully` (`gcomm/src/pc.cpp`): `pc.recovery` has read the view in `gvwstate.dat`.
+    "view-restored" => ViewRestored,
     /// `(b63c1f5a-9f1a, 'tcp://0.0.0.0:4567') listening at tcp://0.0.0.0:4567` (`gcomm/src/gmcast.cpp`).
     "listening" => Listening { uuid: GaleraId, address: CompactString },
     /// `####### My UUID: 78650423-e7de-11f1-bf73-9ea06b588129` (`galera/src/replicator_smm.cpp`).
@@ -623,6 +655,18 @@ events! {
         protocols: Option<CompactString>,
         group_uuid: GaleraId,
     },
+    /// `evs::proto(…) install timer expired` (`gcomm/src/evs_proto.cpp`): the members did not agree on the next view.
+    "install-timed-out" => InstallTimedOut,
+    /// `b63c1f5a-9f1a changing node bf24f34d-bcef weight (reg) 1 -> 5` (`gcomm/src/pc_proto.cpp`).
+    "weight-changed" => WeightChanged {
+        peer: GaleraId,
+        /// The new `pc.weight`.
+        weight: u32,
+        /// Whether the change was delivered during a view change, which is printed as `(trans)`.
+        is_transitional as "transitional": bool,
+    },
+    /// `Weight changing trans install leads to non-prim` (`gcomm/src/pc_proto.cpp`).
+    "weight-change-ends-primary" => WeightChangeEndsPrimary,
     /// `Received NON-PRIMARY.` (`gcs/src/gcs.cpp`).
     "non-primary" => NonPrimary,
     /// `Reversing history: 3494 -> 18, this member has applied 3476 more events than the primary

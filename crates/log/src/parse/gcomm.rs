@@ -8,7 +8,7 @@ use compact_str::CompactString;
 use nom::Parser;
 use nom::branch::alt;
 use nom::bytes::complete::is_not;
-use nom::character::complete::{char, u32 as number32, u64 as number64};
+use nom::character::complete::{char, u8 as number8, u32 as number32, u64 as number64};
 use nom::combinator::{map, opt, recognize, value, verify};
 use nom::multi::many0;
 use nom::sequence::{delimited, preceded, separated_pair, terminated};
@@ -214,6 +214,32 @@ pub fn node_state(message: &[u8]) -> Option<Event> {
     let parts = (preceded(tag("Node "), short_id), preceded(tag(" state "), word));
     let (peer, state) = run_parser(parts, message)?;
     Some(Event::NodeState { peer, state: keyword(state) })
+}
+
+/// Reads `evs::proto(…) install timer expired` (`gcomm/src/evs_proto.cpp`).
+pub(crate) fn install_timed_out(message: &[u8]) -> Option<Event> {
+    run_parser((tag("evs::proto("), skip_past(") install timer expired")), message).map(|_| Event::InstallTimedOut)
+}
+
+/// Reads `P changing node P weight (reg) 1 -> 5` and the same with `(trans)` (`gcomm/src/pc_proto.cpp`).
+pub(crate) fn weight_changed(message: &[u8]) -> Option<Event> {
+    let peer = preceded((short_id, tag(" changing node ")), short_id);
+    let is_transitional = alt((value(false, tag(" weight (reg) ")), value(true, tag(" weight (trans) "))));
+    let weight = preceded(skip_past(" -> "), number8);
+    let (peer, is_transitional, weight) = run_parser((peer, is_transitional, weight), message)?;
+    Some(Event::WeightChanged { peer, weight: weight.into(), is_transitional })
+}
+
+/// Reads `Weight changing trans install leads to non-prim` (`gcomm/src/pc_proto.cpp`).
+pub(crate) fn weight_change_ends_primary(message: &[u8]) -> Option<Event> {
+    message.starts_with(b"Weight changing trans install leads to non-prim").then_some(Event::WeightChangeEndsPrimary)
+}
+
+/// Reads `restore pc from disk successfully` (`gcomm/src/pc.cpp`) and Percona's `Restoring primary-component from disk
+/// successful`.
+pub(crate) fn view_restored(message: &[u8]) -> Option<Event> {
+    let wordings = (tag("restore pc from disk successful"), tag("Restoring primary-component from disk successful"));
+    run_parser(alt(wordings), message).map(|_| Event::ViewRestored)
 }
 
 /// Reads `failed to open gcomm backend connection: 110: failed to reach primary view` (`gcomm/src/pc.cpp`).

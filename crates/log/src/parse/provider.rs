@@ -53,6 +53,14 @@ pub fn options(message: &[u8]) -> Option<Event> {
     has_options.then_some(Event::ProviderOptions { options })
 }
 
+/// Reads garbd's `Read config:` and the row `options: k=v; …` below it (`garb/garb_main.cpp`).
+pub(crate) fn arbitrator_start(message: &[u8]) -> Option<Event> {
+    let rows = message.strip_prefix(b"Read config:")?.split(|byte| *byte == b'\n').skip(1);
+    let mut indented = rows.take_while(|row| row.first().is_some_and(u8::is_ascii_whitespace));
+    let list = indented.find_map(|row| row.trim_ascii().strip_prefix(b"options:"))?;
+    Some(Event::ArbitratorStart { options: OptionList(lossy_text(list)) })
+}
+
 /// Returns the list up to its last semicolon.
 ///
 /// Galera ends every pair with `; `, so a final pair without it was cut off when the server truncated the message at

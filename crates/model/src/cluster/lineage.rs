@@ -305,6 +305,10 @@ impl<'a> DataLineage<'a> {
     /// have run.
     pub(crate) fn from_log(log: &'a Log) -> Self {
         let mut lineage = Self::default();
+        // An arbitrator has no data, so it cannot be one side of a split brain by itself.
+        if log.is_arbitrator() {
+            return lineage;
+        }
         for timed in log.event_log.events.iter() {
             let at = log.cluster_time(timed.time);
             if let Some(at) = at {

@@ -54,7 +54,7 @@ impl<'a> ClusterModel<'a> {
     pub fn may_have_running_peer(&self, line: Moment) -> bool {
         let own_log = &self.logs[line.log];
         let views_at_kill = self.views_at_kill();
-        self.nodes_of(own_log.cluster).any(|node| {
+        self.data_nodes_of(own_log.cluster).any(|node| {
             let Some(log) = self.log_of(node).filter(|log| log.name() != own_log.name()) else { return false };
             let view_id = last_view(log).and_then(|(_, view)| view.id);
             let died_unnoticed = log.end_time() < line.at && view_id.is_some_and(|id| views_at_kill.contains(&id));

@@ -9,11 +9,12 @@
 //!
 //! [`ClusterModel::observe`] then adds the [`live`] evidence from hosts and servers.
 //!
-//! The [`incidents`], [`operations`], [`views`], state [`transfers`], [`votes`], [`gaps`] in the evidence and the
-//! [`history`] of the data are reconstructed on demand.
+//! The [`incidents`], [`operations`], [`views`], state [`transfers`], [`votes`], losses of [`quorum`], [`waiting`]
+//! nodes, [`gaps`] in the evidence and the [`history`] of the data are reconstructed on demand.
 //!
 //! All durations are in [`thresholds`]. The model borrows the logs, whose size is bounded.
 
+pub mod arbitrator;
 mod current;
 mod events;
 mod failures;
@@ -30,11 +31,13 @@ pub mod operations;
 mod own_log;
 mod peers;
 pub mod positions;
+pub mod quorum;
 pub mod sightings;
 pub mod thresholds;
 pub mod transfers;
 pub mod views;
 pub mod votes;
+pub mod waiting;
 
 use std::collections::BTreeMap;
 
@@ -102,6 +105,7 @@ impl<'a> ClusterModel<'a> {
             model.nodes.entry((cluster, name)).or_insert_with(|| NodeHistory::new(cluster, name, None));
         }
         for (key, node) in &mut model.nodes {
+            node.is_arbitrator = arbitrator::is_arbitrator(node.name, node.log.map(|log| &logs[log]));
             let own = own_intervals.remove(key).unwrap_or_default();
             peers::merge(logs, node, own, &observations.remove(key).unwrap_or_default());
             node.update_outages();
@@ -216,10 +220,10 @@ impl<'a> ClusterModel<'a> {
         self.has_recovery_between(earlier_log.cluster, outage_start.map_or(from, |start| start.max(from)), to)
     }
 
-    /// Returns the latest period in which every node of the cluster was out of service after one had served clients.
+    /// Returns the latest period in which every data node of the cluster was out of service after one had served.
     /// Returns `None` if there is none, if the state of a node at that time is unknown, or if a clock was set back.
     pub fn last_cluster_outage(&self, cluster: usize) -> Option<ClusterOutage> {
-        let nodes: Vec<_> = self.nodes_of(cluster).collect();
+        let nodes: Vec<_> = self.data_nodes_of(cluster).collect();
         if nodes.iter().any(|node| node.has_clock_step()) {
             return None;
         }
@@ -229,7 +233,7 @@ impl<'a> ClusterModel<'a> {
             .flat_map(|log| log.membership.views())
             .filter(|(_, view)| view.is_primary)
             .map(|(_, view)| view.members.len());
-        view_sizes.max().filter(|size| *size <= nodes.len())?;
+        view_sizes.max().filter(|size| *size <= self.nodes_of(cluster).count())?;
         let mut starts: Vec<&Outage> = nodes.iter().flat_map(|node| &node.outages).collect();
         starts.retain(|outage| outage.not_before.is_some());
         starts.sort_by_key(|outage| std::cmp::Reverse(outage.start.at));

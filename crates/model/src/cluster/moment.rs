@@ -1,6 +1,7 @@
 //! A point in the history of a cluster, given by a log line.
 
 use chrono::NaiveDateTime;
+use galera_rca_log::parse::timestamp::Timestamp;
 
 use super::thresholds::CLOCK_SKEW;
 use crate::burst::{Burst, Hit};
@@ -51,6 +52,11 @@ impl Moment {
     /// Returns whether this moment stands for live evidence rather than a line.
     pub fn is_after_log(self) -> bool {
         self.position.file == usize::MAX
+    }
+
+    /// Returns the time of the line as a report shows it. See [`Log::report_time`].
+    pub fn report_time(self, logs: &[Log]) -> Option<Timestamp> {
+        Some(logs[self.log].report_time(self.position.time?))
     }
 
     /// Returns whether this line was logged before `other`, or so close to it in another log that the order is unknown.

@@ -66,6 +66,8 @@ pub struct NodeHistory<'a> {
     pub cluster: usize,
     /// The node's most recent server log, or `None` if only its peers' logs mention the node.
     pub log: Option<LogId>,
+    /// The member is `garbd`, which has no data. See [`super::arbitrator`].
+    pub is_arbitrator: bool,
     /// The states in chronological order. Empty if no log shows any.
     pub intervals: Vec<StateInterval>,
     /// The outages in chronological order.
@@ -81,7 +83,17 @@ pub struct NodeHistory<'a> {
 impl<'a> NodeHistory<'a> {
     pub(super) fn new(cluster: usize, name: &'a str, log: Option<LogId>) -> Self {
         let (intervals, outages, primary_entries, ssts) = Default::default();
-        Self { name, cluster, log, intervals, outages, primary_entries, ssts, live: LiveEvidence::default() }
+        Self {
+            name,
+            cluster,
+            log,
+            is_arbitrator: false,
+            intervals,
+            outages,
+            primary_entries,
+            ssts,
+            live: LiveEvidence::default(),
+        }
     }
 
     /// Returns the state at the end of the evidence. Unlike [`Self::current`], it covers a node that only a status

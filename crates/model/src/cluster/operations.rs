@@ -12,9 +12,6 @@ use crate::log::Log;
 use crate::process::LinePosition;
 use crate::state::OperationalState;
 
-/// The name under which `garbd` joins unless it is given another (`garb/garb_config.cpp`).
-const DEFAULT_ARBITRATOR_NAME: &str = "garb";
-
 /// A period in which a server works toward being Synced.
 #[derive(Clone, Copy, Debug)]
 pub struct Operation {
@@ -98,7 +95,7 @@ impl ClusterModel<'_> {
             let Some((from, to)) = pair[0].start.at.zip(pair[1].start.at) else { return true };
             pair[0].state.is_available() && to - from > MAX_RETRY_TIME
         });
-        node.name == DEFAULT_ARBITRATOR_NAME && !has_stayed
+        super::arbitrator::is_arbitrator(node.name, None) && !has_stayed
     }
 }
 

@@ -112,6 +112,20 @@ pub const OVERLAP_TOLERANCE_SECONDS: i64 = 10;
 /// Two shutdown messages within this many seconds refer to the same shutdown.
 pub const DUPLICATE_SHUTDOWN_SECONDS: i64 = 2;
 
+/// Members that are suspected at least this far apart were lost one after the other. Members that fail together are
+/// suspected within `evs.keepalive_period` and `evs.inactive_check_period`, and timestamps have whole seconds.
+pub const SUCCESSIVE_LOSS_GAP: TimeDelta = TimeDelta::seconds(4);
+
+/// The offsets of all time zones are multiples of this.
+pub const ZONE_STEP: TimeDelta = TimeDelta::minutes(15);
+
+/// The difference between the zones that are furthest apart, UTC-12 and UTC+14.
+pub const MAX_ZONE_DIFFERENCE: TimeDelta = TimeDelta::hours(26);
+
+/// A clock offset within this of a multiple of [`ZONE_STEP`] is a time zone, and the rest is skew. The value is an
+/// estimate of how far a clock drifts without synchronization before anyone notices.
+pub const MAX_ZONE_SKEW: TimeDelta = TimeDelta::seconds(30);
+
 /// The failure detection timeouts of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EvsTimeouts {

@@ -1,5 +1,4 @@
-//! Reconstructs the membership history: who was in each view, who left or was partitioned, and when a component lost
-//! quorum.
+//! Reconstructs the membership history: who was in each view, and who left or was partitioned.
 //!
 //! A view has the same id on all its members (Galera's `gcomm/src/view.cpp`), so the copies in different logs are
 //! merged and confirm each other.
@@ -33,23 +32,6 @@ pub struct ClusterView<'a> {
     pub confirmed_by: Vec<LoggedEvent<'a>>,
 }
 
-/// A change from a primary to a non-primary view.
-#[derive(Debug)]
-pub struct LostQuorum<'a> {
-    /// When the first member logged the non-primary view, in cluster time.
-    pub at: Option<NaiveDateTime>,
-    /// Number of members in the last primary view.
-    pub previous_size: usize,
-    /// The members of the non-primary view.
-    pub remaining: Vec<&'a str>,
-    /// The members that became unreachable.
-    pub partitioned: Vec<&'a str>,
-    /// Number of members that left gracefully.
-    pub left_count: usize,
-    /// The non-primary view as each member logged it, in chronological order.
-    pub confirmed_by: Vec<LoggedEvent<'a>>,
-}
-
 /// Identifies the line of an event among all logs.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct EventLocation {
@@ -70,13 +52,6 @@ struct ViewKey<'a> {
     is_primary: bool,
     id: &'a str,
     sequence: u64,
-}
-
-/// The latest primary view of one log.
-struct PrimaryView {
-    /// The number of the server process that logged the view.
-    process: usize,
-    size: usize,
 }
 
 impl<'a> ClusterModel<'a> {
@@ -121,41 +96,6 @@ impl<'a> ClusterModel<'a> {
         let mut views: Vec<ClusterView<'a>> = views_by_id.into_values().collect();
         views.sort_by_key(|view| (view.at, view.sequence, !view.is_primary, view.id));
         views
-    }
-
-    /// Returns each change from a primary to a non-primary view in time order, except those of a shutdown. Nodes that end
-    /// up in the same component share one entry.
-    pub fn quorum_losses(&self) -> Vec<LostQuorum<'a>> {
-        let shutdown_views = find_shutdown_views(self.logs);
-        let mut losses: Vec<LostQuorum<'a>> = Vec::new();
-        let mut last_primary: BTreeMap<LogId, PrimaryView> = BTreeMap::new();
-        for (log, timed) in self.merged_events(is_view) {
-            let Event::GcommView { status, members, left, partitioned, .. } = &timed.event else { continue };
-            if *status == ViewStatus::Primary {
-                last_primary.insert(log, PrimaryView { process: timed.process, size: members.len() });
-            }
-            if *status != ViewStatus::NonPrimary {
-                continue;
-            }
-            let Some(previous) = last_primary.remove(&log) else { continue };
-            let is_shutdown = shutdown_views.contains(&EventLocation::new(log, timed));
-            if previous.process != timed.process || members.is_empty() || is_shutdown {
-                continue;
-            }
-            let remaining = self.member_names(log, members);
-            match losses.iter_mut().rfind(|loss| loss.remaining == remaining && is_same_event_time(loss.at, timed.at)) {
-                Some(loss) => loss.confirmed_by.push((log, timed)),
-                None => losses.push(LostQuorum {
-                    at: timed.at,
-                    previous_size: previous.size,
-                    remaining,
-                    partitioned: self.member_names(log, partitioned),
-                    left_count: left.len(),
-                    confirmed_by: vec![(log, timed)],
-                }),
-            }
-        }
-        losses
     }
 
     /// Returns the names of a view's members in view order. A member whose name no log shows is listed by UUID.

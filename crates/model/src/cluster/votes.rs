@@ -37,6 +37,17 @@ impl<'a> Ballot<'a> {
         let (at, error, table, votes, has_success_won, expelled) = Default::default();
         Self { gtid, at, error, table, votes, has_success_won, expelled }
     }
+
+    /// Returns the names of the nodes that applied the write-set, or of those that failed to.
+    pub fn voters(&self, has_applied: bool) -> Vec<&'a str> {
+        self.votes.iter().filter(|(_, vote)| **vote == has_applied).map(|(name, _)| *name).collect()
+    }
+
+    /// Returns whether success won without a majority, as it does in a vote of one against one. Such a vote proves only
+    /// that the nodes differ. An arbitrator neither votes nor is counted.
+    pub fn is_tied(&self) -> bool {
+        self.has_success_won == Some(true) && (1..=self.voters(false).len()).contains(&self.voters(true).len())
+    }
 }
 
 /// A write-set that failed to apply, which may have triggered a vote.

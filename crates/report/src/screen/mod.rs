@@ -208,6 +208,9 @@ impl<'a> SummaryScreen<'a> {
         // After a clean shutdown of all nodes, the sentence would only repeat the rows above.
         let outage = summary::describe_outage(self.document).filter(|_| !summary::is_cluster_shut_down(self.document));
         self.layout.add_text("STATUS", &outage.unwrap_or_default(), &[(Highest, usize::MAX)]);
+        if let Some(zone) = &self.document.cluster.time_zone {
+            self.layout.add_text("STATUS", &format!("All times are in {zone}."), &[(High, usize::MAX)]);
+        }
         let stalls = self.document.diagnoses.iter().filter(|diagnosis| diagnosis.stall.is_some());
         let as_of = match (stalls.filter_map(|diagnosis| diagnosis.last_seen).next(), logs_end) {
             (Some(sampled_at), _) => format!("The nodes were sampled at {}.", sampled_at.format_date_time()),

@@ -29,7 +29,7 @@ pub fn log_position(log: &Log, position: LinePosition) -> LogPosition {
     LogPosition {
         input: log.files.get(position.file).map_or_else(String::new, |file| sanitize(&file.path)),
         line: file_line_number(position.line),
-        time: position.time.map(ReportTimestamp::from),
+        time: position.time.map(|time| log.report_time(time).into()),
         at: log.cluster_time(position.time).map(ReportTimestamp::from),
     }
 }

@@ -1,11 +1,13 @@
 //! Describes the views and quorum losses of the cluster model for the document.
 
-use galera_rca_document::history::{QuorumLoss, View};
+use galera_rca_document::history::{NodeLogPosition, QuorumLoss, QuorumMember, View};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_model::cluster::views::{ClusterView, LostQuorum};
+use galera_rca_model::cluster::quorum::{self, Fate, Member};
+use galera_rca_model::cluster::views::ClusterView;
 
-use super::common::{confirmations, sanitize, sanitize_all};
+use super::common::{confirmations, log_position, node_name, sanitize, sanitize_all};
+use crate::quorum::sentences;
 
 /// Number of most recent views that are reported.
 const MAX_VIEWS: usize = 500;
@@ -28,28 +30,34 @@ pub(crate) fn collect_views(model: &ClusterModel<'_>) -> Vec<View> {
 
 /// Returns the quorum losses in time order.
 pub(crate) fn quorum_losses(model: &ClusterModel<'_>) -> Vec<QuorumLoss> {
-    let describe = |loss: &LostQuorum<'_>| {
-        let lost = sanitize_all(&loss.partitioned);
-        QuorumLoss {
-            at: loss.at.map(ReportTimestamp::from),
-            nodes: confirmations(model.logs(), &loss.confirmed_by),
-            of: loss.previous_size,
-            remained: loss.remaining.len(),
-            reason: describe_quorum_loss(loss, &lost),
-            lost,
-        }
-    };
-    model.quorum_losses().iter().map(describe).collect()
+    model.quorum_losses().iter().map(|loss| describe_quorum_loss(model, loss)).collect()
 }
 
-fn describe_quorum_loss(loss: &LostQuorum<'_>, lost: &[String]) -> String {
-    let (total, remained, left_count) = (loss.previous_size, loss.remaining.len(), loss.left_count);
-    if !lost.is_empty() {
-        let half = if remained * 2 == total { ", exactly half, which is not a majority" } else { "" };
-        format!("{remained} of {total} members remained{half}; lost: {}", lost.join(", "))
-    } else if left_count > 0 {
-        format!("{left_count} members left cleanly, and {remained} of {total} remained")
-    } else {
-        format!("{remained} of {total} members remained")
+fn describe_quorum_loss(model: &ClusterModel<'_>, loss: &quorum::QuorumLoss<'_>) -> QuorumLoss {
+    let mut nodes = Vec::new();
+    for observation in &loss.observations {
+        let log = &model.logs()[observation.moment.log];
+        nodes.push(NodeLogPosition { node: node_name(log), place: log_position(log, observation.moment.position) });
+    }
+    nodes.sort_by(|left, right| left.node.cmp(&right.node));
+    let describe = |member: &Member<'_>| QuorumMember {
+        node: sanitize(member.voter.name),
+        weight: member.voter.known_weight,
+        segment: member.voter.segment,
+        arbitrator: member.voter.is_arbitrator,
+        fate: <&str>::from(member.fate).to_owned(),
+        component: if let Fate::NonPrimary(index) = member.fate { Some(index) } else { None },
+    };
+    QuorumLoss {
+        at: loss.at.map(ReportTimestamp::from),
+        nodes,
+        of: loss.members.len(),
+        remained: loss.members_with(Fate::NonPrimary(0)).count(),
+        lost: loss.lost_members().map(|member| sanitize(member.voter.name)).collect(),
+        kind: <&str>::from(&loss.kind).to_owned(),
+        weight: loss.weight_of(Fate::NonPrimary(0)),
+        total_weight: loss.total_weight,
+        members: loss.members.iter().map(describe).collect(),
+        reason: sentences::quorum_loss(loss),
     }
 }

@@ -17,26 +17,18 @@ pub(crate) fn collect_votes(model: &ClusterModel<'_>) -> Vec<Vote> {
 }
 
 fn build_vote(ballot: &Ballot<'_>) -> Vote {
-    let voters = |success: bool| -> Vec<String> {
-        ballot
-            .votes
-            .iter()
-            .filter(|(_, has_applied)| **has_applied == success)
-            .map(|(name, _)| sanitize(name))
-            .collect()
-    };
     let winner = ballot.has_success_won.map(|success| if success { VoteWinner::Success } else { VoteWinner::Error });
     let seqno = ballot.gtid.seqno;
     Vote {
         write_set_file: format!("GRA_*_{seqno}*.log in the data directory"),
-        majority_may_be_wrong: winner == Some(VoteWinner::Error) && !ballot.expelled.is_empty(),
+        majority_may_be_wrong: (winner == Some(VoteWinner::Error) || ballot.is_tied()) && !ballot.expelled.is_empty(),
         seqno,
         history: sanitize(&ballot.gtid.uuid),
         at: ballot.at.map(ReportTimestamp::from),
         table: ballot.table.map(sanitize),
         error: ballot.error.map(sanitize),
-        failed: voters(false),
-        succeeded: voters(true),
+        failed: sanitize_all(&ballot.voters(false)),
+        succeeded: sanitize_all(&ballot.voters(true)),
         winner,
         expelled: sanitize_all(&ballot.expelled),
     }

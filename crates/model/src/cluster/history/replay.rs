@@ -101,7 +101,7 @@ impl<'m, 'a> Replay<'m, 'a> {
     /// Applies all events in the logs of a cluster.
     pub(super) fn run(model: &'m ClusterModel<'a>, cluster: usize) -> Self {
         let (nodes, node_by_name, views, branches, branch_of_view, losses, doubts) = Default::default();
-        let arbitrators = BTreeSet::from(["garb"]);
+        let arbitrators = BTreeSet::from([crate::cluster::arbitrator::DEFAULT_NAME]);
         let last_view = None;
         let mut replay = Self {
             model,

@@ -1,0 +1,222 @@
+//! Answers what a waiting node waits for: the members of its saved view, or a donor.
+//!
+//! `pc.recovery` restores a primary component only when every member of the saved view is present
+//! (`gcomm/src/pc_proto.cpp`). A joiner is given no donor from another segment as long as its own segment has a member
+//! that is only busy or desynced (`group_find_node_by_state` in `gcs/src/gcs_group.cpp`).
+
+use std::collections::BTreeMap;
+
+use chrono::{NaiveDateTime, TimeDelta};
+
+use super::thresholds::{CLOCK_SKEW, SAME_REQUEST_WINDOW};
+use super::{ClusterModel, Moment, NodeHistory, Span};
+use crate::identity::id::first_group;
+use crate::ids::{LogId, logs_with_ids};
+use crate::log::Log;
+use crate::process::EvidenceLine;
+use crate::quorum_log::{CitedLine, MemberActivity, PrimaryView, RecoveryRecord, RefusalRecord};
+use crate::state::OperationalState;
+
+/// A node whose log ends while it waits for the members of the view in its `gvwstate.dat`.
+#[derive(Clone, Debug)]
+pub struct RecoveryWait<'a> {
+    pub log: LogId,
+    /// The line at which the node restored the view.
+    pub start: &'a CitedLine,
+    /// The latest connection attempt that timed out, if any did since the node's last view.
+    pub timeout: Option<&'a EvidenceLine>,
+    /// The members of the saved view that are not connected, sorted by name.
+    pub missing: Vec<MissingMember<'a>>,
+}
+
+/// A member of a saved view that a waiting node is not connected to.
+#[derive(Clone, Copy, Debug)]
+pub struct MissingMember<'a> {
+    pub name: &'a str,
+    pub is_arbitrator: bool,
+    pub absence: Absence,
+}
+
+/// Why a member is missing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Absence {
+    /// Its log shows no start since the outage, or its host refuses connections.
+    Down,
+    /// Its log shows it running after the saved view, but the waiting node cannot reach it.
+    Unreachable,
+    /// Its log was not given.
+    Unknown,
+}
+
+/// A period in which a joiner was refused a donor.
+#[derive(Clone, Debug)]
+pub struct DonorWait<'a> {
+    /// Index of the cluster.
+    pub cluster: usize,
+    pub joiner: &'a str,
+    /// The first and the last refusal, in the joiner's own log if that was given.
+    pub span: Span,
+    pub first: &'a CitedLine,
+    pub last: &'a EvidenceLine,
+    /// The members from which the donor would be chosen, each with what keeps it from donating if a log shows that.
+    pub candidates: Vec<(&'a str, Option<MemberActivity>)>,
+    /// The data nodes that could donate, but are not considered.
+    pub passed_over: Vec<&'a str>,
+    /// Why those nodes are not considered.
+    pub restriction: Option<DonorRestriction>,
+}
+
+/// What limits the members from which a donor is chosen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DonorRestriction {
+    /// The joiner's segment has this number, and other data nodes.
+    Segment(u32),
+    /// `wsrep_sst_donor` names the candidates.
+    NamedDonor,
+}
+
+impl<'a> DonorWait<'a> {
+    /// Returns how long the joiner was refused, or zero if the lines have no timestamps.
+    pub fn duration(&self) -> TimeDelta {
+        self.span.first.at.zip(self.span.last.at).map_or(TimeDelta::zero(), |(first, last)| last - first)
+    }
+
+    /// Returns the names of the candidates with this activity.
+    pub fn candidates_with(&self, activity: Option<MemberActivity>) -> Vec<&'a str> {
+        self.candidates.iter().filter(|(_, own)| *own == activity).map(|(name, _)| *name).collect()
+    }
+}
+
+impl<'a> ClusterModel<'a> {
+    /// Returns the nodes that are waiting for `pc.recovery` when their logs end, if the logs show the saved view.
+    pub fn recovery_waits(&self) -> Vec<RecoveryWait<'a>> {
+        let mut waits = Vec::new();
+        for (id, log) in logs_with_ids(self.logs) {
+            let Some(record) = log.quorum.recovery.as_ref().filter(|record| !record.present.is_empty()) else {
+                continue;
+            };
+            let Some((source, saved)) = self.saved_view(log, record) else { continue };
+            let saved_at = saved.position.and_then(|position| source.cluster_time(position.time));
+            let mut missing = Vec::new();
+            for member in &saved.members {
+                let name = self.member_name(source, &member.id);
+                // A restored UUID keeps its first group, whereas a member that lost its state file has a new one.
+                let is_present = record
+                    .present
+                    .iter()
+                    .any(|id| first_group(id) == first_group(&member.id) || self.member_name(log, id) == name);
+                if !is_present && name != log.name() {
+                    let absence = self.absence(log, record, self.nodes.get(&(log.cluster, name)), saved_at);
+                    missing.push(MissingMember { name, is_arbitrator: self.is_arbitrator(log.cluster, name), absence });
+                }
+            }
+            missing.sort_by_key(|member| member.name);
+            waits.push(RecoveryWait { log: id, start: &record.start, timeout: record.timeout.as_ref(), missing });
+        }
+        waits
+    }
+
+    /// Returns the view that a node restored and the log that contains it. If the node's own log begins later, it is the
+    /// one that another waiting member has restored.
+    fn saved_view(&self, log: &'a Log, record: &'a RecoveryRecord) -> Option<(&'a Log, &'a PrimaryView)> {
+        if let Some(saved) = &record.saved {
+            return Some((log, saved));
+        }
+        self.logs.iter().filter(|peer| peer.cluster == log.cluster).find_map(|peer| {
+            let saved = peer.quorum.recovery.as_ref()?.saved.as_ref()?;
+            saved.members.iter().any(|member| self.member_name(peer, &member.id) == log.name()).then_some((peer, saved))
+        })
+    }
+
+    /// Decides why `node` is not connected to the waiting node, whose log is `log`.
+    fn absence(
+        &self,
+        log: &Log,
+        record: &RecoveryRecord,
+        node: Option<&NodeHistory<'a>>,
+        saved_at: Option<NaiveDateTime>,
+    ) -> Absence {
+        let has_timeouts = record.timeout.is_some();
+        let Some((current, own_log)) = node.and_then(|node| node.current().zip(self.log_of(node))) else {
+            return if record.was_refused && !has_timeouts { Absence::Down } else { Absence::Unknown };
+        };
+        if current.state.has_ended() || current.state == OperationalState::Stopping {
+            return Absence::Down;
+        }
+        // A server that lost power also ends its log in service, so it must have logged something later.
+        let last_view = own_log.membership.views().next_back().map(|(record, _)| record.position.time);
+        let has_later_view = own_log.cluster_time(last_view.flatten()) > saved_at.map(|at| at + CLOCK_SKEW);
+        let has_outlived_start = own_log.end_time() > log.cluster_time(record.start.line.position.time);
+        if has_outlived_start || (has_later_view && has_timeouts) { Absence::Unreachable } else { Absence::Down }
+    }
+
+    /// Returns the periods in which a joiner was refused a donor because none was Synced, in chronological order.
+    pub fn donor_waits(&self) -> Vec<DonorWait<'a>> {
+        let mut records: Vec<(Span, &'a RefusalRecord)> = Vec::new();
+        for (id, log) in logs_with_ids(self.logs) {
+            let moment = |line: &EvidenceLine| Moment::new(self.logs, id, line.position);
+            let spans = log
+                .quorum
+                .refusals
+                .iter()
+                .map(|record| (Span { first: moment(&record.first.line), last: moment(&record.last) }, record));
+            records.extend(spans);
+        }
+        records.sort_by_key(|(span, _)| (span.first.at, self.logs[span.first.log].name()));
+        // All members log each refusal.
+        let mut groups: Vec<Vec<(Span, &'a RefusalRecord)>> = Vec::new();
+        for (span, record) in records {
+            let is_same_wait = |(other_span, other): &(Span, &RefusalRecord)| {
+                other.joiner == record.joiner
+                    && self.logs[other_span.first.log].cluster == self.logs[span.first.log].cluster
+                    && span.first.at <= other_span.last.at.map(|at| at + SAME_REQUEST_WINDOW)
+            };
+            match groups.iter_mut().rfind(|group| group.iter().any(is_same_wait)) {
+                Some(group) => group.push((span, record)),
+                None => groups.push(vec![(span, record)]),
+            }
+        }
+        groups.iter().filter_map(|group| self.explain_donor_wait(group)).collect()
+    }
+
+    /// Combines the records that all members have of one wait.
+    fn explain_donor_wait(&self, group: &[(Span, &'a RefusalRecord)]) -> Option<DonorWait<'a>> {
+        let is_own = |(span, record): &&(Span, &RefusalRecord)| self.logs[span.first.log].belongs_to(&record.joiner);
+        let &(span, record) = group.iter().find(is_own).or(group.first())?;
+        let log = &self.logs[span.first.log];
+        let joiner = self.display_name(log.cluster, &record.joiner);
+        // The joiner was not a member when the others became busy.
+        let mut activities: BTreeMap<&'a str, MemberActivity> = BTreeMap::new();
+        for (name, activity) in group.iter().flat_map(|(_, record)| &record.activities) {
+            activities.entry(self.display_name(log.cluster, name)).or_insert(*activity);
+        }
+        let mut segments: BTreeMap<&'a str, u32> =
+            record.members.iter().map(|member| (self.member_name(log, &member.id), member.segment)).collect();
+        let own_segment = segments.remove(joiner);
+        segments.retain(|name, _| !self.is_arbitrator(log.cluster, name));
+
+        let is_named =
+            |name: &str| record.wanted.split(',').any(|wanted| self.display_name(log.cluster, wanted.trim()) == name);
+        let restriction = if segments.keys().any(|name| is_named(name)) {
+            Some(DonorRestriction::NamedDonor)
+        } else {
+            own_segment.filter(|own| segments.values().any(|segment| segment == own)).map(DonorRestriction::Segment)
+        };
+        let (mut candidates, mut passed_over) = (Vec::new(), Vec::new());
+        for (name, segment) in segments {
+            let is_candidate = match restriction {
+                Some(DonorRestriction::NamedDonor) => is_named(name),
+                Some(DonorRestriction::Segment(own)) => segment == own,
+                None => true,
+            };
+            match activities.get(name) {
+                activity if is_candidate => candidates.push((name, activity.copied())),
+                None => passed_over.push(name),
+                Some(_) => {}
+            }
+        }
+        let restriction = restriction.filter(|_| !passed_over.is_empty());
+        let (cluster, first, last) = (log.cluster, &record.first, &record.last);
+        Some(DonorWait { cluster, joiner, span, first, last, candidates, passed_over, restriction })
+    }
+}

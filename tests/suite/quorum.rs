@@ -1,0 +1,251 @@
+//! Tests the explanations of lost quorum, waiting nodes, arbitrators, tied votes, time zones and the layout of a cluster.
+//!
+//! The archives in `tests/topology` hold the logs of real clusters with five members, two sites or an arbitrator.
+
+use serde_json::{Value, json};
+
+use crate::support::{Sandbox, analyze_logs};
+
+fn archive(case: &str) -> String {
+    format!("tests/topology/{case}.tar.xz")
+}
+
+fn analyze(case: &str) -> Value {
+    Sandbox::new().run_at_root(&["analyze", "--format=json", &archive(case)]).json()
+}
+
+fn join_lines(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Returns the first screen at 80 columns as one line.
+fn first_screen(case: &str) -> String {
+    join_lines(&Sandbox::new().run_at_root(&["--brief", "--width=80", &archive(case)]).text())
+}
+
+fn assert_contains(text: &str, phrases: &[&str]) {
+    for phrase in phrases {
+        assert!(text.contains(phrase), "no '{phrase}' in:\n{text}");
+    }
+}
+
+/// Asserts the rule of the first diagnosis, and that its cause has the phrases in JSON and on the first screen.
+fn assert_cause(case: &str, rule: &str, phrases: &[&str]) -> Value {
+    let document = analyze(case);
+    let first = &document["diagnoses"][0];
+    assert_eq!((&first["rule"], &document["verdict"]), (&json!(rule), &json!("failure")), "{}", first["cause"]);
+    assert_contains(first["cause"].as_str().expect("a text"), phrases);
+    assert_contains(&first_screen(case), phrases);
+    document
+}
+
+fn remedies(document: &Value) -> String {
+    let diagnoses = document["diagnoses"].as_array().expect("an array");
+    diagnoses.iter().map(|diagnosis| diagnosis["remedy"].to_string()).collect()
+}
+
+fn last_loss(document: &Value) -> &Value {
+    document["story"]["quorum_losses"].as_array().and_then(|losses| losses.last()).expect("a loss")
+}
+
+#[test]
+fn killed_node_is_the_cause_and_its_weight_explains_the_outage() {
+    let sentence = "db2, db3, db4 and db5 had weight 4 of 9; db1 had weight 5 and was killed";
+    let document = assert_cause("heavy-node-killed", "node-died-silently", &[sentence]);
+    assert_eq!(last_loss(&document)["kind"], "decisive-weight");
+    assert_contains(&remedies(&document), &["With pc.weight=5, db1 has at least half"]);
+}
+
+#[test]
+fn majority_with_mixed_timeouts_is_not_a_split() {
+    let phrases = ["fra1, fra2 and nyc1 had weight 3 of 4, a majority", "PT30S on fra1 and fra2, but PT5S on nyc1"];
+    let document = assert_cause("mixed-timeouts-one-node-lost", "quorum-lost-by-disagreement", &phrases);
+    assert_contains(&remedies(&document), &["Set the same evs.suspect_timeout"]);
+}
+
+#[test]
+fn members_without_a_log_are_counted() {
+    let document = analyze("three-members-lost-and-recovered");
+    let sentence = "nyc1 and nyc2 in segment 2 had weight 2 of 5; fra1, fra2 and garb (arbitrator) in segment 1 had";
+    assert_contains(last_loss(&document)["reason"].as_str().expect("a text"), &[sentence]);
+    assert_contains(&remedies(&document), &["The arbitrator garb is in segment 1"]);
+}
+
+#[test]
+fn recovery_names_the_member_that_is_down() {
+    let case = "recovery-waits-for-the-arbitrator";
+    let document = assert_cause(case, "primary-recovery-incomplete", &["garb (arbitrator), which is down"]);
+    assert!(document["cluster_outage"].is_object() && document["cluster_outage"]["to"].is_null());
+}
+
+#[test]
+fn recovery_tells_unreachable_members_from_stopped_ones() {
+    assert_cause(
+        "site-boots-without-its-link",
+        "primary-recovery-cut-off",
+        &["nyc1 and nyc2, which were last seen running"],
+    );
+}
+
+#[test]
+fn joiner_waits_for_the_desynced_node_of_its_segment() {
+    assert_cause(
+        "joiner-waits-for-its-segment",
+        "sst-donor-desynced",
+        &["segment 2, nyc1 is desynced", "(fra1 and fra2)"],
+    );
+}
+
+#[test]
+fn arbitrator_alone_is_not_a_cluster() {
+    let document = assert_cause("only-the-arbitrator-is-left", "arbitrator-alone", &["the whole cluster is down"]);
+    assert!(document["cluster_outage"].is_object() && document["cluster_outage"]["to"].is_null());
+}
+
+#[test]
+fn vote_of_one_against_one_proves_only_a_difference() {
+    let case = "vote-of-one-against-one";
+    assert_cause(case, "consistency-row-missing", &["one against one (garbd does not vote)", "db1 and db2 differ"]);
+    let runbook = join_lines(&Sandbox::new().run_at_root(&["runbook", &archive(case)]).text());
+    assert!(!runbook.contains("only member with the right data"), "{runbook}");
+}
+
+#[test]
+fn node_of_another_cluster_is_warned_against_a_restart() {
+    let case = "foreign-node-given-our-address";
+    assert_cause(case, "different-history", &["different cluster"]);
+    assert_contains(&first_screen(case), &["wsrep_cluster_address"]);
+}
+
+#[test]
+fn time_zones_are_no_fault_and_are_shown_as_one() {
+    let document = analyze("three-time-zones");
+    assert_eq!((&document["verdict"], &document["diagnoses"]), (&json!("healthy"), &json!([])));
+    assert_contains(&first_screen("three-time-zones"), &["local time of fra1"]);
+    // These logs cover a few minutes, but their zones are one and six hours apart.
+    let screen = first_screen("mixed-timeouts-one-node-lost");
+    let status = screen.split("CAUSE").next().expect("a headline");
+    assert!(status.contains("17:53:") && !status.contains(" 11:5") && !status.contains(" 16:5"), "{screen}");
+}
+
+/// Returns the short ID of the node with this number.
+fn id(node: u32) -> String {
+    format!("{node}{node}{node}{node}{node}{node}{node}{node}-aaaa")
+}
+
+fn line(second: u32, message: &str) -> String {
+    format!("2026-11-24  8:10:{second:02} 0 [Note] WSREP: {message}\n")
+}
+
+/// Formats a view and, if it is primary, the state exchange that names its members. Nodes 1 and 2 are in segment 1, and
+/// the others in segment 2.
+fn view(second: u32, (status, sequence): (&str, u32), members: &[u32], left: &[u32], partitioned: &[u32]) -> String {
+    let rows = |nodes: &[u32]| -> String {
+        nodes.iter().map(|&node| format!("\t{},{}\n", id(node), if node <= 2 { 1 } else { 2 })).collect()
+    };
+    let lists = format!(
+        "memb {{\n{}}} joined {{\n}} left {{\n{}}} partitioned {{\n{}}}",
+        rows(members),
+        rows(left),
+        rows(partitioned)
+    );
+    let mut text = line(second, &format!("view(view_id({status},{},{sequence}) {lists})", id(members[0])));
+    for (index, node) in members.iter().enumerate().filter(|_| status == "PRIM") {
+        let exchange = format!("0000000{sequence}-0000-1111-2222-333333333333 from {index} (db{node})");
+        text += &line(second, &format!("STATE EXCHANGE: got state msg: {exchange}"));
+    }
+    text
+}
+
+fn suspect(second: u32, node: u32) -> String {
+    line(second, &format!("evs::proto({0}, GATHER, view_id(REG,{0},3)) suspecting node: {1}", id(1), id(node)))
+}
+
+/// Analyzes the log of db1, in which `events` follow a primary view of `size` members.
+fn after_view_of(size: u32, events: &[String]) -> Value {
+    let members: Vec<u32> = (1..=size).collect();
+    analyze_logs(&[("db1", view(1, ("PRIM", 3), &members, &[], &[]) + &events.concat())])
+}
+
+fn assert_loss(document: &Value, kind: &str, phrase: &str) {
+    let loss = last_loss(document);
+    assert_eq!(loss["kind"], kind, "{loss}");
+    assert_contains(loss["reason"].as_str().expect("a text"), &[phrase]);
+    assert_contains(document["diagnoses"][0]["cause"].as_str().expect("a text"), &[phrase]);
+}
+
+#[test]
+fn losses_are_successive_only_if_they_are_apart() {
+    let lost = view(30, ("NON_PRIM", 3), &[1, 2], &[], &[3, 4, 5]);
+    let together = after_view_of(5, &[suspect(15, 4), suspect(15, 5), suspect(16, 3), lost.clone()]);
+    assert_loss(&together, "minority", "had weight 2 of 5");
+    let apart = after_view_of(5, &[suspect(15, 4), suspect(15, 5), suspect(25, 3), lost]);
+    assert_loss(&apart, "successive-losses", "db3 was lost before a view without db4 and db5");
+}
+
+#[test]
+fn equal_sites_are_named_under_prevention() {
+    let document = after_view_of(4, &[view(9, ("NON_PRIM", 3), &[1, 2], &[], &[3, 4])]);
+    assert_loss(&document, "even-split", "had weight 2 of 4, exactly half");
+    assert_contains(&remedies(&document), &["Segments 1 and 2 had the same weight"]);
+}
+
+#[test]
+fn graceful_leave_lowers_the_total() {
+    let document = after_view_of(5, &[view(9, ("NON_PRIM", 3), &[1, 2], &[5], &[3, 4])]);
+    assert_loss(&document, "even-split", "db5 left gracefully and did not count");
+    assert_eq!(last_loss(&document)["total_weight"], 4);
+}
+
+#[test]
+fn weight_that_no_log_shows_is_not_invented() {
+    let document = after_view_of(3, &[view(9, ("NON_PRIM", 3), &[1, 2], &[], &[3])]);
+    assert_loss(&document, "decisive-weight", "were 2 of 3 members");
+    assert_eq!(last_loss(&document)["members"][2]["weight"], Value::Null);
+}
+
+#[test]
+fn weight_that_is_set_during_the_view_change_does_not_count() {
+    let change = |stage: &str| line(8, &format!("{0} changing node {0} weight ({stage}) 1 -> 2", id(1)));
+    let lost = view(9, ("NON_PRIM", 3), &[1, 2], &[], &[3, 4, 5]);
+    assert_loss(&after_view_of(5, &[change("trans"), lost.clone()]), "minority", "had weight 2 of 5");
+    assert_loss(&after_view_of(5, &[change("reg"), lost]), "even-split", "had weight 3 of 6");
+    let ended = line(8, "Weight changing trans install leads to non-prim");
+    let document = after_view_of(5, &[ended, view(9, ("NON_PRIM", 3), &[1, 2, 3], &[], &[4, 5])]);
+    assert_loss(&document, "disagreement", "pc.weight was changed during the view change");
+}
+
+/// Runs `check` on one option file per entry of `provider_options`, for a cluster of `size` members.
+fn check(size: usize, provider_options: &[&str]) -> Vec<String> {
+    let sandbox = Sandbox::new();
+    let addresses: Vec<String> = (1..=size).map(|node| format!("10.0.0.{node}")).collect();
+    let mut arguments = vec!["check".to_owned(), "--format=json".to_owned()];
+    for (options, node) in provider_options.iter().zip(1..) {
+        let text = format!(
+            "[mysqld]\nwsrep_on=ON\nwsrep_provider=/usr/lib/galera/libgalera_smm.so\nbinlog_format=ROW\n\
+             wsrep_node_name=db{node}\nwsrep_cluster_address=gcomm://{}\nwsrep_provider_options=\"{options}\"\n",
+            addresses.join(",")
+        );
+        arguments.push(sandbox.write_config(&format!("db{node}.cnf"), &text).display().to_string());
+    }
+    let document = sandbox.run(&arguments.iter().map(String::as_str).collect::<Vec<_>>()).json();
+    let diagnoses = document["diagnoses"].as_array().expect("an array").iter();
+    let about_layout = diagnoses.filter(|diagnosis| diagnosis["rule"].to_string().contains("decides-quorum"));
+    about_layout.map(|diagnosis| diagnosis["cause"].to_string()).collect()
+}
+
+#[test]
+fn check_names_a_node_whose_loss_stops_the_cluster() {
+    assert_contains(&check(3, &["pc.weight=2", "", ""]).concat(), &["db1 has weight 2 of 4", "garbd"]);
+    assert_contains(&check(3, &["pc.weight=3"]).concat(), &["weights of 2 listed members are unknown"]);
+    assert!(check(4, &["pc.weight=2", "", "", ""]).is_empty());
+}
+
+#[test]
+fn check_names_a_segment_only_if_there_are_several() {
+    let (first, second, third) = ("gmcast.segment=1", "gmcast.segment=2", "gmcast.segment=3");
+    let equal = check(4, &[first, first, second, second]).concat();
+    assert_contains(&equal, &["segment 1 (db1 and db2, weight 2) or segment 2 (db3 and db4, weight 2)", "garbd"]);
+    assert!(check(5, &[first, first, second, second, third]).is_empty());
+    assert!(check(3, &[first, first, first]).is_empty());
+}
