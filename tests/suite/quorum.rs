@@ -61,6 +61,8 @@ fn majority_with_mixed_timeouts_is_not_a_split() {
     let phrases = ["fra1, fra2 and nyc1 had weight 3 of 4, a majority", "PT30S on fra1 and fra2, but PT5S on nyc1"];
     let document = assert_cause("mixed-timeouts-one-node-lost", "quorum-lost-by-disagreement", &phrases);
     assert_contains(&remedies(&document), &["Set the same evs.suspect_timeout"]);
+    let arbitrator = document["now"].as_array().and_then(|nodes| nodes.iter().find(|node| node["node"] == "garb"));
+    assert_eq!(arbitrator.expect("the state of garb")["state"], "aborted");
 }
 
 #[test]

@@ -97,6 +97,7 @@ pub(crate) fn record_exits<'a>(model: &mut ClusterModel<'a>, exits: &ExitsByNode
                 ExitCause::Kill => OperationalState::Killed,
                 ExitCause::Crash => OperationalState::Crashed,
                 ExitCause::Abort => OperationalState::Aborted,
+                ExitCause::Stop if log.has_arbitrator_failed() => OperationalState::Aborted,
                 ExitCause::Stop => OperationalState::Stopped,
                 ExitCause::Systemd | ExitCause::Probe => continue,
             };

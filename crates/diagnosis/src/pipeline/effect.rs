@@ -122,6 +122,10 @@ impl<'a> ClusterEffects<'a> {
         if let Some(effect) = observed.max(outage) {
             return Some(effect);
         }
+        // An arbitrator that keeps the cluster down is not out of service itself.
+        if scope.prevents_bootstrap && self.model.last_node_of_down_cluster(0).is_some() {
+            return Some(Effect::ClusterDown);
+        }
         let is_harmless = match finding.source {
             Source::Log => !is_confirmed && self.is_outlived(finding),
             Source::Check => !self.judges_configuration && self.are_in_service(finding),

@@ -489,7 +489,7 @@ fn describe_sst(donors: Option<&[String]>) -> String {
     match donors {
         None => String::new(),
         Some([donor]) => {
-            format!(" An SST replaces its data. The donor is {donor}, the only member with the right data.")
+            format!(" An SST replaces its data. The donor is {donor}, the only member whose data is kept.")
         }
         Some(_) => " An SST replaces its data.".to_owned(),
     }

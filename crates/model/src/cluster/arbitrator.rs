@@ -9,6 +9,7 @@ use galera_rca_log::parse::line_prefix::{Producer, parse_line_prefix};
 use super::{ClusterModel, NodeHistory};
 use crate::ids::LogId;
 use crate::log::Log;
+use crate::process::EvidenceLine;
 
 /// The name under which `garbd` joins unless it is given `--name` (`garb/garb_config.cpp`).
 pub const DEFAULT_NAME: &str = "garb";
@@ -24,6 +25,17 @@ impl Log {
     pub fn is_arbitrator(&self) -> bool {
         let last = self.last_line.as_ref().and_then(|(_, _, text)| parse_line_prefix(text));
         last.is_some_and(|prefix| prefix.producer == Producer::Garbd)
+    }
+
+    /// Returns whether this is the log of an arbitrator whose last run logged a fatal error. garbd may then close its
+    /// connection as it does for a signal, and even exit with status 0.
+    pub fn has_arbitrator_failed(&self) -> bool {
+        let start = self.quorum.options.last().map(|options| (options.position.file, options.position.line));
+        let is_fatal = |error: &EvidenceLine| {
+            let is_in_last_run = Some((error.position.file, error.position.line)) > start;
+            is_in_last_run && memchr::memmem::find(&error.text, b" FATAL: ").is_some()
+        };
+        self.is_arbitrator() && self.errors.iter().any(is_fatal)
     }
 }
 

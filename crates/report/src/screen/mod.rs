@@ -241,7 +241,7 @@ impl<'a> SummaryScreen<'a> {
         let terms = self.layout.wrap(&terms);
         let dimmed = terms.iter().map(|line| self.layout.options.paint(Style::new().dimmed(), line));
         let explained = cause.iter().cloned().chain(dimmed).collect();
-        self.layout.add_section("CAUSE", [(Medium, cause), (Lowest, explained)]);
+        self.layout.add_section("CAUSE", [(Highest, cause), (Lowest, explained)]);
     }
 
     /// Adds an evidence line with its file name and line number. `label` precedes the message and `remark` follows it.
