@@ -33,6 +33,5 @@ pub mod follow;
 mod node_config;
 pub mod pipeline;
 pub mod plan;
-mod quorum;
 pub mod stall;
 pub mod verify;

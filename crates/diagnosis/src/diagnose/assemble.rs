@@ -29,12 +29,12 @@ use super::diagnosis::MAX_EVIDENCE_LINES;
 use super::finding::{Finding, ObservedFault, Resolved, Scope};
 use super::history::{log_position, sanitize};
 use super::progress::{self, Progress};
+use super::quorum::{QuorumAnswers, RuleLines};
 use super::recovery::{self, FaultScope};
 use super::rule_match::RuleMatch;
 use super::simultaneous::{self, LastOccurrence, NodeFinding};
 use super::values::MatchPlaceholders;
 use super::{coverage, highlight, missing};
-use crate::quorum::{QuorumAnswers, RuleLines};
 
 /// Limits the evidence lines per node and role, so that one node cannot crowd out the others.
 const MAX_EVIDENCE_LINES_PER_NODE: usize = 4;

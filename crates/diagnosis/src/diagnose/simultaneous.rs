@@ -17,10 +17,10 @@ use super::commands::{Placeholders, build_checks};
 use super::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
 use super::fill;
 use super::finding::{Finding, FindingText, ObservedFault, Scope};
+use super::quorum::{QuorumAnswers, RuleLines};
 use super::rule_match::RuleMatch;
 use super::title::{DiagnosisNodes, format_name_list};
 use super::values::MatchPlaceholders;
-use crate::quorum::{QuorumAnswers, RuleLines};
 
 /// A finding of one rule about one node at fault, before it is merged with those of other nodes.
 pub(super) struct NodeFinding<'a> {

@@ -7,7 +7,7 @@ use galera_rca_model::cluster::quorum::{self, Fate, Member};
 use galera_rca_model::cluster::views::ClusterView;
 
 use super::common::{confirmations, log_position, node_name, sanitize, sanitize_all};
-use crate::quorum::sentences;
+use crate::diagnose::quorum::sentences;
 
 /// Number of most recent views that are reported.
 const MAX_VIEWS: usize = 500;
