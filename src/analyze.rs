@@ -1,6 +1,6 @@
 //! `galera-rca analyze`: reads logs and prints one report for each cluster in them.
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use clap::Args;
 
 use super::logs::{Analysis, AnalysisArgs};
@@ -46,9 +46,7 @@ pub(crate) fn run(options: &AnalyzeArgs) -> Result<u8> {
         options.redaction.is_requested().then(|| secrets::build_redactor(&analyses, &options.redaction)).transpose()?;
     let mut output = Vec::new();
     for (Analysis { document, .. }, number) in analyses.iter().zip(1..) {
-        let redacted = secrets.as_mut().map(|secrets| secrets.redact_serializable(document));
-        let mut redacted = redacted.transpose().context("cannot redact the report")?;
-        redacted.iter_mut().for_each(|redacted| redacted.copy_unserialized_from(document));
+        let redacted = secrets.as_mut().map(|secrets| secrets::redact_document(secrets, document)).transpose()?;
         let document = redacted.as_ref().unwrap_or(document);
         // Stream the JSON, which takes megabytes for a long log. Only the leak check and the pager need the whole
         // output in memory.

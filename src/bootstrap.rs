@@ -7,8 +7,8 @@ use std::os::unix::fs::MetadataExt;
 
 use anyhow::{Result, bail};
 use clap::Args;
-use galera_rca_diagnosis::bootstrap::decision::BootstrapDecision;
 use galera_rca_diagnosis::bootstrap::evidence::{FileId, NodeStateFile};
+use galera_rca_diagnosis::plan::bootstrap::BootstrapAnswer;
 use galera_rca_host::probe::file;
 use galera_rca_model::event_log;
 use galera_rca_node::kind::{InputKind, detect_kind};
@@ -75,7 +75,7 @@ pub(crate) fn run(options: &BootstrapArgs) -> Result<u8> {
         TextOrJson::Text => bootstrap::write(&mut out, &advice, terminal::text_options(&options.terminal))?,
     }
     out.flush()?;
-    Ok(analysis.exit_status(advice.bootstrap.is_none()))
+    Ok(analysis.exit_status(advice.decision.bootstrap.is_none()))
 }
 
 /// Reads and analyzes the state files and the logs.
@@ -93,7 +93,7 @@ pub(crate) fn analyze(options: &BootstrapArgs) -> Result<Analysis> {
 ///
 /// # Errors
 /// Two state files belong to the same node.
-pub(crate) fn advise(options: &BootstrapArgs, analysis: &Analysis) -> Result<BootstrapDecision> {
+pub(crate) fn advise(options: &BootstrapArgs, analysis: &Analysis) -> Result<BootstrapAnswer> {
     let mut nodes = BTreeSet::new();
     if let Some(duplicate) =
         analysis.scanned.node_files.state_files.iter().find(|saved| !nodes.insert(&saved.node_name))
@@ -103,7 +103,7 @@ pub(crate) fn advise(options: &BootstrapArgs, analysis: &Analysis) -> Result<Boo
             duplicate.node_name
         );
     }
-    Ok(analysis.scanned.bootstrap(options.size.map(usize::from), &options.without, file_id))
+    Ok(BootstrapAnswer::new(analysis.scanned.bootstrap(options.size.map(usize::from), &options.without, file_id)))
 }
 
 /// Feeds the state files among `inputs` to the session and returns the remaining inputs. A data directory stands for

@@ -27,7 +27,7 @@ use super::options::{DetailArgs, FailOnArgs, IgnoreArgs, OutputArgs, OutputForma
 use super::output::{FileVisibility, create_directory, write_atomically};
 use super::polling::{self, ClientArgs, DEFAULT_QUERY_TIMEOUT};
 use super::progress::Progress;
-use super::secrets::RedactionArgs;
+use super::secrets::{RedactionArgs, redact_document};
 use super::terminal::{self, EXIT_ERROR, EXIT_OK};
 use super::time_spec::parse_wait;
 
@@ -228,8 +228,8 @@ fn print(options: &CompareArgs, comparison: &Comparison, original: &Document) ->
             .for_each(|input| redactor.add_path(&input.name));
         // These quote the servers' error messages.
         original.missing_evidence.iter().for_each(|missing| redactor.learn_from_text(&missing.why));
-        (document, plans) = redactor.redact_serializable(&(document, plans)).context("cannot redact the report")?;
-        document.copy_unserialized_from(original);
+        document = redact_document(redactor, original)?;
+        plans = redactor.redact_serializable(&plans).context("cannot redact the report")?;
         document.coverage = original.coverage;
     }
     let mut output = Vec::new();

@@ -13,6 +13,7 @@ use chrono::Local;
 use clap::Args;
 use galera_rca_diagnosis::pipeline::AnalysisOptions;
 use galera_rca_document::Document;
+use galera_rca_document::recovery::OperatorChoices;
 use galera_rca_host::host::LocalHost;
 use galera_rca_host::probe::file;
 use galera_rca_host::probe::liveness;
@@ -227,6 +228,15 @@ impl AnalysisArgs {
         Ok(self.evaluate(scanned, &table, started))
     }
 
+    /// Like [`Self::analyze`], for a recovery plan that follows the operator's `choices`.
+    pub fn analyze_for_plan(&self, choices: &OperatorChoices) -> Result<Analysis> {
+        let started = SystemTime::now();
+        // Choosing a node to bootstrap needs as much of the history as `bootstrap` keeps.
+        let (mut scanned, table) = self.scan_inputs(event_log::TIMELINE_LIMITS, InputArgs::or_local_log)?;
+        scanned.choices.clone_from(choices);
+        Ok(self.evaluate(scanned, &table, started))
+    }
+
     /// Like [`Self::analyze`], but returns a separate analysis for each cluster if an input has lines of several.
     pub fn analyze_each_cluster(&self) -> Result<Vec<Analysis>> {
         let started = SystemTime::now();
@@ -295,6 +305,12 @@ impl AnalysisArgs {
         };
         let document = scanned.document(table, &LocalHost);
         Analysis { document, scanned }
+    }
+
+    /// Returns whether `--since` or `--until` is given. Fails if either is invalid.
+    pub fn has_time_window(&self) -> Result<bool> {
+        let window = self.time_window()?;
+        Ok(window.since.or(window.until).is_some())
     }
 
     /// Parses `--since` and `--until`. Fails if either is invalid or they are out of order.

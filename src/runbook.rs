@@ -5,14 +5,13 @@ use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, ValueEnum};
-use galera_rca_diagnosis::plan::{self, ClusterState, OperatorChoices};
+use galera_rca_diagnosis::plan::{OperatorChoices, plan_recovery};
 use galera_rca_document::{Document, Verdict};
-use galera_rca_model::event_log;
 use galera_rca_report::json;
 use galera_rca_report::runbook::{markdown, print, text};
 use galera_rca_rules::tables::procedures;
 
-use super::logs::{AnalysisArgs, InputArgs, NoInputError};
+use super::logs::{AnalysisArgs, NoInputError};
 use super::options::{Format, FormatArgs};
 use super::secrets::{RedactionArgs, build_redactor};
 use super::terminal::{self, EXIT_OK, TerminalArgs};
@@ -98,23 +97,24 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
         let known: Vec<&str> = procedures().iter().map(|procedure| procedure.id.as_str()).collect();
         bail!("unknown procedure or file '{}'; available procedures: {}", missing.display(), known.join(", "));
     }
-    // Choosing a node to bootstrap needs as much of the history as `bootstrap` keeps.
-    let mut analysis = match options.analysis.analyze_with(event_log::TIMELINE_LIMITS, InputArgs::or_local_log) {
-        Err(error) if error.is::<NoInputError>() => {
-            bail!("no logs to plan from; pass them as arguments, or use --list for the planned procedures")
-        }
-        result => result?,
-    };
+    // A plan is about the present, and any line may show that a node has data that must be saved.
+    let whole_logs = AnalysisArgs { since: None, until: None, ..options.analysis.clone() };
+    if options.analysis.has_time_window()? {
+        terminal::print_message("--since and --until do not apply to a recovery plan; reading the whole logs");
+    }
     let choices = OperatorChoices {
         keep: options.keep.clone(),
         without: options.analysis.without.clone(),
         size: options.size.map(usize::from),
     };
+    let analysis = match whole_logs.analyze_for_plan(&choices) {
+        Err(error) if error.is::<NoInputError>() => {
+            bail!("no logs to plan from; pass them as arguments, or use --list for the planned procedures")
+        }
+        result => result?,
+    };
     check_choices(&choices, &analysis.document)?;
-    if !choices.without.is_empty() || choices.size.is_some() {
-        analysis.document.recovery = analysis.scanned.recovery_facts(&analysis.document, &choices);
-    }
-    let mut plans = Vec::from_iter(plan::plan(&ClusterState::from_document(&analysis.document, &choices)));
+    let mut plans = Vec::from_iter(plan_recovery(&analysis.document));
     let mut redactor = options
         .redaction
         .is_requested()
@@ -146,6 +146,11 @@ fn check_choices(choices: &OperatorChoices, document: &Document) -> Result<()> {
     let known: Vec<&str> = document.now.iter().map(|status| status.node.as_str()).collect();
     for name in choices.keep.iter().chain(&choices.without) {
         ensure!(known.contains(&name.as_str()), "unknown node '{name}'; the logs show {}", known.join(", "));
+    }
+    if let Some(keep) = &choices.keep {
+        let facts = &document.recovery;
+        let has_cluster_data = !facts.arbitrators.contains(keep) && !facts.non_members.contains(keep);
+        ensure!(has_cluster_data, "--keep: '{keep}' is not a data node of the cluster");
     }
     let is_contradictory = choices.keep.as_ref().is_some_and(|keep| choices.without.contains(keep));
     ensure!(!is_contradictory, "--keep and --without name the same node");

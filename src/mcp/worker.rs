@@ -226,7 +226,7 @@ impl ToolRunner<'_> {
         self.redactor.iter_mut().for_each(|redactor| options.without.iter().for_each(|node| redactor.add_node(node)));
         let advice = bootstrap::advise(&options, &analysis)?;
         let mut complete = remove_empty_fields(json!(advice));
-        complete["bootstrap"] = json!(advice.bootstrap);
+        complete["bootstrap"] = json!(advice.decision.bootstrap);
         Ok(paginate_with_original(complete, if advice.steps.is_empty() { "refusals" } else { "steps" }))
     }
 

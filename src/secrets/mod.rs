@@ -21,6 +21,7 @@ use galera_rca_report::redact::lines::{LineBlock, RawLineReader};
 use galera_rca_report::redact::normalize::NormalizingReader;
 use galera_rca_report::redact::scan::ScanState;
 use galera_rca_report::redact::{OpenStatement, Redactor};
+use galera_rca_report::screen;
 use galera_rca_report::ticket::gather;
 use galera_rca_session::SessionProblem;
 use two_pass::TwoPassLog;
@@ -100,6 +101,17 @@ impl RedactableLog {
     pub(crate) fn path(&self) -> &Path {
         &self.source.path
     }
+}
+
+/// Returns a redacted copy of a document, from which every report can be rendered.
+///
+/// # Errors
+/// The document cannot be converted for redaction.
+pub(crate) fn redact_document(redactor: &mut Redactor, original: &Document) -> Result<Document> {
+    let mut document = redactor.redact_serializable(original).context("cannot redact the report")?;
+    document.copy_unserialized_from(original);
+    document.redacted_fix = redactor.redact_serializable(&screen::fix(original)).context("cannot redact the report")?;
+    Ok(document)
 }
 
 /// Builds a redactor that knows every secret that the reports of these analyses could show.

@@ -248,7 +248,7 @@ fn check_remaining_faults(cluster: &mut TestCluster) {
 
     cluster.nodes[2].sql("SET wsrep_on=OFF; DELETE FROM shop.sessions WHERE id = 2");
     expect(cluster, &["--rows=shop.sessions"], "compare-rows-differ", "node3");
-    repair(cluster, &["--rows=shop.sessions"]);
+    repair(cluster, &["--rows=shop.sessions", "--keep=node1"]);
     assert_equal(cluster, &["--rows=shop.sessions"]);
 
     let dump = cluster.nodes[0].directory.join("dump.sql").display().to_string();
@@ -261,7 +261,7 @@ fn check_remaining_faults(cluster: &mut TestCluster) {
     cluster.nodes[0].sql("FLUSH PRIVILEGES");
     let document = compare(cluster, &[]).json();
     assert_eq!(document["diagnoses"][0]["rule"], "compare-login-refused-elsewhere", "{document:#}");
-    repair(cluster, &[]);
+    repair(cluster, &["--keep=node1"]);
     assert_equal(cluster, &["--rows=shop.sessions"]);
 }
 

@@ -149,16 +149,14 @@ fn bootstrap_after_all_nodes_were_killed_loses_no_rows() {
         for command in step_commands(step) {
             // The tests have no systemd, so the nodes are started directly, the way their service would start them.
             match command {
-                "systemctl is-active mariadb" => {}
                 "sudo galera_new_cluster" => {
                     cluster.nodes[chosen].bootstrap();
                     cluster.nodes[chosen].wait_until_synced();
                 }
                 "sudo systemctl start mariadb" => {
-                    for other in (0..3).filter(|other| *other != chosen) {
-                        cluster.nodes[other].start();
-                        cluster.nodes[other].wait_until_synced();
-                    }
+                    let node = cluster.nodes.iter_mut().find(|node| step["on"] == *node.name).expect("a node");
+                    node.start();
+                    node.wait_until_synced();
                 }
                 _ => run_printed_commands(&cluster.nodes[chosen], directory.path(), &[command]),
             }

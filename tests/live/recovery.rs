@@ -2,11 +2,13 @@
 //!
 //! Each scenario in `recovery/scenarios.toml` injects a fault. The test then runs `collect` and `runbook` on a
 //! workstation, and executes the printed steps as an ordinary user with `sudo`. The cluster counts as repaired if all
-//! nodes are synced and have every acknowledged write. Scenarios share a cluster, whose journals keep the earlier
+//! nodes are synced and have every acknowledged write. Where a plan ends with a decision, the scenario supplies the
+//! answer. Scenarios share a cluster, whose journals keep the earlier
 //! incidents; it is replaced only after a failure.
 //!
 //! Transcripts and the table of results are written to `target/tmp/recovery-RELEASE`. Set `GALERA_RCA_SCENARIOS` to a
-//! comma-separated list to run only those scenarios in the long tests.
+//! comma-separated list to run only those scenarios in the long tests, and `GALERA_RCA_CLUSTERS` to the number of
+//! clusters that run at once.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -25,8 +27,8 @@ use serde::Deserialize;
 use crate::support::prerequisites::{require_programs, require_root};
 use crate::support::repo_root;
 
-/// A plan may end by asking for new evidence. This limits how often it may do so.
-const MAX_ROUNDS: usize = 3;
+/// A plan may end by asking for new evidence or for a decision. This limits how often it may do so.
+const MAX_ROUNDS: usize = 4;
 /// How long a step may take to reach its postcondition, even on a heavily loaded machine.
 const POSTCONDITION_TIMEOUT: Duration = Duration::from_secs(400);
 /// The same for a step that says what to do if it fails.
@@ -48,6 +50,14 @@ struct Scenario {
     inject: String,
     #[serde(default)]
     provide: Vec<Provision>,
+    /// The option, such as `--keep db2`, with which a person answers a plan that ends with a decision.
+    answer: Option<String>,
+    /// The hosts that never return.
+    #[serde(default)]
+    lost: Vec<String>,
+    /// Whether the repaired cluster is unfit for further scenarios.
+    #[serde(default)]
+    discards_cluster: bool,
 }
 
 /// Something that only a person can supply.
@@ -149,6 +159,8 @@ struct Operator<'a> {
     transcript: File,
     /// The index and host of each provision that has been supplied.
     provided: BTreeSet<(usize, &'a str)>,
+    /// The answer that has been given to a decision, or nothing.
+    options: &'a str,
     rounds: usize,
     steps: usize,
     commands: usize,
@@ -167,11 +179,28 @@ impl<'a> Operator<'a> {
         while self.rounds < MAX_ROUNDS {
             self.rounds += 1;
             let plan = self.plan()?.ok_or("the runbook has no steps")?;
-            if self.follow(&plan.steps)? == Progress::Continue {
-                return self.lab.run("check_cluster", &[]).map(drop);
+            if self.follow(&plan.steps)? == Progress::PlanAgain {
+                continue;
             }
+            if let Some(decision) = plan.steps.last().filter(|step| step.action == Action::Decide) {
+                self.answer(decision)?;
+                continue;
+            }
+            let hosts =
+                ["db1", "db2", "db3"].into_iter().filter(|host| !self.scenario.lost.iter().any(|lost| lost == host));
+            return self.lab.run("nodes=$*; check_cluster", &hosts.collect::<Vec<_>>()).map(drop);
         }
         Err("the plans keep asking for evidence".to_owned())
+    }
+
+    /// Answers the decision with which a plan ends. The plan must offer the answer, and must not ask twice.
+    fn answer(&mut self, decision: &Step) -> Result<(), String> {
+        let scenario: &'a Scenario = self.scenario;
+        let answer = scenario.answer.as_deref().filter(|_| self.options.is_empty());
+        let is_offered = |answer: &&str| decision.branches.iter().any(|branch| branch.text.contains(*answer));
+        self.options = answer.filter(is_offered).ok_or_else(|| format!("no answer to: {decision:?}"))?;
+        self.note(&format!("answered with {}", self.options));
+        Ok(())
     }
 
     /// Collects the evidence, saves it next to the transcript, and returns the plan.
@@ -180,7 +209,8 @@ impl<'a> Operator<'a> {
         self.note(&report.unwrap_or_else(|output| output));
         let copy = self.directory.join(format!("{}-{}.tar.gz", self.scenario.name, self.rounds));
         self.lab.run(r#"cp $lab/desk/root/home/admin/cluster.tar.gz "$1""#, &[&copy.to_string_lossy()])?;
-        let json = self.lab.run_as_admin("desk", "galera-rca runbook --format json cluster.tar.gz 2>/dev/null")?;
+        let command = format!("galera-rca runbook --format json {} cluster.tar.gz 2>/dev/null", self.options);
+        let json = self.lab.run_as_admin("desk", &command)?;
         let plans: Vec<Plan> = serde_json::from_str(&json).map_err(|error| format!("{error}: {json}"))?;
         Ok(plans.into_iter().next())
     }
@@ -220,7 +250,7 @@ impl<'a> Operator<'a> {
                     Ok(_) => {}
                 }
             }
-            let has_fallback = step.branches.iter().any(|branch| branch.on_failure);
+            let has_fallback = step.own_branches().any(|branch| branch.on_failure);
             let deadline = Instant::now() + if has_fallback { FALLBACK_TIMEOUT } else { POSTCONDITION_TIMEOUT };
             while step.postcondition.as_ref().is_some_and(|postcondition| !self.lab.holds(postcondition, host)) {
                 if Instant::now() > deadline || step.action == Action::Inspect {
@@ -259,6 +289,7 @@ fn run_scenario(lab: &Lab, scenario: &Scenario, directory: &Path) -> (String, Re
         directory,
         transcript: File::create(directory.join(format!("{}.txt", scenario.name))).expect("a file"),
         provided: BTreeSet::new(),
+        options: "",
         rounds: 0,
         steps: 0,
         commands: 0,
@@ -270,6 +301,9 @@ fn run_scenario(lab: &Lab, scenario: &Scenario, directory: &Path) -> (String, Re
     let counts = counts.map(|count| count.to_string()).join(" | ");
     operator.note(&format!("\n{result:?}\n\nAfterward:"));
     operator.rounds = 0;
+    if scenario.lost.is_empty() {
+        operator.options = "";
+    }
     let left = operator.plan().map_or("?".to_owned(), |plan| plan.map_or(0, |plan| plan.steps.len()).to_string());
     let outcome = result.as_ref().map_or_else(|problem| problem.replace('\n', " "), |()| "repaired".to_owned());
     let seconds = started.elapsed().as_secs();
@@ -294,7 +328,7 @@ fn run_scenarios(release: &str, scenarios: &[Scenario], clusters: usize) -> Vec<
             let (row, result) = run_scenario(&current, scenario, &directory);
             (&table).write_all(row.as_bytes()).expect("written");
             match result {
-                Ok(()) => lab = Some(current),
+                Ok(()) => lab = (!scenario.discards_cluster).then_some(current),
                 Err(problem) => failures.lock().expect("the list").push(format!("{}: {problem}", scenario.name)),
             }
         }
@@ -307,6 +341,10 @@ fn run_scenarios(release: &str, scenarios: &[Scenario], clusters: usize) -> Vec<
     let failures = failures.into_inner().expect("the list");
     assert!(failures.is_empty(), "see {}\n{}", directory.display(), failures.join("\n"));
     labs
+}
+
+fn cluster_count() -> usize {
+    env::var("GALERA_RCA_CLUSTERS").map_or(CLUSTERS, |count| count.parse().expect("a number of clusters"))
 }
 
 fn selected_scenarios() -> Vec<Scenario> {
@@ -345,11 +383,11 @@ fn commands_without_arguments_read_the_journal(lab: &Lab) {
 #[test]
 #[ignore = "needs root and systemd-nspawn, and takes half an hour"]
 fn long_running_all_scenarios_on_debian_12() {
-    run_scenarios("bookworm", &selected_scenarios(), CLUSTERS);
+    run_scenarios("bookworm", &selected_scenarios(), cluster_count());
 }
 
 #[test]
 #[ignore = "needs root and systemd-nspawn, and takes half an hour"]
 fn long_running_all_scenarios_on_debian_13() {
-    run_scenarios("trixie", &selected_scenarios(), CLUSTERS);
+    run_scenarios("trixie", &selected_scenarios(), cluster_count());
 }

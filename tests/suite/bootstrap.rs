@@ -11,6 +11,7 @@ use std::sync::LazyLock;
 use galera_rca_diagnosis::bootstrap::decision::{BootstrapDecision, decide};
 use galera_rca_diagnosis::bootstrap::evidence::{BootstrapInputs, NodeStateFile, gather_evidence as gathered};
 use galera_rca_diagnosis::bootstrap::{BootstrapCandidate, BootstrapEvidence, ProvenPosition};
+use galera_rca_diagnosis::plan::bootstrap::BootstrapAnswer;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::collect::{Collector, TimeWindow};
 use galera_rca_model::compare::compare;
@@ -368,10 +369,10 @@ proptest! {
             let index: usize = name.trim_start_matches("node").parse().expect("a number");
             let chosen = &cluster[index];
             prop_assert!(cluster.iter().all(|node| !node.running && node.seqno <= chosen.seqno && node.has_main_history == chosen.has_main_history));
-            prop_assert!(!decision.steps.is_empty());
+            prop_assert!(!BootstrapAnswer::new(decision.clone()).steps.is_empty());
         } else {
             prop_assert!(!decision.refusals.is_empty(), "a refusal says why");
-            prop_assert!(decision.steps.is_empty());
+            prop_assert!(BootstrapAnswer::new(decision.clone()).steps.is_empty());
         }
     }
 }
@@ -507,7 +508,7 @@ proptest! {
         let inputs: Vec<SuppliedFiles> = (0..size).map(detectable_input).collect();
         let (decision, logs) = decide_from_files(&mut world, &inputs);
         prop_assert_eq!(decision.bootstrap.is_none(), !decision.refusals.is_empty(), "a refusal says why");
-        prop_assert_eq!(decision.bootstrap.is_none(), decision.steps.is_empty());
+        prop_assert_eq!(decision.bootstrap.is_none(), BootstrapAnswer::new(decision.clone()).steps.is_empty());
         let Some(name) = &decision.bootstrap else { return Ok(()) };
         let chosen = (0..size).find(|&index| SimulatedCluster::name(index) == *name).expect("one of them");
         for (index, input) in inputs.iter().enumerate() {

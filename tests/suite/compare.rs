@@ -252,7 +252,8 @@ fn saved_catalogs_are_compared_escaped_and_redacted() {
     let redacted = sandbox.run(&["compare", "--full", "--redact", "db1.tsv", "db2.tsv", "db3.tsv"]);
     assert_eq!(redacted.code, 1, "{}", redacted.stderr);
     assert!(["shop", "orders", "price"].iter().all(|name| !redacted.text().contains(name)), "{}", redacted.text());
-    assert!(redacted.text().contains("wsrep_sst_donor=node-1."), "{}", redacted.text());
+    let advice = ["SST from node-1.", "`--keep node-1`"];
+    assert!(advice.iter().all(|text| redacted.text().contains(text)), "{}", redacted.text());
     assert_eq!(sandbox.run(&["compare", "--rows=shop", "."]).code, 2);
 }
 
@@ -336,6 +337,11 @@ fn changed_missing_and_extra_rows_are_narrowed_down_to_their_keys() {
     let expected = ["row id=1: missing", "row id=12345, column note: version 2", "row id=99999: present"];
     assert_eq!(Vec::from_iter(evidence.map(|line| line.text.replace("shop.orders, ", ""))), expected);
     let plan = compare::plan(&document).expect("a plan");
+    let choice = plan.steps.last().expect("a step");
+    assert!(choice.branches.iter().any(|branch| branch.text.contains("--keep node1")), "{plan:#?}");
+    let mut decided = document.clone();
+    decided.recovery.choices.keep = Some("node1".to_owned());
+    let plan = compare::plan(&decided).expect("a plan");
     assert!(plan.steps.iter().any(|step| step.nodes == ["node3"] && step.text.contains("SST")), "{plan:#?}");
 
     let volatile =

@@ -4,6 +4,7 @@
 use std::fs;
 use std::sync::LazyLock;
 
+use galera_rca_diagnosis::plan::bootstrap::BootstrapAnswer;
 use galera_rca_diagnosis::plan::plan_recovery;
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::Session;
@@ -96,7 +97,11 @@ fn printed_commands(logs: &[(String, String)]) -> Vec<(String, bool)> {
         session.feed(name, text.as_bytes());
     }
     let document = session.document();
-    let outputs = json!([plan_recovery(&document), document, session.finish().bootstrap(None, &[], |_| None)]);
+    let outputs = json!([
+        plan_recovery(&document),
+        document,
+        BootstrapAnswer::new(session.finish().bootstrap(None, &[], |_| None))
+    ]);
     let mut found = Vec::new();
     collect_commands(&outputs, false, &mut found);
     found

@@ -44,6 +44,7 @@ mod origins;
 mod outages;
 mod page;
 mod plan;
+mod plan_safety;
 mod properties;
 mod quorum;
 mod quotations;

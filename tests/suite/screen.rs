@@ -61,7 +61,8 @@ fn invalid_screens(document: &Document) -> Vec<String> {
                 && section(&text, "EVIDENCE").contains(last_word)
                 && (first.verify.iter().any(|check| check.safe && shows(&check.run))
                     || !(needs_check || has_section("CHECK")))
-                && first.remedy.first().is_none_or(|fix| section(&text, "FIX").contains(&without_whitespace(&fix.step)))
+                && screen::fix(document)
+                    .is_none_or(|fix| section(&text, "FIX").contains(&without_whitespace(&fix.text)))
                 && !text.contains(['»', '«'])
         });
         (rows > 22 || !has_section("MORE") || !is_complete).then_some(text)

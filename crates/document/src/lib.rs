@@ -116,6 +116,9 @@ pub struct Document {
     /// The facts that only a recovery plan needs. Not serialized.
     #[serde(skip)]
     pub recovery: recovery::RecoveryFacts,
+    /// In a redacted copy, which lacks the facts for a plan, the redacted FIX of the original. Not serialized.
+    #[serde(skip)]
+    pub redacted_fix: Option<recovery::FirstFix>,
 }
 
 /// A period in which no node of the cluster served clients.
@@ -712,6 +715,7 @@ impl Document {
             worst_severity: None,
             coverage: InputCoverage::default(),
             recovery: recovery::RecoveryFacts::default(),
+            redacted_fix: None,
         }
     }
 

@@ -1,22 +1,107 @@
-//! The parts of a document that only the recovery planner reads. None of them is serialized.
+//! The parts of a document that the recovery planner reads or writes. None of them is in its JSON form.
+
+use std::collections::BTreeMap;
 
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::command::platform::Platform;
-use galera_rca_rules::schema::{FollowUp, RemedyKind, StepTarget};
+use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk, StepTarget};
+use serde::{Deserialize, Serialize};
 
 use crate::command::CommandValues;
 
-/// Facts about the hosts and their data that no report shows.
+/// The first step of the recovery plan that repairs something, or the prevention for a resolved fault.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FirstFix {
+    /// The instruction, with the nodes on which it is carried out.
+    pub text: String,
+    pub risk: Risk,
+    /// The commands or option file lines to copy. Empty if they are not safe without the steps before them.
+    pub lines: Vec<String>,
+}
+
+/// Facts about the hosts and their data that no report shows. All node names are escaped.
 #[derive(Clone, Debug, Default)]
 pub struct RecoveryFacts {
     /// One entry for each node whose log was read.
     pub hosts: Vec<HostFacts>,
-    /// The node that is safe to bootstrap, if the evidence proves one.
+    /// The nodes that may have writes that the main primary component lacks.
+    pub unique_data: BTreeMap<String, UniqueData>,
+    pub arbitrators: Vec<String>,
+    /// The asynchronous sources and replicas next to the cluster.
+    pub non_members: Vec<String>,
+    /// The nodes that `collect` could not reach.
+    pub unreachable_hosts: Vec<String>,
+    pub gaps: Vec<EvidenceGap>,
+    /// The node that is safe to bootstrap once all servers are stopped, if the evidence proves one.
     pub bootstrap: Option<String>,
     /// The reasons why no node can be bootstrapped. Empty while a node is serving.
     pub bootstrap_doubts: Vec<String>,
     /// Whether one of those reasons is that the inputs may not cover all nodes.
     pub may_lack_nodes: bool,
+    pub choices: OperatorChoices,
+}
+
+/// The decisions that only a person can make.
+#[derive(Clone, Debug, Default)]
+pub struct OperatorChoices {
+    /// The node whose data is right, if the nodes disagree.
+    pub keep: Option<String>,
+    /// The nodes that are permanently lost.
+    pub without: Vec<String>,
+    /// The number of nodes in the cluster, if the logs do not show it.
+    pub size: Option<usize>,
+}
+
+/// A reason why the evidence does not show the present state of one cluster, so that a plan must not change anything.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum EvidenceGap {
+    /// The logs are from clusters that have never shared a view or a history. Each has a list of its nodes.
+    SeveralClusters { clusters: Vec<Vec<String>>, have_same_name: bool },
+    /// Peers saw the node as a member after its log ends.
+    StaleLog { node: String },
+    /// `--since` or `--until` has excluded lines.
+    TimeWindow,
+}
+
+/// Data on one node that may exist nowhere else. It must be saved before the node starts.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UniqueData {
+    pub reason: Divergence,
+    /// Whether only a person can tell if this data or that of the other nodes is right.
+    pub is_contested: bool,
+    /// Nodes with the same history have the same number.
+    pub side: usize,
+    /// The table of a lost vote as `schema.table`, if known.
+    pub table: Option<String>,
+}
+
+/// Why a node may have writes that the cluster lacks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Divergence {
+    /// It ran without Galera.
+    Standalone,
+    /// It runs or ran in another primary component.
+    OtherComponent,
+    /// It has another state UUID.
+    OtherHistory,
+    /// It is ahead of the position from which the cluster was bootstrapped.
+    Ahead,
+    /// Nothing rules out that it is ahead of that position.
+    MayBeAhead,
+    /// It joined under the all-zero UUID, so its data was never compared with that of the others.
+    UnknownHistory,
+    /// Its position cannot result from its log.
+    Unexplained,
+    /// It lost a vote against a majority that had no error.
+    Outvoted,
+    /// It lost a tied vote, or one against a majority that failed to apply the write-set.
+    DisputedVote,
+    /// `compare` found that its data differs.
+    Differs,
+    /// Only a diagnosis says so.
+    Diagnosed,
+    /// The operator chose the data of a node with another history.
+    NotKept,
 }
 
 /// How one node is run, and what is known about its data.
@@ -28,17 +113,32 @@ pub struct HostFacts {
     pub datadir: Option<String>,
     /// The absolute path of the directory with `grastate.dat`, which `wsrep_data_home_dir` can move elsewhere.
     pub state_dir: Option<String>,
+    /// The directories outside the data directory that contain InnoDB files.
+    pub other_directories: Vec<String>,
     /// Whether the server is new enough to have the wsrep provider plugin, or its version is unknown.
     pub may_have_provider_plugin: bool,
-    pub is_arbitrator: bool,
     /// The state according to a status query or the process list, which are newer than the log.
     pub live_state: Option<OperationalState>,
+    /// The value of `wsrep_desync`, if a status query shows it.
+    pub is_desync_on: Option<bool>,
     /// The last seqno that the node is known to have reached.
     pub seqno: Option<i64>,
     /// Whether the evidence proves that the server has stopped, and at which position.
     pub has_final_position: bool,
+    /// Whether its data is at a lower position than its log shows it had reached.
+    pub has_older_data_than_log: bool,
+    /// Whether its position was recovered after its last run.
+    pub ends_with_recovery: bool,
     /// Whether `grastate.dat` has `safe_to_bootstrap: 1`.
     pub is_marked_safe: bool,
+    /// Whether its last run ended with a clean shutdown, which deletes the saved view.
+    pub has_left_cleanly: bool,
+    /// Whether its last server process is running and has never been Synced.
+    pub is_starting: bool,
+    /// Whether that process followed a crash, and has not been in a primary component yet.
+    pub waits_for_saved_view: bool,
+    /// Whether such a waiting process was given the position of its data.
+    pub started_with_position: bool,
 }
 
 /// How a recovery plan uses a remedy step.

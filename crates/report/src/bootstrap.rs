@@ -4,11 +4,11 @@ use std::io::{self, Write};
 
 use anstyle::AnsiColor;
 use galera_rca_diagnosis::bootstrap::BootstrapCandidate;
-use galera_rca_diagnosis::bootstrap::decision::BootstrapDecision;
 use galera_rca_diagnosis::bootstrap::excluded::ExcludedNode;
+use galera_rca_diagnosis::plan::bootstrap::BootstrapAnswer;
 use galera_rca_document::printable::printable;
 
-use super::runbook::print as runbook;
+use super::runbook::text as runbook;
 use super::text::{TextOptions, TextWriter};
 
 /// Writes the node to bootstrap from, or the evidence that is missing to choose one, followed by each node's position
@@ -16,7 +16,8 @@ use super::text::{TextOptions, TextWriter};
 ///
 /// # Errors
 /// Returns an error if writing to `out` fails.
-pub fn write(out: &mut dyn Write, answer: &BootstrapDecision, options: TextOptions) -> io::Result<()> {
+pub fn write(out: &mut dyn Write, answer: &BootstrapAnswer, options: TextOptions) -> io::Result<()> {
+    let BootstrapAnswer { decision: answer, compare, steps } = answer;
     let mut page = TextWriter { out, options };
     match &answer.bootstrap {
         Some(name) => {
@@ -46,8 +47,8 @@ pub fn write(out: &mut dyn Write, answer: &BootstrapDecision, options: TextOptio
     for (index, node) in answer.nodes.iter().enumerate() {
         page.write_field(if index == 0 { "EVIDENCE" } else { "" }, &escape(&describe_node(node)))?;
     }
-    runbook::write_steps(&mut page, "COMPARE", &answer.compare)?;
-    runbook::write_steps(&mut page, "STEPS", &answer.steps)
+    runbook::write_steps(&mut page, "COMPARE", compare)?;
+    runbook::write_steps(&mut page, "STEPS", steps)
 }
 
 /// Formats a node's last known position (`uuid:seqno`), its source, and the evidence that the node has stopped.

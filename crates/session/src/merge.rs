@@ -50,6 +50,8 @@ pub(crate) struct MergeSourceReader<'a> {
     second: Option<NaiveDateTime>,
     /// Whether the current record is kept, which also applies to its continuation lines. `None` before the first line.
     keeps_record: Option<bool>,
+    /// Whether the last line with a prefix came from another program.
+    follows_other_program: bool,
     /// How often this source had each record in the current second, keyed by fingerprint.
     record_counts: HashMap<u64, u32>,
     /// Whether no line of the current file has been emitted yet.
@@ -79,6 +81,7 @@ impl<'a> MergeSourceReader<'a> {
             line_index,
             second,
             keeps_record: None,
+            follows_other_program: false,
             record_counts,
             is_new_file: true,
         }
@@ -286,7 +289,14 @@ impl<'a> LogMerger<'a> {
         {
             return false;
         }
+        if line != MergeLineKind::Continuation {
+            self.open[index].follows_other_program = is_system_log && line == MergeLineKind::OtherProgram;
+        }
         match line {
+            // The error of a startup script has no prefix, and follows the line with which systemd starts the service.
+            MergeLineKind::Continuation if self.open[index].follows_other_program => {
+                return !self.is_long_before_server_log(index) && self.matches_rule(index) && self.record_if_new(index);
+            }
             MergeLineKind::Continuation if self.open[index].keeps_record.is_none() => {
                 // The tail of a log can begin in the middle of a record. It is a duplicate if the following record is
                 // one.

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use galera_rca_diagnosis::bootstrap::BootstrapEvidence;
 use galera_rca_diagnosis::bootstrap::decision::{BootstrapDecision, decide};
 use galera_rca_diagnosis::bootstrap::evidence::{self, FileId, NodeStateFile, gather_evidence};
 use galera_rca_diagnosis::bootstrap::excluded::excluded_nodes;
@@ -15,7 +16,9 @@ use galera_rca_diagnosis::data_report::data_report;
 use galera_rca_diagnosis::diagnose::{self, history::build_history};
 use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
 use galera_rca_diagnosis::pipeline::{self, AnalysisOptions, NodeEvidence, ReadSummary};
+use galera_rca_diagnosis::plan::facts::FactSources;
 use galera_rca_diagnosis::plan::{self, OperatorChoices};
+use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::printable::printable;
 use galera_rca_document::recovery::RecoveryFacts;
 use galera_rca_document::{Document, InputSummary, Verdict};
@@ -76,6 +79,8 @@ pub struct ScannedInputs {
     pub local_configuration: Option<NodeConfig>,
     /// Which faults count, and which are shown.
     pub options: AnalysisOptions,
+    /// The decisions for the recovery plan. The nodes that are left out are taken from `options`.
+    pub choices: OperatorChoices,
     pub(super) texts: TextFiles,
     /// Whether all files lie outside the requested time range.
     pub is_outside_window: bool,
@@ -188,11 +193,13 @@ impl ScannedInputs {
 
     /// Builds the complete document. `env` supplies what the configuration checks need from the host.
     pub fn document(&self, table: &RuleTable, env: &dyn HostEnv) -> Document {
-        let details = |_: &Document, model: &ClusterModel<'_>| {
-            (build_history(model), data_report(model, &self.saved_positions()))
+        let choices = OperatorChoices { without: self.options.without.clone(), ..self.choices.clone() };
+        let details = |document: &Document, model: &ClusterModel<'_>| {
+            let recovery = self.recovery_facts(model, document, &choices);
+            (build_history(model), data_report(model, &self.saved_positions()), recovery)
         };
-        let (mut document, (history, data)) = self.analyze(table, env, details);
-        (document.history, document.data) = (history, data);
+        let (mut document, (history, data, recovery)) = self.analyze(table, env, details);
+        (document.history, document.data, document.recovery) = (history, data, recovery);
         diagnose::answers::answer_checks(&mut document.diagnoses, &self.logs);
         diagnose::guess::add_guesses(table, &mut document.unexplained);
         diagnose::highlight::highlight_matches(table, &mut document.diagnoses);
@@ -201,18 +208,34 @@ impl ScannedInputs {
                 diagnosis.verify.clone_from(checks);
             }
         }
-        document.recovery = self.recovery_facts(&document, &OperatorChoices::default());
         document
     }
 
     /// Gathers the facts for a recovery plan. `choices` determine which nodes a bootstrap must take into account.
-    pub fn recovery_facts(&self, document: &Document, choices: &OperatorChoices) -> RecoveryFacts {
+    fn recovery_facts(
+        &self,
+        model: &ClusterModel<'_>,
+        document: &Document,
+        choices: &OperatorChoices,
+    ) -> RecoveryFacts {
         let without = &choices.without;
-        // Comparing the histories of all logs is expensive, and pointless while a node is serving.
-        let may_be_down = !document.now.iter().any(|node| node.state.is_available() && !without.contains(&node.node));
-        let decision =
-            (may_be_down && self.logs.len() <= MAX_LOGS).then(|| self.bootstrap(choices.size, without, |_| None));
-        plan::facts::gather(&self.logs, &self.node_files, &self.configurations(), decision.as_ref())
+        let is_arbitrator = |name: &str| model.nodes().any(|node| node.is_arbitrator && node.name == name);
+        let is_serving = |node: &NodeStatus| {
+            node.state.is_available() && !without.contains(&node.node) && !is_arbitrator(&node.node)
+        };
+        // Comparing the positions in all logs is expensive, and pointless while a node is serving.
+        let may_be_down = !document.now.iter().any(is_serving) && self.logs.len() <= MAX_LOGS;
+        let decision = may_be_down.then(|| {
+            self.decide_bootstrap(choices.size, without, |_| None, BootstrapEvidence::assume_dropped_nodes_stopped)
+        });
+        let sources = FactSources {
+            files: &self.node_files,
+            configurations: &self.configurations(),
+            saved_positions: &self.saved_positions(),
+            decision: decision.as_ref(),
+            has_time_window: self.window.since.or(self.window.until).is_some(),
+        };
+        plan::facts::gather(model, &sources, choices)
     }
 
     /// Returns the configurations from which commands take their values.
@@ -243,6 +266,17 @@ impl ScannedInputs {
         without: &[String],
         file_id: impl Fn(&str) -> Option<FileId>,
     ) -> BootstrapDecision {
+        self.decide_bootstrap(size, without, file_id, |_| {})
+    }
+
+    /// Decides like [`Self::bootstrap`], after `assume` has added to the evidence.
+    fn decide_bootstrap(
+        &self,
+        size: Option<usize>,
+        without: &[String],
+        file_id: impl Fn(&str) -> Option<FileId>,
+        assume: fn(&mut BootstrapEvidence),
+    ) -> BootstrapDecision {
         let (logs, saved) = (&self.logs, self.node_files.state_files.clone());
         let paths = logs
             .iter()
@@ -257,7 +291,9 @@ impl ScannedInputs {
             file_ids: files,
         };
         let model = ClusterModel::new(logs);
-        let mut decision = decide(gather_evidence(&model, &inputs));
+        let mut evidence = gather_evidence(&model, &inputs);
+        assume(&mut evidence);
+        let mut decision = decide(evidence);
         for problem in self.problems.iter().filter(|problem| problem.is_fatal) {
             decision.refuse_for_incomplete_input(&problem.text);
         }

@@ -35,7 +35,7 @@ retry() {
 has_status() { sql "$1" "SHOW STATUS LIKE '$2'" 2>/dev/null | grep -qP "\t$3\$"; }
 has_booted() { on "$1" 'systemctl -q is-active ssh' 2>/dev/null; }
 is_off() { ! init_of "$1" >/dev/null; }
-is_whole() { has_status "$1" wsrep_local_state_comment Synced && has_status "$1" wsrep_cluster_size 3; }
+is_whole() { has_status "$1" wsrep_local_state_comment Synced && has_status "$1" wsrep_cluster_size "$(wc -w <<<"$nodes")"; }
 
 boot() {
     local host=$1 group
@@ -89,6 +89,11 @@ stop() { on "$1" 'systemctl stop mariadb'; }
 try_start() { on "$1" 'timeout 100 systemctl start mariadb' || true; }
 try_restart() { stop "$1"; try_start "$1"; }
 need_sst() { stop "$1"; rm "$lab/$1/data/grastate.dat"; }
+# Bootstraps a stopped node although it was not the last member.
+force_bootstrap() {
+    sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' "$lab/$1/data/grastate.dat"
+    on "$1" galera_new_cluster
+}
 
 # firewall HOST RULE: filters incoming packets.
 firewall() {
@@ -125,7 +130,7 @@ check_cluster() {
 # Applies the rows of the newest dump on a host to the cluster, as a person would after reviewing them.
 apply_saved_rows() {
     # shellcheck disable=SC2016
-    on "$1" 'sed -n "s/^INSERT INTO .orders./INSERT IGNORE INTO orders/p" "$(ls -t /root/*.sql | head -n 1)" | mariadb shop'
+    on "$1" 'sed -n "s/^INSERT INTO .orders./INSERT IGNORE INTO orders/p" "$(ls -t /root/*.sql /home/admin/*.sql 2>/dev/null | head -n 1)" | mariadb shop'
 }
 
 # create_common_layer ROOT PROGRAM: adds the administrator, the host names and the program under test.

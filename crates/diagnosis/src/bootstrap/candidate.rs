@@ -27,7 +27,8 @@ pub(super) fn candidate_from_logs(
         marked_safe: position.safe_to_bootstrap,
         stopped: model.server_exit(own_logs).map(|exit| describe_exit(model, exit)),
         contradiction: None,
-        datadir: logs.rev().find_map(|log| log.facts.get("datadir")).map(str::to_owned),
+        datadir: logs.clone().rev().find_map(|log| log.facts.get("table_dir")).map(str::to_owned),
+        state_dir: logs.rev().find_map(|log| log.facts.get("state_dir")).map(str::to_owned),
         platform: latest.map(detect_platform).unwrap_or_default(),
         has_log: true,
     }

@@ -1,25 +1,28 @@
 //! Decides which node may be bootstrapped.
 //!
-//! Takes the evidence about all nodes and returns a [`BootstrapDecision`]: either a node and the steps to restart the
-//! cluster, or every reason why no node can be recommended.
+//! Takes the evidence about all nodes and returns a [`BootstrapDecision`]: either a node, or
+//! every reason why no node can be recommended.
 
 use galera_rca_document::BootstrapAdvice;
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_node::state_file::NIL_STATE_UUID;
-use galera_rca_rules::tables::RunbookStep;
+use galera_rca_rules::tables::platform::Operation;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::excluded::ExcludedNode;
-use super::steps::{comparison_steps, recovery_command, restart_steps};
 use super::{BootstrapCandidate, BootstrapEvidence, ProvenPosition, Refusal, SplitSide};
+use crate::diagnose::operations::Shell;
 use crate::diagnose::quote::node_argument;
 
 /// Schema identifier of the JSON output of the `bootstrap` command.
 pub const SCHEMA: &str = "galera-rca/bootstrap/1";
 
-/// The node to bootstrap and the steps to follow, or the reasons why no node is safe to bootstrap.
+/// The end of the name of the file into which a position is recovered.
+pub(crate) const RECOVERY_FILE_SUFFIX: &str = "recovered.log";
+
+/// The node to bootstrap, or the reasons why no node is safe to bootstrap.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct BootstrapDecision {
     /// Identifier and version of this output format.
@@ -35,10 +38,9 @@ pub struct BootstrapDecision {
     /// The sides of a split brain, each with the seqnos that it has written since the split. Empty if all nodes share
     /// one history.
     pub sides: Vec<SplitSide>,
-    /// Steps for comparing the data of the sides before any of it is discarded.
-    pub compare: Vec<RunbookStep>,
-    /// Steps for restarting the cluster, in order. Empty if no node can be recommended.
-    pub steps: Vec<RunbookStep>,
+    /// The names of the arbitrators. Not serialized.
+    #[serde(skip)]
+    pub arbitrators: Vec<String>,
     /// Whether the inputs may not cover all nodes. Not serialized.
     #[serde(skip)]
     pub may_lack_nodes: bool,
@@ -52,10 +54,10 @@ impl BootstrapDecision {
         self.refuse(Refusal::new(doubt, "the complete file, or omit it. The missing part may show later writes"));
     }
 
-    /// Adds a refusal and withdraws the recommended node and its steps.
+    /// Adds a refusal and withdraws the recommended node.
     pub fn refuse(&mut self, refusal: Refusal) {
         self.refusals.push(refusal);
-        (self.bootstrap, self.steps) = (None, Vec::new());
+        self.bootstrap = None;
     }
 
     /// Returns the short form that diagnoses include: the node and the reasons, escaped for display.
@@ -91,9 +93,7 @@ pub fn decide(evidence: BootstrapEvidence) -> BootstrapDecision {
         refusals.push(copy.refusal.clone());
     }
     let best = best.filter(|_| refusals.is_empty()).cloned();
-    let steps = best.as_ref().map(|node| restart_steps(node, &evidence)).unwrap_or_default();
-    let compare = comparison_steps(&evidence);
-    let BootstrapEvidence { nodes, sides, .. } = evidence;
+    let BootstrapEvidence { nodes, sides, arbitrators, .. } = evidence;
     BootstrapDecision {
         schema: SCHEMA,
         bootstrap: best.map(|node| node.name),
@@ -101,8 +101,7 @@ pub fn decide(evidence: BootstrapEvidence) -> BootstrapDecision {
         nodes,
         excluded: Vec::new(),
         sides,
-        compare,
-        steps,
+        arbitrators: arbitrators.into_iter().collect(),
         may_lack_nodes,
     }
 }
@@ -194,7 +193,7 @@ fn missing_node_refusals(evidence: &BootstrapEvidence) -> Vec<Refusal> {
 /// Returns the refusals that concern one node: contradictory evidence, a server that may still be running, or an
 /// unknown position. `is_likely_best` adds that the node was the last member.
 fn node_refusals(node: &BootstrapCandidate, is_likely_best: bool) -> Vec<Refusal> {
-    let name = &node.name;
+    let (name, shell) = (&node.name, Shell { host: node.host() });
     let mut refusals = Vec::new();
     if let Some(contradiction) = &node.contradiction {
         refusals.push(Refusal::new(
@@ -211,7 +210,10 @@ fn node_refusals(node: &BootstrapCandidate, is_likely_best: bool) -> Vec<Refusal
                 "proof that it has stopped. Run this command on {name}. If the server is down, recover its position \
                  with the next command, whose output is that proof"
             ),
-            "systemctl is-active mariadb",
+            shell
+                .commands(Operation::IsActive)
+                .pop()
+                .unwrap_or_else(|| shell.commands(Operation::ServiceStatus).concat()),
         ));
     }
     let doubt = match &node.position {
@@ -223,7 +225,8 @@ fn node_refusals(node: &BootstrapCandidate, is_likely_best: bool) -> Vec<Refusal
         ),
         None => format!("the position of {name} is unknown"),
     };
-    let (run, file) = recovery_command(node);
+    let run = shell.commands_to_file(Operation::RecoverPositionToFile, RECOVERY_FILE_SUFFIX).concat();
+    let file = shell.file_name(RECOVERY_FILE_SUFFIX);
     refusals.push(Refusal::with_command(
         doubt,
         format!(

@@ -362,6 +362,7 @@ fn merge_source(state: &mut NodeEvidence, source: PositionSource) {
     let node = &mut state.node;
     node.name = source_node.name;
     node.datadir = node.datadir.take().or(source_node.datadir);
+    node.state_dir = node.state_dir.take().or(source_node.state_dir);
     let Some(position) = source_node.position else {
         // A failed start leaves the UUID and the flag as it found them, and only resets the seqno.
         let has_same_uuid = node.position.as_ref().is_some_and(|known| Some(&known.uuid) == saved_uuid.as_ref());

@@ -9,15 +9,17 @@ pub mod decision;
 pub mod evidence;
 pub mod excluded;
 mod split_brain;
-mod steps;
 
 use std::collections::BTreeSet;
 
+use galera_rca_document::recovery::HostFacts;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_node::state_file::SavedState;
 use galera_rca_rules::command::platform::Platform;
 use schemars::JsonSchema;
 use serde::Serialize;
+
+use crate::diagnose::operations::usable_directory;
 
 /// Everything that the inputs show about the nodes of the cluster.
 #[derive(Clone, Debug, Default)]
@@ -40,6 +42,22 @@ pub struct BootstrapEvidence {
     pub divergence_refusals: Vec<Refusal>,
     /// Names of the nodes that were the only member of their last primary component.
     pub last_members: BTreeSet<String>,
+}
+
+impl BootstrapEvidence {
+    /// Counts a node as stopped if the primary component continued without it and it has no known position. A plan
+    /// stops such a node before the bootstrap, and it cannot have more than the seqno at which it was dropped.
+    pub fn assume_dropped_nodes_stopped(&mut self) {
+        for node in &mut self.nodes {
+            if node.stopped.is_none()
+                && node.at_most.is_some()
+                && node.position.is_none()
+                && node.contradiction.is_none()
+            {
+                node.stopped = Some("the plan stops it".to_owned());
+            }
+        }
+    }
 }
 
 /// An input that is indistinguishable from the input of another node.
@@ -71,6 +89,9 @@ pub struct BootstrapCandidate {
     pub contradiction: Option<String>,
     /// The data directory, if the log names it.
     pub datadir: Option<String>,
+    /// The directory with `grastate.dat`, if the log names it.
+    #[serde(skip)]
+    pub state_dir: Option<String>,
     /// How the server is run (systemd, Docker or Kubernetes), as inferred from its log.
     #[serde(skip)]
     pub platform: Platform,
@@ -91,6 +112,17 @@ pub struct ProvenPosition {
 }
 
 impl BootstrapCandidate {
+    /// Returns what the commands for this node depend on.
+    pub(crate) fn host(&self) -> HostFacts {
+        HostFacts {
+            node: self.name.clone(),
+            platform: self.platform.clone(),
+            datadir: self.datadir.as_deref().and_then(usable_directory),
+            state_dir: self.state_dir.as_deref().and_then(usable_directory),
+            ..HostFacts::default()
+        }
+    }
+
     /// Builds a candidate from the `grastate.dat` at `path`.
     ///
     /// The server writes the seqno at a clean shutdown and resets it at startup, so only a file with a seqno proves

@@ -114,7 +114,11 @@ pub(super) fn compare_tables(reading: &mut Reading<'_>) {
         let versions: Vec<Definition<'_>> = facts.iter().map(definition).collect();
         let columns = |version: &Definition<'_>| version.keys().filter(|(kind, _)| *kind == "column").count();
         let most_columns = versions.iter().map(columns).max();
-        let is_complete = |version: &Definition<'_>| !version.is_empty() && Some(columns(version)) == most_columns;
+        // An object that most nodes lack is more likely the leftover of a failed DROP than the only good copy.
+        let is_leftover = 2 * versions.iter().filter(|version| version.is_empty()).count() > versions.len();
+        let is_complete = |version: &Definition<'_>| {
+            if is_leftover { version.is_empty() } else { !version.is_empty() && Some(columns(version)) == most_columns }
+        };
         let Some((mut blame, source)) = reading.vote(&nodes, &versions, is_complete) else { continue };
         blame.run_on.clone_from(&blame.others);
         let mut outdated = (0..nodes.len()).filter(|index| versions[*index] != versions[source]);
@@ -123,8 +127,9 @@ pub(super) fn compare_tables(reading: &mut Reading<'_>) {
         let comments = nodes.iter().flat_map(|node| node.catalog.of_kind("comment"));
         let commented: Vec<&str> =
             comments.filter(|fact| fact.schema == schema && fact.name == name).map(|fact| fact.part.as_str()).collect();
-        let command = alter_table(schema, name, &facts[source], &versions[first], &commented)
-            .filter(|_| has_one_command && reading.options.disclosure != Disclosure::Names);
+        let command = alter_table(schema, name, &facts[source], &versions[first], &commented).filter(|_| {
+            has_one_command && !versions[source].is_empty() && reading.options.disclosure != Disclosure::Names
+        });
         let object = if name.is_empty() { schema.to_owned() } else { format!("{schema}.{name}") };
         let mut finding = describe_difference(reading, &nodes, &facts, &versions, object);
         finding.names.extend(object_names(schema, name));

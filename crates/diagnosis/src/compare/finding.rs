@@ -63,11 +63,18 @@ pub(super) struct Blame {
     pub source: String,
     /// The nodes whose version differs from that of `source`.
     pub others: Vec<String>,
+    /// The node from which an SST would repair the others: the kept node, else one of the majority, else `source`.
+    pub donor: String,
     /// The nodes on which the command is run.
     pub run_on: Vec<String>,
 }
 
 impl Blame {
+    /// Returns the nodes that an SST from `donor` would repair.
+    pub(super) fn to_rebuild(&self) -> &[String] {
+        if self.nodes.is_empty() { &self.others } else { &self.nodes }
+    }
+
     /// Blames nodes that each have a fault of their own, and must each run the repair.
     pub(super) fn each<'n>(nodes: impl IntoIterator<Item = &'n Node<'n>>) -> Self {
         let nodes: Vec<String> = nodes.into_iter().map(|node| node.name.clone()).collect();
@@ -157,6 +164,7 @@ impl<'a> Reading<'a> {
             nodes: majority.map(differing_from).unwrap_or_default(),
             source: nodes[source].name.clone(),
             others: differing_from(source),
+            donor: nodes[majority.unwrap_or(source)].name.clone(),
             run_on: vec![nodes[source].name.clone()],
         };
         Some((blame, source))

@@ -20,9 +20,10 @@ use finding::{Finding, Gap, Node, Reading};
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::catalog::Catalog;
 pub use replication::UNIFORM_VARIABLES;
-pub use report::plan;
 use rows::RowSource;
 use table::TableSelector;
+
+pub use crate::plan::plan_recovery as plan;
 
 /// The number of readings in which a difference between catalogs must be the same. Two are enough for a single schema
 /// change; the others guard against an object that is created and dropped in a loop.

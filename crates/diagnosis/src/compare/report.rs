@@ -1,4 +1,4 @@
-//! Turns the findings of a comparison into a document and a recovery plan.
+//! Turns the findings of a comparison into a document, from which [`crate::plan`] plans the repair.
 
 use std::collections::BTreeMap;
 
@@ -24,8 +24,6 @@ use crate::diagnose::history::sanitize;
 use crate::diagnose::operations::usable_directory;
 use crate::diagnose::title::format_name_list;
 use crate::pipeline::{self, AnalysisOptions};
-use crate::plan::state::DataState;
-use crate::plan::{ClusterState, OperatorChoices, Plan};
 
 /// Limits the commands of one diagnosis. The next comparison lists those for the remaining objects.
 const MAX_COMMANDS: usize = 20;
@@ -72,6 +70,7 @@ impl Comparison {
             let what = sanitize(&format!("Not compared: {}", gap.what));
             document.missing_evidence.push(MissingEvidence { what, why: sanitize(&gap.why) });
         }
+        document.recovery.choices.keep = self.options.keep.as_deref().map(sanitize);
         document.cluster.name = nodes.first().map(|node| sanitize(node.catalog.value("wsrep_cluster_name")));
         document.coverage.has_server_data = !nodes.is_empty();
         document.coverage.is_inconclusive = self.gaps.iter().any(|gap| gap.is_essential);
@@ -104,20 +103,6 @@ fn list_differences(findings: &[Finding]) -> Vec<DifferingObject> {
         });
     }
     objects
-}
-
-/// Plans the repair of the differences in a document from [`Comparison::document`]. Returns `None` if there are none.
-pub fn plan(document: &Document) -> Option<Plan> {
-    let mut state = ClusterState::from_document(document, &OperatorChoices::default());
-    // From logs, the planner rebuilds a node with different data only after it has lost a vote. Here it is known which
-    // members differ.
-    let remedies = state.faults.iter().flat_map(|fault| &fault.remedies);
-    let rebuilt: Vec<String> =
-        remedies.filter(|remedy| remedy.kind == RemedyKind::Rebuild).flat_map(|remedy| remedy.nodes.clone()).collect();
-    for node in state.nodes.iter_mut().filter(|node| rebuilt.contains(&node.name)) {
-        node.data = DataState::Damaged;
-    }
-    crate::plan::plan(&state)
 }
 
 /// Adds a node's input, state and data directory.
@@ -222,6 +207,8 @@ impl Placeholders for FindingGroup<'_> {
             "node" => list(&self.blame.nodes),
             "source" => self.blame.source.clone(),
             "others" => list(&self.blame.others),
+            "joiner" => list(self.blame.to_rebuild()),
+            "donor" => self.blame.donor.clone(),
             "where" => list(&self.blame.run_on),
             "objects" => {
                 let mut objects: Vec<String> = self.findings.iter().map(|finding| finding.object.clone()).collect();
@@ -241,7 +228,11 @@ impl Placeholders for FindingGroup<'_> {
     }
 
     fn command_target(&self, on: RunOn) -> CommandTarget {
-        let nodes = if on == RunOn::Peer { &self.blame.run_on } else { &self.blame.nodes };
+        let nodes = match on {
+            RunOn::Peer => &self.blame.run_on[..],
+            RunOn::Joiner => self.blame.to_rebuild(),
+            _ => &self.blame.nodes[..],
+        };
         let nodes: Vec<String> = nodes.iter().map(|node| sanitize(node)).collect();
         CommandTarget { description: nodes.join(", "), nodes, ..CommandTarget::default() }
     }

@@ -25,9 +25,9 @@ impl Shell {
     }
 
     /// Returns the commands for an operation that writes the file [`Self::file_name`] with this `suffix`.
-    pub(crate) fn commands_to_file(&self, operation: Operation, arguments: &'static str, suffix: &str) -> Vec<String> {
+    pub(crate) fn commands_to_file(&self, operation: Operation, suffix: &str) -> Vec<String> {
         let values = CommandValues::from([("file".to_owned(), (self.file_name(suffix), CaptureType::Path))]);
-        self.commands_with(operation, arguments, values)
+        self.commands_with(operation, "", values)
     }
 
     /// Returns the commands for an operation. `arguments` is a template without untrusted text, whose placeholders

@@ -1,67 +1,243 @@
-//! Gathers the facts that the planner needs and that are not part of any report.
+//! Queries the cluster model for the facts that the planner needs and that are not part of any report.
 
-use galera_rca_document::recovery::{HostFacts, RecoveryFacts};
+use std::collections::BTreeSet;
+
+use galera_rca_document::recovery::{Divergence, EvidenceGap, HostFacts, OperatorChoices, RecoveryFacts, UniqueData};
 use galera_rca_log::parse::version::Version;
-use galera_rca_model::cluster::server_logs;
+use galera_rca_log::parse::vocabulary::ProcessEnding;
+use galera_rca_model::cluster::history::SavedPosition;
+use galera_rca_model::cluster::live::ProcessProbe;
+use galera_rca_model::cluster::thresholds::STALE_LOG_MARGIN;
+use galera_rca_model::cluster::{ClusterModel, NodeHistory};
+use galera_rca_model::ids::{LogId, logs_with_ids};
 use galera_rca_model::log::Log;
 use galera_rca_model::state::OperationalState;
+use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
 
+use super::divergence::unique_data;
 use crate::bootstrap::decision::BootstrapDecision;
 use crate::check::NodeConfig;
-use crate::check::gaps::NO_SERVER_PROCESS;
+use crate::check::gaps::UNREACHABLE_PREFIX;
 use crate::check::node_files::NodeFiles;
-use crate::diagnose::history::node_name;
+use crate::diagnose::history::sanitize;
 use crate::diagnose::operations::usable_directory;
 use crate::diagnose::platform_detection::detect_platform;
 
-/// Gathers the facts about each node that has a log. `decision` is needed only if no node is serving.
-pub fn gather(
-    logs: &[Log],
-    files: &NodeFiles,
-    configurations: &[NodeConfig],
-    decision: Option<&BootstrapDecision>,
-) -> RecoveryFacts {
-    let mut hosts = Vec::new();
-    for log in server_logs(logs) {
-        let node = node_name(log);
-        let configuration = configurations.iter().find(|configuration| configuration.name == log.name());
-        let datadir = configuration.and_then(|files| files.server.value("datadir")).or(log.facts.get("table_dir"));
-        let candidate = decision.and_then(|decision| decision.nodes.iter().find(|candidate| candidate.name == node));
-        let status = latest_status(files, log.name());
-        let has_no_process =
-            files.gaps.iter().any(|gap| gap.node == log.name() && gap.text.contains(NO_SERVER_PROCESS));
-        let version = log.facts.get("server_version").and_then(Version::parse);
-        let stopped = candidate.filter(|candidate| candidate.stopped.is_some());
-        let stored_seqno = stopped.and_then(|candidate| candidate.position.as_ref()).map(|position| position.seqno);
-        let logged_seqno = || log.facts.get("seqno")?.parse().ok();
-        hosts.push(HostFacts {
-            platform: detect_platform(log),
-            datadir: datadir.and_then(usable_directory),
-            state_dir: log.facts.get("state_dir").and_then(usable_directory),
-            may_have_provider_plugin: version.is_none_or(|version| version >= Version(11, 0, 0)),
-            is_arbitrator: log.is_arbitrator(),
-            live_state: if has_no_process {
-                Some(OperationalState::Stopped)
-            } else {
-                status.as_ref().map(|status| OperationalState::from_status(|name| status.text(name)))
-            },
-            seqno: status
-                .and_then(|status| status.seqno("wsrep_last_committed"))
-                .or(stored_seqno)
-                .or_else(logged_seqno),
-            has_final_position: candidate.is_some_and(|candidate| {
-                candidate.position.is_some() && candidate.stopped.is_some() && candidate.contradiction.is_none()
-            }),
-            is_marked_safe: candidate.is_some_and(|candidate| candidate.marked_safe == Some(true)),
-            node,
-        });
+/// The options that put InnoDB files outside the data directory.
+const INNODB_DIRECTORY_OPTIONS: [&str; 3] =
+    ["innodb_data_home_dir", "innodb_log_group_home_dir", "innodb_undo_directory"];
+
+/// Everything besides the model that the facts are gathered from.
+pub struct FactSources<'a> {
+    pub files: &'a NodeFiles,
+    pub configurations: &'a [NodeConfig],
+    /// The positions in the `grastate.dat` files.
+    pub saved_positions: &'a [SavedPosition],
+    /// Needed only if no node is serving.
+    pub decision: Option<&'a BootstrapDecision>,
+    /// Whether `--since` or `--until` has excluded lines.
+    pub has_time_window: bool,
+}
+
+/// Gathers the facts about the cluster and each of its nodes.
+pub fn gather(model: &ClusterModel<'_>, sources: &FactSources<'_>, choices: &OperatorChoices) -> RecoveryFacts {
+    let mut facts = RecoveryFacts { choices: choices.clone(), ..RecoveryFacts::default() };
+    for node in model.nodes() {
+        let name = sanitize(node.name);
+        facts.hosts.extend(node.log.map(|log| host_facts(model, node, log, sources)));
+        if node.is_arbitrator {
+            facts.arbitrators.push(name);
+        } else if model.log_of(node).is_some_and(|log| !log.is_member()) {
+            facts.non_members.push(name);
+        }
     }
-    let advice = decision.map(BootstrapDecision::summary);
-    let (bootstrap, reasons) = advice.map(|advice| (advice.node, advice.reasons)).unwrap_or_default();
-    let bootstrap_doubts = if bootstrap.is_none() { reasons } else { Vec::new() };
-    let may_lack_nodes = decision.is_some_and(|decision| decision.may_lack_nodes);
-    RecoveryFacts { hosts, bootstrap, bootstrap_doubts, may_lack_nodes }
+    let unreached = sources.files.gaps.iter().filter(|gap| gap.text.starts_with(UNREACHABLE_PREFIX));
+    facts.unreachable_hosts = unreached.map(|gap| sanitize(&gap.node)).collect();
+
+    let clusters = clusters(model, choices);
+    for (cluster, history) in model.data_histories(sources.saved_positions) {
+        // A node that has moved on to another cluster is judged there.
+        if clusters.is_empty() || clusters.iter().any(|known| known.index == cluster) {
+            facts.unique_data.extend(unique_data(model, &history));
+        }
+    }
+    if clusters.is_empty() {
+        // A server that was never part of a cluster has not diverged from one.
+        facts.unique_data.retain(|_, unique| unique.reason != Divergence::Standalone);
+    }
+    if clusters.len() > 1 {
+        add_other_clusters(&mut facts, model, &clusters);
+    }
+    facts.gaps.extend(stale_logs(model, sources.files, choices).map(|node| EvidenceGap::StaleLog { node }));
+    facts.gaps.extend(sources.has_time_window.then_some(EvidenceGap::TimeWindow));
+
+    if let Some(decision) = sources.decision {
+        let advice = decision.summary();
+        facts.bootstrap_doubts = if advice.node.is_none() { advice.reasons } else { Vec::new() };
+        (facts.bootstrap, facts.may_lack_nodes) = (advice.node, decision.may_lack_nodes);
+    }
+    facts
+}
+
+/// Nodes that have shared a view or a history, directly or through other nodes.
+struct Cluster<'a> {
+    /// The index under which the model lists the nodes. The model also combines strangers with the same cluster name.
+    index: usize,
+    members: BTreeSet<&'a str>,
+    state_uuids: BTreeSet<&'a str>,
+}
+
+/// Returns the clusters that have a history. A log counts only if its node has no later one in another cluster.
+fn clusters<'a>(model: &ClusterModel<'a>, choices: &OperatorChoices) -> Vec<Cluster<'a>> {
+    let logs = model.logs();
+    let mut clusters: Vec<Cluster<'a>> = Vec::new();
+    for log in logs.iter().filter(|log| log.is_member() && !choices.without.contains(&sanitize(log.name()))) {
+        let is_later = |other: &Log| other.name() == log.name() && other.end_time() > log.end_time();
+        if logs.iter().any(|other| other.cluster != log.cluster && is_later(other)) {
+            continue;
+        }
+        let mut members: BTreeSet<&'a str> = log.identity.member_names();
+        members.insert(log.name());
+        members.extend(log.identity.own_name());
+        let state_uuids = log.facts.get("state_uuid").into_iter().collect();
+        let mut own = Cluster { index: log.cluster, members, state_uuids };
+        let mut others = Vec::new();
+        for other in clusters {
+            let is_related =
+                !other.members.is_disjoint(&own.members) || !other.state_uuids.is_disjoint(&own.state_uuids);
+            if other.index == own.index && is_related {
+                own.members.extend(other.members);
+                own.state_uuids.extend(other.state_uuids);
+            } else {
+                others.push(other);
+            }
+        }
+        others.push(own);
+        clusters = others;
+    }
+    clusters.retain(|cluster| cluster.state_uuids.iter().any(|uuid| *uuid != NIL_STATE_UUID));
+    clusters
+}
+
+/// Records that the logs are from several clusters. If these have the same name, they may be meant to be one, and
+/// `--keep` then says which of them the others must join.
+fn add_other_clusters(facts: &mut RecoveryFacts, model: &ClusterModel<'_>, clusters: &[Cluster<'_>]) {
+    let logs = model.logs().iter().filter(|log| log.is_member());
+    let names: BTreeSet<&str> = logs.filter_map(|log| log.facts.get("cluster_name")).collect();
+    let have_same_name = names.len() <= 1;
+    let mut lists: Vec<Vec<String>> = Vec::new();
+    for cluster in clusters {
+        let nodes = model.nodes_of(cluster.index).filter(|node| cluster.members.contains(node.name));
+        lists.push(nodes.map(|node| sanitize(node.name)).collect());
+    }
+    let Some(keep) = facts.choices.keep.clone().filter(|_| have_same_name) else {
+        facts.gaps.push(EvidenceGap::SeveralClusters { clusters: lists, have_same_name });
+        return;
+    };
+    for (side, nodes) in lists.iter().enumerate().filter(|(_, nodes)| !nodes.contains(&keep)) {
+        // These numbers must differ from those that the history of a cluster gives to its sides.
+        let side = usize::MAX / 2 + side;
+        let other = UniqueData { reason: Divergence::OtherHistory, is_contested: true, side, table: None };
+        for node in nodes {
+            facts.unique_data.entry(node.clone()).or_insert_with(|| other.clone());
+        }
+    }
+}
+
+/// Iterates over the nodes that a peer saw as a member after their logs end. A node on which `collect` has queried the
+/// server or its processes has current evidence even so.
+fn stale_logs(model: &ClusterModel<'_>, files: &NodeFiles, choices: &OperatorChoices) -> impl Iterator<Item = String> {
+    let mut stale = Vec::new();
+    let clusters: BTreeSet<usize> = model.logs().iter().map(|log| log.cluster).collect();
+    for cluster in clusters {
+        let logs: Vec<LogId> =
+            logs_with_ids(model.logs()).filter(|(_, log)| log.cluster == cluster).map(|(id, _)| id).collect();
+        for (name, sighting) in model.last_sightings(&logs) {
+            let own_logs = model.logs().iter().filter(|log| log.name() == name && !log.event_log.events.is_empty());
+            let Some(end) = own_logs.filter_map(Log::end_time).max() else { continue };
+            let live = model.node(cluster, name).map(|node| &node.live);
+            let is_probed = live
+                .is_some_and(|live| live.present.is_some() || live.probe == Some(ProcessProbe::WritesLog))
+                || files.gaps.iter().any(|gap| gap.node == name);
+            let is_relevant = !model.is_arbitrator(cluster, name) && !choices.without.contains(&sanitize(name));
+            if sighting.at - end > STALE_LOG_MARGIN && !is_probed && is_relevant {
+                stale.push(sanitize(name));
+            }
+        }
+    }
+    stale.into_iter()
+}
+
+/// Gathers the facts about a node, whose most recent server log is `id`.
+fn host_facts(model: &ClusterModel<'_>, history: &NodeHistory<'_>, id: LogId, sources: &FactSources<'_>) -> HostFacts {
+    let log = &model.logs()[id];
+    let node = sanitize(log.name());
+    let options = sources.configurations.iter().find(|configuration| configuration.name == log.name());
+    let option = |name: &str| options?.server.value(name);
+    let datadir = option("datadir").or(log.facts.get("table_dir")).and_then(usable_directory);
+    let mut other_directories: Vec<String> =
+        INNODB_DIRECTORY_OPTIONS.iter().filter_map(|name| usable_directory(option(name)?)).collect();
+    other_directories.retain(|other| {
+        datadir.as_ref().is_none_or(|datadir| !format!("{other}/").starts_with(&format!("{datadir}/")))
+    });
+    other_directories.dedup();
+
+    let candidate =
+        sources.decision.and_then(|decision| decision.nodes.iter().find(|candidate| candidate.name == node));
+    let stopped = candidate.filter(|candidate| candidate.stopped.is_some());
+    let stored_seqno = stopped.and_then(|candidate| candidate.position.as_ref()).map(|position| position.seqno);
+    let saved_seqno = || {
+        let saved = sources.saved_positions.iter().find(|saved| saved.node == log.name())?;
+        Some(saved.gtid.seqno).filter(|seqno| *seqno >= 0)
+    };
+    let logged_seqno = || log.facts.get("seqno")?.parse().ok();
+    let status = latest_status(sources.files, log.name());
+    let live_state = match history.live.status().map(|status| status.state) {
+        _ if history.live.is_not_running() => Some(OperationalState::Down),
+        // The answer to a query proves the membership that `Running` in a log only suggests.
+        Some(OperationalState::Running) => Some(OperationalState::Synced),
+        state => state,
+    };
+
+    let mut runs = log.processes.iter().rev().filter(|process| !process.is_auxiliary());
+    let (last_run, previous_run) = (runs.next(), runs.next());
+    let current_start = last_run.filter(|run| run.start_seen && !run.synced && run.ending == ProcessEnding::Running);
+    let has_crashed = |ending| !matches!(ending, ProcessEnding::Shutdown | ProcessEnding::Abort);
+    let waits_for_saved_view = current_start.is_some_and(|run| run.availability.awaits_first_primary)
+        && previous_run.is_some_and(|run| has_crashed(run.ending) && (run.synced || !run.start_seen));
+    let version = log.facts.get("server_version").and_then(Version::parse);
+    HostFacts {
+        platform: detect_platform(log),
+        datadir,
+        state_dir: log.facts.get("state_dir").and_then(usable_directory),
+        other_directories,
+        may_have_provider_plugin: version.is_none_or(|version| version >= Version(11, 0, 0)),
+        live_state,
+        is_desync_on: status
+            .as_ref()
+            .and_then(|status| status.text("wsrep_desync"))
+            .map(|value| matches!(value, "ON" | "1")),
+        seqno: history
+            .live
+            .status()
+            .and_then(|status| status.seqno)
+            .or(stored_seqno)
+            .or_else(saved_seqno)
+            .or_else(logged_seqno),
+        has_final_position: stopped
+            .is_some_and(|candidate| candidate.position.is_some() && candidate.contradiction.is_none()),
+        has_older_data_than_log: stopped.is_some_and(|candidate| {
+            candidate.contradiction.is_some() && stored_seqno.is_some() && stored_seqno < candidate.at_least
+        }),
+        ends_with_recovery: log.processes.last().is_some_and(|process| process.ending == ProcessEnding::Recovery),
+        is_marked_safe: candidate.is_some_and(|candidate| candidate.marked_safe == Some(true)),
+        has_left_cleanly: last_run.is_some_and(|run| run.ending == ProcessEnding::Shutdown),
+        is_starting: current_start.is_some(),
+        waits_for_saved_view,
+        started_with_position: waits_for_saved_view && model.final_position(&[id]).stored.is_some(),
+        node,
+    }
 }
 
 fn latest_status(files: &NodeFiles, node: &str) -> Option<StatusSnapshot> {

@@ -1,30 +1,39 @@
 //! Plans the recovery of a cluster from its state and its open diagnoses. It does no IO and runs nothing.
 //!
-//! [`state`] reduces a document to a [`ClusterState`]. The planner then orders the steps: stop further damage, confirm
-//! the cause, fix it, restore the primary component, rejoin the nodes one at a time, and verify. It tracks the effect
-//! of each step, so a step whose precondition would be false is never generated. If the evidence does not allow a safe
-//! plan, the plan ends with the steps that obtain the missing evidence.
+//! [`facts`] queries the cluster model, and [`state`] combines the result with the open diagnoses. The planner then
+//! orders the steps: stop further damage, confirm the cause, fix it, restore the primary component, rejoin the nodes one
+//! at a time, and verify. It tracks the effect of each step, so a step whose precondition would be false is never
+//! generated. Finally [`safety`] checks the steps against the model. If the evidence does not allow a safe plan, the plan
+//! ends with the steps that obtain the missing evidence or decision.
+//!
+//! This is the only generator of steps: `runbook`, `bootstrap`, `compare` and the FIX line all print its output.
 
-mod commands;
+pub mod bootstrap;
+mod divergence;
 pub mod facts;
+mod fix;
 mod planner;
+pub mod safety;
+mod shell;
 pub mod state;
 mod steps;
 
+pub use fix::first_fix;
 use galera_rca_document::Document;
+pub use galera_rca_document::recovery::OperatorChoices;
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::RunbookStage;
-pub use planner::plan;
+pub use planner::{plan, unchecked_plan};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-pub use state::{ClusterState, OperatorChoices};
+pub use state::ClusterState;
 
 /// The transient systemd unit in which a plan recovers a node's position, so that the result is in the journal.
 pub const RECOVERY_UNIT: &str = "mariadb-recover.service";
 
 /// Plans the recovery of the cluster in `document`. Returns `None` if there is nothing to repair.
 pub fn plan_recovery(document: &Document) -> Option<Plan> {
-    plan(&ClusterState::from_document(document, &OperatorChoices::default()))
+    plan(&ClusterState::from_document(document))
 }
 
 /// The steps that lead from the current state to a cluster in which all nodes are synced.
@@ -41,6 +50,11 @@ pub struct Plan {
     pub steps: Vec<Step>,
     /// Advice for after the recovery.
     pub prevention: Vec<String>,
+}
+
+/// Returns what to do if one of `steps` fails and has no advice of its own. Reports print it once, after the steps.
+pub fn default_branch(steps: &[Step]) -> Option<&Branch> {
+    steps.iter().flat_map(|step| &step.branches).find(|branch| branch.is_default)
 }
 
 /// One step of a plan.
@@ -71,6 +85,16 @@ pub struct Step {
     /// The alternatives to this step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub branches: Vec<Branch>,
+    /// The step in a form that can be read without the other steps. Empty if `text` can. Not serialized.
+    #[serde(skip)]
+    pub summary: String,
+}
+
+impl Step {
+    /// Iterates over the branches that are specific to this step.
+    pub fn own_branches(&self) -> impl Iterator<Item = &Branch> {
+        self.branches.iter().filter(|branch| !branch.is_default)
+    }
 }
 
 /// A read-only command, and the output that shows that a step has succeeded on a node.
@@ -90,6 +114,9 @@ pub struct Branch {
     pub text: String,
     /// True if the branch is taken when the step's command or postcondition fails. Otherwise a person decides.
     pub on_failure: bool,
+    /// True for the branch that all steps take on failure unless they have their own.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_default: bool,
     /// The steps of the branch. Unless the last one is `collect`, the plan then continues after the branching step.
     pub steps: Vec<Step>,
 }
@@ -104,6 +131,10 @@ pub enum Action {
     StopWrites,
     /// Saves the data of a running server to a file.
     Dump,
+    /// Copies the data directory of a stopped server, and dumps the copy.
+    CopyData,
+    /// Shows how two dumps differ.
+    Compare,
     /// Examines a node without changing it.
     Inspect,
     /// Leaves a decision about data to a person.
@@ -131,6 +162,14 @@ pub enum Action {
     Verify,
     /// Collects new evidence for the next plan.
     Collect,
+}
+
+impl Action {
+    /// Returns whether the action changes a server, its files or its configuration.
+    pub fn is_change(self) -> bool {
+        use Action::{Collect, Compare, Decide, Inspect, Protect, Verify, Wait};
+        !matches!(self, Protect | Compare | Inspect | Decide | Wait | Verify | Collect)
+    }
 }
 
 /// The role of a node in a step.

@@ -1,48 +1,65 @@
 //! Decides which steps a cluster needs, and in which order.
 
 use galera_rca_document::DiagnosisCheck;
-use galera_rca_rules::command::platform::Supervisor;
-use galera_rca_rules::schema::RemedyKind;
+use galera_rca_document::recovery::{Divergence, UniqueData};
+use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage;
 
-use super::commands::Shell;
-use super::state::{ClusterState, Condition, DataState, Fault, Node};
+use super::state::{ClusterState, Condition, Fault, Node, Remedy};
 use super::steps::{Steps, list, optional_program};
-use super::{Action, NodeRole, Plan, Step};
+use super::{Action, NodeRole, Plan, Step, safety};
 use crate::diagnose::quote::node_argument;
 
 /// Returns the shortest safe plan for the cluster, or `None` if there is nothing to repair.
+///
+/// If a step fails the [`safety`] check, the plan ends before it and says what is missing.
 pub fn plan(state: &ClusterState) -> Option<Plan> {
-    if state.faults.is_empty() && !state.nodes.iter().any(must_rejoin) {
+    let (mut plan, steps) = (unchecked_plan(state)?, Steps::new(state));
+    if let Err(violation) = safety::check(state, &plan.steps) {
+        tracing::debug!("plan: step {} is not safe: {}", violation.index + 1, violation.missing);
+        plan.steps.truncate(violation.index);
+        let stage = plan.steps.last().map_or(RunbookStage::Rejoin, |last| last.stage.max(RunbookStage::Rejoin));
+        plan.steps.push(Step { stage, ..steps.close_gap() });
+        plan.obstacles = vec![violation.missing];
+    }
+    let collect = steps.collect();
+    plan.steps.iter_mut().for_each(|step| step.add_default_branch(&collect));
+    Some(plan)
+}
+
+/// Returns the plan as it is before the safety check. It must not be printed.
+pub fn unchecked_plan(state: &ClusterState) -> Option<Plan> {
+    if state.faults.is_empty() && !state.nodes.iter().any(must_rejoin) && !state.arbitrators.iter().any(is_absent) {
         return None;
     }
+    let nodes = decide_on_data(state);
     let mut planner = Planner {
         state,
-        steps: Steps { nodes: &state.nodes, choices: &state.choices },
-        situation: Situation::of(state),
-        nodes: state.nodes.clone(),
+        steps: Steps::new(state),
+        situation: Situation::of(state, &nodes),
+        nodes,
+        arbitrators: state.arbitrators.clone(),
         planned: Vec::new(),
         online_fixes: Vec::new(),
+        fixes_after_saving: Vec::new(),
         arbitrator_fixes: Vec::new(),
         obstacles: Vec::new(),
     };
     planner.isolate();
+    planner.save_running_nodes();
     planner.confirm();
     planner.fix();
     if planner.restore_primary_component() && planner.rejoin() {
-        for fix in std::mem::take(&mut planner.arbitrator_fixes) {
-            planner.push(fix);
-        }
+        planner.start_arbitrators();
         planner.apply_pending_changes();
         planner.verify();
-    } else {
-        // The choice of data announces steps that belong to a later plan.
-        planner.planned.retain(|step| (step.stage, step.action) != (RunbookStage::Confirm, Action::Decide));
     }
     let headline = state.faults.first();
-    let is_running = planner.situation.has_primary_component();
-    let title =
-        if is_running { "Rejoin the nodes that are not in the cluster" } else { "Restore the primary component" };
+    let title = match planner.situation {
+        Situation::Running | Situation::PresumedRunning => "Rejoin the nodes that are not in the cluster",
+        Situation::Undecided => "Decide which data to keep",
+        _ => "Restore the primary component",
+    };
     Some(Plan {
         diagnosis: headline.map(|fault| fault.rank),
         title: headline.map_or(title, |fault| &fault.title).to_owned(),
@@ -53,9 +70,71 @@ pub fn plan(state: &ClusterState) -> Option<Plan> {
     })
 }
 
+/// Returns the nodes with the planner's view of their data: a diagnosis may add doubts to those of the model, and
+/// `--keep` turns one side into the cluster's history.
+fn decide_on_data(state: &ClusterState) -> Vec<Node> {
+    let mut nodes = state.nodes.clone();
+    // The model numbers its sides from zero.
+    let own_side =
+        |reason, index: usize| Some(UniqueData { reason, is_contested: true, side: usize::MAX - index, table: None });
+    let kept = state.kept_node();
+    for (index, node) in nodes.iter_mut().enumerate() {
+        if node.unique.is_none() && node.may_have_diverged {
+            node.unique =
+                own_side(if state.is_comparison { Divergence::Differs } else { Divergence::Diagnosed }, index + 1);
+        }
+        // A server that waits for its peers has not failed, unless a fix needs its restart.
+        node.is_failing_to_start &= !node.is_waiting() || node.needs_restart;
+        let Some(kept) = kept else {
+            node.is_damaged &= !node.condition.is_member();
+            continue;
+        };
+        let is_unproven_bootstrap = needs_bootstrap(kept) && state.bootstrap.as_ref() != Some(&kept.name);
+        if node.name == kept.name {
+            (node.unique, node.is_damaged, node.may_need_rebuild) = (None, false, false);
+        } else if kept.unique.is_some() && kept.runs_with(&state.nodes[index]) {
+            node.unique = None;
+        } else if node.unique.is_none() && (kept.unique.is_some() || kept.may_have_diverged || is_unproven_bootstrap) {
+            node.unique = own_side(Divergence::NotKept, 0);
+        }
+    }
+    nodes
+}
+
+/// Returns whether the cluster must be bootstrapped to continue with the data of `kept`. A component without a state
+/// UUID would not give an SST to an empty node.
+fn needs_bootstrap(kept: &Node) -> bool {
+    !kept.condition.is_member() || has_reason(kept, Divergence::UnknownHistory)
+}
+
+fn has_reason(node: &Node, reason: Divergence) -> bool {
+    node.unique.as_ref().is_some_and(|unique| unique.reason == reason)
+}
+
+/// Returns whether a node can rejoin with the data that it has.
+fn is_trusted(node: &Node) -> bool {
+    node.unique.is_none() && !node.is_damaged
+}
+
 /// Returns whether a node needs more than a check to be a healthy member.
 fn must_rejoin(node: &Node) -> bool {
-    node.data != DataState::Trusted || !(node.condition.is_member() || node.condition == Condition::Unknown)
+    !is_trusted(node) || !(node.condition.is_member() || node.condition == Condition::Unknown)
+}
+
+fn is_absent(node: &Node) -> bool {
+    matches!(node.condition, Condition::Down | Condition::Unreachable)
+}
+
+/// Returns whether a member must stop taking writes while a person chooses between two histories. Every further write
+/// would have to be merged by hand, but a majority of the nodes stays in service.
+fn stops_writes_for_choice(node: &Node, nodes: &[Node]) -> bool {
+    use Divergence::{Ahead, OtherComponent, OtherHistory, UnknownHistory};
+    let is_split = |other: &Node| {
+        other.is_contested()
+            && [OtherComponent, OtherHistory, Ahead, UnknownHistory].into_iter().any(|reason| has_reason(other, reason))
+    };
+    let component_size = nodes.iter().filter(|other| other.name == node.name || node.runs_with(other)).count();
+    node.condition.is_member() && nodes.iter().any(is_split) && 2 * component_size <= nodes.len()
 }
 
 /// The state of the primary component, which determines how it is restored.
@@ -65,11 +144,15 @@ enum Situation {
     Running,
     /// There probably is one, on nodes whose state is not proven.
     PresumedRunning,
-    /// Some servers run, and none has quorum.
+    /// Some members run, and none has quorum.
     QuorumLost,
+    /// All nodes crashed, and pc.recovery restores the primary component once all are back.
+    Recovering,
+    /// No node serves, and a host that may have the newest data cannot be reached.
+    HostsMissing,
     /// The cluster must be bootstrapped.
     Stopped,
-    /// There are primary components, and no way to tell which has the right data.
+    /// There are several sets of data, and a person must choose one.
     Undecided,
 }
 
@@ -78,40 +161,63 @@ impl Situation {
         matches!(self, Self::Running | Self::PresumedRunning)
     }
 
-    fn of(state: &ClusterState) -> Self {
-        let has = |condition| state.nodes.iter().any(|node| node.condition == condition);
-        let mut kept_members =
-            state.nodes.iter().filter(|node| node.condition.is_member() && !node.data.may_be_unique());
-        let kept_outside = |node: &Node| Some(&node.name) == state.choices.keep.as_ref() && !node.condition.is_member();
+    fn of(state: &ClusterState, nodes: &[Node]) -> Self {
+        let has = |condition| nodes.iter().any(|node| node.condition == condition);
+        let has_trusted = |condition| nodes.iter().any(|node| node.condition == condition && node.unique.is_none());
         // The log of a single node does not show whether there are others.
         let may_have_other_nodes =
-            state.nodes.len() <= 1 && state.choices.without.is_empty() && state.choices.size != Some(1);
+            nodes.len() <= 1 && state.choices.without.is_empty() && state.choices.size != Some(1);
         // A node whose own log shows that it has failed is not the primary component.
         let is_out_of_sight =
             |node: &Node| node.condition == Condition::Unreachable && !(node.needs_restart && node.host.is_some());
-        // A start that shows no problem may have reached a member whose log is missing, or may restore the component.
-        let is_starting = |node: &Node| node.condition == Condition::Joining && !node.is_failing_to_start;
-        let may_be_joining = state.bootstrap.is_none() && state.nodes.iter().any(is_starting);
-        if state.nodes.iter().any(kept_outside) {
+        // A start that shows no problem may have reached a member whose log is missing.
+        let mut remedies = state.faults.iter().flat_map(|fault| &fault.remedies);
+        let is_known_to_be_down =
+            nodes.iter().all(|node| node.host.is_some()) && remedies.any(|remedy| remedy.kind == RemedyKind::Bootstrap);
+        let is_starting = |node: &Node| {
+            node.condition == Condition::Joining
+                && !node.is_failing_to_start
+                && !node.is_waiting()
+                && !is_known_to_be_down
+        };
+        let may_be_running =
+            state.bootstrap.is_none() && nodes.iter().any(|node| is_out_of_sight(node) || is_starting(node));
+        if state.kept_node().is_some_and(needs_bootstrap) {
             Self::Stopped
-        } else if kept_members.clone().any(|node| node.condition == Condition::Member) {
+        } else if state.choices.keep.is_none() && nodes.iter().any(Node::is_contested) {
+            Self::Undecided
+        } else if has_trusted(Condition::Member) {
             Self::Running
-        } else if kept_members.next().is_some() {
+        } else if has_trusted(Condition::PresumedMember) {
             Self::PresumedRunning
         } else if has(Condition::Member) || has(Condition::PresumedMember) {
             Self::Undecided
         } else if has(Condition::NonPrimary) {
             Self::QuorumLost
-        } else if has(Condition::Unknown)
-            || state.nodes.iter().any(is_out_of_sight)
-            || may_have_other_nodes
-            || may_be_joining
-        {
+        } else if nodes.iter().any(|node| node.is_host_unreachable) {
+            Self::HostsMissing
+        } else if can_recover(state, nodes) {
+            Self::Recovering
+        } else if has(Condition::Unknown) || may_have_other_nodes || may_be_running {
             Self::PresumedRunning
         } else {
             Self::Stopped
         }
     }
+}
+
+/// Returns whether pc.recovery is under way and can safely complete: every node still has its saved view, and comes up
+/// with its position.
+fn can_recover(state: &ClusterState, nodes: &[Node]) -> bool {
+    let takes_part = |node: &Node| {
+        let can_return = (is_absent(node) || node.condition == Condition::Unknown) && node.has_saved_view;
+        let is_ready = if node.is_waiting() { !node.needs_restart } else { can_return && !node.is_failing_to_start };
+        is_ready && is_trusted(node) && node.starts_with_position(node.condition)
+    };
+    state.choices.without.is_empty()
+        && nodes.len() + state.arbitrators.len() > 1
+        && nodes.iter().any(Node::is_waiting)
+        && nodes.iter().all(takes_part)
 }
 
 struct Planner<'a> {
@@ -120,10 +226,13 @@ struct Planner<'a> {
     situation: Situation,
     /// The nodes as they are after the steps planned so far.
     nodes: Vec<Node>,
+    arbitrators: Vec<Node>,
     planned: Vec<Step>,
     /// The fixes that must wait until there is a primary component.
     online_fixes: Vec<Step>,
-    /// The fixes on stopped arbitrators, which must wait until the data nodes have rejoined.
+    /// The fixes that can lose data, which must wait until the data of their nodes has been moved aside.
+    fixes_after_saving: Vec<Step>,
+    /// The fixes on arbitrators, which must wait until the data nodes have rejoined.
     arbitrator_fixes: Vec<Step>,
     obstacles: Vec<String>,
 }
@@ -131,11 +240,12 @@ struct Planner<'a> {
 impl Planner<'_> {
     /// Appends a step unless it is already planned, and records its effect on the nodes.
     fn push(&mut self, step: Step) {
-        for node in self.nodes.iter_mut().filter(|node| step.nodes.contains(&node.name)) {
+        for node in self.nodes.iter_mut().chain(&mut self.arbitrators).filter(|node| step.nodes.contains(&node.name)) {
             match step.action {
                 Action::Stop => node.condition = Condition::Down,
                 Action::Start | Action::Restart | Action::Bootstrap | Action::ForcePrimary | Action::Wait => {
-                    (node.condition, node.data, node.needs_restart) = (Condition::Member, DataState::Trusted, false);
+                    (node.condition, node.needs_restart) = (Condition::Member, false);
+                    (node.unique, node.is_damaged) = (None, false);
                     node.has_pending_change &= matches!(step.action, Action::ForcePrimary | Action::Wait);
                 }
                 _ => {}
@@ -152,14 +262,18 @@ impl Planner<'_> {
 
     /// Returns the names of the members whose data is trusted.
     fn donors(&self) -> Vec<String> {
-        names(&self.select(|node| node.condition.is_member() && node.data == DataState::Trusted))
+        names(&self.select(|node| node.condition.is_member() && is_trusted(node)))
+    }
+
+    /// Returns whether a primary component serves clients when the plan begins.
+    fn has_primary_component(&self) -> bool {
+        self.situation.has_primary_component() || (self.situation == Situation::Undecided && !self.donors().is_empty())
     }
 
     /// Returns whether there is a primary component, and none of the named nodes is known to be outside it.
     fn can_run_sql(&self, names: &[String]) -> bool {
         let is_outside = |node: &Node| !node.condition.is_member() && node.condition != Condition::Unknown;
-        self.situation.has_primary_component()
-            && !self.nodes.iter().any(|node| names.contains(&node.name) && is_outside(node))
+        self.has_primary_component() && !self.nodes.iter().any(|node| names.contains(&node.name) && is_outside(node))
     }
 
     /// Stops further damage: a restart of the last member, a restart loop, and writes to data that will be replaced.
@@ -183,7 +297,16 @@ impl Planner<'_> {
         if !state.choices.without.is_empty() {
             self.push(steps.give_up(&state.choices.without));
         }
-        for node in self.select(|node| node.is_failing_to_start && !node.condition.is_member()) {
+        let is_undecided = self.situation == Situation::Undecided;
+        for node in self.select(|node| is_undecided && node.unique.is_some() && !node.condition.is_member()) {
+            self.push(steps.keep_out(&node));
+        }
+        for node in self.select(|node| node.unique.is_some() && node.condition == Condition::Joining) {
+            self.push(steps.stop_starting(&node, RunbookStage::Isolate, " at once, before an SST replaces its data"));
+        }
+        let is_looping = |node: &Node| node.is_failing_to_start && !node.condition.is_member();
+        let looping: Vec<Node> = self.select(|node| is_looping(node) && !self.has_planned(Action::Stop, node));
+        for node in looping {
             let reason = ", because its startup fails and it may be restarted automatically";
             let mut step = steps.stop_starting(&node, RunbookStage::Isolate, reason);
             if node.condition == Condition::Joining {
@@ -192,12 +315,62 @@ impl Planner<'_> {
             }
             self.push(step);
         }
-        for node in self.select(|node| node.data.may_be_unique() && node.condition.is_member()) {
+        let must_stop_writes = |node: &Node| match is_undecided {
+            true if node.condition.is_member() => stops_writes_for_choice(node, &state.nodes),
+            _ => node.unique.is_some() && node.is_serving(),
+        };
+        for node in self.select(must_stop_writes) {
             self.push(steps.stop_writes(&node));
         }
-        for node in self.select(|node| node.data.may_be_unique() && node.condition.accepts_connections()) {
-            self.push(steps.dump(&node));
+    }
+
+    fn has_planned(&self, action: Action, node: &Node) -> bool {
+        self.planned.iter().any(|step| step.action == action && step.nodes.contains(&node.name))
+    }
+
+    /// Saves each side of a choice, or else dumps the running nodes whose data the plan replaces.
+    fn save_running_nodes(&mut self) {
+        let steps = self.steps;
+        if self.situation == Situation::Undecided {
+            for node in self.sides_to_save() {
+                if node.condition != Condition::Down && !node.condition.accepts_connections() {
+                    self.push(steps.stop(&node, RunbookStage::Isolate, ", so that its files can be copied"));
+                }
+                self.push(steps.save_for_comparison(&node));
+            }
+            return;
         }
+        let running = self.select(|node| node.unique.is_some() && node.condition.accepts_connections());
+        for (index, node) in running.iter().enumerate() {
+            if !running[..index].iter().any(|earlier| earlier.runs_with(node)) {
+                self.push(steps.dump(node));
+            }
+        }
+    }
+
+    /// Returns one node for each set of data that a person may choose: one that runs, or else the most advanced one.
+    fn sides(&self) -> Vec<Node> {
+        let is_candidate =
+            |node: &Node| node.is_contested() || (is_trusted(node) && node.condition != Condition::Unknown);
+        let merit = |node: &Node| (node.condition.is_member(), node.condition.accepts_connections(), node.seqno());
+        let mut sides: Vec<Node> = Vec::new();
+        for node in self.select(is_candidate) {
+            match sides.iter_mut().find(|known| known.side() == node.side()) {
+                Some(known) if merit(&node) > merit(known) => *known = node,
+                Some(_) => {}
+                None => sides.push(node),
+            }
+        }
+        sides
+    }
+
+    /// Returns the sides that can be saved without stopping a node whose data is not in doubt.
+    fn sides_to_save(&self) -> Vec<Node> {
+        let mut sides = self.sides();
+        sides.retain(|node| {
+            node.unique.is_some() || node.condition == Condition::Down || node.condition.accepts_connections()
+        });
+        sides
     }
 
     fn confirm(&mut self) {
@@ -207,15 +380,19 @@ impl Planner<'_> {
             let with_condition = |condition: &Condition| {
                 self.nodes
                     .iter()
-                    .find(|node| node.condition == *condition && !node.data.may_be_unique() && !node.needs_restart)
+                    .find(|node| node.condition == *condition && node.unique.is_none() && !node.needs_restart)
             };
             self.push(steps.check_primary(candidates.iter().find_map(with_condition)));
         }
+        let mut investigated: Vec<&String> = Vec::new();
         for fault in &state.faults {
-            // The plan itself compares the positions, which is all that the checks of such a fault ask for.
-            let asks_for_bootstrap = fault.remedies.iter().any(|remedy| remedy.kind == RemedyKind::Bootstrap);
-            let has_fix = fault.remedies.iter().any(|remedy| remedy.kind == RemedyKind::Fix);
-            if self.situation == Situation::Stopped && asks_for_bootstrap && !has_fix {
+            // The plan itself compares the positions or the data, which is all that the checks of such a fault ask for.
+            let has_kind = |kind| fault.remedies.iter().any(|remedy| remedy.kind == kind);
+            let is_settled_by_plan = match self.situation {
+                Situation::Stopped | Situation::HostsMissing => has_kind(RemedyKind::Bootstrap),
+                _ => false,
+            };
+            if is_settled_by_plan && !has_kind(RemedyKind::Fix) {
                 continue;
             }
             let mut checks: Vec<&DiagnosisCheck> = fault.checks.iter().collect();
@@ -223,20 +400,19 @@ impl Planner<'_> {
             let confirmation =
                 checks.into_iter().map(|check| self.confirmation(fault, check)).find(|steps| !steps.is_empty());
             confirmation.into_iter().flatten().for_each(|step| self.push(step));
+            let earlier = investigated.clone();
             for remedy in fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Investigate) {
-                // There is no member to run the step on, and the plan does not wait for its result.
-                if remedy.is_online && !self.situation.has_primary_component() {
+                // Several faults of one node tend to ask for the same examination in other words.
+                let is_repeated = !remedy.nodes.is_empty() && remedy.nodes.iter().all(|node| earlier.contains(&node));
+                // Without a member there is nowhere to run an online step, and the plan does not wait for its result.
+                if is_repeated || (remedy.is_online && !self.has_primary_component()) {
                     continue;
                 }
-                steps
-                    .remedy(remedy, RunbookStage::Confirm, Action::Inspect)
-                    .into_iter()
-                    .for_each(|step| self.push(step));
+                investigated.extend(&remedy.nodes);
+                for step in steps.remedy(remedy, RunbookStage::Confirm, Action::Inspect) {
+                    self.push(step);
+                }
             }
-        }
-        let contested = names(&self.select(|node| node.data.is_contested()));
-        if !contested.is_empty() && state.choices.keep.is_none() && self.situation != Situation::Undecided {
-            self.push(steps.compare(&contested));
         }
     }
 
@@ -246,20 +422,23 @@ impl Planner<'_> {
             return Vec::new();
         }
         let is_query = ["mariadb ", "mysql "].iter().any(|client| check.spec.run.starts_with(client));
-        let needs_quorum = is_query && check.run.contains("SELECT") && !check.run.contains("wsrep_dirty_reads");
+        let needs_quorum =
+            is_query && check.spec.run.contains("SELECT") && !check.spec.run.contains("wsrep_dirty_reads");
+        let template = &check.spec.source.template;
+        let needs_server =
+            template.needs_running_server || (template.is_in_container && template.when_stopped.is_none());
         let works_on = |name: &&String| {
             let Some(node) = self.nodes.iter().find(|node| node.name == **name) else { return true };
-            let is_in_container =
-                Shell::for_node(name, &self.nodes).supervisor() != Supervisor::Systemd && check.run.contains(" exec ");
             match node.condition {
-                Condition::Down | Condition::Unreachable => !is_query && !is_in_container,
+                _ if node.is_host_unreachable => false,
+                Condition::Down | Condition::Unreachable => !needs_server,
                 Condition::Joining => !is_query,
                 Condition::NonPrimary | Condition::Detached => !needs_quorum,
                 Condition::Member | Condition::PresumedMember | Condition::Unknown => true,
             }
         };
         if check.spec.nodes.is_empty() {
-            let works = (!is_query && !check.run.contains(" exec ")) || !self.donors().is_empty();
+            let works = !(needs_server || template.is_in_container) || !self.donors().is_empty();
             return Vec::from_iter(works.then(|| self.steps.confirm(&fault.title, check, None)));
         }
         check
@@ -274,38 +453,16 @@ impl Planner<'_> {
     fn fix(&mut self) {
         let (state, steps) = (self.state, self.steps);
         for fault in &state.faults {
-            let mut fixes: Vec<Step> = Vec::new();
-            for remedy in &fault.remedies {
-                // The planner cannot generate steps for a node that the logs do not name.
-                let is_for_unnamed_node = remedy.nodes.is_empty()
-                    && matches!(remedy.kind, RemedyKind::Restart | RemedyKind::Rebuild | RemedyKind::Discard)
-                    && !self.nodes.iter().any(must_rejoin);
-                let as_steps = || steps.remedy(remedy, RunbookStage::Fix, Action::Fix);
-                if remedy.is_online && remedy.kind == RemedyKind::Fix && !self.situation.has_primary_component() {
-                    self.online_fixes.extend(steps.remedy(remedy, RunbookStage::Rejoin, Action::Fix));
-                    continue;
-                }
-                // An alternative cannot be postponed, because the node may not start until the cause is fixed.
-                if remedy.is_online && remedy.kind == RemedyKind::Alternative && !self.can_run_sql(&remedy.nodes) {
-                    continue;
-                }
-                match (remedy.kind, fixes.pop()) {
-                    (RemedyKind::Alternative, Some(fix)) => fixes.push(fix.with_alternative(as_steps())),
-                    (kind, previous) => {
-                        fixes.extend(previous);
-                        if is_for_unnamed_node || matches!(kind, RemedyKind::Fix | RemedyKind::Alternative) {
-                            fixes.extend(as_steps());
-                        }
-                    }
-                }
-            }
+            let fixes = self.fixes_of(fault);
             let changed: Vec<String> = fixes.iter().flat_map(|fix| fix.nodes.clone()).collect();
             for fix in fixes {
-                // Such a fix includes the start of garbd, which has no cluster to join before the bootstrap.
-                let is_on_arbitrator =
-                    !fix.nodes.is_empty() && fix.nodes.iter().all(|name| state.stopped_arbitrators.contains(name));
-                if is_on_arbitrator && self.situation == Situation::Stopped {
+                let is_arbitrator = |name: &String| state.arbitrators.iter().any(|node| node.name == *name);
+                // Such a fix may include the start of garbd, which has no cluster to join before the bootstrap.
+                if !fix.nodes.is_empty() && fix.nodes.iter().all(is_arbitrator) && self.situation == Situation::Stopped
+                {
                     self.arbitrator_fixes.push(Step { stage: RunbookStage::Rejoin, ..fix });
+                } else if self.endangers_unique_data(fix.risk, &fix.nodes) {
+                    self.fixes_after_saving.push(Step { stage: RunbookStage::Rejoin, ..fix });
                 } else {
                     self.push(fix);
                 }
@@ -317,42 +474,119 @@ impl Planner<'_> {
                 }
             }
         }
+        if self.situation.has_primary_component() {
+            for node in self.select(|node| node.is_desynced && is_trusted(node)) {
+                self.push(steps.reset_desync(&node));
+            }
+        }
+        for node in self.select(|node| node.is_masked && self.situation != Situation::Undecided) {
+            self.push(steps.unmask(&node));
+        }
+    }
+
+    fn endangers_unique_data(&self, risk: Risk, names: &[String]) -> bool {
+        risk == Risk::DataLoss && self.nodes.iter().any(|node| node.unique.is_some() && names.contains(&node.name))
+    }
+
+    /// Returns the fixes of a fault, with their alternatives as branches. Those that need a primary component are
+    /// postponed if there is none.
+    fn fixes_of(&mut self, fault: &Fault) -> Vec<Step> {
+        let steps = self.steps;
+        let mut fixes: Vec<Step> = Vec::new();
+        for remedy in &fault.remedies {
+            let as_steps = || steps.remedy(remedy, RunbookStage::Fix, Action::Fix);
+            match remedy.kind {
+                RemedyKind::Fix if remedy.is_online && !self.has_primary_component() => {
+                    self.online_fixes.extend(steps.remedy(remedy, RunbookStage::Rejoin, Action::Fix));
+                }
+                RemedyKind::Fix => fixes.extend(as_steps()),
+                // An alternative cannot be postponed, because the node may not start until the cause is fixed.
+                RemedyKind::Alternative if remedy.is_online && !self.can_run_sql(&remedy.nodes) => {}
+                RemedyKind::Alternative if self.endangers_unique_data(remedy.risk, &remedy.nodes) => {}
+                RemedyKind::Alternative => match fixes.pop() {
+                    Some(fix) => fixes.push(fix.with_alternative(as_steps())),
+                    None => fixes.extend(as_steps()),
+                },
+                _ if self.lacks_nodes_for(remedy) => fixes.extend(as_steps()),
+                _ => {}
+            }
+        }
+        fixes
+    }
+
+    /// Returns whether the planner cannot generate the steps for a remedy, because the evidence does not name its nodes.
+    fn lacks_nodes_for(&self, remedy: &Remedy) -> bool {
+        match remedy.kind {
+            RemedyKind::Restart | RemedyKind::Rebuild | RemedyKind::Discard => {
+                remedy.nodes.is_empty() && !self.nodes.iter().any(must_rejoin)
+            }
+            RemedyKind::ResetDesync => !self.nodes.iter().any(|node| node.is_desynced),
+            _ => false,
+        }
     }
 
     /// Returns whether there is a primary component after the planned steps.
     fn restore_primary_component(&mut self) -> bool {
         match self.situation {
             Situation::Running | Situation::PresumedRunning => true,
-            Situation::QuorumLost => self.restore_quorum(),
-            Situation::Stopped => self.bootstrap(),
-            Situation::Undecided => {
-                self.ask_which_data("The running nodes have different data, and neither side is larger.")
+            Situation::QuorumLost | Situation::Recovering => self.restore_quorum(),
+            Situation::HostsMissing => {
+                let hosts = names(&self.select(|node| node.is_host_unreachable));
+                self.obstacles.push(format!("The data on {} is unknown.", list(&hosts)));
+                self.push(self.steps.await_hosts(&hosts));
+                false
             }
+            Situation::Stopped => self.bootstrap(),
+            Situation::Undecided => self.ask_which_data(),
         }
     }
 
-    /// Ends the plan with a decision that only a person can make. Always returns false.
-    fn ask_which_data(&mut self, obstacle: &str) -> bool {
-        self.obstacles.push(obstacle.to_owned());
-        self.push(self.steps.choose_data());
+    /// Ends the plan with the choice between the saved sides. Always returns false.
+    fn ask_which_data(&mut self) -> bool {
+        let contested = names(&self.select(Node::is_contested));
+        if contested.is_empty() {
+            return self.ask_for_source("No member has data that is known to be right.");
+        }
+        let obstacle =
+            format!("Only you can decide whether to keep the data on {}. There is no default.", list(&contested));
+        self.obstacles.push(obstacle);
+        // A comparison has already shown the differences.
+        if let Some(compare) = self.steps.compare_dumps(&self.sides_to_save()).filter(|_| !self.state.is_comparison) {
+            self.push(compare);
+        }
+        self.push(self.steps.choose_data(&self.sides()));
         false
+    }
+
+    /// Ends the plan because no node is known to have usable data. Always returns false.
+    fn ask_for_source(&mut self, obstacle: &str) -> bool {
+        self.obstacles.push(obstacle.to_owned());
+        self.push(self.steps.choose_source(self.most_advanced_stopped_node().as_ref()));
+        false
+    }
+
+    /// Returns the node with the highest position among those whose data and position are not in doubt.
+    fn most_advanced_stopped_node(&self) -> Option<Node> {
+        let proven = self.select(|node| is_trusted(node) && has_final_position(node));
+        proven.into_iter().rev().max_by_key(Node::seqno)
     }
 
     /// Brings back the missing members, which loses nothing. `pc.bootstrap` is used only if all other nodes are known
     /// to be non-primary or to have unusable data.
     fn restore_quorum(&mut self) -> bool {
         let steps = self.steps;
-        let is_trusted = |node: &Node| node.data == DataState::Trusted;
-        let survivors = self.select(|node| node.condition == Condition::NonPrimary && is_trusted(node));
-        let missing = self.select(|node| node.condition != Condition::NonPrimary && is_trusted(node));
-        let seqno = |node: &Node| node.host.as_ref().and_then(|host| host.seqno);
-        let Some(best) = survivors.iter().rev().max_by_key(|node| seqno(node)) else {
-            return self.ask_which_data("No running node has data that is known to be right.");
+        let is_recovering = self.situation == Situation::Recovering;
+        let is_present = |node: &Node| node.condition == Condition::NonPrimary || (is_recovering && node.is_waiting());
+        let survivors = self.select(|node| is_present(node) && is_trusted(node));
+        let missing = self.select(|node| !is_present(node) && is_trusted(node));
+        let Some(best) = survivors.iter().rev().max_by_key(|node| node.seqno()) else {
+            return self.ask_for_source("No running node has data that is known to be right.");
         };
         let may_be_primary = |node: &Node| matches!(node.condition, Condition::Unknown | Condition::Unreachable);
-        let can_force = missing.is_empty()
+        let can_force = !is_recovering
+            && missing.is_empty()
             && !self.nodes.iter().any(may_be_primary)
-            && (survivors.len() == 1 || survivors.iter().all(|node| seqno(node).is_some()));
+            && (survivors.len() == 1 || survivors.iter().all(|node| node.seqno().is_some()));
         let has_lost_votes = !self.state.choices.without.is_empty() || !self.nodes.iter().all(is_trusted);
         if can_force && has_lost_votes {
             self.push(steps.force_primary(best));
@@ -361,6 +595,15 @@ impl Planner<'_> {
         let absent: Vec<&Node> =
             missing.iter().filter(|node| node.condition == Condition::Down || may_be_primary(node)).collect();
         absent.iter().for_each(|node| self.push(steps.start_for_quorum(node)));
+        for arbitrator in self.arbitrators.clone() {
+            // With no primary component left, a log that ends in one is that of a garbd that has died.
+            if is_absent(&arbitrator) || matches!(arbitrator.condition, Condition::PresumedMember | Condition::Unknown)
+            {
+                self.push(
+                    steps.start_arbitrator(&arbitrator, " The primary component recovers when its members reconnect."),
+                );
+            }
+        }
         let wait = steps.wait(best, "Wait for the primary component to recover.");
         let mut wait = if can_force {
             wait.or_else("If it is still non-Primary after a minute:", vec![steps.force_primary(best)])
@@ -368,8 +611,8 @@ impl Planner<'_> {
             let mut fallback = Vec::new();
             let reason = ", unless a node has become Primary";
             for node in &self.nodes {
-                let is_starting =
-                    missing.iter().any(|other| other.name == node.name && other.condition != Condition::Detached);
+                let is_starting = is_recovering
+                    || missing.iter().any(|other| other.name == node.name && other.condition != Condition::Detached);
                 let stop = if is_starting { Steps::stop_starting } else { Steps::stop };
                 append(&mut fallback, stop(steps, node, RunbookStage::Rejoin, reason));
             }
@@ -392,21 +635,23 @@ impl Planner<'_> {
 
     fn bootstrap(&mut self) -> bool {
         let (state, steps) = (self.state, self.steps);
-        let kept = self.nodes.iter().find(|node| Some(&node.name) == state.choices.keep.as_ref());
-        let chosen =
-            kept.or_else(|| self.nodes.iter().find(|node| Some(&node.name) == state.bootstrap.as_ref())).cloned();
+        let name = state.choices.keep.as_ref().or(state.bootstrap.as_ref());
+        let chosen = self.nodes.iter().find(|node| Some(&node.name) == name).cloned();
         let running = self.select(|node| node.condition != Condition::Down);
         for node in &running {
             let stop = if node.condition == Condition::Joining { Steps::stop_starting } else { Steps::stop };
             self.push(stop(steps, node, RunbookStage::Rejoin, ", because the cluster must be bootstrapped"));
         }
         let Some(chosen) = chosen else { return self.gather_positions() };
-        if chosen.data != DataState::Trusted {
+        if !is_trusted(&chosen) {
             return self
-                .ask_which_data(&format!("{} is the most advanced node, but its data may be wrong.", chosen.name));
+                .ask_for_source(&format!("{} is the most advanced node, but its data may be wrong.", chosen.name));
         }
         if running.is_empty() {
             state.nodes.iter().for_each(|node| self.push(steps.check_stopped(node)));
+        }
+        for arbitrator in state.arbitrators.iter().filter(|node| node.condition != Condition::Down) {
+            self.push(steps.stop_arbitrator(arbitrator));
         }
         if !chosen.host.as_ref().is_some_and(|host| host.is_marked_safe) {
             self.push(steps.mark_safe(&chosen));
@@ -422,11 +667,17 @@ impl Planner<'_> {
         if !doubts.is_empty() {
             self.obstacles.push(format!("No node can be bootstrapped yet: {}.", doubts.join("; ")));
         }
-        // No position settles whether contested data is right.
-        let is_proven = |node: &Node| node.host.as_ref().is_some_and(|host| host.has_final_position);
-        let unproven = self.select(|node| !is_proven(node) && !node.data.is_contested());
+        // Another recovery would report the same position again.
+        let is_recovered = |node: &Node| node.host.as_ref().is_some_and(|host| host.ends_with_recovery);
+        let unproven = self.select(|node| !has_final_position(node) && !is_recovered(node));
         if unproven.is_empty() {
-            self.push(if self.state.may_lack_nodes { steps.count_nodes() } else { steps.choose_data() });
+            let best = self.most_advanced_stopped_node();
+            let older = self.select(|node| node.host.as_ref().is_some_and(|host| host.has_older_data_than_log));
+            self.push(match older.first() {
+                _ if self.state.may_lack_nodes => steps.count_nodes(),
+                Some(node) => steps.choose_without_older_data(node, best.as_ref()),
+                None => steps.choose_source(None),
+            });
             return false;
         }
         // The log of a node that has none among the inputs may already show its position.
@@ -439,20 +690,63 @@ impl Planner<'_> {
 
     /// Rejoins the nodes one at a time, those with trusted data first. Returns whether all are members afterward.
     fn rejoin(&mut self) -> bool {
-        let steps = self.steps;
-        // A member whose data is wrong must not become a donor.
-        self.stop_untrusted_members();
+        let (state, steps) = (self.state, self.steps);
+        let mut members = state.nodes.iter().filter(|node| node.condition.is_member()).peekable();
+        let has_no_intact_member = members.peek().is_some() && members.all(|node| node.is_damaged);
+        if has_no_intact_member && state.choices.keep.is_none() && self.nodes.iter().any(must_rejoin) {
+            return self
+                .ask_for_source("No member has data that is known to be intact, so there is no donor for an SST.");
+        }
+        for node in self.select(|node| !is_trusted(node) && node.condition != Condition::Down) {
+            let stop = if node.condition == Condition::Joining { Steps::stop_starting } else { Steps::stop };
+            let reason = if node.condition.is_member() { ", so that it cannot become a donor" } else { "" };
+            self.push(stop(steps, &node, RunbookStage::Rejoin, reason));
+        }
+        if state.choices.keep.is_some() && self.situation != Situation::Stopped {
+            let was_read_only = |node: &&Node| stops_writes_for_choice(node, &state.nodes);
+            for node in state.nodes.iter().filter(was_read_only) {
+                if self.donors().contains(&node.name) {
+                    self.push(steps.allow_writes(node));
+                }
+            }
+        }
         for fix in std::mem::take(&mut self.online_fixes) {
             let member = Vec::from_iter(self.donors().into_iter().take(1));
             self.push(fix.on(NodeRole::Member, &member));
         }
-        let mut joiners = self.select(|node| must_rejoin(node) && node.data == DataState::Trusted);
+        self.rejoin_trusted_nodes();
+        let untrusted = self.select(|node| !is_trusted(node));
+        for node in &untrusted {
+            steps.check_space(node, RunbookStage::Rejoin).into_iter().for_each(|step| self.push(step));
+        }
+        untrusted.iter().for_each(|node| self.push(steps.move_data_aside(node)));
+        for fix in std::mem::take(&mut self.fixes_after_saving) {
+            self.push(fix);
+        }
+        for node in &untrusted {
+            let has_unknown_nodes = self.nodes.iter().any(|node| node.condition == Condition::Unknown);
+            let donors = if has_unknown_nodes { Vec::new() } else { self.donors() };
+            self.push(steps.start(node, Some(&donors)));
+        }
+        for node in untrusted.iter().filter(|node| node.unique.is_some()) {
+            self.push(steps.merge(node));
+        }
+        true
+    }
+
+    fn rejoin_trusted_nodes(&mut self) {
+        let steps = self.steps;
+        let mut joiners = self.select(|node| must_rejoin(node) && is_trusted(node));
         // Nodes that are already joining come first, and those whose start may fail again come last.
         joiners.sort_by_key(|node| {
-            (!matches!(node.condition, Condition::Joining | Condition::NonPrimary), node.needs_restart)
+            (
+                !matches!(node.condition, Condition::Joining | Condition::NonPrimary),
+                node.needs_restart,
+                node.is_host_unreachable,
+            )
         });
         if joiners.iter().any(|node| node.is_failing_to_start && node.has_unfinished_transfer) {
-            for member in self.select(|node| node.condition == Condition::Member && node.data == DataState::Trusted) {
+            for member in self.select(|node| node.condition == Condition::Member && is_trusted(node)) {
                 // `push` would treat the wait as a rejoin, and forget that the member needs a restart.
                 append(&mut self.planned, steps.wait_for_donor(&member));
             }
@@ -461,63 +755,42 @@ impl Planner<'_> {
             let step = match node.condition {
                 Condition::Joining if node.needs_restart => steps
                     .wait(node, WAIT_FOR_JOIN)
-                    .or_else("If the server has exited, or its transfer has failed:", vec![steps.restart(node, None)]),
+                    .or_else("If the server has exited, or its transfer has failed:", vec![steps.restart(node)]),
                 Condition::Joining => steps.wait(node, WAIT_FOR_JOIN),
                 Condition::NonPrimary if !node.needs_restart => steps
                     .wait(node, "Wait for the node to reconnect to the primary component.")
-                    .or_else("If it is still non-Primary after a minute:", vec![steps.restart(node, None)]),
-                Condition::NonPrimary | Condition::Detached => steps.restart(node, None),
-                _ => self.start_with_fallback(node),
+                    .or_else("If it is still non-Primary after a minute:", vec![steps.restart(node)]),
+                Condition::NonPrimary | Condition::Detached if node.may_need_rebuild => {
+                    steps.restart(node).or_else(REBUILD_IF_START_FAILS, self.rebuild(node))
+                }
+                Condition::NonPrimary | Condition::Detached => steps.restart(node),
+                _ if node.may_need_rebuild => {
+                    steps.start(node, None).or_else(REBUILD_IF_START_FAILS, self.rebuild(node))
+                }
+                _ => steps.start(node, None),
             };
             self.push(step);
         }
-        self.stop_untrusted_members();
-        let untrusted = self.select(|node| node.data != DataState::Trusted);
-        if self.donors().is_empty() && self.nodes.iter().any(|node| node.condition.is_member()) {
-            return self
-                .ask_which_data("No member has data that is known to be intact, so there is no donor for an SST.");
-        }
-        for node in &untrusted {
-            let donors = self.donors();
-            let donors = Some(if self.nodes.iter().any(|node| node.condition == Condition::Unknown) {
-                &[]
-            } else {
-                &donors[..]
-            });
-            if node.condition == Condition::Detached && matches!(node.data, DataState::Outvoted { .. }) {
-                self.push(steps.restart(node, donors));
-                continue;
-            }
-            if node.condition != Condition::Down {
-                self.push(steps.stop(node, RunbookStage::Rejoin, ""));
-            }
-            self.push(steps.move_data_aside(node));
-            self.push(steps.start(node, donors));
-        }
-        for node in untrusted.iter().filter(|node| node.data.may_be_unique()) {
-            self.push(steps.merge(node));
-        }
-        true
     }
 
-    fn stop_untrusted_members(&mut self) {
-        if self.donors().is_empty() {
-            return;
-        }
-        for node in self.select(|node| node.condition.is_member() && node.data != DataState::Trusted) {
-            self.push(self.steps.stop(&node, RunbookStage::Rejoin, ", so that it cannot become a donor"));
-        }
-    }
-
-    fn start_with_fallback(&self, node: &Node) -> Step {
+    /// Returns the steps of a branch that replaces the data of one node by an SST.
+    fn rebuild(&self, node: &Node) -> Vec<Step> {
         let steps = self.steps;
-        let start = steps.start(node, None);
-        if !node.may_need_rebuild {
-            return start;
+        let mut donors = self.donors();
+        donors.retain(|donor| *donor != node.name);
+        let mut rebuild = vec![steps.stop(node, RunbookStage::Rejoin, "")];
+        rebuild.extend(steps.check_space(node, RunbookStage::Rejoin));
+        rebuild.extend([steps.move_data_aside(node), steps.start(node, Some(&donors))]);
+        rebuild
+    }
+
+    fn start_arbitrators(&mut self) {
+        for fix in std::mem::take(&mut self.arbitrator_fixes) {
+            self.push(fix);
         }
-        let stop = steps.stop(node, RunbookStage::Rejoin, "");
-        let rebuild = vec![stop, steps.move_data_aside(node), steps.start(node, Some(&self.donors()))];
-        start.or_else("If the start fails with the same error, rebuild the node:", rebuild)
+        for arbitrator in self.arbitrators.clone().iter().filter(|node| is_absent(node)) {
+            self.push(self.steps.start_arbitrator(arbitrator, ""));
+        }
     }
 
     /// Restarts the members on which a fix has not taken effect yet, each while another member is known to run.
@@ -526,7 +799,7 @@ impl Planner<'_> {
         for node in self.select(|node| node.has_pending_change && node.condition.is_member()) {
             let has_other_member =
                 self.nodes.iter().any(|other| other.name != node.name && other.condition == Condition::Member);
-            self.push(if has_other_member { steps.restart(&node, None) } else { Steps::restart_later(&node) });
+            self.push(if has_other_member { steps.restart(&node) } else { Steps::restart_later(&node) });
         }
     }
 
@@ -549,15 +822,42 @@ impl Planner<'_> {
                     "If the problem persists on {}, or a changed option needs a restart:",
                     list(&names(&members))
                 );
-                last = last.unless(text, members.iter().map(|node| steps.restart(node, None)).collect());
+                last = last.unless(text, members.iter().map(|node| steps.restart(node)).collect());
             }
+        }
+        let (state, donors) = (self.state, self.donors());
+        let is_doubtful = |node: &&Node| node.condition.is_member() && (node.is_damaged || node.may_need_rebuild);
+        let doubtful: Vec<&Node> = state.nodes.iter().filter(is_doubtful).collect();
+        let doubtful_names: Vec<String> = doubtful.iter().map(|node| node.name.clone()).collect();
+        let option =
+            steps.describe_rebuild_option(&doubtful_names, donors.iter().find(|name| !doubtful_names.contains(name)));
+        let mut decision = None;
+        if state.choices.keep.is_some() {
+            let is_left = |node: &Node| node.may_need_rebuild && doubtful_names.contains(&node.name);
+            for node in self.select(|node| is_left(node) && !self.has_planned(Action::MoveDataAside, node)) {
+                last =
+                    last.unless(format!("If the problem persists on {}, rebuild it:", node.name), self.rebuild(&node));
+            }
+        } else if doubtful.iter().any(|node| node.is_damaged) {
+            let text =
+                format!("Decide whether the damage is confirmed, because the server is still a member. {option}");
+            decision = Some(Step::new(RunbookStage::Verify, Action::Decide, text));
+        } else if !doubtful.is_empty() {
+            last = last.unless(format!("If the fix does not help, an SST does. {option}"), Vec::new());
         }
         self.planned.extend(checks);
         self.planned.push(last);
+        self.planned.extend(decision);
     }
 }
 
 const WAIT_FOR_JOIN: &str = "Wait for the node to join. Do not interrupt its state transfer.";
+
+const REBUILD_IF_START_FAILS: &str = "If the start fails with the same error, rebuild the node:";
+
+fn has_final_position(node: &Node) -> bool {
+    node.host.as_ref().is_some_and(|host| host.has_final_position)
+}
 
 /// Appends a step, or adds its nodes to the last one if that is the same step.
 fn append(steps: &mut Vec<Step>, step: Step) {

@@ -2,10 +2,10 @@
 
 use chrono::NaiveDateTime;
 use galera_rca_document::command::CommandValues;
-use galera_rca_document::history::{NodeHistory, Vote};
+use galera_rca_document::history::NodeHistory;
 use galera_rca_document::node_status::NodeStatus;
-use galera_rca_document::recovery::{FollowUpDetail, HostFacts};
-use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, RemedyStep};
+use galera_rca_document::recovery::{Divergence, EvidenceGap, FollowUpDetail, HostFacts, OperatorChoices, UniqueData};
+use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, RemedyStep, Source};
 use galera_rca_log::parse::vocabulary::TransferOutcome;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk, Role, RunOn, Severity, StepTarget};
@@ -18,30 +18,23 @@ use super::NodeRole;
 pub struct ClusterState {
     /// The data nodes, without those that the operator gave up.
     pub nodes: Vec<Node>,
-    /// The names of the arbitrators that are known not to run.
-    pub stopped_arbitrators: Vec<String>,
+    /// The members without data.
+    pub arbitrators: Vec<Node>,
     /// The open faults, most important first.
     pub faults: Vec<Fault>,
-    /// The node that is safe to bootstrap according to the positions of all nodes.
+    /// The node that is safe to bootstrap according to the positions of all nodes, once they are all stopped.
     pub bootstrap: Option<String>,
     /// The reasons why the positions do not prove such a node.
     pub bootstrap_doubts: Vec<String>,
     /// Whether one of those reasons is that the inputs may not cover all nodes.
     pub may_lack_nodes: bool,
+    /// The reasons why the evidence is not current, or not from one cluster.
+    pub gaps: Vec<EvidenceGap>,
     pub choices: OperatorChoices,
+    /// Whether the faults come from `galera-rca compare`.
+    pub is_comparison: bool,
     /// Advice for after the recovery.
     pub prevention: Vec<String>,
-}
-
-/// The decisions that only a person can make.
-#[derive(Clone, Debug, Default)]
-pub struct OperatorChoices {
-    /// The node whose data is right, if the nodes disagree.
-    pub keep: Option<String>,
-    /// The nodes that are permanently lost.
-    pub without: Vec<String>,
-    /// The number of nodes in the cluster, if the logs do not show it.
-    pub size: Option<usize>,
 }
 
 /// One node of the cluster.
@@ -49,19 +42,33 @@ pub struct OperatorChoices {
 pub struct Node {
     pub name: String,
     pub condition: Condition,
-    pub data: DataState,
+    /// Set if the model shows that it may have writes that the cluster lacks. No diagnosis changes this.
+    pub unique: Option<UniqueData>,
+    /// The facts from its own log. `None` if it is known only from other logs.
+    pub host: Option<HostFacts>,
+    /// Whether `collect` could not reach its host.
+    pub is_host_unreachable: bool,
+    /// Whether it is a member that is desynced without being the donor of a transfer.
+    pub is_desynced: bool,
+    /// Whether its systemd unit is masked.
+    pub is_masked: bool,
+    /// Whether its server ended while it was a member and has not been started since, so that it still has the view
+    /// that pc.recovery needs.
+    pub has_saved_view: bool,
     /// Whether its start fails and may be repeated, so that it must be stopped before the cause is fixed.
     pub is_failing_to_start: bool,
     /// Whether its last state transfer did not complete, so that the donor may still be working on it.
     pub has_unfinished_transfer: bool,
+    /// Whether a diagnosis says that its files are corrupt.
+    pub is_damaged: bool,
+    /// Whether a diagnosis says that it may have writes that the cluster lacks.
+    pub may_have_diverged: bool,
     /// Whether a diagnosis says that it does not recover without a restart.
     pub needs_restart: bool,
     /// Whether a fix takes effect only at its next start, even if it is a member.
     pub has_pending_change: bool,
     /// Whether a diagnosis suggests an SST in case its fix does not help.
     pub may_need_rebuild: bool,
-    /// The facts from its own log. `None` if it is known only from other logs.
-    pub host: Option<HostFacts>,
 }
 
 /// The relation of a node to the primary component.
@@ -97,36 +104,6 @@ impl Condition {
     }
 }
 
-/// Whether a node's data can be kept.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum DataState {
-    #[default]
-    Trusted,
-    /// Its files are corrupt.
-    Damaged,
-    /// It lost an inconsistency vote, so its next start is an SST.
-    Outvoted {
-        /// The affected table as `schema.table`, if known.
-        table: Option<String>,
-        /// True if it applied the write-set on which the majority failed.
-        may_be_right: bool,
-    },
-    /// It may have transactions that the cluster lacks.
-    Diverged,
-}
-
-impl DataState {
-    /// Returns whether the node may have the only copy of some data.
-    pub fn may_be_unique(&self) -> bool {
-        matches!(self, Self::Outvoted { .. } | Self::Diverged)
-    }
-
-    /// Returns whether only a person can tell if this data or that of the other nodes is right.
-    pub fn is_contested(&self) -> bool {
-        matches!(self, Self::Diverged | Self::Outvoted { may_be_right: true, .. })
-    }
-}
-
 /// An open diagnosis, reduced to the steps that the planner does not generate itself.
 #[derive(Clone, Debug, Default)]
 pub struct Fault {
@@ -144,7 +121,10 @@ pub struct Remedy {
     pub role: NodeRole,
     /// Empty if the logs do not name the nodes.
     pub nodes: Vec<String>,
+    /// The text for a plan, which has its own steps for the start that follows the remedy.
     pub text: String,
+    /// The text including that start.
+    pub full_text: String,
     /// Whether it needs a primary component.
     pub is_online: bool,
     /// The templates of the commands for a root shell on a systemd host, and their values.
@@ -155,35 +135,47 @@ pub struct Remedy {
 }
 
 impl ClusterState {
-    /// Derives the state from the node states, the open diagnoses, the history and the bootstrap decision.
-    pub fn from_document(document: &Document, choices: &OperatorChoices) -> Self {
+    /// Derives the state from the node states, the recovery facts and the open diagnoses.
+    pub fn from_document(document: &Document) -> Self {
+        let facts = &document.recovery;
         let mut state = Self {
-            bootstrap: document.recovery.bootstrap.clone(),
-            bootstrap_doubts: document.recovery.bootstrap_doubts.clone(),
-            choices: choices.clone(),
-            may_lack_nodes: document.recovery.may_lack_nodes,
+            bootstrap: facts.bootstrap.clone(),
+            bootstrap_doubts: facts.bootstrap_doubts.clone(),
+            may_lack_nodes: facts.may_lack_nodes,
+            gaps: facts.gaps.clone(),
+            choices: facts.choices.clone(),
+            is_comparison: document.comparison.is_some(),
             ..Self::default()
         };
         let failures = open_diagnoses(document, Severity::Error);
-        for status in document.now.iter().filter(|status| !choices.without.contains(&status.node)) {
+        for status in &document.now {
+            if facts.choices.without.contains(&status.node) || facts.non_members.contains(&status.node) {
+                continue;
+            }
             let node = Node::from_status(document, status, &failures);
-            if !node.host.as_ref().map_or(node.name == "garb", |host| host.is_arbitrator) {
+            if !facts.arbitrators.contains(&node.name) {
                 state.nodes.push(node);
-            } else if node.condition == Condition::Down {
-                state.stopped_arbitrators.push(node.name);
+            } else if status.own_log || status.state != OperationalState::Disconnected {
+                // An arbitrator that left in order and has no log may only have taken a backup.
+                state.arbitrators.push(node);
             }
         }
-        for diagnosis in &failures {
-            let fault = state.add_fault(diagnosis);
-            state.apply_remedies(document, &fault, diagnosis);
+        if state.kept_node().is_none() {
+            state.choices.keep = None;
         }
-        state.mark_outvoted(document);
-        state.mark_split_brain(document, &failures);
+        for diagnosis in &failures {
+            if !state.faults.is_empty() && state.concerns_synced_joiner(diagnosis) {
+                continue;
+            }
+            let fault = state.add_fault(diagnosis);
+            state.apply_remedies(&fault, diagnosis);
+        }
         // Warnings must not distract from an outage, but they are worth a plan of their own.
         let is_intact = |node: &Node| node.condition.is_member() || node.condition == Condition::Unknown;
         if failures.is_empty() && state.nodes.iter().all(is_intact) {
             let warnings = open_diagnoses(document, Severity::Warning);
-            let logged = warnings.into_iter().filter(|diagnosis| diagnosis.role.is_some() || diagnosis.stall.is_some());
+            let logged =
+                warnings.into_iter().filter(|diagnosis| matches!(diagnosis.source, Source::Log | Source::Stall));
             for diagnosis in logged {
                 state.add_fault(diagnosis);
             }
@@ -191,20 +183,21 @@ impl ClusterState {
         state
     }
 
-    /// Adds a diagnosis as a fault, together with its prevention advice and the restarts that its fixes need.
-    fn add_fault(&mut self, diagnosis: &Diagnosis) -> Fault {
+    /// Returns the node that `--keep` names.
+    pub fn kept_node(&self) -> Option<&Node> {
+        self.nodes.iter().find(|node| Some(&node.name) == self.choices.keep.as_ref())
+    }
+
+    /// Places the checks and remedies of a diagnosis on the nodes.
+    pub(super) fn fault_of(&self, diagnosis: &Diagnosis) -> Fault {
         let mut checks = diagnosis.verify.clone();
         for check in checks.iter_mut().filter(|check| check.spec.target == RunOn::Every) {
             check.spec.nodes = self.nodes.iter().map(|node| node.name.clone()).collect();
         }
         let mut remedies: Vec<Remedy> = Vec::new();
-        for step in &diagnosis.remedy {
+        // An outage without a known cause has no remedy besides the steps that the planner derives from the states.
+        for step in diagnosis.remedy.iter().filter(|_| diagnosis.source != Source::Model) {
             let mut remedy = self.to_remedy(step, diagnosis);
-            if let Some(then) = step.detail.then.as_ref().filter(|_| remedy.kind != RemedyKind::Prevention)
-                && self.schedule_start(then, &remedy, diagnosis)
-            {
-                remedy.text.clone_from(&then.fix_text);
-            }
             // A configuration check has put an exact correction before the general form of the same fix.
             let follows_correction = matches!(&remedies[..], [Remedy { paste, .. }] if !paste.is_empty());
             if follows_correction && diagnosis.role.is_some() && remedy.kind == RemedyKind::Fix {
@@ -212,19 +205,47 @@ impl ClusterState {
             }
             remedies.push(remedy);
         }
+        Fault { rank: diagnosis.rank, title: diagnosis.title.clone(), checks, remedies }
+    }
+
+    /// Returns whether the fix for a failed transfer is meant for a joiner that is a member. The transfer was then that of
+    /// another node with the same name, or is over.
+    fn concerns_synced_joiner(&self, diagnosis: &Diagnosis) -> bool {
+        let Some(step) = diagnosis.remedy.iter().find(|step| step.detail.kind == RemedyKind::Fix) else { return false };
+        let fix = self.to_remedy(step, diagnosis);
+        let is_member =
+            |name: &String| self.nodes.iter().any(|node| node.name == *name && node.condition == Condition::Member);
+        fix.role == NodeRole::Joiner && !fix.nodes.is_empty() && fix.nodes.iter().all(is_member)
+    }
+
+    /// Adds a diagnosis as a fault, together with its prevention advice and the restarts that its fixes need.
+    fn add_fault(&mut self, diagnosis: &Diagnosis) -> Fault {
+        let mut fault = self.fault_of(diagnosis);
+        for (remedy, step) in fault.remedies.iter_mut().zip(&diagnosis.remedy) {
+            if let Some(then) = step.detail.then.as_ref().filter(|_| remedy.kind != RemedyKind::Prevention)
+                && self.schedule_start(then, remedy, step.detail.kind, diagnosis)
+            {
+                remedy.text.clone_from(&then.fix_text);
+            }
+        }
         for advice in prevention(diagnosis) {
             if !self.prevention.contains(&advice) {
                 self.prevention.push(advice);
             }
         }
-        let fault = Fault { rank: diagnosis.rank, title: diagnosis.title.clone(), checks, remedies };
         self.faults.push(fault.clone());
         fault
     }
 
     /// Marks the nodes that must be started after a remedy. Returns false if the plan will have no step for that,
     /// because they are unknown or are arbitrators.
-    fn schedule_start(&mut self, then: &FollowUpDetail, remedy: &Remedy, diagnosis: &Diagnosis) -> bool {
+    fn schedule_start(
+        &mut self,
+        then: &FollowUpDetail,
+        remedy: &Remedy,
+        kind: RemedyKind,
+        diagnosis: &Diagnosis,
+    ) -> bool {
         let names: Vec<String> = match (then.action, remedy.role) {
             (FollowUp::RollingRestart, _) => self.nodes.iter().map(|node| node.name.clone()).collect(),
             (FollowUp::StartJoiner, _) => then.joiners.clone(),
@@ -240,7 +261,7 @@ impl ClusterState {
         let mut is_planned = false;
         for node in self.nodes.iter_mut().filter(|node| names.contains(&node.name)) {
             node.needs_restart = true;
-            if remedy.kind == RemedyKind::Fix {
+            if kind == RemedyKind::Fix {
                 node.has_pending_change |= is_restart;
                 if !is_restart && node.host.is_none() && node.condition == Condition::Unknown {
                     node.condition = Condition::Unreachable;
@@ -278,6 +299,7 @@ impl ClusterState {
             role,
             nodes,
             text: remedy.step.clone(),
+            full_text: remedy.step.clone(),
             is_online: detail.is_online,
             run: detail.run.clone(),
             values: detail.values.clone(),
@@ -287,7 +309,10 @@ impl ClusterState {
     }
 
     /// Records what the remedies of a failure say about the nodes: which need a restart, and whose data must go.
-    fn apply_remedies(&mut self, document: &Document, fault: &Fault, diagnosis: &Diagnosis) {
+    fn apply_remedies(&mut self, fault: &Fault, diagnosis: &Diagnosis) {
+        // Which node has other data follows from votes and views, and not from who logged the error.
+        let is_divergence_known = self.nodes.iter().any(|node| node.unique.is_some());
+        let is_about_vote = diagnosis.category == "consistency";
         let mut has_milder_remedy = false;
         for (remedy, original) in fault.remedies.iter().zip(&diagnosis.remedy) {
             let needs_restart = remedy.kind == RemedyKind::Restart
@@ -302,105 +327,93 @@ impl ClusterState {
                 if node.condition == Condition::Joining && !node.is_failing_to_start {
                     continue;
                 }
-                // Which member has the wrong data follows from votes and views, and not from who logged the error.
                 let is_member = node.condition.is_member();
                 match remedy.kind {
-                    RemedyKind::Discard if !is_member && !has_won_vote(document, &node.name, diagnosis) => {
-                        node.data = DataState::Diverged;
-                    }
-                    RemedyKind::Rebuild if diagnosis.category == "consistency" => {
-                        if node.condition == Condition::Detached {
-                            node.data = DataState::Outvoted { table: None, may_be_right: false };
-                        }
-                        node.may_need_rebuild |= !is_member;
-                    }
+                    RemedyKind::Discard if is_divergence_known || (is_member && is_about_vote) => {}
+                    RemedyKind::Discard => node.may_have_diverged = true,
+                    RemedyKind::Rebuild if self.is_comparison && has_milder_remedy => node.may_need_rebuild = true,
+                    RemedyKind::Rebuild if self.is_comparison => node.may_have_diverged = true,
+                    RemedyKind::Rebuild if is_about_vote => node.may_need_rebuild |= !is_member,
                     RemedyKind::Rebuild if has_milder_remedy => node.may_need_rebuild = true,
-                    RemedyKind::Rebuild if node.data == DataState::Trusted => node.data = DataState::Damaged,
+                    RemedyKind::Rebuild => node.is_damaged = true,
                     _ => {}
                 }
             }
             has_milder_remedy |= matches!(remedy.kind, RemedyKind::Fix | RemedyKind::Restart);
         }
     }
-
-    /// Marks the nodes that lost a vote and have not received the cluster's data since.
-    fn mark_outvoted(&mut self, document: &Document) {
-        for node in &mut self.nodes {
-            let Some(vote) = lost_vote(document, &node.name) else { continue };
-            if !node.condition.is_member() && node.condition != Condition::Joining {
-                node.data = DataState::Outvoted { table: vote.table.clone(), may_be_right: vote.majority_may_be_wrong };
-            }
-        }
-    }
-
-    /// Marks the nodes whose data must go because there are two primary components, or because the operator chose
-    /// another node's data. If two sides are equally good, both are marked.
-    fn mark_split_brain(&mut self, document: &Document, failures: &[&Diagnosis]) {
-        let discards = |diagnosis: &&&Diagnosis| {
-            diagnosis.category != "consistency"
-                && diagnosis.remedy.iter().any(|remedy| remedy.detail.kind == RemedyKind::Discard)
-        };
-        let blamed: Vec<&str> = failures.iter().filter(discards).flat_map(|diagnosis| diagnosis.nodes()).collect();
-        let keep = self.choices.keep.as_deref();
-        let members: Vec<&Node> = self.nodes.iter().filter(|node| node.condition.is_member()).collect();
-        let names: Vec<&str> = self.nodes.iter().map(|node| node.name.as_str()).collect();
-        let view = |node: &Node| {
-            let mut views = document.history.views.iter();
-            let last = views.rfind(|view| view.confirmed_by.iter().any(|position| position.node == node.name));
-            // A member that is listed by its UUID could be any node.
-            let is_usable = |members: &&Vec<String>| {
-                members.contains(&node.name)
-                    && members.iter().all(|name| names.contains(&name.as_str()) || name == "garb")
-            };
-            last.filter(|view| view.primary).map(|view| &view.members).filter(is_usable)
-        };
-        let excludes = |node: &Node, other: &Node| view(node).map(|members| !members.contains(&other.name));
-        let are_apart = |left: &Node, right: &Node| {
-            let verdicts = [excludes(left, right), excludes(right, left)];
-            if blamed.is_empty() {
-                verdicts == [Some(true); 2] && [left.condition, right.condition] == [Condition::Member; 2]
-            } else {
-                verdicts.contains(&Some(true)) && !verdicts.contains(&Some(false))
-            }
-        };
-        let merit = |node: &Node| {
-            let is_kept = keep.is_some_and(|keep| {
-                keep == node.name || view(node).is_some_and(|view| view.iter().any(|name| name == keep))
-            });
-            (is_kept, view(node).map_or(usize::MAX, Vec::len), !blamed.contains(&node.name.as_str()))
-        };
-        let is_kept_outside = keep.is_some_and(|keep| !members.iter().any(|node| node.name == keep));
-        let mut losers = Vec::new();
-        for node in &self.nodes {
-            let loses = node.condition.is_member()
-                && members.iter().any(|&other| are_apart(node, other) && merit(other) >= merit(node));
-            losers.push(loses || is_kept_outside);
-        }
-        for (node, loses) in self.nodes.iter_mut().zip(losers) {
-            if keep == Some(node.name.as_str()) {
-                node.data = DataState::Trusted;
-            } else if loses {
-                node.data = DataState::Diverged;
-            }
-        }
-    }
 }
 
 impl Node {
+    /// Returns whether only a person can tell if this node's data or that of the other nodes is right.
+    pub fn is_contested(&self) -> bool {
+        self.unique.as_ref().is_some_and(|unique| unique.is_contested)
+    }
+
+    /// Identifies the set of data that the node has. It is `None` for the cluster's own history.
+    pub fn side(&self) -> Option<usize> {
+        self.unique.as_ref().map(|unique| unique.side)
+    }
+
+    /// Returns the last seqno that the node is known to have reached.
+    pub fn seqno(&self) -> Option<i64> {
+        self.host.as_ref()?.seqno
+    }
+
+    /// Returns whether clients can write to the node.
+    pub fn is_serving(&self) -> bool {
+        let is_standalone = self.unique.as_ref().is_some_and(|unique| unique.reason == Divergence::Standalone);
+        self.condition.is_member() || (self.condition == Condition::Detached && is_standalone)
+    }
+
+    /// Returns whether the node was started after a crash, and waits for the other members of its last view.
+    pub fn is_waiting(&self) -> bool {
+        self.condition == Condition::Joining && self.host.as_ref().is_some_and(|host| host.waits_for_saved_view)
+    }
+
+    /// Returns whether the node's current or next start has the position of its data. A node without a log is assumed
+    /// to, because nothing shows its platform.
+    pub fn starts_with_position(&self, condition: Condition) -> bool {
+        self.host.as_ref().is_none_or(|host| {
+            if self.is_waiting() && condition == Condition::Joining {
+                host.started_with_position
+            } else {
+                host.platform.supervisor.table().recovers_position
+            }
+        })
+    }
+
     fn from_status(document: &Document, status: &NodeStatus, failures: &[&Diagnosis]) -> Self {
-        let host = document.recovery.hosts.iter().find(|host| host.node == status.node).cloned();
-        let history = document.history.nodes.iter().find(|history| history.node == status.node);
+        let (facts, name) = (&document.recovery, &status.node);
+        let host = facts.hosts.iter().find(|host| host.node == *name).cloned();
+        let unique = facts.unique_data.get(name).cloned();
+        let history = document.history.nodes.iter().find(|history| history.node == *name);
         let failed_starts = history.map_or(0, |history| history.failed_starts);
         let live_state = host.as_ref().and_then(|host| host.live_state);
-        let is_at_fault = failures.iter().any(|diagnosis| diagnosis.node.contains(&status.node));
-        let condition = match live_state.unwrap_or(status.state) {
-            // A server that waits for a primary component during startup accepts no connections.
-            OperationalState::NonPrimary if failed_starts > 0 && live_state.is_none() => Condition::Joining,
+        let is_at_fault = unique.is_some() || failures.iter().any(|diagnosis| diagnosis.node.contains(name));
+        let causes = || failures.iter().filter(|diagnosis| diagnosis.source != Source::Model);
+        let is_host_unreachable = facts.unreachable_hosts.contains(name);
+        let is_starting = host.as_ref().is_some_and(|host| host.is_starting);
+        let has_serving_peer = document.now.iter().any(|other| other.node != *name && other.state.is_available());
+        let state = live_state.unwrap_or(status.state);
+        let is_standalone =
+            unique.as_ref().is_some_and(|data| data.reason == Divergence::Standalone && !data.is_contested);
+        let condition = match state {
+            OperationalState::Synced | OperationalState::Running | OperationalState::Unknown if is_standalone => {
+                Condition::Detached
+            }
+            // A server that waits for a primary component during startup has no state and accepts no connections.
+            OperationalState::NonPrimary if is_starting || (failed_starts > 0 && live_state.is_none()) => {
+                Condition::Joining
+            }
             OperationalState::NonPrimary => Condition::NonPrimary,
             OperationalState::Joining => Condition::Joining,
             _ if status.state == OperationalState::Standalone && !is_at_fault => Condition::Unknown,
             OperationalState::Disconnected | OperationalState::Standalone if status.own_log => Condition::Detached,
             OperationalState::Disconnected | OperationalState::Unreachable | OperationalState::Stopping => {
+                Condition::Unreachable
+            }
+            OperationalState::Unknown | OperationalState::Running if is_host_unreachable && !has_serving_peer => {
                 Condition::Unreachable
             }
             OperationalState::Running => Condition::PresumedMember,
@@ -412,45 +425,52 @@ impl Node {
             _ => Condition::Member,
         };
         let has_failed_since_start = history.and_then(last_start).is_some_and(|start| {
-            let mut related = failures.iter().filter(|diagnosis| {
-                diagnosis.node.contains(&status.node) || diagnosis.observed_by.contains(&status.node)
-            });
+            let mut related =
+                causes().filter(|diagnosis| diagnosis.node.contains(name) || diagnosis.observed_by.contains(name));
             related.any(|diagnosis| diagnosis.latest.is_some_and(|(_, end)| end >= start))
         });
+        let transfers = &document.history.transfers;
+        let last_transfer = transfers.iter().rfind(|transfer| transfer.joiner == *name);
+        let lacks_donor = last_transfer.is_some_and(|transfer| transfer.donor.is_none());
         // `failed_starts` includes a start that is still in progress.
         let is_failing_to_start = match condition {
             // A live probe may fall into the pause before the first automatic restart. A start that is requested during
             // that attempt would only wait for it, and it has the old configuration.
             Condition::Down => failed_starts >= 2 || (failed_starts == 1 && live_state.is_some() && is_at_fault),
-            Condition::Joining => has_failed_since_start || (failed_starts >= 2 && !failures.is_empty()),
+            // A joiner keeps asking for a donor until one is free.
+            Condition::Joining => {
+                (has_failed_since_start && !lacks_donor) || (failed_starts >= 2 && causes().next().is_some())
+            }
             _ => false,
         };
-        let last_transfer = document.history.transfers.iter().rfind(|transfer| transfer.joiner == status.node);
-        let has_unfinished_transfer =
-            last_transfer.is_some_and(|transfer| transfer.outcome != TransferOutcome::Complete);
-        let name = status.node.clone();
-        Self { name, condition, is_failing_to_start, has_unfinished_transfer, host, ..Self::default() }
+        let last_donation = transfers.iter().rfind(|transfer| transfer.donor.as_ref() == Some(name));
+        let is_donating = last_donation.is_some_and(|transfer| transfer.outcome != TransferOutcome::Complete);
+        Self {
+            name: name.clone(),
+            condition,
+            unique,
+            is_host_unreachable,
+            is_desynced: condition.is_member()
+                && match host.as_ref().and_then(|host| host.is_desync_on) {
+                    Some(is_on) => is_on,
+                    None => status.state == OperationalState::Donor && !is_donating,
+                },
+            is_masked: !condition.is_member() && status.unit.as_ref().is_some_and(|unit| unit.is_masked),
+            has_saved_view: failed_starts == 0
+                && !matches!(status.state, OperationalState::Aborted | OperationalState::Disconnected)
+                && host.as_ref().is_none_or(|host| !host.has_left_cleanly),
+            is_failing_to_start,
+            has_unfinished_transfer: last_transfer
+                .is_some_and(|transfer| transfer.outcome != TransferOutcome::Complete),
+            host,
+            ..Self::default()
+        }
     }
 }
 
 /// Returns the cluster time at which the node's last server process started.
 fn last_start(history: &NodeHistory) -> Option<NaiveDateTime> {
     Some(history.lifetimes.last()?.started.as_ref()?.at?.truncated_to_second())
-}
-
-/// Returns the last vote that expelled the node, unless the node has been synced since.
-fn lost_vote<'a>(document: &'a Document, node: &str) -> Option<&'a Vote> {
-    let vote = document.history.votes.iter().rfind(|vote| vote.expelled.iter().any(|name| name == node))?;
-    let runs =
-        document.history.nodes.iter().filter(|history| history.node == node).flat_map(|history| &history.lifetimes);
-    let last_synced = runs.filter_map(|run| run.synced.as_ref()?.at).max();
-    (last_synced <= vote.at || vote.at.is_none()).then_some(vote)
-}
-
-/// Returns whether a consistency diagnosis concerns a node that won the last vote, and whose data is therefore kept.
-fn has_won_vote(document: &Document, node: &str, diagnosis: &Diagnosis) -> bool {
-    let has_won = |vote: &Vote| !vote.expelled.is_empty() && !vote.expelled.iter().any(|name| name == node);
-    diagnosis.category == "consistency" && document.history.votes.last().is_some_and(has_won)
 }
 
 /// Returns the unresolved diagnoses of at least the given severity, without those that another one covers.

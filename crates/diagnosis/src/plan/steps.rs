@@ -1,16 +1,21 @@
 //! Builds the individual steps of a plan, with their wording. The planner decides which are needed, and in which order.
 
 use galera_rca_document::DiagnosisCheck;
-use galera_rca_rules::command::platform::Supervisor;
+use galera_rca_document::recovery::{Divergence, EvidenceGap};
 use galera_rca_rules::schema::{CaptureType, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::Operation;
 
-use super::commands::{self, Shell};
-use super::state::{Condition, DataState, Node, OperatorChoices, Remedy};
+use super::shell::DumpScope;
+use super::state::{ClusterState, Condition, Node, Remedy};
 use super::{Action, Branch, NodeRole, Precondition, Step};
+use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
+use crate::diagnose::operations::Shell;
 use crate::diagnose::quote::{node_argument, shell_word};
 use crate::diagnose::title::format_name_list;
+
+/// The end of the name of the file into which a node is dumped for a comparison.
+const DUMP_SUFFIX: &str = "data.sql";
 
 /// Formats node names as in `db1, db2 and db3`.
 pub(super) fn list<S: AsRef<str>>(names: &[S]) -> String {
@@ -39,6 +44,7 @@ impl Step {
             check: String::new(),
             postcondition: None,
             branches: Vec::new(),
+            summary: String::new(),
         }
     }
 
@@ -65,6 +71,20 @@ impl Step {
         Self { run: commands.into_iter().collect(), risk, ..self }
     }
 
+    /// Adds the commands of an operation, and what a person must know about it on the node's platform.
+    fn performing(self, shell: &Shell, operation: Operation, risk: Risk) -> Self {
+        self.with_note(shell, operation).running(shell.commands(operation), risk)
+    }
+
+    fn with_note(self, shell: &Shell, operation: Operation) -> Self {
+        let text = format!("{} {}", self.text, shell.host.platform.note(operation)).trim_end().to_owned();
+        Self { text, ..self }
+    }
+
+    fn summarized(self, summary: impl Into<String>) -> Self {
+        Self { summary: summary.into(), ..self }
+    }
+
     fn requiring(self, precondition: Precondition) -> Self {
         Self { precondition, ..self }
     }
@@ -75,14 +95,25 @@ impl Step {
 
     /// Adds the steps to follow if this one fails.
     pub(super) fn or_else(mut self, text: impl Into<String>, steps: Vec<Step>) -> Self {
-        self.branches.push(Branch { text: text.into(), on_failure: true, steps });
+        self.branches.push(Branch { text: text.into(), on_failure: true, is_default: false, steps });
         self
     }
 
     /// Adds an alternative that a person may choose.
     pub(super) fn unless(mut self, text: impl Into<String>, steps: Vec<Step>) -> Self {
-        self.branches.push(Branch { text: text.into(), on_failure: false, steps });
+        self.branches.push(Branch { text: text.into(), on_failure: false, is_default: false, steps });
         self
+    }
+
+    /// Gives this step and those of its branches the default outcome for a failure, unless they have their own.
+    pub(super) fn add_default_branch(&mut self, collect: &Self) {
+        self.branches.iter_mut().flat_map(|branch| &mut branch.steps).for_each(|step| step.add_default_branch(collect));
+        let can_fail = self.action != Action::Collect && (!self.run.is_empty() || self.postcondition.is_some());
+        if can_fail && !self.branches.iter().any(|branch| branch.on_failure) {
+            let text = "If a step fails and does not say what to do, do not continue:".to_owned();
+            let steps = vec![Self { stage: self.stage, ..collect.clone() }];
+            self.branches.push(Branch { text, on_failure: true, is_default: true, steps });
+        }
     }
 
     /// Adds the steps of a rule's alternative remedy. Their text may start with "Alternatively" for reports, which have
@@ -122,29 +153,62 @@ impl Step {
 }
 
 fn role_of(node: &Node) -> NodeRole {
-    match node.data {
-        DataState::Outvoted { .. } => NodeRole::Outvoted,
-        DataState::Diverged => NodeRole::Diverged,
-        DataState::Trusted | DataState::Damaged => NodeRole::Joiner,
+    match node.unique.as_ref().map(|unique| unique.reason) {
+        Some(Divergence::Outvoted | Divergence::DisputedVote) => NodeRole::Outvoted,
+        Some(_) => NodeRole::Diverged,
+        None => NodeRole::Joiner,
+    }
+}
+
+/// Says why a node may have writes that the cluster lacks, as in `it ran without Galera`.
+fn describe_divergence(node: &Node) -> &'static str {
+    let Some(unique) = &node.unique else { return "the cluster's history" };
+    match unique.reason {
+        Divergence::Standalone => "it ran without Galera",
+        Divergence::OtherComponent => "it ran in another primary component",
+        Divergence::OtherHistory => "it has the data of another cluster, with another state UUID",
+        Divergence::Ahead => "it is ahead of the position from which the cluster was bootstrapped",
+        Divergence::MayBeAhead => "it may be ahead of the position from which the cluster was bootstrapped",
+        Divergence::UnknownHistory => "it joined without a position or a state transfer",
+        Divergence::Unexplained => "its log does not explain the position of its data",
+        Divergence::Outvoted => "it left the cluster as inconsistent",
+        Divergence::DisputedVote => "it lost a vote that does not prove which data is right",
+        Divergence::Differs => "its data differs from that of the other members",
+        Divergence::Diagnosed => "its history may differ from that of the other nodes",
+        Divergence::NotKept => "you chose the data of another node",
     }
 }
 
 /// Builds steps with the commands for the nodes of one cluster.
 #[derive(Clone, Copy)]
 pub(super) struct Steps<'a> {
-    pub nodes: &'a [Node],
-    pub choices: &'a OperatorChoices,
+    state: &'a ClusterState,
 }
 
-impl Steps<'_> {
-    fn shell(self, node: &Node) -> Shell {
-        Shell::for_node(&node.name, self.nodes)
+impl<'a> Steps<'a> {
+    pub(super) fn new(state: &'a ClusterState) -> Self {
+        Self { state }
+    }
+
+    pub(super) fn shell(self, name: &str) -> Shell {
+        Shell::for_node(name, self.state)
+    }
+
+    /// Returns the command that printed this plan, and prints the next one.
+    fn command(self) -> &'static str {
+        if self.state.is_comparison { "galera-rca compare" } else { "galera-rca runbook" }
     }
 
     pub(super) fn keep_running(self, node: &Node) -> Step {
         let text = "Do not stop or restart the server until another node has joined. It is the last running member, and \
                     it cannot start again without a bootstrap.";
         Step::new(Isolate, Action::Protect, text).on_node(NodeRole::Member, node).requiring(Precondition::NodeRunning)
+    }
+
+    pub(super) fn keep_out(self, node: &Node) -> Step {
+        let reason = describe_divergence(node);
+        let text = format!("Do not start or restart the server, because {reason}. An SST would replace its data.");
+        Step::new(Isolate, Action::Protect, text).on_node(role_of(node), node)
     }
 
     pub(super) fn give_up(self, lost: &[String]) -> Step {
@@ -156,69 +220,127 @@ impl Steps<'_> {
     pub(super) fn stop_writes(self, node: &Node) -> Step {
         let text = "Route all clients away from this node and make it read-only, because its data differs from that \
                     of other nodes.";
-        let step = Step::new(Isolate, Action::StopWrites, text).on_node(role_of(node), node);
-        step.running([self.shell(node).sql("SET GLOBAL read_only=ON")], Risk::Low).requiring(Precondition::NodeRunning)
+        let role = if node.unique.is_some() { role_of(node) } else { NodeRole::Member };
+        let step = Step::new(Isolate, Action::StopWrites, text).on_node(role, node);
+        let command = self.shell(&node.name).sql("SET GLOBAL read_only=ON");
+        step.running([command], Risk::Low).requiring(Precondition::NodeRunning)
     }
 
+    /// Undoes [`Self::stop_writes`] of the plan that asked which data to keep.
+    pub(super) fn allow_writes(self, node: &Node) -> Step {
+        let text = "If you made this node read-only for the decision, allow writes again and route the clients to it.";
+        let step = Step::new(Rejoin, Action::Fix, text).on_node(NodeRole::Member, node);
+        let command = self.shell(&node.name).sql("SET GLOBAL read_only=OFF");
+        step.running([command], Risk::Low).requiring(Precondition::NodeRunning)
+    }
+
+    /// Dumps a running node whose data directory is moved aside later. The dump is easier to read than that directory,
+    /// but it fails on a corrupt table.
     pub(super) fn dump(self, node: &Node) -> Step {
-        let shell = self.shell(node);
-        let table = match &node.data {
-            DataState::Outvoted { table, may_be_right: false } => table.as_deref(),
-            _ => None,
-        };
+        let outvoted = node.unique.as_ref().filter(|unique| unique.reason == Divergence::Outvoted);
+        let table = outvoted.and_then(|unique| unique.table.as_deref());
+        let (arguments, values) = DumpScope { table, is_serving: node.is_serving() }.arguments();
+        let commands = self.shell(&node.name).commands_with(Operation::Dump, &arguments, values);
+        let objects = table.unwrap_or("all databases");
+        let text = format!("Dump {objects}, because this node may have the only copy of some rows.");
+        let outcome = "If the dump fails, continue. A later step saves the whole data directory.";
+        self.dump_step(node, text, commands).or_else(outcome, Vec::new())
+    }
+
+    /// Saves one side of a choice into a file, without changing its data.
+    pub(super) fn save_for_comparison(self, node: &Node) -> Step {
+        let shell = self.shell(&node.name);
+        let (arguments, mut values) = DumpScope { table: None, is_serving: node.is_serving() }.arguments();
+        values.insert("file".to_owned(), (shell.file_name(DUMP_SUFFIX), CaptureType::Path));
+        let outcome = "If this fails, continue. The next plan saves each data directory before it is replaced.";
+        if node.condition.accepts_connections() {
+            let commands = shell.commands_with(Operation::DumpToFile, &arguments, values);
+            let text = "Dump all databases, to save this node's version and compare it.".to_owned();
+            return self.dump_step(node, text, commands).or_else(outcome, Vec::new());
+        }
+        let text = format!(
+            "Copy the data directory, and dump the copy, to save this node's version and compare it.{}",
+            describe_other_directories(&shell)
+        );
+        let mut commands = shell.commands(Operation::CopyData);
+        // A server on the copy would open the original files in the other directories.
+        if shell.host.other_directories.is_empty() {
+            commands.extend(shell.commands_with(Operation::DumpCopy, &arguments, values));
+        }
+        let step = Step::new(Isolate, Action::CopyData, text).on_node(role_of(node), node);
+        let step = step.with_note(&shell, Operation::CopyData).running(commands, Risk::Low);
+        step.requiring(Precondition::NodeStopped).or_else(outcome, Vec::new())
+    }
+
+    fn dump_step(self, node: &Node, text: String, commands: Vec<String>) -> Step {
         // A node outside the primary component refuses queries while replication is on.
         let allow_queries =
-            (!node.condition.is_member()).then(|| shell.sql("SET GLOBAL read_only=ON, GLOBAL wsrep_on=OFF"));
-        let text = format!(
-            "Dump {}, because this node may have the only copy of some rows.",
-            table.unwrap_or("all databases")
-        );
-        let step = Step::new(Isolate, Action::Dump, text).on_node(role_of(node), node);
-        let step =
-            step.running(allow_queries.into_iter().chain(shell.dump(table, node.condition.is_member())), Risk::Low);
-        Step { check: "the dump has completed without an error".to_owned(), ..step }
-            .requiring(Precondition::NodeRunning)
+            (!node.is_serving()).then(|| self.shell(&node.name).sql("SET GLOBAL read_only=ON, GLOBAL wsrep_on=OFF"));
+        let role = if node.unique.is_some() { role_of(node) } else { NodeRole::Member };
+        let step = Step::new(Isolate, Action::Dump, text).on_node(role, node);
+        step.running(allow_queries.into_iter().chain(commands), Risk::Low).requiring(Precondition::NodeRunning)
+    }
+
+    /// Shows how the dumps of [`Self::save_for_comparison`] differ. Returns `None` for fewer than two nodes.
+    pub(super) fn compare_dumps(self, nodes: &[Node]) -> Option<Step> {
+        let files: Vec<String> = nodes.iter().map(|node| self.shell(&node.name).file_name(DUMP_SUFFIX)).collect();
+        let (first, others) = files.split_first().filter(|(_, others)| !others.is_empty())?;
+        let text = "Copy the dumps to one host, and find the rows that exist on only one side. The mysql.wsrep_% tables \
+                    always differ.";
+        let commands = others.iter().map(|other| format!("diff {first} {other}"));
+        let step = Step::new(Rejoin, Action::Compare, text).running(commands, Risk::None);
+        Some(step.or_else("If a dump is missing, decide by the positions and by where the clients wrote.", Vec::new()))
     }
 
     pub(super) fn stop(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {
-        let shell = self.shell(node);
-        let how = match shell.supervisor() {
-            Supervisor::Kubernetes => " Pause the operator and scale down the StatefulSet, keeping its volumes.",
-            Supervisor::Systemd | Supervisor::Docker => "",
-        };
-        let step =
-            Step::new(stage, Action::Stop, format!("Stop the server{reason}.{how}")).on_node(role_of(node), node);
-        let step = step.running(shell.commands(Operation::Stop), Risk::Restart);
-        Step { check: "the server is not running".to_owned(), postcondition: shell.is_stopped(), ..step }
+        let shell = self.shell(&node.name);
+        let step = Step::new(stage, Action::Stop, format!("Stop the server{reason}.")).on_node(role_of(node), node);
+        let step = step.performing(&shell, Operation::Stop, Risk::Restart);
+        let step = Step { check: "the server is not running".to_owned(), postcondition: shell.is_stopped(), ..step };
+        offer_to_give_up(step, node)
     }
 
     /// Stops a server that may be starting. While it waits for a primary component, or after a failed SST, a server can
     /// ignore SIGTERM (seen on 10.11 and 11.8). `systemctl stop` then blocks for 15 minutes and leaves it running.
     pub(super) fn stop_starting(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {
-        let (shell, stop) = (self.shell(node), self.stop(node, stage, reason));
-        if shell.supervisor() != Supervisor::Systemd {
+        let (shell, stop) = (self.shell(&node.name), self.stop(node, stage, reason));
+        let run = shell.commands(Operation::StopWithTimeout);
+        if run.is_empty() {
             return stop;
         }
         let text = "Kill the server. It has accepted no writes since it started, so no data is lost.".to_owned();
-        let kill = Step { text, run: shell.commands(Operation::Kill), ..stop.clone() };
-        Step { run: shell.commands(Operation::StopWithTimeout), ..stop }
-            .or_else("If the command times out and the server never finished starting:", vec![kill])
+        let kill = Step { text, run: shell.commands(Operation::Kill), branches: Vec::new(), ..stop.clone() };
+        Step { run, ..stop }.or_else("If the command times out and the server never finished starting:", vec![kill])
+    }
+
+    pub(super) fn stop_arbitrator(self, node: &Node) -> Step {
+        let shell = self.shell(&node.name);
+        let text = "Stop garbd. It would keep the old primary component alive, and never join the new one.";
+        let step = Step::new(Rejoin, Action::Stop, text).on_node(NodeRole::Member, node);
+        let step = step.performing(&shell, Operation::Stop, Risk::Low);
+        Step { check: "garbd is not running".to_owned(), postcondition: shell.is_stopped(), ..step }
+    }
+
+    /// Starts garbd. `reason` is a further sentence, or empty.
+    pub(super) fn start_arbitrator(self, node: &Node, reason: &str) -> Step {
+        let step = Step::new(Rejoin, Action::Start, format!("Start garbd if it is not running.{reason}"));
+        step.on_node(NodeRole::Member, node).performing(&self.shell(&node.name), Operation::Start, Risk::Low)
     }
 
     /// Checks that the cluster is running on `node`, or on any other member if none is known.
     pub(super) fn check_primary(self, node: Option<&Node>) -> Step {
         let text = "Check that the cluster is running. The logs do not confirm this.";
         let nodes = Vec::from_iter(node.map(|node| node.name.clone()));
-        let shell = Shell::for_node(nodes.first().map_or("", String::as_str), self.nodes);
+        let shell = self.shell(nodes.first().map_or("", String::as_str));
         let step = Step::new(Confirm, Action::Inspect, text).on(NodeRole::Member, &nodes).until_synced(&shell);
-        let step = step.or_else("If no node is Primary, do not continue with this plan:", vec![self.collect()]);
-        let [only] = self.nodes else { return step };
-        let name = &only.name;
+        let mut step = step.or_else("If no node is Primary, do not continue with this plan:", vec![self.collect()]);
+        if let Some(node) = node {
+            step = offer_to_give_up(step, node);
+        }
+        let [only] = &self.state.nodes[..] else { return step };
+        let (name, argument) = (&only.name, node_argument(&only.name));
         step.unless(
-            format!(
-                "If {name} is the only node, run `galera-rca runbook` again with `--keep {}`.",
-                node_argument(name)
-            ),
+            format!("If {name} is the only node, run `galera-rca runbook` again with `--keep {argument}`."),
             Vec::new(),
         )
     }
@@ -240,9 +362,14 @@ impl Steps<'_> {
         let condition = check.confirms.split("; ").next().unwrap_or_default();
         condition.clone_into(&mut step.check);
         if check.refutes.is_empty() {
-            return step;
+            return step.or_else("Otherwise continue too, because this check cannot rule out the cause.", Vec::new());
         }
-        step.unless(format!("The cause is not confirmed if {}.", check.refutes), Vec::new())
+        let outcome = format!(
+            "The cause is not confirmed if {}. In that case, skip its fix and see the other causes in `galera-rca \
+             --full`.",
+            check.refutes
+        );
+        step.or_else(outcome, Vec::new())
     }
 
     /// Returns a rule's remedy as one step for each node, or as a single step if the nodes are unknown.
@@ -251,8 +378,10 @@ impl Steps<'_> {
         let risk = if remedy.risk == Risk::Restart && action == Action::Fix { Risk::Low } else { remedy.risk };
         let step = Step { paste: remedy.paste.clone(), ..Step::new(stage, action, remedy.text.clone()) };
         let step_on = |nodes: &[String]| {
-            let shell = Shell::for_node(nodes.first().map_or("", String::as_str), self.nodes);
-            step.clone().on(remedy.role, nodes).running(shell.remedy(&remedy.run, &remedy.values), risk)
+            let shell = self.shell(nodes.first().map_or("", String::as_str));
+            let step = step.clone().on(remedy.role, nodes).running(shell.remedy(&remedy.run, &remedy.values), risk);
+            // The text to paste is then the same command, without `sudo` or the container.
+            if step.run.is_empty() { step } else { Step { paste: String::new(), ..step } }
         };
         if remedy.run.is_empty() || remedy.nodes.is_empty() {
             return vec![step_on(&remedy.nodes)];
@@ -262,53 +391,135 @@ impl Steps<'_> {
 
     pub(super) fn reload_tls(self, node: &Node) -> Step {
         let text = "Load the new TLS files without a restart (Galera 26.4.8 and later).";
-        let command = self.shell(node).set_provider_option("socket.ssl_reload", "1");
+        let command = self.shell(&node.name).set_provider_option("socket.ssl_reload", "1");
         let step = Step::new(RunbookStage::Fix, Action::ReloadTls, text).on_node(NodeRole::Member, node);
         step.running([command], Risk::Low).requiring(Precondition::NodeRunning)
     }
 
-    pub(super) fn compare(self, contested: &[String]) -> Step {
-        let names = list(contested);
-        let text = format!(
-            "Decide which data is right. The following steps replace the data on {names}, which may include committed \
-             transactions that no other node has."
-        );
-        let first = contested.first().map_or("NODE", String::as_str);
-        let alternative = format!(
-            "If the data on {names} is the right one, stop here and run `galera-rca runbook` again with `--keep \
-             {}`. That plan makes {first} the donor for the other nodes.",
-            node_argument(first)
-        );
-        Step::new(Confirm, Action::Decide, text).unless(alternative, Vec::new())
+    pub(super) fn reset_desync(self, node: &Node) -> Step {
+        let shell = self.shell(&node.name);
+        let text = "Unless a backup is running, reset wsrep_desync. A desynced node cannot be a donor.";
+        let step = Step::new(RunbookStage::Fix, Action::Fix, text).on_node(NodeRole::Member, node);
+        let step = step.running([shell.sql("SET GLOBAL wsrep_desync=OFF")], Risk::Low);
+        step.requiring(Precondition::NodeRunning).unless(
+            "If the node stays desynced, a session holds a backup lock, and `galera-rca stall` shows which one.",
+            Vec::new(),
+        )
     }
 
-    /// Ends a plan that cannot continue until a person has chosen which data to keep.
-    pub(super) fn choose_data(self) -> Step {
-        let text = "Do not bootstrap or restart any node yet. Compare the data of the nodes; for stopped nodes, \
-                    `galera-rca bootstrap` shows their positions and what else it needs. Then run `galera-rca runbook` \
-                    again with `--keep NODE` for the node whose data is right, or with `--without NODE` for a node \
-                    that is lost or damaged. If no node has usable data, restore a backup.";
+    pub(super) fn unmask(self, node: &Node) -> Step {
+        let text = "The service is masked, which is usually done for maintenance. If that is over, unmask it.";
+        let step = Step::new(RunbookStage::Fix, Action::Fix, text).on_node(NodeRole::Joiner, node);
+        let alternative = format!(
+            "If the node must stay down, run `galera-rca runbook` again with `--without {}`.",
+            node_argument(&node.name)
+        );
+        step.performing(&self.shell(&node.name), Operation::Unmask, Risk::Low).unless(alternative, Vec::new())
+    }
+
+    /// Ends a plan with the choice between the data of `sides`, which has one node for each set of data.
+    pub(super) fn choose_data(self, sides: &[Node]) -> Step {
+        let text = format!(
+            "Decide which data to keep, and run `{}` again with that option. The next plan saves the data that differs, \
+             and replaces it by an SST.",
+            self.command()
+        );
         let mut step = Step::new(Rejoin, Action::Decide, text);
-        let contested: Vec<&Node> = self.nodes.iter().filter(|node| node.data.is_contested()).collect();
-        for Node { name, .. } in &contested {
-            step = step
-                .unless(format!("If the data on {name} is right, use `--keep {}`.", node_argument(name)), Vec::new());
+        for node in sides {
+            let position = node.seqno().map(|seqno| format!(" (seqno {seqno})")).unwrap_or_default();
+            let (name, argument) = (&node.name, node_argument(&node.name));
+            let reason = if node.unique.is_some() { format!(": {}", describe_divergence(node)) } else { String::new() };
+            step = step.unless(format!("`--keep {argument}` keeps the data on {name}{position}{reason}."), Vec::new());
         }
-        let trusted = self.nodes.iter().filter(|node| node.data == DataState::Trusted);
-        let positions: Option<Vec<(i64, &String)>> =
-            trusted.map(|node| Some((node.host.as_ref()?.seqno?, &node.name))).collect();
-        match positions.into_iter().flatten().max() {
-            Some((_, name)) if !contested.is_empty() => step.unless(
-                format!("Otherwise use `--keep {}`, the most advanced of the other nodes.", node_argument(name)),
-                Vec::new(),
-            ),
-            _ => step,
+        let has_reason = |node: &&Node, reason| node.unique.as_ref().is_some_and(|unique| unique.reason == reason);
+        let mut otherwise = String::new();
+        if let Some(foreign) = sides.iter().find(|node| has_reason(node, Divergence::OtherHistory)) {
+            let name = &foreign.name;
+            otherwise = format!(" If {name} belongs to another cluster, correct its wsrep_cluster_address instead.");
+            step = step.unless(otherwise.trim_start(), Vec::new());
         }
+        if sides.iter().any(|node| has_reason(&node, Divergence::UnknownHistory)) {
+            step =
+                step.unless("`galera-rca compare --rows DB` shows which node has the most complete data.", Vec::new());
+        }
+        if let [only] = sides {
+            let text = format!("To keep the data of the nodes other than {}, run it with their logs too.", only.name);
+            step = step.unless(text, vec![self.collect()]);
+        }
+        let at_risk: Vec<&str> = sides.iter().filter(|node| node.unique.is_some()).map(|node| &*node.name).collect();
+        if self.state.is_comparison {
+            let names = list(&at_risk);
+            return step.summarized(format!(
+                "Decide whether the data on {names} or on the other nodes is right, and run the comparison again with \
+                 --keep NODE."
+            ));
+        }
+        step.summarized(format!(
+            "Do not start or restart {} yet, because an SST would replace data that may exist nowhere else. Back up \
+             both sides and decide which to keep; the other side then rejoins.{otherwise}",
+            list(&at_risk)
+        ))
+    }
+
+    /// Says how to obtain the steps that rebuild Synced members from `donor`. Only `--keep` allows that.
+    pub(super) fn describe_rebuild_option(self, members: &[String], donor: Option<&String>) -> String {
+        let argument = donor.map_or_else(|| "NODE".to_owned(), |name| node_argument(name));
+        format!(
+            "To replace the data on {} by an SST, run `{}` again with `--keep {argument}`.",
+            list(members),
+            self.command()
+        )
+    }
+
+    /// Ends a plan that cannot continue, because no node has data that is known to be usable.
+    pub(super) fn choose_source(self, best: Option<&Node>) -> Step {
+        let text = "Do not bootstrap or restart any node yet. `galera-rca bootstrap` shows the positions of stopped \
+                    nodes and what else it needs. Then run `galera-rca runbook` again with `--keep NODE` for the node \
+                    whose data is right, or with `--without NODE` for a node that is lost or damaged. If no node has \
+                    usable data, restore a backup.";
+        let step = Step::new(Rejoin, Action::Decide, text);
+        let Some(Node { name, .. }) = best else { return step };
+        let argument = node_argument(name);
+        step.unless(format!("`--keep {argument}` bootstraps {name}, the most advanced of the other nodes."), Vec::new())
+    }
+
+    /// Ends a plan because the data of `node` is older than its log, which no further recovery changes.
+    pub(super) fn choose_without_older_data(self, node: &Node, best: Option<&Node>) -> Step {
+        let (name, argument) = (&node.name, node_argument(&node.name));
+        let text = format!(
+            "Do not bootstrap {name}. It has older data than its log shows, for example after a restore from a \
+             snapshot. Decide how to continue, and run `galera-rca runbook` again with that option."
+        );
+        let mut step = Step::new(Rejoin, Action::Decide, text);
+        if let Some(Node { name: best, .. }) = best {
+            let option = format!(
+                "`--keep {}` bootstraps {best}, the most advanced of the other nodes, and rebuilds the rest from it.",
+                node_argument(best)
+            );
+            step = step.unless(option, Vec::new());
+        }
+        let option = format!("`--without {argument}` restores the cluster without {name}.");
+        step.unless(option, Vec::new())
+            .unless(format!("If the newer data of {name} still exists, put it back first:"), vec![self.collect()])
+    }
+
+    /// Ends a plan that depends on hosts that could not be reached.
+    pub(super) fn await_hosts(self, hosts: &[String]) -> Step {
+        let names = list(hosts);
+        let options: Vec<String> = hosts.iter().map(|name| format!("--without {}", node_argument(name))).collect();
+        let text = format!(
+            "Bring back {names}, which could not be reached and may have the newest data. Leave the other servers as \
+             they are until then."
+        );
+        let lost =
+            format!("If {names} cannot be brought back, run `galera-rca runbook` again with `{}`.", options.join(" "));
+        let step = Step::new(Rejoin, Action::Decide, text.clone()).summarized(format!("{text} {lost}"));
+        step.unless(lost, Vec::new()).unless("Otherwise start the server there, and then:", vec![self.collect()])
     }
 
     /// Ends a plan that cannot choose a node to bootstrap, because there may be nodes that the inputs do not show.
     pub(super) fn count_nodes(self) -> Step {
-        let names: Vec<&str> = self.nodes.iter().map(|node| node.name.as_str()).collect();
+        let names: Vec<&str> = self.state.nodes.iter().map(|node| node.name.as_str()).collect();
         let text = format!(
             "Do not bootstrap any node yet. Check whether wsrep_cluster_address lists nodes other than {}.",
             list(&names)
@@ -326,80 +537,100 @@ impl Steps<'_> {
     }
 
     pub(super) fn recover_position(self, node: &Node) -> Step {
-        let shell = self.shell(node);
-        let text = match shell.supervisor() {
-            Supervisor::Systemd => "Recover the position of the data. The result is written to the journal.",
-            Supervisor::Docker | Supervisor::Kubernetes => {
-                "Recover the position of the data. In a temporary container with the same image and volume, run the \
-                 server with --wsrep-recover and save its output."
-            }
-        };
-        let step = Step::new(Rejoin, Action::RecoverPosition, text).on_node(NodeRole::Joiner, node);
-        let alternative = "If recovery fails because the data is corrupt, add `--without NODE` to the next runbook.";
-        step.running(shell.commands_to_file(Operation::RecoverPosition, "", "recovered.log"), Risk::Low)
+        let shell = self.shell(&node.name);
+        let step = Step::new(Rejoin, Action::RecoverPosition, "Recover the position of the data.");
+        let step = step.on_node(NodeRole::Joiner, node).with_note(&shell, Operation::RecoverPosition);
+        let outcome = "If recovery fails because the data is corrupt, add `--without NODE` to the next runbook.";
+        step.running(shell.commands_to_file(Operation::RecoverPosition, RECOVERY_FILE_SUFFIX), Risk::Low)
+            .summarized("Recover the position of the data, to find the node to bootstrap.")
             .requiring(Precondition::NodeStopped)
-            .unless(alternative, Vec::new())
+            .or_else(outcome, Vec::new())
+    }
+
+    /// Returns the step that ends a plan whose next step is not safe.
+    pub(super) fn close_gap(self) -> Step {
+        match self.state.gaps.first() {
+            Some(EvidenceGap::SeveralClusters { have_same_name, .. }) => {
+                let text = "Collect the logs of one cluster at a time, and run `galera-rca runbook` on them.";
+                let step = Step::new(Rejoin, Action::Collect, text);
+                let merge = "If these nodes are meant to be one cluster, run it with `--keep NODE` for the node whose \
+                             data is right. That plan saves the data of the other clusters, and replaces it.";
+                if *have_same_name { step.unless(merge, Vec::new()) } else { step }
+            }
+            Some(EvidenceGap::TimeWindow) => {
+                Step::new(Rejoin, Action::Collect, "Run `galera-rca runbook` on the same logs for the remaining steps.")
+            }
+            _ => self.collect(),
+        }
     }
 
     pub(super) fn collect(self) -> Step {
+        let ClusterState { nodes, choices, .. } = self.state;
+        if self.state.is_comparison {
+            return Step::new(Rejoin, Action::Collect, "Run `galera-rca compare` again for the remaining steps.");
+        }
         let mut text = "Collect the logs and grastate.dat of all nodes, and run `galera-rca runbook` on them for the \
                         remaining steps."
             .to_owned();
-        let known: Vec<&String> = self.nodes.iter().map(|node| &node.name).chain(&self.choices.without).collect();
+        let known: Vec<&String> = nodes.iter().map(|node| &node.name).chain(&choices.without).collect();
         // A log need not name every member, and collecting only from the known nodes could lead to this plan again.
-        let may_lack_nodes = match self.choices.size {
+        let may_lack_nodes = match choices.size {
             Some(size) => known.len() < size,
-            None => known.len() == 1 || self.nodes.iter().any(|node| node.host.is_none()),
+            None => known.len() == 1 || nodes.iter().any(|node| node.host.is_none() && !node.is_host_unreachable),
         };
         if may_lack_nodes && !known.is_empty() {
             text = format!("{text} Add any hosts other than {} that wsrep_cluster_address lists.", list(&known));
         }
-        let keep = self.choices.keep.iter().map(|node| ("keep", node));
-        let mut options = String::new();
-        for (option, node) in keep.chain(self.choices.without.iter().map(|node| ("without", node))) {
-            options.extend(shell_word(node, CaptureType::Node).map(|node| format!(" --{option} {node}")));
-        }
-        options.extend(self.choices.size.map(|size| format!(" --size {size}")));
-        Step::new(Rejoin, Action::Collect, text).running(commands::collect(self.nodes, &options), Risk::None)
+        let keep = choices.keep.iter().map(|node| format!(" --keep {}", node_argument(node)));
+        let without = choices.without.iter().map(|node| format!(" --without {}", node_argument(node)));
+        let options: String = keep.chain(without).chain(choices.size.map(|size| format!(" --size {size}"))).collect();
+        // `collect` can be given only the names of hosts.
+        let host = |node: &Node| shell_word(&node.name, CaptureType::Host).filter(|_| self.shell(&node.name).is_host());
+        let commands = match nodes.iter().map(host).collect::<Option<Vec<String>>>() {
+            Some(hosts) if !hosts.is_empty() => vec![
+                format!("galera-rca collect {} -o cluster.tar.gz", hosts.join(" ")),
+                format!("galera-rca runbook{options} cluster.tar.gz"),
+            ],
+            _ => Vec::new(),
+        };
+        Step::new(Rejoin, Action::Collect, text).running(commands, Risk::None)
     }
 
     pub(super) fn check_stopped(self, node: &Node) -> Step {
+        let shell = self.shell(&node.name);
         let text = "Check that no server has been started since the logs were collected.";
-        let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Every, node);
-        let step =
-            Step { check: "no server is running".to_owned(), postcondition: self.shell(node).is_stopped(), ..step };
+        let mut step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Every, node);
+        (step.check, step.postcondition) = ("no server is running".to_owned(), shell.is_stopped());
+        if step.postcondition.is_none() {
+            step = step.on_node(NodeRole::Member, node).running(shell.commands(Operation::ServiceStatus), Risk::None);
+        }
         step.or_else("If a server is running, do not bootstrap:", vec![self.collect()])
     }
 
     pub(super) fn mark_safe(self, node: &Node) -> Step {
         let text = "Set safe_to_bootstrap: 1 in grastate.dat, on this node only.";
         let step = Step::new(Rejoin, Action::MarkSafe, text).on_node(NodeRole::MostAdvanced, node);
-        step.running(self.shell(node).commands(Operation::MarkSafe), Risk::Low).requiring(Precondition::AllStopped)
+        step.performing(&self.shell(&node.name), Operation::MarkSafe, Risk::Low).requiring(Precondition::AllStopped)
     }
 
     pub(super) fn bootstrap(self, node: &Node) -> Step {
-        let shell = self.shell(node);
-        let reason =
-            if self.choices.keep.is_some() { "You chose to keep its data" } else { "No other node has newer data" };
-        let how = match shell.supervisor() {
-            Supervisor::Systemd => "",
-            _ if shell.is_bitnami() => {
-                " Start it once with MARIADB_GALERA_CLUSTER_BOOTSTRAP=yes (Helm: galera.bootstrap.forceBootstrap and \
-                 galera.bootstrap.bootstrapFromNode), and remove that setting afterward."
-            }
-            Supervisor::Docker | Supervisor::Kubernetes => {
-                " Use the bootstrap setting of its image or operator, or --wsrep-new-cluster, for one start only."
-            }
-        };
-        let step =
-            Step::new(Rejoin, Action::Bootstrap, format!("Bootstrap the cluster from this node. {reason}.{how}"));
-        let step =
-            step.on_node(NodeRole::MostAdvanced, node).running(shell.commands(Operation::Bootstrap), Risk::Restart);
-        step.requiring(Precondition::AllStopped).until_synced(&shell)
+        let shell = self.shell(&node.name);
+        let is_kept = self.state.choices.keep.is_some();
+        let reason = if is_kept { "You chose to keep its data" } else { "No other node has newer data" };
+        let text = format!("Bootstrap the cluster from this node. {reason}.");
+        let step = Step::new(Rejoin, Action::Bootstrap, text.clone()).on_node(NodeRole::MostAdvanced, node);
+        let mut step = step.performing(&shell, Operation::Bootstrap, Risk::Restart);
+        if shell.is_bitnami() {
+            step.text = format!(
+                "{text} Start it once with MARIADB_GALERA_CLUSTER_BOOTSTRAP=yes (Helm: galera.bootstrap.forceBootstrap \
+                 and galera.bootstrap.bootstrapFromNode), and remove that setting afterward."
+            );
+        }
+        step.summarized(text).requiring(Precondition::AllStopped).until_synced(&shell)
     }
 
     pub(super) fn force_primary(self, node: &Node) -> Step {
-        let shell = self.shell(node);
+        let shell = self.shell(&node.name);
         let text = "Make this node's component primary. It is the most advanced of the running nodes. Check first that \
                     no node is Primary, because two primary components are a split brain and lose data.";
         let step = Step::new(Rejoin, Action::ForcePrimary, text).on_node(NodeRole::MostAdvanced, node);
@@ -411,69 +642,88 @@ impl Steps<'_> {
         let text =
             "Start the server without waiting for it. The primary component recovers when its members reconnect.";
         let step = Step::new(Rejoin, Action::Start, text).on_node(NodeRole::Joiner, node);
-        step.running(self.shell(node).commands(Operation::StartInBackground), Risk::Restart)
-            .requiring(Precondition::NoPrimaryComponent)
+        let step = step.performing(&self.shell(&node.name), Operation::StartInBackground, Risk::Restart);
+        step.requiring(Precondition::NoPrimaryComponent)
     }
 
     pub(super) fn wait(self, node: &Node, text: &str) -> Step {
-        Step::new(Rejoin, Action::Wait, text).on_node(NodeRole::Joiner, node).until_synced(&self.shell(node))
+        Step::new(Rejoin, Action::Wait, text).on_node(NodeRole::Joiner, node).until_synced(&self.shell(&node.name))
     }
 
     /// Waits until a member is no longer the donor of an aborted transfer. Its script does not notice that the joiner was
     /// stopped, and would send its backup into the next transfer.
     pub(super) fn wait_for_donor(self, member: &Node) -> Step {
         let text = "Wait until any SST from a failed start has ended, because it would disrupt the next one.";
-        Step::new(Rejoin, Action::Wait, text).on_node(NodeRole::Member, member).until_synced(&self.shell(member))
+        let step = Step::new(Rejoin, Action::Wait, text).on_node(NodeRole::Member, member);
+        step.until_synced(&self.shell(&member.name))
+    }
+
+    /// Checks that the data directory can be saved. Returns `None` if the platform has no command for that.
+    pub(super) fn check_space(self, node: &Node, stage: RunbookStage) -> Option<Step> {
+        let postcondition = Some(self.shell(&node.name).prints(Operation::CheckSpace, "enough")?);
+        let text = "Check that the disk has space for a second copy of the data directory.";
+        let step = Step::new(stage, Action::Inspect, text).on_node(role_of(node), node);
+        let step = Step { check: "this prints 'enough'".to_owned(), postcondition, ..step };
+        let outcome = if node.unique.is_some() {
+            "Otherwise free or add space first, and do not start the server until its data is saved:"
+        } else {
+            "Otherwise delete the files instead of moving them, because the cluster has all of their data. Or add space:"
+        };
+        Some(step.or_else(outcome, vec![Step { stage, ..self.collect() }]))
     }
 
     pub(super) fn move_data_aside(self, node: &Node) -> Step {
-        let warning = if node.data.may_be_unique() {
-            "Keep that backup, because it may contain the only copy of some transactions."
-        } else {
-            "Keep that backup until the cluster is verified."
+        let shell = self.shell(&node.name);
+        let warning = match node.unique {
+            Some(_) => {
+                format!("Keep that backup: {}, so it may have the only copy of some rows.", describe_divergence(node))
+            }
+            None => "Keep that backup until the cluster is verified.".to_owned(),
         };
         let text = format!(
-            "Move the contents of the data directory to a backup directory next to it, to force an SST. {warning} The \
-             disk needs space for both copies. Put back any TLS or key files."
+            "Move the contents of the data directory to a backup directory, to force an SST. {warning} Put back any TLS \
+             or key files afterward.{}",
+            describe_other_directories(&shell)
         );
         let step = Step::new(Rejoin, Action::MoveDataAside, text).on_node(role_of(node), node);
-        step.running(self.shell(node).commands(Operation::MoveDataAside), Risk::DataLoss)
-            .requiring(Precondition::NodeStopped)
+        let mut step = step.performing(&shell, Operation::MoveDataAside, Risk::DataLoss);
+        // With its old state file, the server would claim the position of the data that it no longer has.
+        if shell.host.state_dir.is_some() && shell.host.state_dir != shell.host.datadir {
+            step.run.extend(shell.commands(Operation::RemoveStateFile));
+        }
+        if node.unique.is_some() {
+            step.postcondition = shell.prints(Operation::CheckSavedData, "saved");
+            let check = if step.postcondition.is_some() { "this prints 'saved'" } else { "the backup has all files" };
+            check.clone_into(&mut step.check);
+            step =
+                step.or_else("Otherwise do not start the server, because its data is not saved:", vec![self.collect()]);
+        }
+        let summary = "Stop the server, save its data directory, and let it rejoin with an SST.";
+        step.summarized(summary).requiring(Precondition::NodeStopped)
     }
 
     /// Starts a node. `donors` are the members from which it receives an SST, if it is known to need one.
     pub(super) fn start(self, node: &Node, donors: Option<&[String]>) -> Step {
-        let shell = self.shell(node);
-        let action = match shell.supervisor() {
-            Supervisor::Kubernetes => "Let Kubernetes start the server, and wait for the pod.",
-            _ if node.condition == Condition::Unreachable => "Start the server if it is not running.",
+        let shell = self.shell(&node.name);
+        let action = match node.condition {
+            Condition::Unreachable => "Start the server if it is not running.",
             _ => "Start the server.",
         };
         let step = Step::new(Rejoin, Action::Start, format!("{action}{}", describe_sst(donors)));
-        let step = step.on_node(role_of(node), node).running(shell.commands(Operation::Start), Risk::Restart);
-        step.requiring(Precondition::PrimaryComponent).until_synced(&shell)
+        let step = step.on_node(role_of(node), node).performing(&shell, Operation::Start, Risk::Restart);
+        offer_to_give_up(step.requiring(Precondition::PrimaryComponent).until_synced(&shell), node)
     }
 
-    /// Restarts a running node. `donors` are the members whose data replaces the node's, if an SST is certain.
-    pub(super) fn restart(self, node: &Node, donors: Option<&[String]>) -> Step {
-        let shell = self.shell(node);
-        let (text, risk) = match donors {
-            Some(_) => {
-                let text = "Restart the server, which is still running although it has left the cluster.";
-                let warning = "Any rows unique to this node will remain only in the dump.";
-                (format!("{text}{} {warning}", describe_sst(donors)), Risk::DataLoss)
-            }
-            None => ("Restart the server.".to_owned(), Risk::Restart),
-        };
-        let step = Step::new(Rejoin, Action::Restart, text)
-            .on_node(role_of(node), node)
-            .running(shell.commands(Operation::Restart), risk);
+    pub(super) fn restart(self, node: &Node) -> Step {
+        let shell = self.shell(&node.name);
+        let step = Step::new(Rejoin, Action::Restart, "Restart the server.").on_node(role_of(node), node);
+        let step = step.performing(&shell, Operation::Restart, Risk::Restart);
         step.requiring(Precondition::PrimaryComponent).until_synced(&shell)
     }
 
     pub(super) fn merge(self, node: &Node) -> Step {
-        let text = "Compare the saved data with the cluster. Apply any rows that are needed but missing \
-                    from the cluster by running their statements on one node.";
+        let text = "Compare the saved data with the cluster. Apply any rows that are needed but missing from the cluster \
+                    by running their statements on one node.";
         let step = Step::new(Rejoin, Action::Merge, text).on_node(role_of(node), node);
         step.running(None, Risk::Low).requiring(Precondition::PrimaryComponent)
     }
@@ -481,16 +731,33 @@ impl Steps<'_> {
     pub(super) fn verify(self, node: &Node) -> Step {
         let step = Step::new(Verify, Action::Verify, "Verify the cluster.").on_node(NodeRole::Every, node);
         let check = "every node reports Primary, Synced and the full cluster size".to_owned();
-        Step { check, ..step.until_synced(&self.shell(node)) }
+        Step { check, ..step.until_synced(&self.shell(&node.name)) }
+    }
+}
+
+/// Adds the way to continue if the step's node may be on a host that does not come back.
+fn offer_to_give_up(step: Step, node: &Node) -> Step {
+    if node.condition != Condition::Unreachable {
+        return step;
+    }
+    let argument = node_argument(&node.name);
+    step.unless(
+        format!("If the host stays unreachable, run `galera-rca runbook` again with `--without {argument}`."),
+        Vec::new(),
+    )
+}
+
+fn describe_other_directories(shell: &Shell) -> String {
+    match &shell.host.other_directories[..] {
+        [] => String::new(),
+        directories => format!(" Do the same with the InnoDB files in {}.", list(directories)),
     }
 }
 
 fn describe_sst(donors: Option<&[String]>) -> String {
     match donors {
         None => String::new(),
-        Some([donor]) => {
-            format!(" An SST replaces its data. The donor is {donor}, the only member whose data is kept.")
-        }
+        Some([donor]) => format!(" An SST replaces its data. The donor is {donor}."),
         Some(_) => " An SST replaces its data.".to_owned(),
     }
 }

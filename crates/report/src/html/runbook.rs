@@ -1,6 +1,6 @@
 //! Renders a recovery plan as HTML.
 
-use galera_rca_diagnosis::plan::{Plan, Step};
+use galera_rca_diagnosis::plan::{Plan, Step, default_branch};
 use maud::{Markup, html};
 
 use super::diagnosis::risk_badge;
@@ -22,6 +22,10 @@ pub(super) fn render_plan(plan: &Plan, rank: usize) -> Markup {
                 }
             }
         }
+        @if let Some(branch) = default_branch(&plan.steps) {
+            p { (branch.text) }
+            ul { @for step in &branch.steps { li { (render_step(step)) } } }
+        }
         @if !plan.prevention.is_empty() {
             h5 { "Prevention" }
             ul { @for advice in &plan.prevention { li { (advice) } } }
@@ -37,7 +41,7 @@ fn render_step(step: &Step) -> Markup {
         @if !step.paste.is_empty() { (command_block(&step.paste)) }
         @if !step.check.is_empty() { p.check { b { "Continue when " } (step.check) "." } }
         @if let Some(postcondition) = &step.postcondition { (command_block(&postcondition.run)) }
-        @for branch in &step.branches {
+        @for branch in step.own_branches() {
             p { (branch.text) }
             @if !branch.steps.is_empty() { ul { @for step in &branch.steps { li { (render_step(step)) } } } }
         }

@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use galera_rca_diagnosis::plan::{Plan, Step};
+use galera_rca_diagnosis::plan::{Plan, Step, default_branch};
 use galera_rca_rules::tables::RunbookStage;
 
 use super::NOTHING_TO_REPAIR;
@@ -31,6 +31,10 @@ pub(crate) fn write_plan(out: &mut dyn Write, plan: &Plan) -> io::Result<()> {
         }
         write_step(out, &format!("{}. ", index + 1), step)?;
     }
+    if let Some(branch) = default_branch(&plan.steps) {
+        writeln!(out, "\n{}\n", escape_untrusted(&branch.text))?;
+        branch.steps.iter().try_for_each(|step| write_step(out, "- ", step))?;
+    }
     if !plan.prevention.is_empty() {
         writeln!(out, "\n**Prevent**\n")?;
     }
@@ -53,7 +57,7 @@ fn write_step(out: &mut dyn Write, marker: &str, step: &Step) -> io::Result<()> 
     if let Some(postcondition) = &step.postcondition {
         write_code(out, &format!("{margin}  "), &postcondition.run)?;
     }
-    for branch in &step.branches {
+    for branch in step.own_branches() {
         writeln!(out, "{margin}- {}", escape_untrusted(&branch.text))?;
         for step in &branch.steps {
             write_step(out, &format!("{margin}  - "), step)?;

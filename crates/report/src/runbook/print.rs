@@ -42,7 +42,7 @@ pub fn write_list(out: &mut dyn Write, procedures: &[Procedure], options: TextOp
 }
 
 /// Writes numbered steps, each with its commands and the check that must pass before the next step.
-pub(crate) fn write_steps(page: &mut TextWriter<'_>, label: &str, steps: &[RunbookStep]) -> io::Result<()> {
+fn write_steps(page: &mut TextWriter<'_>, label: &str, steps: &[RunbookStep]) -> io::Result<()> {
     for (index, step) in steps.iter().enumerate() {
         let on =
             if step.on.is_empty() { String::new() } else { format!("On {}: ", escape(&describe_location(&step.on))) };

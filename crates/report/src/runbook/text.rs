@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use anstyle::AnsiColor;
-use galera_rca_diagnosis::plan::{Plan, Step};
+use galera_rca_diagnosis::plan::{Plan, Step, default_branch};
 use galera_rca_document::printable::printable;
 use galera_rca_rules::schema::Risk;
 
@@ -23,10 +23,7 @@ pub fn write_plan(out: &mut dyn Write, plan: Option<&Plan>, options: TextOptions
     for (index, obstacle) in plan.obstacles.iter().enumerate() {
         write_text(&mut page, if index == 0 { "MISSING" } else { "" }, obstacle)?;
     }
-    for (index, step) in plan.steps.iter().enumerate() {
-        page.write_blank_line()?;
-        write_step(&mut page, if index == 0 { "STEPS" } else { "" }, &format!("{}. ", index + 1), step)?;
-    }
+    write_steps(&mut page, "STEPS", &plan.steps)?;
     for (index, advice) in plan.prevention.iter().enumerate() {
         if index == 0 {
             page.write_blank_line()?;
@@ -34,6 +31,18 @@ pub fn write_plan(out: &mut dyn Write, plan: Option<&Plan>, options: TextOptions
         write_text(&mut page, if index == 0 { "PREVENT" } else { "" }, advice)?;
     }
     Ok(())
+}
+
+/// Writes numbered steps under `label`, and then what to do if one of them fails.
+pub(crate) fn write_steps(page: &mut TextWriter<'_>, label: &str, steps: &[Step]) -> io::Result<()> {
+    for (index, step) in steps.iter().enumerate() {
+        page.write_blank_line()?;
+        write_step(page, if index == 0 { label } else { "" }, &format!("{}. ", index + 1), step)?;
+    }
+    let Some(branch) = default_branch(steps) else { return Ok(()) };
+    page.write_blank_line()?;
+    write_text(page, "FAILED", &branch.text)?;
+    branch.steps.iter().try_for_each(|step| write_step(page, "", "- ", step))
 }
 
 /// Writes a step after `marker`, and its commands, check and branches indented by the width of the marker.
@@ -57,7 +66,7 @@ fn write_step(page: &mut TextWriter<'_>, label: &str, marker: &str, step: &Step)
     if let Some(postcondition) = &step.postcondition {
         write_command(page, &margin, &postcondition.run)?;
     }
-    for branch in &step.branches {
+    for branch in step.own_branches() {
         write_text(page, "", &format!("{margin}{}", branch.text))?;
         for step in &branch.steps {
             write_step(page, "", &format!("{margin}- "), step)?;

@@ -9,9 +9,11 @@ mod layout;
 use std::io::{self, Write};
 
 use anstyle::Style;
+use galera_rca_diagnosis::plan::first_fix;
 use galera_rca_document::data::{DataAnswer, DataReport};
 use galera_rca_document::node_status::NodeStatus;
-use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, EvidenceRole, RemedyStep, UnexplainedSummary, Verdict};
+use galera_rca_document::recovery::FirstFix;
+use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, EvidenceRole, UnexplainedSummary, Verdict};
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::{Risk, Severity};
@@ -31,9 +33,6 @@ const MAX_OTHER_DIAGNOSES: usize = 4;
 /// Maximum number of statements about lost data that are shown.
 const MAX_DATA_STATEMENTS: usize = 2;
 
-/// Maximum number of remedy steps that are shown.
-const MAX_FIX_STEPS: usize = 3;
-
 /// The rule that reports automatic restarts by systemd.
 const RESTART_LOOP_RULE: &str = "service-restart-loop";
 
@@ -47,8 +46,7 @@ const TOO_LONG: &str = "Too long for this screen; add --full to see it.";
 pub fn write(out: &mut dyn Write, document: &Document, options: TextOptions) -> io::Result<()> {
     let mut screen = SummaryScreen { document, layout: ScreenLayout::new(options) };
     let newer = summary::node_down_after_faults(document);
-    // An informational diagnosis is not the answer that an on-call engineer needs, so it never becomes the headline.
-    let first = document.diagnoses.first().filter(|first| first.severity > Severity::Info && newer.is_none());
+    let first = headline_diagnosis(document);
     match (first, newer) {
         (Some(first), _) => screen.add_diagnosis(first),
         (None, Some(node)) => screen.add_newer_node_state(node),
@@ -66,6 +64,17 @@ pub fn write(out: &mut dyn Write, document: &Document, options: TextOptions) -> 
     screen.layout.add_text("MORE", "Add --full for details.", &[(Always, 1)]);
     screen.layout.extend_last_section(Medium, screen.layout.wrap(more));
     screen.layout.into_lines().iter().try_for_each(|line| writeln!(out, "{line}"))
+}
+
+/// Returns what the FIX section shows, or `None` if there is nothing to do.
+pub fn fix(document: &Document) -> Option<FirstFix> {
+    document.redacted_fix.clone().or_else(|| first_fix(document, headline_diagnosis(document)))
+}
+
+fn headline_diagnosis(document: &Document) -> Option<&Diagnosis> {
+    // An informational diagnosis is not the answer that an on-call engineer needs, so it never becomes the headline.
+    let first = document.diagnoses.first().filter(|first| first.severity > Severity::Info);
+    first.filter(|_| summary::node_down_after_faults(document).is_none())
 }
 
 /// Collects the sections of the first screen for one document.
@@ -109,7 +118,7 @@ impl<'a> SummaryScreen<'a> {
         if let Some(check) = summary::next_check(diagnosis) {
             self.add_check(check);
         }
-        self.add_fix(diagnosis);
+        self.add_fix("");
         if let Some(stall) = &diagnosis.stall {
             self.layout.add_text("AVOID", &stall.avoid, &[(Highest, usize::MAX)]);
         }
@@ -288,40 +297,19 @@ impl<'a> SummaryScreen<'a> {
         }
     }
 
-    /// Adds the first remedy step with the text to paste for it. If that step changes nothing, the following steps are
-    /// added as far as they fit, up to the first one that does.
-    fn add_fix(&mut self, diagnosis: &Diagnosis) {
-        let Some(remedy) = diagnosis.remedy.first() else { return };
-        let step = self.layout.wrap(&describe_step(remedy));
+    /// Adds the first step of the recovery plan that repairs something, with its commands. `lead_in` precedes its text.
+    fn add_fix(&mut self, lead_in: &str) {
+        let Some(fix) = fix(self.document) else { return };
+        // A low risk is omitted, so that the risks that call for caution stand out.
+        let risk = if fix.risk == Risk::Low { "" } else { risk_suffix(fix.risk) };
+        let step = self.layout.wrap(&format!("{lead_in}{}{risk}", fix.text));
         let too_long = self.layout.wrap(TOO_LONG);
         self.layout.add_section("FIX", [(Always, too_long.clone())]);
-        if !remedy.paste.is_empty() {
+        if !fix.lines.is_empty() {
             self.layout.extend_last_section(Highest, [step.clone(), too_long].concat());
         }
-        let paste = remedy.paste.lines().map(|line| self.layout.paint_command(line));
-        self.layout.extend_last_section(Highest, step.into_iter().chain(paste).collect());
-        // The AVOID and BOOTSTRAP sections are more specific than a rule's later steps.
-        let has_further_advice = diagnosis.stall.is_some() || self.document.bootstrap.is_some();
-        if remedy.risk != Risk::None || !remedy.paste.is_empty() || has_further_advice {
-            return;
-        }
-        let mut rows = Vec::new();
-        for (remedy, number) in diagnosis.remedy.iter().zip(1..=MAX_FIX_STEPS) {
-            // A step that can lose data must be read together with all others, in the full report.
-            if remedy.risk == Risk::DataLoss || !remedy.paste.is_empty() {
-                break;
-            }
-            let lines = wrap_truncated(&describe_step(remedy), self.layout.text_width().saturating_sub(3), usize::MAX);
-            for (index, line) in lines.iter().enumerate() {
-                rows.push(if index == 0 { format!("{number}. {line}") } else { format!("   {line}") });
-            }
-            if number > 1 {
-                self.layout.extend_last_section(Medium, rows.clone());
-            }
-            if remedy.risk != Risk::None {
-                break;
-            }
-        }
+        let lines = fix.lines.iter().map(|line| self.layout.paint_command(line));
+        self.layout.extend_last_section(Highest, step.into_iter().chain(lines).collect());
     }
 
     /// Adds the log line that shows a node's state.
@@ -349,20 +337,9 @@ impl<'a> SummaryScreen<'a> {
             self.layout
                 .add_section("CHECK", [(Always, self.layout.wrap(TOO_LONG)), (High, command), (High, explained)]);
         }
-        let fix = if !node.state.has_ended() {
-            match node.state {
-                OperationalState::Disconnected => format!("If {name} should be in the cluster, restart it."),
-                _ => String::new(),
-            }
-        } else if self.document.now.iter().any(|peer| peer.displayed_state().is_available()) {
-            format!("If {name} should be running, start it.")
-        } else {
-            format!(
-                "If another node is running, start {name} normally. If the whole cluster is down, run galera-rca \
-                 bootstrap to find the node to start first."
-            )
-        };
-        self.layout.add_text("FIX", &fix, &[(Highest, usize::MAX)]);
+        if node.state.has_ended() || node.state == OperationalState::Disconnected {
+            self.add_fix(&format!("Nothing needs to be done if {name} is out of the cluster on purpose. "));
+        }
     }
 
     /// Adds which node to bootstrap, if the whole cluster is down.
@@ -469,10 +446,4 @@ impl<'a> SummaryScreen<'a> {
 /// Formats the number of occurrences as a suffix for a log message. Returns an empty string for a single occurrence.
 fn describe_repeats(count: u64) -> String {
     if count > 1 { format!(" ({count} times)") } else { String::new() }
-}
-
-/// Formats a remedy step with its risk. A low risk is omitted, so that the risks that call for caution stand out.
-fn describe_step(remedy: &RemedyStep) -> String {
-    let risk = if remedy.risk == Risk::Low { "" } else { risk_suffix(remedy.risk) };
-    format!("{}{risk}", remedy.step)
 }

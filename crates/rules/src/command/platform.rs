@@ -52,6 +52,8 @@ pub struct AdaptedCommand {
     pub expected_output: Option<(&'static str, &'static str)>,
     /// Whether the command queries the server, or the processes in its container.
     pub needs_running_server: bool,
+    /// Whether the command runs inside the server's container.
+    pub is_in_container: bool,
     /// The form for a container that is not running, if the platform has one.
     pub when_stopped: Option<String>,
     /// The form for a copy of a pod whose container keeps exiting, if the platform has one.
@@ -180,6 +182,7 @@ impl Platform {
             run: self.templates(Operation::Exec, &inner).concat(),
             expected_output: None,
             needs_running_server,
+            is_in_container: true,
             when_stopped: form(Operation::ExecStopped),
             // Without the container's name, the copy would need another image.
             in_copy: form(Operation::ExecInCopy).filter(|_| self.container.is_some()),

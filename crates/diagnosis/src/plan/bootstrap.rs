@@ -1,0 +1,61 @@
+//! Adds the planner's steps to the decision of `galera-rca bootstrap`.
+
+use galera_rca_document::printable::printable;
+use galera_rca_document::recovery::{Divergence, HostFacts, UniqueData};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::state::{ClusterState, Condition, Node};
+use super::{Action, Step, plan};
+use crate::bootstrap::decision::BootstrapDecision;
+
+/// The node to bootstrap and the steps to follow, or the reasons why no node is safe to bootstrap.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct BootstrapAnswer {
+    #[serde(flatten)]
+    pub decision: BootstrapDecision,
+    /// Steps for saving and comparing the data of the sides of a split brain, before any of it is discarded.
+    pub compare: Vec<Step>,
+    /// Steps for restarting the cluster, in order. Empty if no node can be recommended.
+    pub steps: Vec<Step>,
+}
+
+impl BootstrapAnswer {
+    /// Plans the steps that follow from a decision.
+    pub fn new(decision: BootstrapDecision) -> Self {
+        let mut steps = plan(&stopped_cluster(&decision)).map(|plan| plan.steps).unwrap_or_default();
+        if decision.bootstrap.is_some() {
+            return Self { decision, compare: Vec::new(), steps };
+        }
+        // The refusals say how to continue.
+        steps.retain(|step| matches!(step.action, Action::CopyData | Action::Compare));
+        Self { decision, compare: steps, steps: Vec::new() }
+    }
+}
+
+/// Describes the cluster as `bootstrap` sees it: all data nodes are down, and an arbitrator may still be running.
+fn stopped_cluster(decision: &BootstrapDecision) -> ClusterState {
+    let escape = |name: &String| printable(name.as_bytes());
+    let mut nodes = Vec::new();
+    for candidate in &decision.nodes {
+        let side = decision.sides.iter().position(|side| side.nodes.contains(&candidate.name));
+        nodes.push(Node {
+            name: escape(&candidate.name),
+            condition: Condition::Down,
+            unique: side.map(|side| UniqueData {
+                reason: Divergence::OtherComponent,
+                is_contested: true,
+                side,
+                table: None,
+            }),
+            host: Some(HostFacts {
+                seqno: candidate.position.as_ref().map(|position| position.seqno),
+                is_marked_safe: candidate.marked_safe == Some(true),
+                ..candidate.host()
+            }),
+            ..Node::default()
+        });
+    }
+    let arbitrators = decision.arbitrators.iter().map(|name| Node { name: escape(name), ..Node::default() }).collect();
+    ClusterState { nodes, arbitrators, bootstrap: decision.bootstrap.as_ref().map(escape), ..ClusterState::default() }
+}

@@ -1,0 +1,144 @@
+//! Selects the step of a recovery plan that the first screen shows as FIX.
+
+use galera_rca_document::recovery::FirstFix;
+use galera_rca_document::{Diagnosis, Document, Source};
+use galera_rca_rules::schema::{RemedyKind, Risk, Severity};
+use galera_rca_rules::tables::RunbookStage;
+
+use super::state::{ClusterState, Remedy};
+use super::steps::{Steps, list};
+use super::{Action, Plan, Step, plan};
+
+/// Returns the first step that repairs something, or prevention if `headline` is resolved. `headline` is the diagnosis
+/// that the screen shows, if any. Returns `None` if there is nothing to do.
+///
+/// A choice between two sets of data comes first, because any other advice could destroy one of them. The fix for the
+/// headline's cause follows, and then the step that brings a node or the cluster back.
+pub fn first_fix(document: &Document, headline: Option<&Diagnosis>) -> Option<FirstFix> {
+    if let Some(resolved) = headline.filter(|diagnosis| diagnosis.is_resolved()) {
+        return prevention(resolved);
+    }
+    let state = ClusterState::from_document(document);
+    let plan = plan(&state);
+    let planned = plan.as_ref().map_or(&[][..], |plan| &plan.steps);
+    if let Some(choice) = planned.last().filter(|step| step.action == Action::Decide && !step.summary.is_empty()) {
+        return Some(from_plan(choice, planned));
+    }
+    let fault = headline.map(|diagnosis| state.fault_of(diagnosis));
+    let own_step = |is_wanted: &dyn Fn(&Remedy) -> bool| {
+        let remedy = fault.as_ref()?.remedies.iter().find(|remedy| is_wanted(remedy))?;
+        from_remedy(&state, remedy)
+    };
+    if let Some(fix) = own_step(&|remedy| remedy.kind == RemedyKind::Fix) {
+        return Some(with_warning(fix, &state));
+    }
+    if fault.iter().flat_map(|fault| &fault.remedies).any(|remedy| remedy.kind == RemedyKind::ResetDesync)
+        && let Some(fix) = reset_desync(&state)
+    {
+        return Some(fix);
+    }
+    // A warning has no part in a plan that repairs something else.
+    let is_planned = headline.is_none_or(|diagnosis| diagnosis.severity >= Severity::Error)
+        || plan.as_ref().is_some_and(|plan| plan.diagnosis == headline.map(|diagnosis| diagnosis.rank));
+    let repair = plan.as_ref().filter(|_| is_planned).and_then(first_repair);
+    // Without a plan, any advice of the rule is better than none, unless it can lose data.
+    repair.or_else(|| own_step(&|remedy| remedy.risk != Risk::DataLoss)).or_else(|| {
+        let remedy = headline.filter(|diagnosis| diagnosis.source == Source::Model)?.remedy.first()?;
+        Some(FirstFix { text: remedy.step.clone(), risk: remedy.risk, lines: Vec::new() })
+    })
+}
+
+/// Describes the reset on the desynced members. A plan lacks it if the desync is only a warning beside a joining node.
+fn reset_desync(state: &ClusterState) -> Option<FirstFix> {
+    let desynced = state.nodes.iter().filter(|node| node.is_desynced && node.unique.is_none());
+    let mut steps = desynced.map(|node| Steps::new(state).reset_desync(node));
+    let mut first = steps.next()?;
+    // Nodes that need another command are left to the plan.
+    for other in steps {
+        first.absorb(&other);
+    }
+    Some(describe(&first, true))
+}
+
+/// Returns the first step of a plan that repairs something, or else the step with which the plan ends early.
+fn first_repair(plan: &Plan) -> Option<FirstFix> {
+    use Action::{
+        Bootstrap, Collect, Decide, Fix, ForcePrimary, MoveDataAside, RecoverPosition, ReloadTls, Restart, Start,
+    };
+    let repairs =
+        [Fix, ReloadTls, MoveDataAside, RecoverPosition, Bootstrap, ForcePrimary, Start, Restart, Decide, Collect];
+    let step = plan.steps.iter().find(|step| repairs.contains(&step.action));
+    let step = step.or_else(|| plan.steps.iter().find(|step| step.action == Action::Wait))?;
+    Some(from_plan(step, &plan.steps))
+}
+
+/// Describes one of the `planned` steps so that it can be read alone.
+fn from_plan(step: &Step, planned: &[Step]) -> FirstFix {
+    let mut earlier = planned.iter().take_while(|other| !std::ptr::eq(*other, step));
+    // A command is shown only if it is safe without the steps before it.
+    let stands_alone = step.risk != Risk::DataLoss
+        && step.action != Action::Bootstrap
+        && earlier.all(|other| !other.action.is_change() && other.postcondition.is_none());
+    let has_more = planned.iter().any(|other| other.action.is_change() && !std::ptr::eq(other, step));
+    let mut fix = describe(step, stands_alone);
+    if (has_more || !stands_alone) && planned.len() > 1 {
+        fix.text = format!("{} The recovery plan has {} steps.", fix.text, planned.len());
+    }
+    fix
+}
+
+fn describe(step: &Step, with_commands: bool) -> FirstFix {
+    let text = if step.summary.is_empty() { &step.text } else { &step.summary };
+    let names_its_nodes = !step.nodes.is_empty() && step.nodes.iter().all(|node| mentions(text, node));
+    let text = if step.on.is_empty() || names_its_nodes { text.clone() } else { format!("On {}: {text}", step.on) };
+    let lines = step.run.iter().map(String::as_str).chain(step.paste.lines()).filter(|_| with_commands);
+    FirstFix { text, risk: step.risk, lines: lines.map(str::to_owned).collect() }
+}
+
+/// Returns whether `name` occurs in `text` other than as the beginning of a longer name.
+fn mentions(text: &str, name: &str) -> bool {
+    text.match_indices(name).any(|(start, _)| !text[start + name.len()..].starts_with(char::is_alphanumeric))
+}
+
+/// Describes a remedy as the plan would, together with the start that follows it.
+fn from_remedy(state: &ClusterState, remedy: &Remedy) -> Option<FirstFix> {
+    let mut steps = Steps::new(state).remedy(remedy, RunbookStage::Fix, Action::Fix).into_iter();
+    let mut first = steps.next()?;
+    // Commands that differ between the nodes are left to the plan.
+    let has_one_command = steps.all(|other| first.absorb(&other));
+    let mut step =
+        Step { risk: remedy.risk, summary: remedy.full_text.clone(), ..first.on(remedy.role, &remedy.nodes) };
+    // A role alone adds nothing to the text of the rule.
+    if step.nodes.is_empty() {
+        step.on.clear();
+    }
+    Some(describe(&step, has_one_command))
+}
+
+/// Warns against the start that usually follows a fix, if it could destroy data.
+fn with_warning(mut fix: FirstFix, state: &ClusterState) -> FirstFix {
+    let at_risk: Vec<&str> = state.nodes.iter().filter(|node| node.unique.is_some()).map(|node| &*node.name).collect();
+    if !at_risk.is_empty() {
+        fix.text =
+            format!("Save the data on {} before any start, as galera-rca runbook shows. {}", list(&at_risk), fix.text);
+    }
+    fix
+}
+
+/// Returns what keeps a resolved fault from recurring. No step that restores service is needed any more.
+fn prevention(diagnosis: &Diagnosis) -> Option<FirstFix> {
+    let of_kind =
+        |kind| diagnosis.remedy.iter().find(|remedy| remedy.detail.kind == kind && remedy.risk != Risk::DataLoss);
+    if let Some(remedy) = of_kind(RemedyKind::Prevention).or_else(|| of_kind(RemedyKind::Investigate)) {
+        let lines = remedy.paste.lines().map(str::to_owned).collect();
+        return Some(FirstFix { text: remedy.step.clone(), risk: remedy.risk, lines });
+    }
+    let text = match of_kind(RemedyKind::Fix) {
+        Some(fix) => {
+            let step = fix.detail.then.as_ref().map_or(&fix.step, |then| &then.fix_text);
+            format!("To prevent a recurrence, unless this has been done: {step}")
+        }
+        None => "Nothing is left to repair.".to_owned(),
+    };
+    Some(FirstFix { text, risk: Risk::None, lines: Vec::new() })
+}
