@@ -52,6 +52,7 @@ mod quoted_statements;
 mod reasons;
 mod redact;
 mod redact_large;
+mod redact_limits;
 mod report;
 mod rules;
 mod runbook_steps;

@@ -152,40 +152,45 @@ impl SecretFinder {
 
     /// Matches the longest known text at `start`, or the part of it that precedes a truncation.
     fn match_text_at(&self, text: &[u8], start: usize) -> Option<Replacement<'_>> {
-        let mut window = &text[start..text.len().min(start + MAX_TEXT_BYTES + char::MAX.len_utf8())];
-        while !window.is_empty() {
-            let (length, full, kind) = self.nearest_text(window)?;
-            let end = start + length;
-            let replacement = |end| Some(Replacement { start, end, text: kind.placeholder(full.as_bytes()).into() });
-            if length >= MAX_TEXT_BYTES {
-                // The rest of the text was not remembered.
-                return replacement(text.len());
-            }
-            // A partial match only counts where the quotation was truncated.
-            let is_truncated = length >= full.floor_char_boundary(TEXT_PREFIX_BYTES)
-                && (end == text.len() || text[end..].starts_with("…".as_bytes()));
-            if (length == full.len() || is_truncated)
-                && is_at_word_boundaries(text, start, end)
-                && (!is_common_word(full) || is_marked_as_name(text, start, end, ROW_VALUE_LABELS))
+        let window = &text[start..text.len().min(start + MAX_TEXT_BYTES + char::MAX.len_utf8())];
+        let replacement = |end, known: &str, kind: SecretTextKind| {
+            let is_match = is_at_word_boundaries(text, start, end)
+                && (!is_common_word(known) || is_marked_as_name(text, start, end, ROW_VALUE_LABELS));
+            is_match.then(|| Replacement { start, end, text: kind.placeholder(known.as_bytes()).into() })
+        };
+        let (length, known, kind) = self.nearest_text(window)?;
+        if length >= MAX_TEXT_BYTES {
+            // The rest of the text was not remembered.
+            return replacement(text.len(), known, kind);
+        }
+        // A partial match only counts where the quotation was truncated.
+        let rest = &text[start + length..];
+        if length >= TEXT_PREFIX_BYTES && (rest.is_empty() || rest.starts_with("…".as_bytes())) {
+            return replacement(start + length, known, kind);
+        }
+        // Each known text that is a prefix of the window sorts before it, and is a prefix of all texts in between.
+        let mut prefix = String::from_utf8_lossy(&window[..length]).to_ascii_lowercase();
+        while !prefix.is_empty() {
+            let (known, kind) = self.texts.range(..=prefix.clone()).next_back()?;
+            let length = common_prefix_len(prefix.as_bytes(), known);
+            if length == known.len()
+                && let Some(found) = replacement((start + length).min(text.len()), known, *kind)
             {
-                return replacement(end);
+                return Some(found);
             }
-            // A shorter known text may be a prefix of the one that did not match.
-            window = &window[..length.min(window.len() - 1)];
+            prefix.truncate(prefix.floor_char_boundary(length.min(known.len() - 1)));
         }
         None
     }
 
     /// Returns the known text that shares the longest prefix with `window`, after the length of that prefix. In sorted
-    /// order, it is one of the two neighbors of `window`. The smaller one is preferred, because it may be complete.
+    /// order, it is one of the two neighbors of `window`.
     fn nearest_text(&self, window: &[u8]) -> Option<(usize, &str, SecretTextKind)> {
         let here = String::from_utf8_lossy(window).to_ascii_lowercase();
         let before = self.texts.range(..=here.clone()).next_back();
         let after = self.texts.range(here..).next();
-        let common_len = |known: &str| {
-            window.iter().zip(known.as_bytes()).take_while(|(left, right)| left.eq_ignore_ascii_case(right)).count()
-        };
-        let neighbors = after.into_iter().chain(before).map(|(known, kind)| (common_len(known), known.as_str(), *kind));
+        let neighbors = after.into_iter().chain(before);
+        let neighbors = neighbors.map(|(known, kind)| (common_prefix_len(window, known), known.as_str(), *kind));
         neighbors.max_by_key(|(length, ..)| *length)
     }
 
@@ -220,6 +225,11 @@ impl SecretFinder {
         let is_match = prefix.len() >= MIN_TRUNCATED_BYTES && value.starts_with(&prefix);
         is_match.then(|| Replacement { start, end, text: self.pseudonym(*name_index).into() })
     }
+}
+
+/// Returns the number of leading bytes in which `text` and `known` agree, ignoring case.
+fn common_prefix_len(text: &[u8], known: &str) -> usize {
+    text.iter().zip(known.as_bytes()).take_while(|(left, right)| left.eq_ignore_ascii_case(right)).count()
 }
 
 /// Returns the end of the four dot-separated numbers that begin at `start`, or `None` if there are none.

@@ -73,7 +73,24 @@ enum TextOrigin {
 
 /// Tracks whether a multi-line SQL statement is in progress while the lines of one log are redacted in order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct OpenStatement(SqlContinuation);
+pub struct OpenStatement {
+    continuation: SqlContinuation,
+    /// Whether the statement's lines have an envelope or are JSON strings.
+    is_wrapped: bool,
+}
+
+impl OpenStatement {
+    /// Returns whether all of `line` continues the statement, although it may look like a line with an envelope or like
+    /// JSON. A row such as `(1, '2026-11-24 8:00:00 1 [Note] …')` does.
+    fn includes_whole_line(mut self, line: &[u8], envelope_len: usize) -> bool {
+        (!self.is_wrapped || line[..envelope_len].contains(&b'\'')) && self.continuation.consume_line(line)
+    }
+
+    /// Records whether the last line had an envelope or was JSON, if a statement is open after it.
+    fn note_wrapping(&mut self, is_wrapped: bool) {
+        self.is_wrapped = self.continuation != SqlContinuation::default() && (self.is_wrapped || is_wrapped);
+    }
+}
 
 impl Redactor {
     /// Creates a redactor that knows no secrets yet. UUIDs identify cluster states and server processes but no people,
@@ -108,7 +125,7 @@ impl Redactor {
 
     /// Marks the end of a log, so that an unfinished SQL statement does not continue into the next one.
     pub fn end_log(&mut self) {
-        self.scan_state.statement = SqlContinuation::default();
+        self.scan_state.statement = OpenStatement::default();
     }
 
     /// Checks that the values learned so far still fit in memory. Call this regularly while learning from a whole log.
@@ -178,6 +195,9 @@ impl Redactor {
 
     fn redact_nested<'a>(&self, line: &'a [u8], statement: &mut OpenStatement, depth: usize) -> Cow<'a, [u8]> {
         let (parts, envelope_len) = sensitive_envelope_spans(line);
+        if statement.includes_whole_line(line, envelope_len) {
+            return self.redact_server_line(line, statement);
+        }
         let (envelope, inner) = line.split_at(envelope_len);
         let placeholder = || Cow::Owned(SecretTextKind::Value.placeholder(inner).into_bytes());
         // What is nested too deeply to be examined is replaced as a whole.
@@ -187,6 +207,7 @@ impl Redactor {
             None if envelope_len > 0 && starts_with_envelope(inner) => placeholder(),
             None => self.redact_server_line(inner, statement),
         };
+        statement.note_wrapping(envelope_len > 0 || depth < MAX_NESTING_DEPTH);
         if envelope.is_empty() {
             return inner;
         }
@@ -221,7 +242,7 @@ impl Redactor {
     }
 
     fn redact_server_line<'a>(&self, line: &'a [u8], statement: &mut OpenStatement) -> Cow<'a, [u8]> {
-        if statement.0.consume_line(line) && !is_allowlisted(&String::from_utf8_lossy(line.trim_ascii())) {
+        if statement.continuation.consume_line(line) && !is_allowlisted(&String::from_utf8_lossy(line.trim_ascii())) {
             let text = line.trim_ascii();
             let start = line.len() - line.trim_ascii_start().len();
             let placeholder = SecretTextKind::Sql.placeholder(text);
@@ -232,7 +253,7 @@ impl Redactor {
         }
         let parts = sensitive::find_sensitive_spans(line);
         if let Some(open) = SqlContinuation::after_line(line, &parts) {
-            statement.0 = open;
+            statement.continuation = open;
         }
         self.replace_secrets(line, &parts, TextOrigin::Log)
     }

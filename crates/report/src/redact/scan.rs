@@ -7,13 +7,13 @@ use galera_rca_log::parse::sensitive::{
     NameKind, SensitiveSpan, SpanKind, find_sensitive_spans, heuristics, secret_kind,
 };
 
-use super::{MAX_NESTING_DEPTH, is_name, is_time, sensitive_envelope_spans, text_before_strings};
+use super::{MAX_NESTING_DEPTH, OpenStatement, is_name, is_time, sensitive_envelope_spans, text_before_strings};
 
 /// What the lines scanned so far imply for the next line.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ScanState {
     /// Whether the next line continues a multi-line SQL statement.
-    pub(super) statement: SqlContinuation,
+    pub(super) statement: OpenStatement,
     /// The name on the previous line of `SHOW VARIABLES\G` output, whose value is on the next line.
     pending_variable: Option<String>,
 }
@@ -47,11 +47,15 @@ impl FoundSecrets {
     /// Scans a line, descending through up to `depth` levels of quoted strings, such as those of JSON.
     fn scan_nested(&mut self, line: &[u8], state: &mut ScanState, depth: usize) {
         let (parts, envelope_len) = sensitive_envelope_spans(line);
+        if state.statement.includes_whole_line(line, envelope_len) {
+            return self.scan_server_line(line, state);
+        }
         let (envelope, inner) = line.split_at(envelope_len);
         self.add_spans(envelope, &parts);
         self.scan_patterns(envelope);
         let Some(strings) = find_strings(inner).filter(|_| depth > 0) else {
-            return self.scan_server_line(inner, state);
+            self.scan_server_line(inner, state);
+            return state.statement.note_wrapping(envelope_len > 0 || depth < MAX_NESTING_DEPTH);
         };
         self.scan_patterns(text_before_strings(inner, &strings));
         for string in &strings {
@@ -70,10 +74,10 @@ impl FoundSecrets {
         }
         self.scan_vertical_variable(line, state);
         let parts = find_sensitive_spans(line);
-        if state.statement.consume_line(line) {
+        if state.statement.continuation.consume_line(line) {
             self.add(SpanKind::Sql, line);
         } else if let Some(open) = SqlContinuation::after_line(line, &parts) {
-            state.statement = open;
+            state.statement.continuation = open;
         }
         self.add_spans(line, &parts);
         self.scan_patterns(line);

@@ -129,7 +129,8 @@ pub(crate) struct GlossaryFile {
 
 /// Returns the TOML text of the tables from which reports take sentences and commands.
 pub fn advice_sources() -> impl Iterator<Item = &'static str> {
-    CONFIG_CHECKS.iter().map(TableFile::text).chain(STALLS.iter().map(TableFile::text)).chain([PROCEDURES.text()])
+    let others = [PROCEDURES.text(), SYSTEMD.text(), DOCKER.text(), KUBERNETES.text(), PROGRAMS.text()];
+    CONFIG_CHECKS.iter().map(TableFile::text).chain(STALLS.iter().map(TableFile::text)).chain(others)
 }
 
 /// Returns all configuration checks.
