@@ -98,7 +98,7 @@ impl<'a> FaultScenario<'a> {
         let verified = self.run("verify", &window);
         let first = &verified["diagnoses"][0];
         assert_eq!(
-            (&first["rule"], &first["verified"]["says"]),
+            (&first["rule"], &first["verified"]["result"]),
             (&rule.into(), &"confirmed".into()),
             "{}",
             summarize(&verified)
@@ -113,7 +113,7 @@ impl<'a> FaultScenario<'a> {
             .iter()
             .find(|diagnosis| diagnosis["rule"] == rule)
             .unwrap_or_else(|| panic!("{rule} is no longer reported: {}", summarize(&after_fix)));
-        assert_eq!(diagnosis["verified"]["says"], "refuted", "{}", diagnosis["verified"]);
+        assert_eq!(diagnosis["verified"]["result"], "refuted", "{}", diagnosis["verified"]);
     }
 
     /// Runs the subcommand `command` on all logs, limited to the time window, and returns its JSON output.

@@ -560,7 +560,7 @@ proptest! {
         let nodes = [NodeConfig::new(Some("a"), config.clone(), None), NodeConfig::new(Some("b"), config, Some("10.11"))];
         for finding in nodes.iter().flat_map(|node| findings(node, targets)) {
             let known = galera_rca_rules::tables::config_check(finding.check_id);
-            prop_assert!(known.is_some(), "{} is a practice", finding.check_id);
+            prop_assert!(known.is_some(), "{} is a configuration check", finding.check_id);
         }
         galera_rca_diagnosis::check::cluster::findings(&nodes, &[]);
     }

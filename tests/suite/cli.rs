@@ -460,7 +460,11 @@ fn the_text_report_fits_the_width() {
     {
         let document = sandbox.run_at_root(&[sample_dir, "--format", "json"]).json();
         let mut unbroken: Vec<String> = Vec::new();
-        collect_strings(&document["diagnoses"], &["run", "check", "told_by", "input", "on", "rule"], &mut unbroken);
+        collect_strings(
+            &document["diagnoses"],
+            &["run", "check", "lookup_command", "input", "on", "rule"],
+            &mut unbroken,
+        );
         collect_strings(&document["now"], &["run"], &mut unbroken);
         for width in [20, 40, 80, 200] {
             let text = expect_no_stderr(sandbox.run_at_root(&[sample_dir, "--width", &width.to_string()])).text();

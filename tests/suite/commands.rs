@@ -79,7 +79,7 @@ fn sst_certificate_path_is_taken_from_log() {
         log.replace("verify -verbose", "verify").replace("crypting with", "").replace("SSL configuration", "");
     let check = &first_diagnosis_of_log("a.log", &without_paths)["verify"][0];
     assert_eq!(check["missing"], json!(["sst_cert"]));
-    assert!(text(&check["told_by"]).starts_with("sudo my_print_defaults --mysqld sst"));
+    assert!(text(&check["lookup_command"]).starts_with("sudo my_print_defaults --mysqld sst"));
     for line in ["Encrypting with cert='/c.pem', key='/k.pem'", "SSL configuration: CA='', CAPATH='', CERT='/c.pem'"] {
         let log = format!("{without_paths}WSREP_SST: [INFO] {line} (20261124 08:11:30.000)\n");
         assert!(check_commands(&first_diagnosis_of_log("a.log", log))[0].ends_with(" /c.pem"), "{line}");
@@ -89,7 +89,7 @@ fn sst_certificate_path_is_taken_from_log() {
 #[test]
 fn a_data_directory_is_never_assumed() {
     let check = &first_diagnosis_of_log("db1.log", format!("{LINE_PREFIX}{DISK_FULL}\n"))["verify"][2];
-    assert_eq!(check["told_by"], "sudo mariadbd --help --verbose | grep ^datadir", "{check}");
+    assert_eq!(check["lookup_command"], "sudo mariadbd --help --verbose | grep ^datadir", "{check}");
     let log_with_datadir = format!(
         "{LINE_PREFIX}[Note] WSREP: Passing config to GCS: base_dir = /var/lib/mariadb/; \n{LINE_PREFIX}{DISK_FULL}\n"
     );
@@ -132,7 +132,7 @@ fn commands_are_adapted_to_each_platform() {
         "db.log",
         format!("2026-11-24T08:00:00.000001Z 0 {}\n", DISK_FULL.replace("] ", "] [MY-000035] [Server] ")),
     );
-    assert!(text(&percona["verify"][2]["told_by"]).starts_with("sudo mysqld "), "{percona}");
+    assert!(text(&percona["verify"][2]["lookup_command"]).starts_with("sudo mysqld "), "{percona}");
 }
 
 #[test]

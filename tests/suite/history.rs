@@ -1,4 +1,4 @@
-//! Tests the cluster history in the JSON document (its `story` field): server runs, views, quorum losses, state
+//! Tests the cluster history in the JSON document (its `history` field): server runs, views, quorum losses, state
 //! transfers and inconsistency votes. Also tests incidents and requests for missing logs.
 
 use serde_json::{Value, json};
@@ -23,7 +23,7 @@ fn analyze_sample(name: &str) -> Value {
 
 /// Returns the array `name` of the document's history, such as `transfers` or `views`.
 fn history_list<'a>(document: &'a Value, name: &str) -> &'a Vec<Value> {
-    document["story"][name].as_array().expect("an array")
+    document["history"][name].as_array().expect("an array")
 }
 
 /// Returns the string value of `field` in each entry, or `-` where there is none.

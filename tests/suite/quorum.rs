@@ -45,7 +45,7 @@ fn remedies(document: &Value) -> String {
 }
 
 fn last_loss(document: &Value) -> &Value {
-    document["story"]["quorum_losses"].as_array().and_then(|losses| losses.last()).expect("a loss")
+    document["history"]["quorum_losses"].as_array().and_then(|losses| losses.last()).expect("a loss")
 }
 
 #[test]

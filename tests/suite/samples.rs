@@ -169,7 +169,7 @@ fn summarize(document: &Value, directory: &str) -> String {
     }
     for (label, list, fields) in [
         ("incident", &document["incidents"], "from to root diagnoses"),
-        ("transfer", &document["story"]["transfers"], "kind donor joiner outcome"),
+        ("transfer", &document["history"]["transfers"], "kind donor joiner outcome"),
         ("unexplained", &document["unexplained"], "input line count"),
     ] {
         lines.extend(items(list).iter().map(|item| format!("{label}: {}", format_fields(item, fields))));

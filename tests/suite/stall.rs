@@ -364,7 +364,7 @@ fn user_rules_change_thresholds_and_mistakes_are_reported() {
         sandbox.run(&["stall", "--format=json", "--rules=own", "in"])
     };
     for rules in
-        ["disabled = ['stall-slow-disk']", "[sign.waits-for-disk]\nall = ['io_pressure >= 90']\nreason = 'ours'"]
+        ["disabled = ['stall-slow-disk']", "[indicator.waits-for-disk]\nall = ['io_pressure >= 90']\nreason = 'ours'"]
     {
         assert_eq!(run_with_rules(rules).first_rule().as_deref(), Some("status-slow-node"));
     }
@@ -372,10 +372,10 @@ fn user_rules_change_thresholds_and_mistakes_are_reported() {
         ("io_presure >= 9", "did you mean 'io_pressure'"),
         ("io_pressure >= 9", "needs a reason"),
         ("a peer: asks-now", "depends on itself"),
-        ("not hang", "unknown sign 'hang'"),
+        ("not hang", "unknown indicator 'hang'"),
         ("state ~ x", "of = \"connection\""),
     ] {
-        let output = run_with_rules(&format!("[sign.over-limit]\nall = ['{condition}']\n"));
+        let output = run_with_rules(&format!("[indicator.over-limit]\nall = ['{condition}']\n"));
         assert!(
             output.code == 2 && output.stderr.contains(message) && output.stderr.contains('^'),
             "{}",

@@ -122,7 +122,7 @@ fn killed_server_is_distinguished_from_a_clean_shutdown() {
 fn lanes_show_a_killed_node_as_down_from_when_its_peers_lost_it() {
     let paths = ["node1", "node2", "node3"].map(|node| format!("samples/kill9-one-restart/{node}.log"));
     let document = Sandbox::new().run_at_root(&["--format", "json", &paths[0], &paths[1], &paths[2]]).json();
-    let intervals = document["story"]["nodes"][2]["intervals"].as_array().expect("a list");
+    let intervals = document["history"]["nodes"][2]["intervals"].as_array().expect("a list");
     let mut states: Vec<&Value> = intervals.iter().map(|interval| &interval["state"]).collect();
     states.dedup();
     assert_eq!(states, ["joining", "synced", "killed", "joining", "synced", "stopped"]);

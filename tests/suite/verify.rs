@@ -26,9 +26,9 @@ fn assert_claims_are_confirmed_until_fixed(mut fixture: VerifyFixture) {
         let diagnosis = &output.json()["diagnoses"][0];
         assert_eq!(diagnosis["rule"], "bench", "{}{}", output.text(), output.stderr);
         for (claim, verify) in fixture.claims().iter().zip(diagnosis["verify"].as_array().expect("checks")) {
-            assert_eq!(verify["answer"]["says"], expected, "{claim}: {}", verify["answer"]);
+            assert_eq!(verify["answer"]["result"], expected, "{claim}: {}", verify["answer"]);
         }
-        assert_eq!(diagnosis["verified"]["says"], expected);
+        assert_eq!(diagnosis["verified"]["result"], expected);
         assert_eq!(output.code, i32::from(!fixed), "a refuted diagnosis does not affect the exit code");
     }
 }
@@ -68,7 +68,7 @@ fn file_unchanged_since_the_error_does_not_refute_the_claim() {
     for (year, expected) in [(2024, "refuted"), (2090, "unclear")] {
         let log = format!("{year}-01-01  9:00:00 0 [ERROR] WSREP: it was refused\n");
         let answer = &fixture.run_with_log(&log, &["--yes", "--format=json"]).json()["diagnoses"][0]["verified"];
-        assert_eq!(answer["says"], expected, "{answer}");
+        assert_eq!(answer["result"], expected, "{answer}");
     }
 }
 
@@ -80,7 +80,7 @@ fn running_server_is_detected() {
         let document = fixture.run(&["--yes", "--format=json"]).json();
         let diagnoses = document["diagnoses"].as_array().expect("a list").clone();
         let diagnosis = diagnoses.into_iter().find(|candidate| candidate["rule"] == "bench").expect("the rule");
-        diagnosis["verified"]["says"].as_str().expect("a word").to_owned()
+        diagnosis["verified"]["result"].as_str().expect("a word").to_owned()
     };
     assert_eq!(verify_claim("no-server-running"), "confirmed");
     assert_eq!(verify_claim("limit-below open-files 1"), "unclear");
@@ -129,7 +129,7 @@ fn claims_about_another_node_are_not_checked() {
     assert!(
         answers
             .iter()
-            .all(|verify| !["confirmed", "refuted"].contains(&verify["answer"]["says"].as_str().expect("a word")))
+            .all(|verify| !["confirmed", "refuted"].contains(&verify["answer"]["result"].as_str().expect("a word")))
     );
     assert_eq!(output.code, 1);
 }
@@ -169,7 +169,7 @@ fn command_output_decides_the_result_and_is_shown() {
         fixture.write_rule(&format!("{rule}{condition}\n"));
         let output = fixture.run(&["--yes", "--format=json"]);
         let answer = &output.json()["diagnoses"][0]["verify"][0]["answer"];
-        assert_eq!((&answer["says"], &answer["output"][0]), (&expected.into(), &"1".into()), "{answer}");
+        assert_eq!((&answer["result"], &answer["output"][0]), (&expected.into(), &"1".into()), "{answer}");
     }
 }
 

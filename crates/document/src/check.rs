@@ -32,7 +32,7 @@ pub struct DiagnosisCheck {
     /// Arguments whose values are not in the logs. They appear in `run` as `'<name>'`.
     pub missing: Vec<String>,
     /// A command that prints the values of the missing arguments. May be empty.
-    #[serde(rename = "told_by", default, skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub lookup_command: String,
     /// Variants of the command for the other nodes named in `on`, if their paths or names differ.
     #[serde(rename = "others", default, skip_serializing_if = "Vec::is_empty")]
@@ -141,7 +141,6 @@ impl CommandKind {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CheckOutcome {
     /// Whether the check confirms or refutes the diagnosis.
-    #[serde(rename = "says")]
     pub result: CheckResult,
     /// One sentence that states what was found, or why the check did not run.
     pub why: String,

@@ -91,7 +91,6 @@ pub struct Document {
     /// The periods in which the cluster was not whole or logged faults, oldest first. Each has one root cause.
     pub incidents: Vec<Incident>,
     /// The cluster history merged from all logs: server runs, views, state transfers and inconsistency votes.
-    #[serde(rename = "story")]
     pub history: ClusterHistory,
     /// Which node to bootstrap the cluster from. Present only if state files were found next to the logs, in a
     /// directory or an archive.
@@ -553,7 +552,7 @@ pub struct AlternativeCause {
     /// Where to run `check`.
     pub on: String,
     /// A command that prints the values of the arguments missing from `check`.
-    #[serde(rename = "told_by", default, skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub lookup_command: String,
     /// The result of `check`, if it is a search in one of the input logs.
     #[serde(default, skip_serializing_if = "Option::is_none")]

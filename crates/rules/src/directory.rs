@@ -40,10 +40,10 @@ pub fn rule_files(directory: &Path) -> Result<Vec<PathBuf>, RuleError> {
 }
 
 /// Returns true for the built-in `tables` and `releases` directories. A user may keep rules about SQL tables in a
-/// directory named `tables`, so this also requires `tables/practices` to exist.
+/// directory named `tables`, so this also requires `tables/checks` to exist.
 fn is_table_directory(directory: &Path) -> bool {
     (directory.ends_with("tables") || directory.ends_with("releases"))
-        && directory.with_file_name("tables").join("practices").is_dir()
+        && directory.with_file_name("tables").join("checks").is_dir()
 }
 
 /// Reads the files of shared text fragments in a rules directory, sorted by path. Returns an empty list if there is no

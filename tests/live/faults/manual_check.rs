@@ -107,9 +107,9 @@ impl ManualCheck {
         );
     }
 
-    /// Runs `command` for `node`, after filling its placeholders from the output of the check's `told_by` command.
+    /// Runs `command` for `node`, after filling its placeholders from the output of the check's `lookup_command` command.
     fn run_on(&self, node: &TestNode, command: &str) -> String {
-        let lookup_output = run_shell(node, self.text("told_by"));
+        let lookup_output = run_shell(node, self.text("lookup_command"));
         let placeholders = lookup_output.lines().filter_map(|line| line.strip_prefix("socket.")?.split_once('='));
         let command =
             placeholders.fold(command.to_owned(), |run, (name, value)| run.replace(&format!("<{name}>"), value));

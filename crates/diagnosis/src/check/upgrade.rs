@@ -143,7 +143,7 @@ impl UpgradeCandidate<'_> {
                 .filter(|obstacle| from < release.series && obstacle.to.is_none_or(|min_target| min_target <= to));
             for obstacle in relevant_changes.filter(|obstacle| self.is_affected_by(obstacle, &old, &new)) {
                 findings.push(
-                    finding(&obstacle.practice)
+                    finding(&obstacle.check)
                         .with_settings(obstacle.before.keys().filter_map(|name| old.server.get(name))),
                 );
             }

@@ -49,8 +49,8 @@ impl TextWriter<'_> {
         self.write_section_title(&concept.names.join(", "))?;
         self.write_field("MEANING", &concept.means)?;
         self.write_field("IN MYSQL", &concept.in_mysql)?;
-        self.write_field("WATCH", &concept.mind)?;
-        self.write_copyable_command("CHECK", &concept.look)?;
+        self.write_field("WATCH", &concept.caution)?;
+        self.write_copyable_command("CHECK", &concept.check)?;
         self.write_field("SEE ALSO", &concept.see.join(", "))
     }
 

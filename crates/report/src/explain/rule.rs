@@ -29,7 +29,6 @@ pub struct MessageMeaning {
     /// The source files that print the message.
     pub printed_by: Vec<String>,
     /// What the message means.
-    #[serde(rename = "says")]
     pub description: String,
     pub why: String,
     pub impact: String,

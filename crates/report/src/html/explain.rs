@@ -17,8 +17,8 @@ pub fn render_explanation(explanation: &Explanation) -> Markup {
         @if let Some(concept) = explanation.concept {
             div.message {
                 h3 { (concept.names.join(", ")) }
-                p { (concept.means) } (labeled_paragraph("In MySQL", &concept.in_mysql)) (labeled_paragraph("Note", &concept.mind))
-                (command_block(&concept.look))
+                p { (concept.means) } (labeled_paragraph("In MySQL", &concept.in_mysql)) (labeled_paragraph("Note", &concept.caution))
+                (command_block(&concept.check))
             }
         } @else if explanation.is_empty() && explanation.not_found.is_empty() {
             p { "This line contains no message." }

@@ -24,7 +24,7 @@ const FIXED_FIELDS: &[&str] = &[
     "role",
     "kind",
     "risk",
-    "says",
+    "result",
     "format",
     "level",
     "confidence_level",
@@ -64,7 +64,7 @@ const LOG_LINE_FIELDS: &[&str] = &["text", "template", "error", "detail", "outpu
 const FIELDS_NEXT_TO_SENTENCES: &[&str] = &["stage", "on_failure", "run", "label"];
 
 /// Fields that hold a shell command.
-const COMMAND_FIELDS: &[&str] = &["run", "told_by"];
+const COMMAND_FIELDS: &[&str] = &["run", "lookup_command"];
 
 /// Fields that hold lines for an option file.
 const SETTING_FIELDS: &[&str] = &["paste", "diff"];

@@ -94,10 +94,10 @@ pub(crate) fn glossary_page(articles: &[Article]) -> Article {
     for concept in glossary() {
         let is_named =
             |article: &&Article| concept.see.iter().any(|name| article.path.strip_prefix("rules/") == Some(name));
-        let more = vec![("In MySQL:", concept.in_mysql.clone()), ("Mind:", concept.mind.clone())];
+        let more = vec![("In MySQL:", concept.in_mysql.clone()), ("Caution:", concept.caution.clone())];
         let see = ArticleItem::Links(articles.iter().filter(is_named).map(Article::link).collect());
         let name = concept.names.first().map_or("", String::as_str);
-        page.add_section(name, vec![ArticleItem::Command(concept.means.clone(), concept.look.clone(), more), see]);
+        page.add_section(name, vec![ArticleItem::Command(concept.means.clone(), concept.check.clone(), more), see]);
     }
     page
 }

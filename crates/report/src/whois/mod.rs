@@ -82,7 +82,6 @@ pub struct FactRow {
     /// The time of the last line that states the fact.
     pub to: Option<ReportTimestamp>,
     /// The node whose log contains the line.
-    #[serde(rename = "told_by")]
     pub logged_by: String,
     pub input: String,
     pub line: u64,

@@ -1,4 +1,4 @@
-//! Lints stall rules and their indicators (`sign` tables): references must exist, no indicator may depend on itself,
+//! Lints stall rules and their indicators: references must exist, no indicator may depend on itself,
 //! and every threshold needs a documented reason.
 
 use std::collections::BTreeSet;
@@ -46,17 +46,17 @@ fn check_indicator(output: &mut FileDiagnostics, name: &str, indicator: &Indicat
             }
             ConditionKind::Metric(..) => None,
         };
-        problem.iter().for_each(|problem| output.report(&format!("sign.{name}.{key}"), &condition.text, problem));
+        problem.iter().for_each(|problem| output.report(&format!("indicator.{name}.{key}"), &condition.text, problem));
     }
     if depends_on_itself(name, merged) {
-        output.report(&format!("sign.{name}"), "", &format!("'{name}' depends on itself"));
+        output.report(&format!("indicator.{name}"), "", &format!("'{name}' depends on itself"));
     }
 }
 
 /// Returns an error message with a spelling hint if no indicator has this name.
 fn check_indicator_exists(name: &str, merged: &StallRuleSet) -> Option<String> {
     let hint = || hint(name, merged.indicators.keys().map(String::as_str));
-    (!merged.indicators.contains_key(name)).then(|| format!("unknown sign '{name}'{}", hint()))
+    (!merged.indicators.contains_key(name)).then(|| format!("unknown indicator '{name}'{}", hint()))
 }
 
 fn referenced_indicator(condition: &StallCondition) -> Option<&str> {
@@ -81,7 +81,7 @@ fn check_rule(
 ) {
     for condition in rule.when.iter().chain(&rule.cites) {
         let metric_not_allowed =
-            || Some("a rule can refer only to signs; move the metric into a sign with a reason".to_owned());
+            || Some("a rule can refer only to indicators; move the metric into an indicator with a reason".to_owned());
         let problem = referenced_indicator(condition)
             .map_or_else(metric_not_allowed, |name| check_indicator_exists(name, merged));
         problem.iter().for_each(|problem| output.report(&key_path("when"), &condition.text, problem));
@@ -91,10 +91,10 @@ fn check_rule(
         .iter()
         .filter(|name| merged.indicators.get(*name).is_none_or(|indicator| indicator.of == IndicatorTarget::Node))
     {
-        output.report(&key_path("connection"), name, &format!("'{name}' is not a connection sign"));
+        output.report(&key_path("connection"), name, &format!("'{name}' is not a connection indicator"));
     }
     if rule.when.is_empty() || rule.remedy.is_empty() || !(0.0..=1.0).contains(&rule.confidence) {
-        output.report(&key_path("id"), "", "a rule needs a sign, a remedy, and a confidence between 0 and 1");
+        output.report(&key_path("id"), "", "a rule needs an indicator, a remedy, and a confidence between 0 and 1");
     }
     for (index, verify) in rule.verify.iter().enumerate() {
         commands::check_verify(output, &key_path(&format!("verify.{index}")), verify);

@@ -36,7 +36,7 @@ pub fn lint_tables(rules: &[LoadedRule]) -> Vec<LintDiagnostic> {
         rules.iter().map(|loaded| (loaded.rule.id.as_str(), loaded.rule.area.as_str())).unzip();
     let mut diagnostics = Vec::new();
     for file in &CONFIG_CHECKS {
-        diagnostics.extend(lint_file(file, |output, table| check_config_checks(output, &table.practice, &mut names)));
+        diagnostics.extend(lint_file(file, |output, table| check_config_checks(output, &table.check, &mut names)));
     }
     diagnostics.extend(lint_file(&PROCEDURES, |output, table| check_procedures(output, &table.procedure, &names)));
     diagnostics.extend(
@@ -82,7 +82,7 @@ fn check_exists(output: &mut FileDiagnostics, key_path: &str, kind: &str, name: 
 /// Lints configuration checks and adds their ids to `names`.
 fn check_config_checks<'a>(output: &mut FileDiagnostics, checks: &'a [ConfigCheck], names: &mut KnownNames<'a>) {
     for (index, check) in checks.iter().enumerate() {
-        let key_path = |key: &str| format!("practice.{index}.{key}");
+        let key_path = |key: &str| format!("check.{index}.{key}");
         if !names.config_checks.insert(&check.id) {
             output.report(&key_path("id"), "", &format!("'{}' is defined twice", check.id));
         }
@@ -94,7 +94,11 @@ fn check_config_checks<'a>(output: &mut FileDiagnostics, checks: &'a [ConfigChec
             output.report(&key_path("confidence"), "", "the confidence is not between 0 and 1");
         }
         if check.sources.is_empty() || !check.sources.iter().all(is_locatable) {
-            output.report(&key_path("source"), "", "a practice needs a source: a page, or a repo with a path");
+            output.report(
+                &key_path("source"),
+                "",
+                "a configuration check needs a source: a page, or a repo with a path",
+            );
         }
         for (index, verify) in check.verify.iter().enumerate() {
             commands::check_verify(output, &key_path(&format!("verify.{index}")), verify);
@@ -110,7 +114,7 @@ fn check_stalls(output: &mut FileDiagnostics, stalls: &StallRuleSet, names: &Kno
         stall
             .explains
             .iter()
-            .for_each(|rule| check_exists(output, &key_path("explains"), "rule or practice", rule, &known));
+            .for_each(|rule| check_exists(output, &key_path("explains"), "rule or configuration check", rule, &known));
         if !stall.source.iter().any(is_locatable) {
             output.report(&key_path("source"), "", "a rule needs a source: a page, or a repo with a path");
         }
@@ -125,7 +129,7 @@ fn check_procedures(output: &mut FileDiagnostics, procedures: &[Procedure], name
             output.report(&key_path("id"), "", &format!("'{}' is defined twice", procedure.id));
         }
         for rule in &procedure.rules {
-            check_exists(output, &key_path("rules"), "rule or practice", rule, &known);
+            check_exists(output, &key_path("rules"), "rule or configuration check", rule, &known);
         }
         if !procedure.steps.is_sorted_by_key(|step| step.stage) {
             output.report(&key_path("id"), "", "the stages are not in order: isolate, confirm, fix, rejoin, verify");
@@ -148,7 +152,13 @@ fn check_release(output: &mut FileDiagnostics, release: &Release, names: &KnownN
         output.report("tried_from", "", "an upgrade must start from an older series");
     }
     for (index, change) in release.changes.iter().enumerate() {
-        check_exists(output, &format!("change.{index}.practice"), "practice", &change.practice, &names.config_checks);
+        check_exists(
+            output,
+            &format!("change.{index}.check"),
+            "configuration check",
+            &change.check,
+            &names.config_checks,
+        );
     }
     for (index, step) in release.steps.iter().enumerate() {
         check_step(
@@ -250,7 +260,7 @@ mod tests {
             let file = with_mistake(&CONFIG_CHECKS[0], right, wrong);
             assert_reported(
                 &lint_file(&file, |output, table| {
-                    check_config_checks(output, &table.practice, &mut KnownNames::default())
+                    check_config_checks(output, &table.check, &mut KnownNames::default())
                 }),
                 expected,
             );
@@ -258,7 +268,7 @@ mod tests {
         let file = with_mistake(&PROCEDURES, "galera-rca check", "rm");
         let diagnostics = lint_file(&file, |output, table| check_procedures(output, &table.procedure, &no_names));
         assert_reported(&diagnostics, "'rm' is not on the list");
-        assert_reported(&diagnostics, "unknown rule or practice 'certificate-expired'");
+        assert_reported(&diagnostics, "unknown rule or configuration check 'certificate-expired'");
         assert_reported(&lint_file(&with_mistake(&EVENTS, "[shift]", "[shft]"), check_events), "did you mean 'shift'");
         assert_reported(
             &lint_file(&with_mistake(&PROVIDER_OPTIONS, "PT1S", "soon"), check_provider_options),

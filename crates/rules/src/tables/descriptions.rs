@@ -98,7 +98,6 @@ fn default_confidence() -> f64 {
 #[serde(deny_unknown_fields)]
 pub struct EventDescription {
     /// What the event means, as a sentence.
-    #[serde(rename = "says")]
     pub description: String,
     /// The component that logs the event.
     pub by: String,
@@ -125,9 +124,9 @@ pub struct GlossaryEntry {
     /// The closest equivalent in asynchronous replication.
     pub in_mysql: String,
     /// What commonly goes wrong with it.
-    pub mind: String,
+    pub caution: String,
     /// A read-only command that shows it.
-    pub look: String,
+    pub check: String,
     /// Related terms and rules.
     pub see: Vec<String>,
 }

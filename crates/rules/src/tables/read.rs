@@ -63,19 +63,19 @@ macro_rules! table {
 
 /// The configuration checks, in one file per topic.
 pub(crate) static CONFIG_CHECKS: [TableFile<ConfigChecksFile>; 9] = [
-    table!("tables/practices/server.toml"),
-    table!("tables/practices/address.toml"),
-    table!("tables/practices/provider.toml"),
-    table!("tables/practices/tls.toml"),
-    table!("tables/practices/transfer.toml"),
-    table!("tables/practices/cluster.toml"),
-    table!("tables/practices/status.toml"),
-    table!("tables/practices/certificates.toml"),
-    table!("tables/practices/upgrade.toml"),
+    table!("tables/checks/server.toml"),
+    table!("tables/checks/address.toml"),
+    table!("tables/checks/provider.toml"),
+    table!("tables/checks/tls.toml"),
+    table!("tables/checks/transfer.toml"),
+    table!("tables/checks/cluster.toml"),
+    table!("tables/checks/status.toml"),
+    table!("tables/checks/certificates.toml"),
+    table!("tables/checks/upgrade.toml"),
 ];
 /// The stall indicators and the stall rules.
 pub(crate) static STALLS: [TableFile<StallRuleSet>; 2] =
-    [table!("tables/stalls/signs.toml"), table!("tables/stalls/rules.toml")];
+    [table!("tables/stalls/indicators.toml"), table!("tables/stalls/rules.toml")];
 /// Step-by-step procedures for planned work.
 pub(crate) static PROCEDURES: TableFile<ProceduresFile> = table!("tables/procedures.toml");
 /// The glossary of Galera terms.
@@ -110,7 +110,7 @@ pub(crate) static RELEASES: [TableFile<Release>; 5] = [
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ConfigChecksFile {
-    pub practice: Vec<ConfigCheck>,
+    pub check: Vec<ConfigCheck>,
 }
 
 /// The content of the procedures file.
@@ -135,12 +135,12 @@ pub fn advice_sources() -> impl Iterator<Item = &'static str> {
 
 /// Returns all configuration checks.
 pub fn config_checks() -> Vec<&'static ConfigCheck> {
-    CONFIG_CHECKS.iter().flat_map(|file| &file.expect_valid().practice).collect()
+    CONFIG_CHECKS.iter().flat_map(|file| &file.expect_valid().check).collect()
 }
 
 /// Returns the configuration check with this id, or `None` if there is none.
 pub fn config_check(id: &str) -> Option<&'static ConfigCheck> {
-    CONFIG_CHECKS.iter().flat_map(|file| &file.expect_valid().practice).find(|check| check.id == id)
+    CONFIG_CHECKS.iter().flat_map(|file| &file.expect_valid().check).find(|check| check.id == id)
 }
 
 /// Returns the built-in stall rules and indicators.
@@ -207,7 +207,7 @@ mod tests {
     #[test]
     fn every_file_is_built_in() {
         let count = |directory| std::fs::read_dir(directory).expect("a readable directory").count();
-        assert_eq!(count("../../rules/tables/practices"), CONFIG_CHECKS.len());
+        assert_eq!(count("../../rules/tables/checks"), CONFIG_CHECKS.len());
         assert_eq!(count("../../rules/releases"), RELEASES.len());
         assert!(provider_option_specs().len() > 90);
     }

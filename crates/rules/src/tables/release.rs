@@ -30,7 +30,7 @@ pub struct Release {
 #[serde(deny_unknown_fields)]
 pub struct UpgradeObstacle {
     /// The id of the configuration check that reports the change.
-    pub practice: String,
+    pub check: String,
     /// If set, the change applies only to upgrades to this series or a later one.
     pub to: Option<Series>,
     /// Conditions that must all hold on the old server.

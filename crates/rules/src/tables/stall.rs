@@ -1,6 +1,6 @@
 //! The types for stall rules, which diagnose blocked commits that no log reports.
 //!
-//! An *indicator* (`sign` in the TOML files) is a named set of conditions on the snapshots of a running node. A stall
+//! An *indicator* is a named set of conditions on the snapshots of a running node. A stall
 //! rule combines indicators into a diagnosis. See `docs/reference/stall-rules.md`.
 
 use std::collections::BTreeMap;
@@ -37,7 +37,7 @@ pub(crate) const PLACEHOLDERS: [&str; 12] = [
 #[serde(deny_unknown_fields, default)]
 pub struct StallRuleSet {
     /// The indicators by name.
-    #[serde(rename = "sign")]
+    #[serde(rename = "indicator")]
     pub indicators: BTreeMap<String, Indicator>,
     /// The rules, in evaluation order.
     pub stall: Vec<StallRule>,
