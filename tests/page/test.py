@@ -70,9 +70,9 @@ class Page(unittest.TestCase):
     def test_three_logs_give_the_same_reports_as_the_cli(self):
         tab = self.tab()
         tab.analyze(*THREE_LOGS)
-        expect(tab("#diagnosis-1 .source")).to_contain_text("tls-peer-certificate-untrusted")
-        expect(tab(".facts")).to_contain_text("node3")
-        expect(tab(".next button")).to_have_text("Copy")
+        expect(tab("#diagnosis-1 .field-rule")).to_contain_text("tls-peer-certificate-untrusted")
+        expect(tab(".first .field-node")).to_contain_text("node3")
+        expect(tab(".first .field-check button").first).to_have_text("Copy")
         for extension in ["html", "md", "json"]:
             self.assertNotIn(b"prod_galera", self.assert_matches_cli(tab, THREE_LOGS, extension, redact=True))
 
@@ -122,14 +122,14 @@ class Page(unittest.TestCase):
         tab.analyze(self.write("empty.log", b""), self.write("shot.png", b"\x89PNG\0"), self.write("-", b"hello\n"))
         for expected in ["is empty", "is an image", "no line looks like a database log"]:
             expect(tab("#trouble")).to_contain_text(expected)
-        expect(tab(".verdict")).to_have_text("unknown")
+        expect(tab(".verdict")).to_have_text("UNKNOWN")
 
     def test_logs_with_the_same_name_can_be_added_separately(self):
         tab = self.tab()
         for count, log in enumerate(THREE_LOGS, 1):
             tab("#files").set_input_files(self.write(f"{count}/error.log", log.read_bytes()))
             expect(tab("#logs + table tbody tr")).to_have_count(count)
-        expect(tab(".facts")).to_contain_text("node3")
+        expect(tab(".first .field-node")).to_contain_text("node3")
 
     def test_served_page_makes_no_requests_and_csp_blocks_fetch(self):
         requested = []

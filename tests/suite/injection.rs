@@ -81,7 +81,7 @@ fn collect_commands(value: &Value, is_command: bool, found: &mut Vec<(String, bo
         Value::Object(fields) => {
             for (key, field) in fields {
                 // The `check` of a step is a sentence, and that of an alternative cause is a command.
-                let is_command = matches!(key.as_str(), "run" | "lookup_command" | "lookup_command" | "lookup")
+                let is_command = matches!(key.as_str(), "run" | "lookup_command" | "lookup")
                     || (key == "check" && fields.contains_key("cause"));
                 collect_commands(field, is_command, found);
             }

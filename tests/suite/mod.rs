@@ -28,6 +28,7 @@ mod field;
 mod follow;
 mod follow_agrees;
 mod follow_cli;
+mod formats_agree;
 mod handshake;
 mod hidden;
 mod history;

@@ -53,7 +53,7 @@ const OVERLAP_SCRIPT: &str = "
 #[ignore = "needs chromium"]
 fn first_screen_shows_cause_and_next_step() {
     let script = "
-        const parts = ['.verdict', '.redaction', 'h1', '.cause', '.facts', '.next .command', '.next button'];
+        const parts = ['.verdict', '.redaction', 'h1', '.field-cause', '.field-node', '.facts', '.command', '.command button'];
         const missing = parts.filter((part) => {
             const box = document.querySelector('.first ' + part)?.getBoundingClientRect();
             return !box || !box.width || box.top < 0 || box.bottom > innerHeight || box.right > WIDTH;
@@ -274,7 +274,7 @@ fn oversized_report_is_trimmed_without_dead_links() {
     document.inputs = vec![document.inputs[0].clone(); 2000];
     document.cluster.nodes = vec![document.cluster.nodes[0].clone(); 2000];
     document.now = vec![document.now[0].clone(); 2000];
-    assert_fits(&ticket, &["of 600 diagnoses", "of 600 incidents", "of 2000 nodes", "of 2000 logs", "way-out-1"]);
+    assert_fits(&ticket, &["of 600 diagnoses", "of 600 incidents", "of 2000 nodes", "of 2000 logs", "#recovery"]);
     ticket.document.cluster.name = Some("<".repeat(100_000));
     assert_fits(&ticket, &["do not trust its CA", "The details are too long"]);
 }

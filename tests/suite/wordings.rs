@@ -112,13 +112,13 @@ fn common_error_phrases_get_the_right_area() {
     ] {
         let line = format!("2026-11-24  7:48:40 0 [ERROR] WSREP: {phrase}\n");
         let document = Sandbox::new().run_with_input(&["--format", "json"], line.as_bytes()).json();
-        let candidates = [&document["diagnoses"][0], &document["unexplained"][0]["most_likely"][0]];
-        assert!(candidates.iter().any(|candidate| candidate["category"] == area), "{phrase}: {candidates:?}");
+        let guess = similar_rules(&SCANNER.table, &line, &[]).first().map(|rule| rule.area.as_str());
+        assert!(document["diagnoses"][0]["category"] == area || guess == Some(area), "{phrase}: {guess:?}");
     }
 }
 
 #[test]
-fn guess_is_labeled_and_does_not_change_the_verdict() {
+fn unknown_warning_gets_no_guess_and_does_not_change_the_verdict() {
     let sandbox = Sandbox::new();
     let unknown_line = b"2026-11-24  7:48:40 0 [Warning] WSREP: we might have lost quorum\n";
     for log in
@@ -128,9 +128,37 @@ fn guess_is_labeled_and_does_not_change_the_verdict() {
         let [before, after] = [&log, &extended].map(|log| sandbox.run_with_input(&["--format", "json"], log));
         assert_eq!((before.code, before.first_rule()), (after.code, after.first_rule()));
         assert_eq!(before.json()["verdict"], after.json()["verdict"]);
-        for format in ["text", "markdown"] {
+        for format in ["text", "markdown", "json"] {
             let page = sandbox.run_with_input(&["--format", format], &extended).text();
-            assert!(page.contains("Unconfirmed guess"), "{page}");
+            assert!(
+                page.contains("we might have") && !page.contains("guess") && !page.contains("most_likely"),
+                "{page}"
+            );
         }
     }
+}
+
+#[test]
+fn routine_warnings_of_mysql_8_do_not_suggest_a_fault() {
+    let lines = [
+        "[MY-010097] [Server] Insecure configuration for --secure-log-path: Current value does not restrict location of generated files.",
+        "[MY-011810] [Server] Insecure configuration for --pid-file: Location '/var/run/mysqld' in the path is accessible to all OS users.",
+        "[MY-014084] [InnoDB] Threads are unable to reserve space in redo log which can't be reclaimed due to the 'log_checkpointer' consumer still lagging behind at LSN = 7.",
+    ];
+    let log = lines.map(|line| format!("2026-09-08T08:30:01.115393Z 0 [Warning] {line}\n")).concat();
+    let output = Sandbox::new().run_with_input(&["--full"], log.as_bytes());
+    let report = output.text();
+    assert!(output.code == 0 && report.contains("innodb_redo_log_capacity"), "{report}");
+    assert!(!report.contains("corrupt") && !report.contains("Insecure"), "{report}");
+}
+
+#[test]
+fn explain_does_not_guess_at_a_line_with_an_unknown_error_code() {
+    let similar = |code: &str| {
+        let line = format!("2026-09-08T08:30:01.115393Z 0 [ERROR] [{code}] [Galera] we might have lost quorum");
+        let explanation = Sandbox::new().run(&["explain", "--format=json", &line]).json();
+        explanation["messages"][0]["nearest"].as_array().map_or(0, Vec::len)
+    };
+    assert!(similar("MY-000000") > 0);
+    assert_eq!(similar("MY-019999"), 0);
 }

@@ -20,6 +20,7 @@ pub mod check;
 pub mod command;
 pub mod comparison;
 pub mod data;
+pub mod headline;
 pub mod history;
 pub mod id;
 pub mod node_names;
@@ -44,6 +45,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::Display;
 
+use crate::headline::Headline;
 use crate::history::ClusterHistory;
 use crate::node_names::NodeNames;
 use crate::node_status::NodeStatus;
@@ -51,6 +53,9 @@ use crate::timestamp::ReportTimestamp;
 
 /// The name and version of the JSON contract, stored in the first field of every document.
 pub const SCHEMA: &str = "galera-rca/diagnosis/1";
+
+/// The format name under which status snapshots appear in the list of inputs.
+pub const STATUS_FORMAT: &str = "status snapshot";
 
 /// The complete result of one analysis.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -61,6 +66,7 @@ pub struct Document {
     pub inputs: Vec<InputSummary>,
     pub cluster: ClusterInfo,
     pub verdict: Verdict,
+    pub headline: Headline,
     /// True if a failure occurred and is over. The verdict is then `warning`.
     #[serde(default)]
     pub recovered: bool,
@@ -608,27 +614,6 @@ pub struct UnexplainedSummary {
     pub line: u64,
     pub time: Option<ReportTimestamp>,
     pub text: String,
-    /// Rules with similar wording, most similar first.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub most_likely: Vec<RuleGuess>,
-}
-
-/// A rule whose text resembles an unexplained message. It is not a diagnosis and does not affect the verdict.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-pub struct RuleGuess {
-    pub rule: String,
-    pub title: String,
-    pub category: String,
-    /// The confidence in the guess, at most 0.3.
-    pub confidence: f64,
-}
-
-impl UnexplainedSummary {
-    /// Formats the most likely rule, labeled as a guess, or returns `None` if no rule is similar.
-    pub fn best_guess_note(&self) -> Option<String> {
-        let RuleGuess { rule, title, .. } = self.most_likely.first()?;
-        Some(format!("Unconfirmed guess from similar wording: {title} (galera-rca explain {rule})"))
-    }
 }
 
 /// A patch with the corrections to the option files of one node whose meaning is certain.
@@ -695,6 +680,7 @@ impl Document {
             inputs: Vec::new(),
             cluster: ClusterInfo::default(),
             verdict: Verdict::Unknown,
+            headline: Headline::default(),
             recovered: false,
             now: Vec::new(),
             cluster_outage: None,

@@ -190,6 +190,25 @@ impl NodeStatus {
     }
 }
 
+/// Maximum number of nodes that are named in one group. The others are counted.
+const MAX_NAMED_NODES: usize = 4;
+
+/// Returns the names of `nodes`. If there are more than four, the last entry counts the others.
+pub fn limited_names(nodes: &[&NodeStatus]) -> Vec<String> {
+    let mut names: Vec<String> = nodes.iter().take(MAX_NAMED_NODES).map(|node| node.node.clone()).collect();
+    names.extend((nodes.len() > MAX_NAMED_NODES).then(|| format!("{} more", nodes.len() - MAX_NAMED_NODES)));
+    names
+}
+
+/// Formats the names of `nodes` as `node1, node2 and node3`.
+pub fn join_as_prose(nodes: &[&NodeStatus]) -> String {
+    let names = limited_names(nodes);
+    match names.split_last() {
+        Some((last, leading)) if !leading.is_empty() => format!("{} and {last}", leading.join(", ")),
+        _ => names.concat(),
+    }
+}
+
 fn parenthesized(text: &str) -> String {
     if text.is_empty() { String::new() } else { format!(" ({text})") }
 }

@@ -69,7 +69,7 @@ impl AnalyzedCluster {
         citations.retain(|(_, evidence)| seen.insert((&evidence.input, evidence.line, &evidence.node)));
         json!({
             "name": document.cluster.label.as_deref().or(document.cluster.name.as_deref()).unwrap_or("unnamed"),
-            "title": html::title(document),
+            "title": document.headline.text,
             "html": html::render_content(&Ticket::new(document.clone(), Vec::new(), excerpts), 1).into_string(),
             "problems": Vec::from_iter(inputs.problems.iter().map(|problem| printable(problem.text.as_bytes()))),
             "logs": Vec::from_iter(self.logs.iter().map(log_summary)),

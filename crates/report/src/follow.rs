@@ -11,10 +11,10 @@ use galera_rca_diagnosis::follow::state::FollowedNode;
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_model::state::OperationalState;
-use galera_rca_rules::schema::Severity;
 
 use super::html::labels::count_with_noun;
-use super::text::{TextOptions, TextWriter, severity_label, severity_style, wrap};
+use super::labels::{describe_unnamed_peer, severity_label, severity_name};
+use super::text::{TextOptions, TextWriter, severity_style, wrap};
 
 /// Writes one event as terminal text.
 ///
@@ -75,7 +75,7 @@ impl TextWriter<'_> {
         self.write_field("STATUS", &super::summary::summarize_nodes(&summary.now, Some(summary.at)))?;
         for alert in &summary.open {
             let text = format!("#{} {}: {}", alert.number, alert.node, alert.title);
-            self.write_headline(severity_style(alert.severity), severity_label(alert.severity), &text)?;
+            self.write_headline(severity_style(alert.severity), &severity_label(alert.severity), &text)?;
         }
         Ok(())
     }
@@ -83,7 +83,7 @@ impl TextWriter<'_> {
     fn write_alert_opened(&mut self, alert: &AlertEvent) -> io::Result<()> {
         self.write_headline(
             severity_style(alert.severity),
-            &alert_heading(alert.at, severity_label(alert.severity), alert),
+            &alert_heading(alert.at, &severity_label(alert.severity), alert),
             &alert.title,
         )?;
         self.write_alert_details(alert)
@@ -100,7 +100,7 @@ impl TextWriter<'_> {
     fn write_alert_details(&mut self, alert: &AlertEvent) -> io::Result<()> {
         self.write_field("CAUSE", &alert.cause)?;
         let names = alert.node.to_string();
-        let node = if alert.node_known { names } else { super::text::describe_unnamed_peer(&names) };
+        let node = if alert.node_known { names } else { describe_unnamed_peer(&names) };
         self.write_field("NODE", &format!("{node}, confidence {:.0}%", alert.confidence * 100.0))?;
         if let Some(line) = alert.evidence.first() {
             self.write_field("EVIDENCE", &format!("{}:{}", line.input, line.line))?;
@@ -257,12 +257,7 @@ pub fn prometheus_metrics(
 }
 
 fn alert_labels(alert: &Alert) -> String {
-    let severity = match alert.severity {
-        Severity::Info => "info",
-        Severity::Warning => "warning",
-        Severity::Error => "error",
-        Severity::Critical => "critical",
-    };
+    let severity = severity_name(alert.severity);
     format!(
         "{{node=\"{}\",rule=\"{}\",severity=\"{severity}\"}}",
         escape_label(&alert.node.to_string()),

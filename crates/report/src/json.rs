@@ -49,6 +49,7 @@ pub fn write_ndjson(out: &mut dyn Write, document: &Document) -> io::Result<()> 
         "tool": document.tool,
         "cluster": document.cluster,
         "verdict": document.verdict,
+        "headline": document.headline,
         "recovered": document.recovered,
         "now": document.now,
         "cluster_outage": document.cluster_outage,

@@ -5,11 +5,12 @@
 //!
 //! - [`screen`], [`text`], [`markdown`], [`html`] and [`json`] render the diagnoses; [`brief`] condenses them for an
 //!   assistant.
+//! - `sections` lists the content of the full report once. Text, Markdown, the ticket and HTML only lay it out.
 //! - [`ticket`] adds file checksums and log excerpts for a report file, and [`file_format`] selects its format.
 //! - [`redact`] replaces host names, addresses and secrets, and checks that none is left.
 //! - [`timeline`], [`whois`], [`explain`], [`bootstrap`], [`runbook`], [`follow`] and [`watch`] render the output of
 //!   individual commands. The `tui` and `verify` modules do too, but are not available in WebAssembly.
-//! - [`sink`] builds alert payloads, and [`site`] generates the rule reference.
+//! - [`sink`] builds alert payloads.
 //!
 //! Renderers fail only if writing or serializing fails, and return that error unchanged.
 //!
@@ -37,13 +38,14 @@ pub mod follow;
 mod highlight;
 pub mod html;
 pub mod json;
+pub mod labels;
 pub mod line_reader;
 pub mod markdown;
 pub mod redact;
 pub mod runbook;
 pub mod screen;
+mod sections;
 pub mod sink;
-pub mod site;
 mod summary;
 mod terms;
 pub mod text;

@@ -1,25 +1,21 @@
 //! Renders the full report as terminal text, and provides the writer that all other text output uses.
 //!
-//! The report starts with the top diagnosis (node states, cause, checks, fix, explanation and alternatives). Other
-//! diagnoses, the history and the inputs follow.
+//! The content comes from `sections`. This module adds the label column, colors and explanations of Galera terms, and
+//! shortens long tables.
 
-use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use anstyle::{AnsiColor, Style};
-use comfy_table::{ContentArrangement, Table, presets};
-use galera_rca_document::printable::printable;
+use comfy_table::{ContentArrangement, presets};
+use galera_rca_document::headline::VerdictLabel;
+use galera_rca_document::printable::{printable, truncate_chars};
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{
-    CheckOutcome, CheckResult, Diagnosis, DiagnosisCheck, Document, Evidence, EvidenceRole, FoldedSymptom, Verdict,
-};
-use galera_rca_model::template::template;
+use galera_rca_document::{CheckOutcome, CheckResult, Diagnosis, Document, Evidence};
 use galera_rca_rules::schema::{Risk, Severity};
-use galera_rca_rules::tables::StartupOutcome;
 
 use super::highlight::{HighlightedMessage, bold_marked_text};
-use super::runbook::print::describe_location;
-use super::summary;
+use super::labels::{diagnosis_label, risk_class_and_label};
+use super::sections::{self, Block, Cell, CellKind, Detail, DiagnosisLabel, Item, Section, SectionKind, Table};
 use super::terms::TermExplainer;
 
 /// Settings for terminal output.
@@ -52,14 +48,10 @@ impl TextOptions {
 /// Width of the label column.
 pub(crate) const LABEL_WIDTH: usize = 10;
 
-/// Maximum number of evidence lines for a diagnosis that is shown in full.
-const MAX_EVIDENCE_LINES: usize = 4;
-/// Maximum number of kinds of unexplained messages that are listed.
-const MAX_UNEXPLAINED: usize = 8;
+/// Maximum number of incidents, and of kinds of unexplained messages, that are listed.
+const MAX_TABLE_ROWS: usize = 8;
 
-/// Maximum number of incidents that are listed. The latest ones are kept.
-const MAX_INCIDENTS: usize = 8;
-/// Maximum number of history events that are listed. The latest ones are kept.
+/// Maximum number of history events that are listed.
 const MAX_HISTORY_EVENTS: usize = 12;
 
 /// Maximum number of lines shown from the output of a check.
@@ -73,34 +65,7 @@ const EVIDENCE_ROWS: usize = 4;
 /// # Errors
 /// Returns an error if writing to `out` fails.
 pub fn write(out: &mut dyn Write, document: &Document, options: TextOptions) -> io::Result<()> {
-    let mut page = TextWriter { out, options };
-    let terms = &mut TermExplainer::default();
-    match document.diagnoses.split_first() {
-        _ if !document.startup_headlines().is_empty() => page.write_startup_report(document, terms)?,
-        Some((first, others)) if summary::node_needing_attention(document).is_none() => {
-            page.write_top_diagnosis(document, first, terms)?;
-            let (resolved, current): (Vec<_>, Vec<_>) =
-                others.iter().partition(|diagnosis| diagnosis.is_historical(first));
-            page.write_other_diagnoses(document, &current, terms)?;
-            page.write_resolved_diagnoses(&resolved)?;
-        }
-        _ => {
-            page.write_empty_result(document, terms)?;
-            page.write_other_diagnoses(document, &Vec::from_iter(&document.diagnoses), terms)?;
-        }
-    }
-    if let Some(bootstrap) = &document.bootstrap {
-        page.write_field("BOOTSTRAP", &bootstrap.summary())?;
-    }
-    if let Some(comparison) = &document.comparison {
-        page.write_field("SCOPE", &comparison.summary())?;
-    }
-    page.write_corrections(document)?;
-    page.write_incidents(document)?;
-    page.write_history(document)?;
-    page.write_unexplained(document)?;
-    page.write_missing_evidence(document)?;
-    page.write_inputs(document)
+    write_sections(out, &sections::build(document, Detail::Condensed), options)
 }
 
 /// Writes one diagnosis of any rank in full, followed by the missing evidence and the inputs.
@@ -113,11 +78,148 @@ pub(crate) fn write_diagnosis(
     diagnosis: &Diagnosis,
     options: TextOptions,
 ) -> io::Result<()> {
-    let mut page = TextWriter { out, options };
-    page.write_verdict(severity_style(diagnosis.severity), severity_label(diagnosis.severity), &diagnosis.title)?;
-    page.write_diagnosis_details(document, diagnosis, &mut TermExplainer::default())?;
-    page.write_missing_evidence(document)?;
-    page.write_inputs(document)
+    write_sections(out, &sections::build_for_diagnosis(document, diagnosis), options)
+}
+
+fn write_sections(out: &mut dyn Write, sections: &[Section<'_>], options: TextOptions) -> io::Result<()> {
+    let page = TextWriter { out, options };
+    let mut writer = SectionWriter { page, terms: TermExplainer::default(), unexplained_text: String::new() };
+    let mut previous = None;
+    for section in sections {
+        writer.write_title(section, previous.replace(section.kind))?;
+        section.blocks.iter().try_for_each(|block| writer.write_block(block, section.kind))?;
+    }
+    Ok(())
+}
+
+/// Lays out the sections of a report, and explains each Galera term after the text that first uses it.
+struct SectionWriter<'a> {
+    page: TextWriter<'a>,
+    terms: TermExplainer,
+    /// The text that was written since terms were last explained.
+    unexplained_text: String,
+}
+
+impl SectionWriter<'_> {
+    fn write_title(&mut self, section: &Section<'_>, previous: Option<SectionKind<'_>>) -> io::Result<()> {
+        let follows_other_diagnosis = matches!(previous, Some(SectionKind::OtherDiagnosis(..)));
+        match section.kind {
+            SectionKind::Summary | SectionKind::HeadlineDetails | SectionKind::Advice => return Ok(()),
+            SectionKind::OtherDiagnosis(..) if follows_other_diagnosis => {}
+            _ => previous.iter().try_for_each(|_| self.page.write_blank_line())?,
+        }
+        match section.kind {
+            SectionKind::Diagnosis(diagnosis, label) | SectionKind::OtherDiagnosis(diagnosis, label) => {
+                if matches!(section.kind, SectionKind::OtherDiagnosis(..)) && !follows_other_diagnosis {
+                    self.page.write_section_title("Other findings")?;
+                }
+                let style = if label == DiagnosisLabel::Refuted {
+                    Style::new().dimmed()
+                } else {
+                    severity_style(diagnosis.severity)
+                };
+                self.unexplained_text.clone_from(&section.title);
+                self.page.write_verdict(style, &diagnosis_label(diagnosis, label), &section.title)
+            }
+            // The labels and column headers of these sections make a title unnecessary.
+            SectionKind::Missing | SectionKind::Inputs => Ok(()),
+            _ => self.page.write_section_title(&section.title),
+        }
+    }
+
+    fn write_block(&mut self, block: &Block<'_>, kind: SectionKind<'_>) -> io::Result<()> {
+        match block {
+            Block::Headline(label, text) => {
+                self.unexplained_text = (*text).to_owned();
+                self.page.write_verdict(verdict_style(*label), label.as_str(), text)
+            }
+            Block::Field(label, items) => {
+                if label == "STATUS" {
+                    self.page.write_blank_line()?;
+                }
+                // A label that is wider than the label column has a line of its own.
+                let mut label = label.as_str();
+                if label.len() > LABEL_WIDTH {
+                    self.page.write_labeled_line(std::mem::take(&mut label), "")?;
+                }
+                items.iter().try_for_each(|item| self.write_item(std::mem::take(&mut label), item))?;
+                self.explain_terms()
+            }
+            Block::Table(table) => self.write_table(table, kind),
+            Block::Diff(lines) => lines.iter().try_for_each(|line| {
+                let style = match line.chars().next() {
+                    Some('+') => AnsiColor::Green.on_default(),
+                    Some('-') => AnsiColor::Red.on_default(),
+                    _ => Style::new().dimmed(),
+                };
+                writeln!(self.page.out, "{}", self.page.paint(style, line))
+            }),
+            Block::Plan(plan) => super::runbook::text::write_plan(self.page.out, Some(plan), self.page.options),
+        }
+    }
+
+    fn write_item(&mut self, label: &str, item: &Item<'_>) -> io::Result<()> {
+        let text = match item {
+            Item::Text(text) | Item::Entry(text) | Item::Lead(text) => text.clone(),
+            Item::Step(Some(number), step, risk) => format!("{number}. {step}{}", risk_suffix(*risk)),
+            Item::Step(None, step, risk) => format!("{step}{}", risk_suffix(*risk)),
+            Item::Sources(sources) => sources.join("; "),
+            Item::Command(lines) => return self.page.write_verbatim(label, lines),
+            Item::Evidence(_, lines) => return self.page.write_evidence(label, lines),
+            Item::Outcome(answer) => return self.page.write_check_result(answer),
+        };
+        self.page.write_field(label, &text)?;
+        self.unexplained_text.extend([" ", &text]);
+        // An explanation must not separate a command from the words that introduce it.
+        if matches!(item, Item::Lead(_)) { Ok(()) } else { self.explain_terms() }
+    }
+
+    fn explain_terms(&mut self) -> io::Result<()> {
+        let explanation = self.terms.explain_new_terms(&std::mem::take(&mut self.unexplained_text));
+        for line in wrap(&explanation, self.page.options.width.saturating_sub(LABEL_WIDTH)) {
+            if !line.is_empty() {
+                self.page.write_labeled_line("", &self.page.dim(&line))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes a table. Incidents and events are long sentences, so they are written next to the label column instead.
+    fn write_table(&mut self, table: &Table<'_>, kind: SectionKind<'_>) -> io::Result<()> {
+        let (rows, omitted) = table.limited_rows(match kind {
+            SectionKind::Timeline => MAX_HISTORY_EVENTS,
+            SectionKind::Inputs => usize::MAX,
+            _ => MAX_TABLE_ROWS,
+        });
+        let mut grid = comfy_table::Table::new();
+        let mut day = None;
+        for row in rows {
+            match (kind, row.as_slice()) {
+                (SectionKind::Incidents, [number, time, nodes, cause]) => {
+                    self.page.write_field(&format!("{}.", number.0), &format!("{}, {}", time.0, nodes.0))?;
+                    self.page.write_field("", &cause.0)?;
+                }
+                (SectionKind::Timeline, [Cell(_, CellKind::Time(at)), event]) => {
+                    if let Some(date) = at.map(ReportTimestamp::date).filter(|date| day.replace(*date) != Some(*date)) {
+                        writeln!(self.page.out, "{date}")?;
+                    }
+                    self.page
+                        .write_field(&at.map_or_else(|| "?".to_owned(), ReportTimestamp::format_time), &event.0)?;
+                }
+                _ => {
+                    grid.add_row(row.iter().map(|cell| cell.0.as_str()));
+                }
+            }
+        }
+        if !grid.is_empty() {
+            grid.load_style(presets::NOTHING);
+            grid.set_content_arrangement(ContentArrangement::Dynamic);
+            grid.set_width(u16::try_from(self.page.options.width).unwrap_or(u16::MAX));
+            grid.set_header(table.header.iter().copied());
+            grid.to_string().lines().try_for_each(|line| writeln!(self.page.out, "{}", line.trim_end()))?;
+        }
+        self.page.write_field("", &omitted.unwrap_or_default())
+    }
 }
 
 /// Writes wrapped terminal text with a column of labels on the left.
@@ -127,211 +229,10 @@ pub(super) struct TextWriter<'a> {
 }
 
 impl TextWriter<'_> {
-    /// Writes whether each node will start and join, followed by the reason or by the advice.
-    fn write_startup_report(&mut self, document: &Document, terms: &mut TermExplainer) -> io::Result<()> {
-        let forecasts = document.startup_headlines();
-        for forecast in forecasts {
-            let (style, label) = match forecast.outcome {
-                StartupOutcome::Joins => (AnsiColor::Green.on_default().bold(), "OK"),
-                StartupOutcome::NotGalera => (Style::new().bold(), "NO GALERA"),
-                StartupOutcome::MayNotJoin | StartupOutcome::MayNotStart if document.verdict != Verdict::Failure => {
-                    (severity_style(Severity::Warning), "WARNING")
-                }
-                _ => (AnsiColor::BrightRed.on_default().bold(), "FAILURE"),
-            };
-            self.write_verdict(style, label, &forecast.summary)?;
-        }
-        let scopes: BTreeSet<&str> = forecasts.iter().map(|forecast| forecast.scope.as_str()).collect();
-        scopes.into_iter().try_for_each(|scope| self.write_field("", scope))?;
-        let Some((first, others)) = document.diagnoses.split_first() else { return Ok(()) };
-        let is_advice = forecasts.iter().all(|forecast| forecast.rule.is_none()) && first.severity < Severity::Error;
-        self.write_blank_line()?;
-        let label = if is_advice { "ADVICE" } else { severity_label(first.severity) };
-        self.write_verdict(severity_style(first.severity), label, &first.title)?;
-        self.write_diagnosis_details(document, first, terms)?;
-        self.write_other_diagnoses(document, &Vec::from_iter(others), terms)
-    }
-
-    fn write_empty_result(&mut self, document: &Document, terms: &mut TermExplainer) -> io::Result<()> {
-        self.write_verdict(
-            verdict_style(document),
-            summary::verdict_label(document),
-            &summary::empty_report_headline(document),
-        )?;
-        self.write_current_state(document, terms)?;
-        self.write_field("NOTE", &summary::liveness_note(document).unwrap_or_default())?;
-        self.write_field("NOTE", summary::short_log_note(document).unwrap_or_default())?;
-        let Some(node) = summary::node_to_check(document) else { return Ok(()) };
-        self.write_field("CHECK", &format!("On {}:", node.node))?;
-        self.write_verbatim(&node.run)
-    }
-
     /// Writes the first line of a report, with the text in the same column as that of the fields.
     fn write_verdict(&mut self, style: Style, label: &str, text: &str) -> io::Result<()> {
         let lines = wrap(text, self.options.width.saturating_sub(LABEL_WIDTH));
         self.options.format_verdict(style, label, &lines).iter().try_for_each(|line| writeln!(self.out, "{line}"))
-    }
-
-    fn write_current_state(&mut self, document: &Document, terms: &mut TermExplainer) -> io::Result<()> {
-        for (index, line) in summary::describe_each_node(document).chain(summary::describe_outage(document)).enumerate()
-        {
-            self.write_field_with_terms(if index == 0 { "STATUS" } else { "" }, &line, terms)?;
-        }
-        Ok(())
-    }
-
-    /// Writes a field, followed by explanations of the Galera terms that it uses for the first time.
-    fn write_field_with_terms(&mut self, label: &str, text: &str, terms: &mut TermExplainer) -> io::Result<()> {
-        self.write_field(label, text)?;
-        self.write_new_terms(text, terms)
-    }
-
-    fn write_new_terms(&mut self, text: &str, terms: &mut TermExplainer) -> io::Result<()> {
-        let lines = wrap(&terms.explain_new_terms(text), self.options.width.saturating_sub(LABEL_WIDTH));
-        lines.iter().filter(|line| !line.is_empty()).try_for_each(|line| self.write_labeled_line("", &self.dim(line)))
-    }
-
-    fn write_top_diagnosis(
-        &mut self,
-        document: &Document,
-        diagnosis: &Diagnosis,
-        terms: &mut TermExplainer,
-    ) -> io::Result<()> {
-        let (style, label) = (verdict_style(document), summary::verdict_label(document));
-        if document.verdict == Verdict::Healthy && !diagnosis.is_refuted() {
-            // As on the first screen, an informational diagnosis does not become the headline.
-            self.write_verdict(style, label, &summary::empty_report_headline(document))?;
-            self.write_blank_line()?;
-            self.write_field("INFO", &diagnosis.title)?;
-        } else {
-            self.write_verdict(style, label, &diagnosis.title)?;
-        }
-        self.write_diagnosis_details(document, diagnosis, terms)
-    }
-
-    fn write_diagnosis_details(
-        &mut self,
-        document: &Document,
-        diagnosis: &Diagnosis,
-        terms: &mut TermExplainer,
-    ) -> io::Result<()> {
-        self.write_facts(diagnosis)?;
-        self.write_new_terms(&diagnosis.title, terms)?;
-        self.write_blank_line()?;
-        self.write_current_state(document, terms)?;
-        self.write_field_with_terms("CAUSE", &diagnosis.cause, terms)?;
-        self.write_verification(diagnosis)?;
-        self.write_field("NODE", &describe_faulty_node(diagnosis))?;
-        self.write_evidence(diagnosis, MAX_EVIDENCE_LINES)?;
-        for verify in &diagnosis.verify {
-            self.write_check(verify)?;
-            self.write_new_terms(&format!("{} {} {}", verify.on, verify.confirms, verify.refutes), terms)?;
-        }
-        for (index, remedy) in diagnosis.remedy.iter().enumerate() {
-            let text = format!("{}. {}{}", index + 1, remedy.step, risk_suffix(remedy.risk));
-            self.write_field_with_terms(if index == 0 { "FIX" } else { "" }, &text, terms)?;
-            self.write_verbatim(&remedy.paste)?;
-        }
-        self.write_field_with_terms("WHY", &diagnosis.why, terms)?;
-        self.write_field_with_terms("IMPACT", &diagnosis.impact, terms)?;
-        self.write_symptoms(diagnosis, terms)?;
-        self.write_alternatives(diagnosis, terms)?;
-        let show = self.paint(AnsiColor::Cyan.on_default(), &format!("galera-rca rules show {}", diagnosis.rule));
-        self.write_labeled_line("RULE", &show)
-    }
-
-    /// Writes the rule id and confidence of a diagnosis, when it occurred, and whether it is resolved.
-    fn write_facts(&mut self, diagnosis: &Diagnosis) -> io::Result<()> {
-        self.write_field("", &summary::describe_rule(diagnosis))?;
-        self.write_field("", &describe_occurrences(diagnosis))?;
-        self.write_field("", &diagnosis.recovery_note().unwrap_or_default())
-    }
-
-    fn write_resolved_diagnoses(&mut self, resolved: &[&Diagnosis]) -> io::Result<()> {
-        if resolved.is_empty() {
-            return Ok(());
-        }
-        self.write_blank_line()?;
-        self.write_section_title("Resolved problems")?;
-        resolved.iter().try_for_each(|diagnosis| {
-            self.write_field(&format!("{}.", diagnosis.rank), &summary::summarize_resolved(diagnosis))
-        })
-    }
-
-    fn write_other_diagnoses(
-        &mut self,
-        document: &Document,
-        others: &[&Diagnosis],
-        terms: &mut TermExplainer,
-    ) -> io::Result<()> {
-        if others.is_empty() {
-            return Ok(());
-        }
-        self.write_blank_line()?;
-        self.write_section_title("Other findings")?;
-        for diagnosis in others {
-            let title = format!("{}. {}", diagnosis.rank, diagnosis.title);
-            let (style, mark) = match verification_result(diagnosis) {
-                Some(CheckResult::Refuted) => (Style::new().dimmed(), "REFUTED"),
-                _ => (severity_style(diagnosis.severity), severity_label(diagnosis.severity)),
-            };
-            self.write_verdict(style, mark, &title)?;
-            self.write_facts(diagnosis)?;
-            self.write_field("CAUSE", &diagnosis.cause)?;
-            self.write_new_terms(&format!("{title} {}", diagnosis.cause), terms)?;
-            self.write_verification(diagnosis)?;
-            self.write_evidence(diagnosis, 1)?;
-            if let Some(verify) = diagnosis.verify.first() {
-                self.write_check(verify)?;
-            }
-            if let Some(remedy) = diagnosis.remedy.iter().find(|remedy| !remedy.paste.is_empty()) {
-                if document.corrections.iter().any(|corrections| corrections.adds_line(&remedy.paste)) {
-                    self.write_field("FIX", &format!("Apply the diff below.{}", risk_suffix(remedy.risk)))?;
-                } else {
-                    self.write_field("FIX", &format!("{}{}", remedy.step, risk_suffix(remedy.risk)))?;
-                    self.write_verbatim(&remedy.paste)?;
-                }
-            } else if let Some(remedy) = diagnosis.remedy.first().filter(|_| !document.startup.is_empty()) {
-                self.write_field("FIX", &format!("{}{}", remedy.step, risk_suffix(remedy.risk)))?;
-            }
-        }
-        Ok(())
-    }
-
-    fn write_corrections(&mut self, document: &Document) -> io::Result<()> {
-        for corrections in &document.corrections {
-            self.write_blank_line()?;
-            self.write_section_title(&format!("Configuration changes for {}", corrections.node))?;
-            for line in &corrections.diff {
-                let style = match line.chars().next() {
-                    Some('+') => AnsiColor::Green.on_default(),
-                    Some('-') => AnsiColor::Red.on_default(),
-                    _ => Style::new().dimmed(),
-                };
-                writeln!(self.out, "{}", self.paint(style, line))?;
-            }
-            self.write_labeled_line("APPLY", &self.paint(AnsiColor::Cyan.on_default(), &corrections.patch_command()))?;
-            corrections.decisions_note().into_iter().try_for_each(|caution| self.write_field("", &caution))?;
-        }
-        Ok(())
-    }
-
-    /// Writes lines without wrapping them, so that they can be copied unchanged.
-    fn write_verbatim(&mut self, lines: &str) -> io::Result<()> {
-        lines.lines().try_for_each(|line| {
-            let line = self.paint(AnsiColor::Cyan.on_default(), line);
-            self.write_labeled_line("", &format!("  {line}"))
-        })
-    }
-
-    fn write_evidence(&mut self, diagnosis: &Diagnosis, max_lines: usize) -> io::Result<()> {
-        for (index, line) in distinct_evidence(diagnosis).take(max_lines).enumerate() {
-            let time = line.time.map_or_else(String::new, |time| format!("  {}", time.format_time()));
-            let position = format!("{}:{}{time}", line.input, line.line);
-            self.write_labeled_line(if index == 0 { "EVIDENCE" } else { "" }, &self.dim(&position))?;
-            self.write_evidence_message(line)?;
-        }
-        Ok(())
     }
 
     /// Writes the message of an evidence line with its decisive words highlighted.
@@ -346,10 +247,24 @@ impl TextWriter<'_> {
             .try_for_each(|row| self.write_labeled_line("", &format!("  {row}")))
     }
 
-    /// Writes whether the `verify` command confirmed the diagnosis, if it was run.
-    fn write_verification(&mut self, diagnosis: &Diagnosis) -> io::Result<()> {
-        let Some(answer) = &diagnosis.verified else { return Ok(()) };
-        self.write_field("RESULT", &answer.summary())
+    /// Writes lines without wrapping them, so that they can be copied unchanged. They are indented unless they directly
+    /// follow a label.
+    fn write_verbatim(&mut self, mut label: &str, lines: &str) -> io::Result<()> {
+        let indent = if label.is_empty() { "  " } else { "" };
+        lines.lines().try_for_each(|line| {
+            let line = self.paint(AnsiColor::Cyan.on_default(), line);
+            self.write_labeled_line(std::mem::take(&mut label), &format!("{indent}{line}"))
+        })
+    }
+
+    fn write_evidence(&mut self, mut label: &str, lines: &[&Evidence]) -> io::Result<()> {
+        for line in lines {
+            let time = line.time.map_or_else(String::new, |time| format!("  {}", time.format_time()));
+            let position = format!("{}:{}{time}", line.input, line.line);
+            self.write_labeled_line(std::mem::take(&mut label), &self.dim(&position))?;
+            self.write_evidence_message(line)?;
+        }
+        Ok(())
     }
 
     fn write_check_result(&mut self, answer: &CheckOutcome) -> io::Result<()> {
@@ -363,201 +278,6 @@ impl TextWriter<'_> {
             }
         }
         Ok(())
-    }
-
-    /// Writes a check command with its result if it was run, and how to interpret its output unless the result is
-    /// conclusive.
-    fn write_check(&mut self, verify: &DiagnosisCheck) -> io::Result<()> {
-        // The reason why a check was not run is already shown with the diagnosis and in the verification plan.
-        let answer = verify.answer.as_ref().filter(|answer| answer.result != CheckResult::NotRun);
-        let command = self.paint(AnsiColor::Cyan.on_default(), &verify.run);
-        // Only a read-only command is labeled CHECK. A custom rule can have commands that change something.
-        let (label, warning) = if verify.safe { ("CHECK", "") } else { ("TEST", " (not read-only)") };
-        let lead = if answer.is_some() { "Already checked on" } else { "On" };
-        self.write_field(label, &format!("{lead} {}{warning}:", describe_location(&verify.on)))?;
-        self.write_labeled_line("", &format!("  {command}"))?;
-        for other in verify.node_variants.iter().filter(|_| answer.is_none()) {
-            self.write_command_with_location(&other.run, &other.on)?;
-        }
-        if let Some(answer) = answer {
-            self.write_check_result(answer)?;
-            if matches!(answer.result, CheckResult::Confirmed | CheckResult::Refuted) {
-                return Ok(());
-            }
-        }
-        self.write_field("", &verify.missing_values_note())?;
-        self.write_verbatim(&verify.lookup_command)?;
-        self.write_field("", &format!("{} {}", verify.confirmation(), verify.refutation()))
-    }
-
-    /// Writes the symptoms that are folded under a diagnosis, with one entry per rule.
-    fn write_symptoms(&mut self, diagnosis: &Diagnosis, terms: &mut TermExplainer) -> io::Result<()> {
-        let mut rules: Vec<&str> = diagnosis.explains.iter().map(|symptom| symptom.rule.as_str()).collect();
-        rules.dedup();
-        for (index, rule) in rules.into_iter().enumerate() {
-            let symptoms: Vec<&FoldedSymptom> =
-                diagnosis.explains.iter().filter(|symptom| symptom.rule == rule).collect();
-            let count: u64 = symptoms.iter().map(|symptom| symptom.count).sum();
-            let nodes: Vec<&str> = symptoms.iter().map(|symptom| symptom.node.as_str()).collect();
-            let title = symptoms.first().map_or("", |symptom| symptom.title.as_str());
-            let times = if count > 1 { format!(", {count} times") } else { String::new() };
-            let text = format!("{title} ({}{times})", nodes.join(", "));
-            self.write_field_with_terms(if index == 0 { "SYMPTOMS" } else { "" }, &text, terms)?;
-        }
-        Ok(())
-    }
-
-    fn write_command_with_location(&mut self, run: &str, on: &str) -> io::Result<()> {
-        self.write_field("", &format!("On {}:", describe_location(on)))?;
-        self.write_verbatim(run)
-    }
-
-    fn write_alternatives(&mut self, diagnosis: &Diagnosis, terms: &mut TermExplainer) -> io::Result<()> {
-        if diagnosis.settled.is_empty() && diagnosis.alternatives.is_empty() {
-            return Ok(());
-        }
-        // This label is wider than the label column, so it has a line of its own.
-        self.write_labeled_line("OTHER CAUSES", "")?;
-        for settled in &diagnosis.settled {
-            self.write_field("", &settled.summary())?;
-        }
-        for alternative in &diagnosis.alternatives {
-            self.write_field_with_terms("", &alternative.cause, terms)?;
-            if !alternative.check.is_empty() {
-                self.write_command_with_location(&alternative.check, &alternative.on)?;
-            }
-            if !alternative.lookup_command.is_empty()
-                && diagnosis.verify.first().is_none_or(|first| first.lookup_command != alternative.lookup_command)
-            {
-                self.write_field("", "To find the missing values, run:")?;
-                self.write_verbatim(&alternative.lookup_command)?;
-            }
-            alternative.answer.iter().try_for_each(|answer| self.write_check_result(answer))?;
-        }
-        Ok(())
-    }
-
-    fn write_incidents(&mut self, document: &Document) -> io::Result<()> {
-        if document.incidents.len() < 2 {
-            return Ok(());
-        }
-        self.write_blank_line()?;
-        self.write_section_title(&format!("{} incidents{}", document.incidents.len(), document.time_zone_suffix()))?;
-        let earlier = document.incidents.len().saturating_sub(MAX_INCIDENTS);
-        if earlier > 0 {
-            writeln!(self.out, "({earlier} earlier incidents are not shown; --format json lists all.)")?;
-        }
-        for incident in document.incidents[earlier..].iter().rev() {
-            let when = incident.from.map_or_else(|| "time unknown".to_owned(), |from| from.format_range(incident.to));
-            let more = incident.diagnoses.len() - 1;
-            let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-            self.write_field(&format!("{}.", incident.number), &format!("{when}, {}", incident.nodes.join(", ")))?;
-            self.write_field("", &format!("{} (diagnosis {}{more})", incident.title, incident.root))?;
-        }
-        Ok(())
-    }
-
-    fn write_history(&mut self, document: &Document) -> io::Result<()> {
-        let highlights = document.history.highlights();
-        if highlights.is_empty() {
-            return Ok(());
-        }
-        self.write_blank_line()?;
-        self.write_section_title(&format!("Timeline{}", document.time_zone_suffix()))?;
-        let earlier = highlights.len().saturating_sub(MAX_HISTORY_EVENTS);
-        if earlier > 0 {
-            writeln!(self.out, "({earlier} earlier events are not shown; galera-rca timeline lists all.)")?;
-        }
-        let mut day = None;
-        for highlight in &highlights[earlier..] {
-            if let Some(today) = highlight.at.map(ReportTimestamp::date).filter(|today| day != Some(*today)) {
-                day = Some(today);
-                writeln!(self.out, "{today}")?;
-            }
-            self.write_history_line(
-                &highlight.at.map_or_else(|| "?".to_owned(), ReportTimestamp::format_time),
-                &highlight.text,
-            )?;
-        }
-        Ok(())
-    }
-
-    fn write_history_line(&mut self, time: &str, text: &str) -> io::Result<()> {
-        const TIME_WIDTH: usize = 10;
-        for (index, line) in wrap(text, self.options.width.saturating_sub(TIME_WIDTH)).iter().enumerate() {
-            writeln!(self.out, "{:TIME_WIDTH$}{line}", if index == 0 { time } else { "" })?;
-        }
-        Ok(())
-    }
-
-    fn write_unexplained(&mut self, document: &Document) -> io::Result<()> {
-        if document.unexplained.is_empty() {
-            return Ok(());
-        }
-        self.write_blank_line()?;
-        self.write_section_title("Unrecognized errors and warnings")?;
-        let mut table = self.new_table(&["count", "level", "first at", "message"]);
-        for unexplained in document.unexplained.iter().take(MAX_UNEXPLAINED) {
-            let position = format!("{}:{}", unexplained.input, unexplained.line);
-            let message: Vec<String> =
-                [truncate_chars(&unexplained.template, 160)].into_iter().chain(unexplained.best_guess_note()).collect();
-            table.add_row([unexplained.count.to_string(), unexplained.level.to_string(), position, message.join("\n")]);
-        }
-        self.write_table(&table)?;
-        let more = document.unexplained.len().saturating_sub(MAX_UNEXPLAINED);
-        if more > 0 {
-            writeln!(self.out, "({more} more messages are not shown; --format json lists all.)")?;
-        }
-        Ok(())
-    }
-
-    fn write_missing_evidence(&mut self, document: &Document) -> io::Result<()> {
-        if document.missing_evidence.is_empty() {
-            return Ok(());
-        }
-        self.write_blank_line()?;
-        for evidence in &document.missing_evidence {
-            self.write_field("MISSING", &evidence.summary())?;
-        }
-        Ok(())
-    }
-
-    fn write_inputs(&mut self, document: &Document) -> io::Result<()> {
-        self.write_blank_line()?;
-        let mut table = self.new_table(&["node", "log", "lines", "from", "to"]);
-        for input in &document.inputs {
-            let time =
-                |time: Option<ReportTimestamp>| time.map_or_else(|| "-".to_owned(), ReportTimestamp::format_date_time);
-            let cells = [
-                input.node.clone(),
-                input.name.clone(),
-                input.lines.to_string(),
-                time(input.first_time),
-                time(input.last_time),
-            ];
-            table.add_row(cells);
-        }
-        self.write_table(&table)?;
-        self.write_field("NOTE", &document.cluster.mixed_versions_note().unwrap_or_default())?;
-        for input in document.inputs.iter().filter(|input| !input.problems.is_empty()) {
-            for problem in &input.problems {
-                self.write_field("NOTE", problem)?;
-            }
-        }
-        Ok(())
-    }
-
-    fn write_table(&mut self, table: &Table) -> io::Result<()> {
-        table.to_string().lines().try_for_each(|line| writeln!(self.out, "{}", line.trim_end()))
-    }
-
-    fn new_table(&self, header: &[&str]) -> Table {
-        let mut table = Table::new();
-        table.load_style(presets::NOTHING);
-        table.set_content_arrangement(ContentArrangement::Dynamic);
-        table.set_width(u16::try_from(self.options.width).unwrap_or(u16::MAX));
-        table.set_header(header.iter().copied());
-        table
     }
 
     /// Writes a styled label followed by bold text, which is wrapped and aligned after the label.
@@ -615,19 +335,6 @@ impl TextWriter<'_> {
     }
 }
 
-fn verification_result(diagnosis: &Diagnosis) -> Option<CheckResult> {
-    diagnosis.verified.as_ref().map(|answer| answer.result)
-}
-
-/// Returns the decisive evidence followed by the supporting evidence. Of lines that differ only in numbers, only the
-/// first from each node is kept.
-fn distinct_evidence(diagnosis: &Diagnosis) -> impl Iterator<Item = &Evidence> {
-    let of_role = |role| diagnosis.evidence.iter().filter(move |line| line.role == role);
-    let mut seen_templates = BTreeSet::new();
-    let lines = of_role(EvidenceRole::Decisive).chain(of_role(EvidenceRole::Supports));
-    lines.filter(move |line| seen_templates.insert((&line.node, template(line.text.as_bytes()))))
-}
-
 /// Wraps `text` to `width` columns (at least 20) and escapes hidden characters, so it is safe for untrusted text.
 pub fn wrap(text: &str, width: usize) -> Vec<String> {
     // Dates, option names and file names must not be split at their hyphens.
@@ -635,58 +342,13 @@ pub fn wrap(text: &str, width: usize) -> Vec<String> {
     textwrap::wrap(text, options).iter().map(|line| printable(line.as_bytes())).collect()
 }
 
-fn truncate_chars(text: &str, max_chars: usize) -> String {
-    if text.chars().count() <= max_chars {
-        return text.to_owned();
-    }
-    text.chars().take(max_chars.saturating_sub(1)).chain(['…']).collect()
-}
-
-/// Formats the time span and number of occurrences of a diagnosis. Returns an empty string if it has no time, like a
-/// finding in an option file.
-fn describe_occurrences(diagnosis: &Diagnosis) -> String {
-    let time = diagnosis.first_seen.map(|first| first.format_range(diagnosis.last_seen));
-    let times = (diagnosis.count > 1).then(|| format!("{} times", diagnosis.count));
-    time.into_iter().chain(times).collect::<Vec<_>>().join(", ")
-}
-
-/// Describes a faulty node whose name is unknown by the nodes that observed it.
-pub(super) fn describe_unnamed_peer(observers: &str) -> String {
-    format!("an unidentified peer of {observers}")
-}
-
-/// Returns the name of the node at fault and who observed it, or a description if the name is unknown.
-pub(super) fn describe_faulty_node(diagnosis: &Diagnosis) -> String {
-    let observers = diagnosis.observed_by.join(", ");
-    if !diagnosis.node_known && diagnosis.stall.is_some() {
-        // The node on which a stall shows may itself be the cause, so do not blame "a peer".
-        format!("unknown (the stall affects {observers})")
-    } else if !diagnosis.node_known && diagnosis.is_comparison() {
-        format!("unknown (no majority among {observers})")
-    } else if !diagnosis.node_known {
-        describe_unnamed_peer(&observers)
-    } else if diagnosis.node == observers.as_str() {
-        observers
-    } else {
-        format!("{} (reported by {observers})", diagnosis.node)
-    }
-}
-
-pub(super) fn severity_label(severity: Severity) -> &'static str {
-    match severity {
-        Severity::Critical => "CRITICAL",
-        Severity::Error => "ERROR",
-        Severity::Warning => "WARNING",
-        Severity::Info => "INFO",
-    }
-}
-
-pub(super) fn verdict_style(document: &Document) -> Style {
-    match document.verdict {
-        Verdict::Failure => AnsiColor::BrightRed.on_default().bold(),
-        Verdict::Warning => severity_style(Severity::Warning),
-        Verdict::Healthy if summary::node_needing_attention(document).is_none() => AnsiColor::Green.on_default().bold(),
-        Verdict::Healthy | Verdict::Unknown => Style::new().bold(),
+/// Returns the color of a headline's label.
+pub(super) fn verdict_style(label: VerdictLabel) -> Style {
+    match label {
+        VerdictLabel::Failure => AnsiColor::BrightRed.on_default().bold(),
+        VerdictLabel::Warning | VerdictLabel::Recovered => severity_style(Severity::Warning),
+        VerdictLabel::Healthy | VerdictLabel::Ok => AnsiColor::Green.on_default().bold(),
+        _ => Style::new().bold(),
     }
 }
 
@@ -699,11 +361,10 @@ pub(super) fn severity_style(severity: Severity) -> Style {
 }
 
 /// Returns the warning to append to a risky step, or an empty string for a safe one.
-pub(super) fn risk_suffix(risk: Risk) -> &'static str {
-    match risk {
-        Risk::None => "",
-        Risk::Low => " [low risk]",
-        Risk::Restart => " [requires a restart]",
-        Risk::DataLoss => " [CAN LOSE DATA]",
+pub(super) fn risk_suffix(risk: Risk) -> String {
+    match risk_class_and_label(risk) {
+        None => String::new(),
+        Some((_, warning)) if risk == Risk::DataLoss => format!(" [{}]", warning.to_ascii_uppercase()),
+        Some((_, warning)) => format!(" [{warning}]"),
     }
 }

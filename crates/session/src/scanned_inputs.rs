@@ -18,6 +18,7 @@ use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
 use galera_rca_diagnosis::pipeline::{self, AnalysisOptions, NodeEvidence, ReadSummary};
 use galera_rca_diagnosis::plan::facts::FactSources;
 use galera_rca_diagnosis::plan::{self, OperatorChoices};
+use galera_rca_document::headline::Headline;
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::printable::printable;
 use galera_rca_document::recovery::RecoveryFacts;
@@ -201,13 +202,14 @@ impl ScannedInputs {
         let (mut document, (history, data, recovery)) = self.analyze(table, env, details);
         (document.history, document.data, document.recovery) = (history, data, recovery);
         diagnose::answers::answer_checks(&mut document.diagnoses, &self.logs);
-        diagnose::guess::add_guesses(table, &mut document.unexplained);
         diagnose::highlight::highlight_matches(table, &mut document.diagnoses);
         for diagnosis in &mut document.diagnoses {
             if let Some(checks) = self.options.executed_checks.get(&diagnosis.id) {
                 diagnosis.verify.clone_from(checks);
             }
         }
+        // A check that has been answered is no longer the next one.
+        document.headline = Headline::choose(&document);
         document
     }
 
@@ -245,7 +247,7 @@ impl ScannedInputs {
         configurations
     }
 
-    /// Builds the document without the cluster history, answers, guesses and highlights, which take most of the time
+    /// Builds the document without the cluster history, answers and highlights, which take most of the time
     /// and do not affect the verdict or ranking.
     pub fn document_without_details(&self, table: &RuleTable) -> Document {
         self.analyze(table, &self.texts, |_, _| ()).0

@@ -135,7 +135,6 @@ fn collect_unexplained(logs: &[Log]) -> Vec<UnexplainedSummary> {
                 line: file_line_number(message.line),
                 time: message.time.map(|time| log.report_time(time).into()),
                 text: printable(&message.text),
-                most_likely: Vec::new(),
             })
         })
         .collect();

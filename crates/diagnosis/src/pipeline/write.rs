@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use galera_rca_document::headline::Headline;
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
@@ -53,6 +54,7 @@ pub(super) fn write(
         document.diagnoses.push(Diagnosis { rank, rank_reason, ..write_fault(fault) });
     }
     document.incidents = write_incidents(ranks_by_incident, effects.incidents, &document.diagnoses);
+    document.headline = Headline::choose(&document);
     document
 }
 

@@ -10,7 +10,7 @@ use std::io::{self, Write};
 
 use galera_rca_document::{CheckResult, Diagnosis, Document, UnexplainedSummary, Verdict};
 use galera_rca_log::parse::line_prefix::Level;
-use galera_rca_rules::schema::{Role, Severity};
+use galera_rca_rules::schema::Role;
 use serde_json::{Value, json};
 
 use super::summary;
@@ -32,18 +32,17 @@ pub fn brief(document: &Document, index: usize) -> Value {
     let selected = document.diagnoses.get(index);
     let others = document.diagnoses.iter().filter(|other| selected.is_some_and(|selected| selected.rank != other.rank));
     let other_json = |other: &Diagnosis| json!({ "rank": other.rank, "severity": other.severity, "over": other.is_resolved(), "title": other.title });
-    let error_json = |unexplained: &UnexplainedSummary| json!({ "input": summary::short_file_name(document, &unexplained.input), "line": unexplained.line, "count": unexplained.count, "text": unexplained.text, "guess": unexplained.best_guess_note() });
-    let node_to_check = summary::node_down_after_faults(document).or_else(|| summary::node_to_check(document));
+    let error_json = |unexplained: &UnexplainedSummary| json!({ "input": summary::short_file_name(document, &unexplained.input), "line": unexplained.line, "count": unexplained.count, "text": unexplained.text });
     json!({
         "schema": SCHEMA,
         "cluster": document.cluster.label.as_ref().or(document.cluster.name.as_ref()),
         "verdict": document.verdict,
-        "headline": format!("{}: {}", summary::verdict_label(document), headline(document)),
+        "headline": format!("{}: {}", document.headline.label.as_str(), document.headline.text),
         "now": summary::summarize_nodes(&document.now, document.end_time()),
         "cluster_outage": summary::describe_outage(document),
         "data": Vec::from_iter(document.data.iter().flat_map(|data| data.current()).take(2).map(|statement| &statement.text)),
         "logs_end": document.end_time(),
-        "next": node_to_check.filter(|node| !node.run.is_empty()).map(|node| json!({ "on": node.node, "run": node.run })),
+        "next": document.node_to_check().map(|node| json!({ "on": node.node, "run": node.run })),
         "bootstrap": document.bootstrap,
         "diagnosis": selected.map(|selected| diagnosis_json(document, selected)),
         "others": Value::from_iter(others.map(other_json)),
@@ -52,19 +51,6 @@ pub fn brief(document: &Document, index: usize) -> Value {
         "unproven": unproven_statements(document, selected),
         "missing": missing_inputs(document),
     })
-}
-
-/// Returns the main message: the worst startup forecast, else a node state that is newer than all faults, else the
-/// title of the top diagnosis if it is at least a warning, else that nothing was found.
-fn headline(document: &Document) -> String {
-    if let Some(forecast) = document.startup_headlines().first() {
-        return forecast.summary.clone();
-    }
-    match (summary::node_down_after_faults(document), document.diagnoses.first()) {
-        (Some(node), _) => summary::describe_unexplained_state(document, node),
-        (None, Some(first)) if first.severity > Severity::Info => first.title.clone(),
-        (None, _) => summary::empty_report_headline(document),
-    }
 }
 
 /// Serializes a diagnosis as in the full JSON report, but with short file names and without references, evidence
@@ -113,7 +99,7 @@ fn unproven_statements(document: &Document, selected: Option<&Diagnosis>) -> Vec
         caveats.push(format!("The logs cannot prove that the server is still running on {}.", silent.join(", ")));
     }
     if document.has_unknown_errors() {
-        caveats.push("No rule recognizes the `unknown_errors`. A `guess` is not a diagnosis.".to_owned());
+        caveats.push("No rule recognizes the `unknown_errors`.".to_owned());
     }
     caveats
 }

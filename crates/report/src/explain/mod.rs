@@ -5,7 +5,7 @@
 mod nearest;
 pub mod print;
 mod reference;
-pub(super) mod rule;
+pub mod rule;
 
 use std::collections::BTreeSet;
 

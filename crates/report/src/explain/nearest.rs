@@ -2,9 +2,9 @@
 
 use galera_rca_diagnosis::diagnose::guess;
 use galera_rca_document::printable::printable;
-use galera_rca_log::parse::line_prefix::parse_line_prefix;
+use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
 use galera_rca_rules::placeholder::generic_title;
-use galera_rca_rules::schema::Rule;
+use galera_rca_rules::schema::{Rule, Severity};
 use galera_rca_rules::similarity::wordings;
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::terms::extract_terms;
@@ -20,7 +20,15 @@ pub struct SimilarMessage {
 
 /// Returns the rules most similar to `line`, each with the message of that rule that shares the most terms with the
 /// line.
+///
+/// A line with its own MySQL error code gets no suggestion, because the code shows that it is a different message. A
+/// warning is never compared with a critical fault.
 pub(crate) fn find_similar(table: &RuleTable, line: &str) -> Vec<SimilarMessage> {
+    let prefix = parse_line_prefix(line.as_bytes());
+    if prefix.and_then(|prefix| prefix.error_code).is_some_and(|code| code != b"MY-000000") {
+        return Vec::new();
+    }
+    let is_warning = prefix.is_some_and(|prefix| prefix.level == Some(Level::Warning));
     let line_terms = extract_terms(strip_line_prefix(line));
     let best_match = |rule: &Rule| {
         let text = wordings(rule)
@@ -29,7 +37,11 @@ pub(crate) fn find_similar(table: &RuleTable, line: &str) -> Vec<SimilarMessage>
         let title = generic_title(&rule.title);
         SimilarMessage { rule: rule.id.clone(), title, text: printable(text.unwrap_or_default().as_bytes()) }
     };
-    guess::similar_rules(table, line, &[]).into_iter().map(best_match).collect()
+    guess::similar_rules(table, line, &[])
+        .into_iter()
+        .filter(|rule| !is_warning || rule.severity < Severity::Critical)
+        .map(best_match)
+        .collect()
 }
 
 fn strip_line_prefix(line: &str) -> &str {

@@ -9,7 +9,8 @@ use crate::explain::{
     ExplainedCheck, ExplainedMessage, Explanation, MessageMeaning, Normality, ReferenceEntry, RelatedMessage,
     SimilarMessage,
 };
-use crate::text::{TextOptions, TextWriter, risk_suffix, severity_label, severity_style};
+use crate::labels::severity_label;
+use crate::text::{TextOptions, TextWriter, risk_suffix, severity_style};
 
 /// Writes the glossary entry, the reference entries, the explained messages and the names that were not found.
 ///
@@ -146,11 +147,11 @@ impl TextWriter<'_> {
     fn write_meaning(&mut self, meaning: &MessageMeaning) -> io::Result<()> {
         self.write_blank_line()?;
         let (style, mark) = match meaning.severity {
-            Some(_) if meaning.normal == Normality::Yes => (AnsiColor::Green.on_default(), "HARMLESS"),
+            Some(_) if meaning.normal == Normality::Yes => (AnsiColor::Green.on_default(), "HARMLESS".to_owned()),
             Some(severity) => (severity_style(severity), severity_label(severity)),
-            None => (Style::new().bold(), "EVENT"),
+            None => (Style::new().bold(), "EVENT".to_owned()),
         };
-        self.write_headline(style, mark, &meaning.title)?;
+        self.write_headline(style, &mark, &meaning.title)?;
         self.write_field("MEANING", &meaning.description)?;
         self.write_field("WHY", &meaning.why)?;
         self.write_field("IMPACT", &meaning.impact)?;
@@ -197,7 +198,7 @@ impl TextWriter<'_> {
 }
 
 /// Returns the answer to the question "is this message normal?".
-pub(crate) fn describe_normality(normal: Normality) -> &'static str {
+pub fn describe_normality(normal: Normality) -> &'static str {
     match normal {
         Normality::Yes => "yes, no action is needed",
         Normality::Depends => "it depends on the surrounding messages",

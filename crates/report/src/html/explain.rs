@@ -5,11 +5,10 @@
 use galera_rca_rules::tables::Normality;
 use maud::{Markup, html};
 
-use super::diagnosis::risk_badge;
-use super::header::command_block;
-use super::labels::severity_name;
+use super::blocks::{command_block, risk_badge};
 use crate::explain::print::describe_normality;
 use crate::explain::{ExplainedCheck, ExplainedMessage, Explanation, MessageMeaning, ReferenceEntry, RelatedMessage};
+use crate::labels::severity_name;
 
 /// Renders the glossary entry, the reference entries and the explained messages under `h3` headings.
 pub fn render_explanation(explanation: &Explanation) -> Markup {

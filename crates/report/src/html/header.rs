@@ -1,127 +1,58 @@
-//! Renders the top of the HTML report: what is wrong, on which node, with what confidence, and what to run next.
+//! Renders the top of the HTML report: the verdict, the summary section and the navigation links.
 
-use galera_rca_document::{Diagnosis, DiagnosisCheck, Document};
+use galera_rca_document::printable::truncate_chars;
 use maud::{Markup, html};
 
-use super::labels::{describe_faulty_node, empty_report_title, format_time_span, truncate_chars, verdict_name};
+use super::blocks::HtmlWriter;
 use super::limits::limit_text;
-use crate::runbook::print::describe_location;
-use crate::summary;
+use crate::labels::verdict_name;
+use crate::sections::{Block, Section, SectionKind};
 use crate::ticket::{RedactionSummary, Ticket};
 
-/// Renders the verdict, the top-ranked diagnosis, the current node states and the navigation links.
-pub(crate) fn render_header(ticket: &Ticket, shrink: usize) -> Markup {
-    let document = &ticket.document;
-    let verdict_label = verdict_name(document.verdict);
-    let first = document.diagnoses.first();
+/// Renders the summary, which is the first of `sections`, with links to the most important other ones.
+pub(super) fn render_header(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -> Markup {
+    let document = &writer.ticket.document;
+    // The headline is the heading of the page, and the evidence has a link because its excerpts are long.
+    let is_evidence = |block: &&Block<'_>| matches!(block, Block::Field(label, _) if label == "EVIDENCE");
+    let blocks =
+        sections.iter().take(1).flat_map(|summary| &summary.blocks).skip(1).filter(|block| !is_evidence(block));
     html! {
-        header.first.(verdict_label) {
+        header.first.(verdict_name(document.verdict)) {
             p.status {
-                strong.verdict { (verdict_label) @if document.recovered { ", recovered" } }
+                strong.verdict { (document.headline.label.as_str()) }
                 span {
                     "Galera diagnosis"
                     @if let Some(name) = &document.cluster.name { " for cluster " b { (name) } }
                 }
-                (redaction_badge(&ticket.redaction))
+                (redaction_badge(&writer.ticket.redaction))
             }
-            @match first {
-                Some(first) => {
-                    h1 { (limit_text(&first.title, shrink)) }
-                    (render_current_state(document, shrink))
-                    p.cause { (limit_text(&first.cause, shrink)) }
-                    (render_facts(first, shrink))
-                    @if let Some(verify) = first.verify.first() { (render_next_check(verify)) }
-                }
-                None => {
-                    h1 { (summary::attention_sentence(document).as_deref().unwrap_or(empty_report_title(document))) }
-                    (render_current_state(document, shrink))
-                    p.cause {
-                        (document.inputs.iter().map(|input| input.lines).sum::<u64>()) " lines read"
-                        @if !document.is_fully_read() { "; some input could not be read (see the notes under Logs)" }
-                        "."
+            h1 { (limit_text(&document.headline.text, writer.shrink)) }
+            @for block in blocks { (writer.block(block)) }
+            nav.parts aria-label="Report sections" {
+                a href="#timeline" { "Timeline" }
+                @for section in sections {
+                    @match section.kind {
+                        SectionKind::Diagnosis(diagnosis, _) if diagnosis.rank == 1 => a href="#diagnosis-1" { "Evidence" },
+                        SectionKind::Recovery => a href="#recovery" { (section.title) },
+                        SectionKind::Nodes => a href="#nodes" { (section.title) },
+                        SectionKind::Inputs => a href="#logs" { (section.title) },
+                        _ => {}
                     }
                 }
             }
-            (render_navigation(ticket))
         }
     }
 }
 
-/// Renders only the verdict and the truncated title and cause. This is the fallback when no fuller page fits the size
-/// limit.
-pub(crate) fn render_minimal_page(ticket: &Ticket) -> Markup {
-    let verdict_label = verdict_name(ticket.document.verdict);
+/// Renders only the truncated headline and cause. This is the fallback when no fuller page fits the size limit.
+pub(super) fn render_minimal_page(ticket: &Ticket) -> Markup {
+    let document = &ticket.document;
     html! {
-        header.first.(verdict_label) {
-            p.status { strong.verdict { (verdict_label) } (redaction_badge(&ticket.redaction)) }
-            @match ticket.document.diagnoses.first() {
-                Some(first) => { h1 { (truncate_chars(&first.title, 400)) } p.cause { (truncate_chars(&first.cause, 4_000)) } }
-                None => h1 { (empty_report_title(&ticket.document)) },
-            }
+        header.first.(verdict_name(document.verdict)) {
+            p.status { strong.verdict { (document.headline.label.as_str()) } (redaction_badge(&ticket.redaction)) }
+            h1 { (truncate_chars(&document.headline.text, 400)) }
+            @if let Some(diagnosis) = document.headline_diagnosis() { p { (truncate_chars(&diagnosis.cause, 4_000)) } }
             p.hint { "The details are too long for this page. See the JSON report." }
-        }
-    }
-}
-
-fn render_current_state(document: &Document, shrink: usize) -> Markup {
-    let node_states: Vec<String> = summary::describe_each_node(document).collect();
-    html! {
-        @if !node_states.is_empty() {
-            p.now title=(limit_text(&node_states.join("; "), shrink)) { b { "Status: " } (summary::summarize_nodes(&document.now, document.end_time())) }
-        }
-    }
-}
-
-/// Renders links to the most important sections of the report.
-fn render_navigation(ticket: &Ticket) -> Markup {
-    let has_runbook = ticket.runbooks.iter().any(|runbook| runbook.diagnosis == Some(1));
-    html! {
-        nav.parts aria-label="Report sections" {
-            a href="#timeline" { "Timeline" }
-            @if !ticket.document.diagnoses.is_empty() { a href="#diagnosis-1" { "Evidence" } }
-            @if has_runbook { a href="#way-out-1" { "Recovery steps" } }
-            a href="#nodes" { "Nodes" }
-            a href="#logs" { "Logs" }
-        }
-    }
-}
-
-fn render_facts(first: &Diagnosis, shrink: usize) -> Markup {
-    html! {
-        dl.facts {
-            div { dt { "Node" } dd { (limit_text(&describe_faulty_node(first), shrink)) } }
-            div { dt { "Log time" } dd { (format_time_span(first.first_seen, first.last_seen)) } }
-            @if let Some(recovery) = first.recovery_note() { div { dt { "Recovery" } dd { (recovery) } } }
-            div { dt { "Confidence" } dd { (format!("{:.0}%", first.confidence * 100.0)) (summary::maturity_note(first)) } }
-        }
-    }
-}
-
-fn render_next_check(verify: &DiagnosisCheck) -> Markup {
-    html! {
-        section.next aria-labelledby="next" {
-            h2 #next { "Check on " (describe_location(&verify.on)) }
-            (command_block(&verify.run))
-            (render_check_outcomes(verify))
-        }
-    }
-}
-
-/// Renders a command. The page's script adds a copy button next to it.
-pub(crate) fn command_block(run: &str) -> Markup {
-    html! { pre.command { code { (run) } } }
-}
-
-/// Renders which output of a check confirms or refutes the cause, and which values the user must fill in.
-pub(crate) fn render_check_outcomes(verify: &DiagnosisCheck) -> Markup {
-    html! {
-        ul.answers {
-            li.yes { (verify.confirmation()) }
-            @if !verify.refutes.is_empty() { li.no { (verify.refutation()) } }
-            @if !verify.missing.is_empty() { li {
-                    (verify.missing_values_note())
-                    @if !verify.lookup_command.is_empty() { " " code { (verify.lookup_command) } }
-                } }
         }
     }
 }

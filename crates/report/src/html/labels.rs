@@ -1,35 +1,13 @@
-//! Formats labels, times, sizes and counts for the HTML report.
+//! Formats evidence, sizes and counts for the HTML report.
 
 use std::ops::Range;
 
-use galera_rca_document::outcome::EmptyReason;
-use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, Document, Evidence, EvidenceRole, Verdict};
+use galera_rca_document::{Evidence, EvidenceRole};
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
-use galera_rca_rules::schema::{Risk, Severity};
 use galera_rca_rules::tables::RunbookStage;
 
 use crate::highlight::decisive_range;
-
-/// Returns the name of a verdict, which is also its CSS class.
-pub(crate) fn verdict_name(verdict: Verdict) -> &'static str {
-    match verdict {
-        Verdict::Failure => "failure",
-        Verdict::Warning => "warning",
-        Verdict::Healthy => "healthy",
-        Verdict::Unknown => "unknown",
-    }
-}
-
-/// Returns the name of a severity, which is also its CSS class.
-pub(crate) fn severity_name(severity: Severity) -> &'static str {
-    match severity {
-        Severity::Critical => "critical",
-        Severity::Error => "error",
-        Severity::Warning => "warning",
-        Severity::Info => "info",
-    }
-}
+use crate::labels::role_name;
 
 /// Returns the note of an evidence line, or the name of its role if it has no note.
 pub fn evidence_label(evidence: &Evidence) -> &str {
@@ -47,24 +25,6 @@ pub fn highlight_range(line: &str, evidence: &Evidence) -> Range<usize> {
     }
 }
 
-fn role_name(role: EvidenceRole) -> &'static str {
-    match role {
-        EvidenceRole::Decisive => "decisive",
-        EvidenceRole::Supports => "supports",
-        EvidenceRole::Contradicts => "contradicts",
-    }
-}
-
-/// Returns the CSS class and the label of a risk, or `None` if there is no risk.
-pub(crate) fn risk_class_and_label(risk: Risk) -> Option<(&'static str, &'static str)> {
-    match risk {
-        Risk::None => None,
-        Risk::Low => Some(("low", "low risk")),
-        Risk::Restart => Some(("restart", "requires a restart")),
-        Risk::DataLoss => Some(("data-loss", "can lose data")),
-    }
-}
-
 /// Returns the heading of a runbook stage.
 pub(crate) fn stage_heading(stage: RunbookStage) -> &'static str {
     match stage {
@@ -73,35 +33,6 @@ pub(crate) fn stage_heading(stage: RunbookStage) -> &'static str {
         RunbookStage::Fix => "Apply the fix",
         RunbookStage::Rejoin => "Rejoin the nodes",
         RunbookStage::Verify => "Verify the cluster",
-    }
-}
-
-/// Returns the title of a report without diagnoses, which says why there are none.
-pub(crate) fn empty_report_title(document: &Document) -> &'static str {
-    match document.empty_reason() {
-        EmptyReason::InsufficientInput => "The cluster's state is unknown, because some input is missing or unreadable",
-        EmptyReason::NoProblems => "No problems found in these logs",
-        EmptyReason::UnknownErrors => "No rule matches the errors in these logs, so the cause is unknown",
-        EmptyReason::BelowSeverity => "All findings are below --min-severity and are hidden",
-    }
-}
-
-/// Returns the name of the node at fault, or a description if its name is unknown.
-pub(crate) fn describe_faulty_node(diagnosis: &Diagnosis) -> String {
-    crate::text::describe_faulty_node(diagnosis)
-}
-
-/// Formats a timestamp without fractional seconds, or returns `unknown`.
-pub fn format_time(time: Option<ReportTimestamp>) -> String {
-    time.map_or_else(|| "unknown".to_owned(), ReportTimestamp::format_date_time)
-}
-
-/// Formats a time range. The date is shown once if both ends fall on the same day.
-pub(crate) fn format_time_span(from: Option<ReportTimestamp>, to: Option<ReportTimestamp>) -> String {
-    match (from, to) {
-        (Some(from), _) => from.format_range(to),
-        (None, Some(_)) => format!("{} to {}", format_time(from), format_time(to)),
-        (None, None) => format_time(None),
     }
 }
 
@@ -119,32 +50,9 @@ pub fn count_with_noun(count: usize, noun: &str) -> String {
     if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
 }
 
-/// Truncates `text` to `max_chars` characters, including a final `…`.
-pub(crate) fn truncate_chars(text: &str, max_chars: usize) -> String {
-    if text.chars().count() <= max_chars {
-        return text.to_owned();
-    }
-    text.chars().take(max_chars.saturating_sub(1)).chain(['…']).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn time_span_shows_the_date_once() {
-        let day = "2026-11-24T07:48:40.123";
-        assert_eq!(
-            format_time_span(ReportTimestamp::parse(day), ReportTimestamp::parse("2026-11-24T07:49:13")),
-            "2026-11-24 07:48:40 to 07:49:13"
-        );
-        assert_eq!(
-            format_time_span(ReportTimestamp::parse(day), ReportTimestamp::parse("2026-11-25T07:49:13")),
-            "2026-11-24 07:48:40 to 2026-11-25 07:49:13"
-        );
-        assert_eq!(format_time_span(ReportTimestamp::parse(day), None), "2026-11-24 07:48:40");
-        assert_eq!(format_time_span(None, None), "unknown");
-    }
 
     #[test]
     fn sizes_use_decimal_units() {

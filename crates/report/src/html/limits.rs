@@ -2,9 +2,8 @@
 //!
 //! Each limit is divided by a `shrink` factor. With a factor of 1, no limit applies.
 
+use galera_rca_document::printable::truncate_chars;
 use maud::{Markup, html};
-
-use super::labels::truncate_chars;
 
 /// Base limit for the number of diagnoses on the page.
 pub(crate) const MAX_DIAGNOSES: usize = 480;

@@ -3,21 +3,19 @@
 use galera_rca_diagnosis::plan::{Plan, Step, default_branch};
 use maud::{Markup, html};
 
-use super::diagnosis::risk_badge;
-use super::header::command_block;
+use super::blocks::{command_block, risk_badge};
 use super::labels::stage_heading;
 
-/// Renders the numbered steps of a plan, grouped by stage, as part of the diagnosis with the given rank.
-pub(super) fn render_plan(plan: &Plan, rank: usize) -> Markup {
+/// Renders the numbered steps of a plan, grouped by stage.
+pub(super) fn render_plan(plan: &Plan) -> Markup {
     let numbered: Vec<(usize, &Step)> = (1..).zip(&plan.steps).collect();
     html! {
-        h4 id=(format!("way-out-{rank}")) { "Recovery steps" }
         p.hint { (plan.situation) }
         @for obstacle in &plan.obstacles { p { (obstacle) } }
         @for steps in numbered.chunk_by(|(_, left), (_, right)| left.stage == right.stage) {
             @if let Some((number, first)) = steps.first() {
                 section.stage {
-                    h5 { (stage_heading(first.stage)) }
+                    h3 { (stage_heading(first.stage)) }
                     ol.steps start=(number) { @for (_, step) in steps { li { (render_step(step)) } } }
                 }
             }
@@ -27,7 +25,7 @@ pub(super) fn render_plan(plan: &Plan, rank: usize) -> Markup {
             ul { @for step in &branch.steps { li { (render_step(step)) } } }
         }
         @if !plan.prevention.is_empty() {
-            h5 { "Prevention" }
+            h3 { "Prevention" }
             ul { @for advice in &plan.prevention { li { (advice) } } }
         }
     }

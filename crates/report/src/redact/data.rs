@@ -59,9 +59,9 @@ const FIXED_FIELDS: &[&str] = &[
 /// Fields that hold log lines or parts of them.
 const LOG_LINE_FIELDS: &[&str] = &["text", "template", "error", "detail", "output"];
 
-/// An object with one of these fields is a step, a branch of a plan, a check or a headline. Its `text` is a sentence of
+/// An object with one of these fields is a step, a branch of a plan, a check, a headline or a data statement. Its `text` is a sentence of
 /// this program and not a log line.
-const FIELDS_NEXT_TO_SENTENCES: &[&str] = &["stage", "on_failure", "run", "label"];
+const FIELDS_NEXT_TO_SENTENCES: &[&str] = &["stage", "on_failure", "run", "risk", "label", "is_current"];
 
 /// Fields that hold a shell command.
 const COMMAND_FIELDS: &[&str] = &["run", "lookup_command"];
@@ -172,7 +172,8 @@ impl ObjectLayout {
         let is_diagnosis_row = fields.get("kind").is_some_and(|kind| kind == "diagnosis");
         Self {
             check_is_command: fields.contains_key("cause"),
-            text_is_sentence: is_diagnosis_row || FIELDS_NEXT_TO_SENTENCES.iter().any(|key| fields.contains_key(*key)),
+            text_is_sentence: fields.contains_key("text")
+                && (is_diagnosis_row || FIELDS_NEXT_TO_SENTENCES.iter().any(|key| fields.contains_key(*key))),
         }
     }
 
@@ -181,6 +182,8 @@ impl ObjectLayout {
         match key {
             "check" if self.check_is_command => "run",
             "text" if self.text_is_sentence => "title",
+            "lines" if self.text_is_sentence => "run",
+            "label" if self.text_is_sentence => "verdict",
             _ => key,
         }
     }

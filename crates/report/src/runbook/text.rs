@@ -50,7 +50,7 @@ fn write_step(page: &mut TextWriter<'_>, label: &str, marker: &str, step: &Step)
     let margin = " ".repeat(marker.len());
     let on = if step.on.is_empty() { String::new() } else { format!("On {}: ", step.on) };
     // Routine risks would hide the one that matters.
-    let risk = if step.risk == Risk::DataLoss { risk_suffix(step.risk) } else { "" };
+    let risk = if step.risk == Risk::DataLoss { risk_suffix(step.risk) } else { String::new() };
     let width = page.options.width.saturating_sub(LABEL_WIDTH + marker.len());
     for (index, line) in wrap(&format!("{on}{}{risk}", step.text), width).iter().enumerate() {
         let (label, prefix) = if index == 0 { (label, marker) } else { ("", margin.as_str()) };

@@ -45,12 +45,11 @@ const TOO_LONG: &str = "Too long for this screen; add --full to see it.";
 /// Returns an error if writing to `out` fails.
 pub fn write(out: &mut dyn Write, document: &Document, options: TextOptions) -> io::Result<()> {
     let mut screen = SummaryScreen { document, layout: ScreenLayout::new(options) };
-    let newer = summary::node_down_after_faults(document);
-    let first = headline_diagnosis(document);
-    match (first, newer) {
-        (Some(first), _) => screen.add_diagnosis(first),
-        (None, Some(node)) => screen.add_newer_node_state(node),
-        (None, None) => screen.add_empty_result(),
+    let first = document.headline_diagnosis();
+    screen.add_headline();
+    match first {
+        Some(first) => screen.add_diagnosis(first),
+        None => screen.add_state_without_fault(),
     }
     screen.add_bootstrap_advice();
     screen.add_other_diagnoses(first.is_some());
@@ -68,13 +67,7 @@ pub fn write(out: &mut dyn Write, document: &Document, options: TextOptions) -> 
 
 /// Returns what the FIX section shows, or `None` if there is nothing to do.
 pub fn fix(document: &Document) -> Option<FirstFix> {
-    document.redacted_fix.clone().or_else(|| first_fix(document, headline_diagnosis(document)))
-}
-
-fn headline_diagnosis(document: &Document) -> Option<&Diagnosis> {
-    // An informational diagnosis is not the answer that an on-call engineer needs, so it never becomes the headline.
-    let first = document.diagnoses.first().filter(|first| first.severity > Severity::Info);
-    first.filter(|_| summary::node_down_after_faults(document).is_none())
+    document.redacted_fix.clone().or_else(|| first_fix(document, document.headline_diagnosis()))
 }
 
 /// Collects the sections of the first screen for one document.
@@ -86,7 +79,6 @@ struct SummaryScreen<'a> {
 impl<'a> SummaryScreen<'a> {
     /// Adds the top-ranked diagnosis with its cause, evidence, check and fix.
     fn add_diagnosis(&mut self, diagnosis: &Diagnosis) {
-        self.add_headline(summary::verdict_label(self.document), &diagnosis.title);
         self.layout.add_text("", &summary::describe_rule(diagnosis), &[(Always, 2)]);
         // Directly below the headline, the note cannot be mistaken for the end of a cluster outage.
         self.layout.add_text("", &diagnosis.recovery_note().unwrap_or_default(), &[(High, usize::MAX)]);
@@ -115,7 +107,7 @@ impl<'a> SummaryScreen<'a> {
         if diagnosis.is_refuted() {
             return;
         }
-        if let Some(check) = summary::next_check(diagnosis) {
+        if let Some(check) = self.document.next_check() {
             self.add_check(check);
         }
         self.add_fix("");
@@ -150,36 +142,25 @@ impl<'a> SummaryScreen<'a> {
         }
     }
 
-    /// Adds the headline for a report without a fault, and the latest unknown error or the node whose state needs
-    /// attention.
-    fn add_empty_result(&mut self) {
-        self.add_headline(summary::verdict_label(self.document), &summary::empty_report_headline(self.document));
+    /// Adds the node states and what explains the headline: the state of one node, or the latest unknown error.
+    fn add_state_without_fault(&mut self) {
         self.add_status();
         self.add_data();
-        if let Some(error) = self.unknown_errors().max_by_key(|error| (error.time, std::cmp::Reverse(error.line))) {
-            self.add_unknown_error(error);
-        } else if let Some(node) = summary::node_needing_attention(self.document) {
+        if let Some(node) = self.document.headline_node() {
             self.add_node_state(node);
-        } else if let Some(node) = summary::node_to_check(self.document) {
+        } else if let Some(error) =
+            self.unknown_errors().max_by_key(|error| (error.time, std::cmp::Reverse(error.line)))
+        {
+            self.add_unknown_error(error);
+        } else if let Some(node) = self.document.node_to_check() {
             self.add_state_evidence(node);
         }
     }
 
-    /// Adds the headline for a node that stopped serving clients long after all faults were resolved, or before `--since`.
-    fn add_newer_node_state(&mut self, node: &NodeStatus) {
-        let label = match node.state {
-            OperationalState::Stopped => "STOPPED",
-            _ if self.document.verdict == Verdict::Failure => "FAILURE",
-            _ => "WARNING",
-        };
-        self.add_headline(label, &summary::describe_unexplained_state(self.document, node));
-        self.add_status();
-        self.add_node_state(node);
-    }
-
-    fn add_headline(&mut self, label: &str, text: &str) {
-        let lines = wrap_truncated(text, self.layout.text_width(), 3);
-        let rows = self.layout.options.format_verdict(verdict_style(self.document), label, &lines);
+    fn add_headline(&mut self) {
+        let headline = &self.document.headline;
+        let lines = wrap_truncated(&headline.text, self.layout.text_width(), 3);
+        let rows = self.layout.options.format_verdict(verdict_style(headline.label), headline.label.as_str(), &lines);
         self.layout.add_section(None, [(Always, rows)]);
     }
 
@@ -301,7 +282,7 @@ impl<'a> SummaryScreen<'a> {
     fn add_fix(&mut self, lead_in: &str) {
         let Some(fix) = fix(self.document) else { return };
         // A low risk is omitted, so that the risks that call for caution stand out.
-        let risk = if fix.risk == Risk::Low { "" } else { risk_suffix(fix.risk) };
+        let risk = if fix.risk == Risk::Low { String::new() } else { risk_suffix(fix.risk) };
         let step = self.layout.wrap(&format!("{lead_in}{}{risk}", fix.text));
         let too_long = self.layout.wrap(TOO_LONG);
         self.layout.add_section("FIX", [(Always, too_long.clone())]);
@@ -359,7 +340,6 @@ impl<'a> SummaryScreen<'a> {
     fn add_unknown_error(&mut self, error: &UnexplainedSummary) {
         let message = HighlightedMessage::new(&error.text, "");
         self.add_evidence((&error.input, error.line), "", &message, &describe_repeats(error.count));
-        self.layout.add_text("HINT", &error.best_guess_note().unwrap_or_default(), &[(Highest, usize::MAX)]);
         let text = format!("Read the lines before line {} of {}.", error.line, error.input);
         self.layout.add_text("CHECK", &text, &[(Always, 3)]);
     }
@@ -423,7 +403,7 @@ impl<'a> SummaryScreen<'a> {
         }
         // Next to a failure, the caveat would only distract from the fix.
         if let Some(note) = summary::liveness_note(document).filter(|_| document.verdict != Verdict::Failure) {
-            let nodes = summary::nodes_with_unproven_liveness(document);
+            let nodes = document.nodes_with_unproven_liveness();
             self.layout.add_text("NOTE", &note, &[(Medium, usize::MAX)]);
             if let Some(node) = nodes.first().filter(|node| !has_headline && !node.run.is_empty()) {
                 let command = self.layout.format_command(&format!("To check, run on {}:", node.node), &node.run);

@@ -83,12 +83,16 @@ pub fn redact_ticket(mut ticket: Ticket, redactor: &mut Redactor) -> serde_json:
         redactor.end_log();
     }
     // `Ticket` flattens the document, so the other fields are taken out and the rest is deserialized as a `Document`.
-    let mut json = redactor.redact_value(serde_json::to_value(&ticket)?);
+    let mut json = serde_json::to_value(&ticket)?;
+    json["fix"] = serde_json::to_value(crate::screen::fix(&ticket.document))?;
+    let mut json = redactor.redact_value(json);
+    let redacted_fix = serde_json::from_value(json["fix"].take())?;
     let (files, excerpts) =
         (serde_json::from_value(json["files"].take())?, serde_json::from_value(json["excerpts"].take())?);
     let runbooks = serde_json::from_value(json["runbooks"].take())?;
     let mut document: Document = serde_json::from_value(json)?;
     document.copy_unserialized_from(&ticket.document);
+    document.redacted_fix = redacted_fix;
     Ok(Ticket {
         document,
         files,

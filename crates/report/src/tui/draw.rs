@@ -1,6 +1,7 @@
 //! Lays out and draws the screen of the interactive viewer.
 
-use galera_rca_document::{Evidence, Verdict};
+use galera_rca_document::Evidence;
+use galera_rca_document::headline::VerdictLabel;
 use ratatui_core::buffer::Buffer;
 use ratatui_core::layout::Rect;
 
@@ -41,7 +42,13 @@ impl Viewer<'_> {
             );
         }
         draw_rows(buffer, take_top(&mut rest, 1), &[self.status_bar().truncated(width.into())]);
-        let mut body = take_top(&mut rest, height - 2);
+        if let Some(outage) =
+            summary::describe_outage(&self.document).filter(|_| !summary::is_cluster_shut_down(&self.document))
+        {
+            draw_rows(buffer, take_top(&mut rest, 1), &[StyledRow::new(&outage, BOLD).truncated(width.into())]);
+        }
+        let body_height = rest.height - 1;
+        let mut body = take_top(&mut rest, body_height);
         draw_rows(buffer, rest, &[self.bottom_bar(width.into())]);
         if let Some(overlay) = &mut self.overlay {
             return draw_rows(
@@ -53,7 +60,7 @@ impl Viewer<'_> {
         let has_list = !self.log_has_focus || width >= MIN_WIDTH_FOR_LIST_AND_LOG;
         let rows = usize::from(height / 8);
         let advice = self.advice_rows(width, if has_list { rows } else { 0 }, rows);
-        let mut panes = take_top(&mut body, height - 2 - advice.len() as u16);
+        let mut panes = take_top(&mut body, body_height - advice.len() as u16);
         draw_rows(buffer, body, &advice);
         if has_list {
             let mut left = take_left(buffer, &mut panes, (width / 4 + 7).min(46));
@@ -70,13 +77,13 @@ impl Viewer<'_> {
 
     fn status_bar(&self) -> StyledRow {
         let document = &self.document;
-        let color = match document.verdict {
-            Verdict::Failure => ERROR,
-            Verdict::Warning => WARNING,
-            Verdict::Healthy if summary::node_needing_attention(document).is_none() => HEALTHY,
-            Verdict::Healthy | Verdict::Unknown => PLAIN,
+        let color = match document.headline.label {
+            VerdictLabel::Failure => ERROR,
+            VerdictLabel::Warning | VerdictLabel::Recovered => WARNING,
+            VerdictLabel::Healthy | VerdictLabel::Ok => HEALTHY,
+            _ => PLAIN,
         };
-        StyledRow::new(&format!(" {} ", summary::verdict_label(document)), color.bold().reversed())
+        StyledRow::new(&format!(" {} ", document.headline.label.as_str()), color.bold().reversed())
             .with_text(if document.is_fully_read() { " " } else { " incomplete input: " }, WARNING.bold())
             .with_text(&summary::summarize_nodes(&document.now, document.end_time()), PLAIN)
     }

@@ -25,7 +25,7 @@ pub(crate) struct ListTopic {
     /// A short line with the status and confidence (or the level of an unexplained message) and the occurrence count.
     pub facts: String,
     pub description: String,
-    /// The label of `step`: `CHECK` for a read-only command, `RUN` for any other check, or `FIX` for a remedy.
+    /// The label of `step`: `CHECK` for a read-only command, or `FIX` for a remedy.
     pub step_label: &'static str,
     /// What to do next. May be empty.
     pub step: String,
@@ -66,15 +66,9 @@ pub(crate) fn build_topics(document: &Document) -> Vec<ListTopic> {
     let mut topics: Vec<ListTopic> =
         diagnoses.into_iter().map(|(diagnosis, incident)| diagnosis_topic(document, diagnosis, incident)).collect();
     topics.extend(document.unexplained.iter().map(unexplained_topic));
-    // The current state comes first if it matters more than the diagnoses: a node went down after all faults were
-    // resolved, or no diagnosis is a fault. Otherwise it comes last.
-    let down_node = summary::node_down_after_faults(document);
-    if down_node.is_some() || document.diagnoses.first().is_none_or(|first| first.severity == Severity::Info) {
-        let title = down_node.map_or_else(
-            || summary::empty_report_headline(document),
-            |node| summary::describe_unexplained_state(document, node),
-        );
-        topics.insert(0, current_state_topic(document, title));
+    // The current state comes first unless the headline is a diagnosis.
+    if document.headline.diagnosis.is_none() {
+        topics.insert(0, current_state_topic(document, document.headline.text.clone()));
     } else if !document.now.is_empty() {
         topics.push(current_state_topic(document, "Status of each node".to_owned()));
     }
@@ -82,9 +76,8 @@ pub(crate) fn build_topics(document: &Document) -> Vec<ListTopic> {
 }
 
 fn diagnosis_topic(document: &Document, diagnosis: &Diagnosis, incident: Option<&Incident>) -> ListTopic {
-    let (step_label, step, command) = match (summary::next_check(diagnosis), diagnosis.remedy.first()) {
-        (Some(check), _) if check.safe => ("CHECK", format!("On {}:", check.on), check.run.clone()),
-        (Some(check), _) => ("RUN", format!("On {} (not read-only):", check.on), check.run.clone()),
+    let (step_label, step, command) = match (diagnosis.next_check(), diagnosis.remedy.first()) {
+        (Some(check), _) => ("CHECK", format!("On {}:", check.on), check.run.clone()),
         (None, Some(remedy)) => ("FIX", format!("{}{}", remedy.step, risk_suffix(remedy.risk)), remedy.paste.clone()),
         (None, None) => Default::default(),
     };
@@ -99,7 +92,7 @@ fn diagnosis_topic(document: &Document, diagnosis: &Diagnosis, incident: Option<
         let known = diagnosis.evidence.iter().map(|other| &other.deciding).filter(|words| line.text.contains(*words));
         line.deciding = known.max_by_key(|words| words.len()).cloned().unwrap_or_default();
     }
-    let state = if diagnosis.is_resolved() { "resolved" } else { crate::markdown::severity_name(diagnosis.severity) };
+    let state = if diagnosis.is_resolved() { "resolved" } else { crate::labels::severity_name(diagnosis.severity) };
     let times = if diagnosis.count > 1 { format!(" · ×{}", diagnosis.count) } else { String::new() };
     ListTopic {
         key: format!("{} {} {:?}", diagnosis.rule, diagnosis.node, diagnosis.first_seen),
@@ -116,7 +109,7 @@ fn diagnosis_topic(document: &Document, diagnosis: &Diagnosis, incident: Option<
         step_label,
         step,
         command,
-        lookup_command: summary::next_check(diagnosis).map(|check| check.lookup_command.clone()).unwrap_or_default(),
+        lookup_command: diagnosis.next_check().map(|check| check.lookup_command.clone()).unwrap_or_default(),
         evidence,
         consequences: consequences
             .into_iter()
@@ -143,9 +136,7 @@ fn unexplained_topic(message: &UnexplainedSummary) -> ListTopic {
         heading: "Unrecognized".to_owned(),
         title: format!("{}: {}", message.node, message.template),
         facts: format!("{} · ×{}", message.level, message.count),
-        description: message
-            .best_guess_note()
-            .unwrap_or_else(|| "No rule matches this message. Check the lines before it.".to_owned()),
+        description: "No rule matches this message. Check the lines before it.".to_owned(),
         evidence: vec![supporting_evidence(&message.node, (&message.input, message.line), message.time, &message.text)],
         ..ListTopic::default()
     }
@@ -155,11 +146,14 @@ fn current_state_topic(document: &Document, title: String) -> ListTopic {
     let mut nodes = Vec::from_iter(&document.now);
     nodes.sort_by_key(|node| (node.state, node.since));
     let state_lines = nodes.iter().filter_map(|node| node.proof.as_ref());
-    let node_to_check = summary::node_needing_attention(document).filter(|node| !node.run.is_empty());
+    let node_to_check = document.node_to_check();
     ListTopic {
         heading: "Status".to_owned(),
         title,
-        description: summary::describe_each_node(document).collect::<Vec<_>>().join("; "),
+        description: summary::describe_each_node(document)
+            .chain(summary::describe_outage(document))
+            .collect::<Vec<_>>()
+            .join("; "),
         step_label: "CHECK",
         step: node_to_check.map(|node| format!("On {}:", node.node)).unwrap_or_default(),
         command: node_to_check.map(|node| node.run.clone()).unwrap_or_default(),

@@ -15,8 +15,7 @@ use galera_rca_node::status::StatusSnapshot;
 
 use super::CheckFinding;
 
-/// The format name under which status snapshots appear in the document's list of inputs.
-pub const STATUS_FORMAT: &str = "status snapshot";
+pub use galera_rca_document::STATUS_FORMAT;
 
 /// Returns the findings for the latest snapshot of each node, alone and compared with the others. `stopped` gives the
 /// positions of nodes that are not running.

@@ -15,7 +15,7 @@ use super::markers::{
 };
 use super::time::{ClockOffsets, format_duration, from_millis, to_millis};
 use crate::html::anchors::Anchors;
-use crate::html::labels::severity_name;
+use crate::labels::severity_name;
 
 /// Font size of labels in pixels.
 const LABEL_FONT_SIZE: f64 = 10.0;

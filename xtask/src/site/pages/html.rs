@@ -1,10 +1,10 @@
 //! Renders a page of the documentation site as HTML that is readable without JavaScript.
 
+use galera_rca_report::labels::risk_class_and_label;
 use maud::{DOCTYPE, Markup, html};
 
 use super::article::{Article, ArticleItem, ArticleKind, ArticleLink, INDEX_PATH, escape_hidden, slug};
 use super::{ANALYZER_PAGE, SiteOptions, lists};
-use crate::html::labels::risk_class_and_label;
 
 /// Forbids loading anything from other sites. `file:` is allowed because a site opened from disk has no origin that
 /// `'self'` could match.

@@ -6,6 +6,8 @@ use galera_rca_diagnosis::diagnose::fill;
 use galera_rca_document::run_on_label;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
+use galera_rca_report::explain::rule::{self, RelatedMessage};
+use galera_rca_report::labels::severity_name;
 use galera_rca_rules::placeholder::{TemplateSegment, generic_title, parse_template, push_fallback};
 use galera_rca_rules::schema::{Alternative, Blame, CommandClass, Remedy, Role, Rule, RunOn, Source, Verify};
 use galera_rca_rules::table::{MatchId, RuleTable};
@@ -14,8 +16,6 @@ use galera_rca_rules::tables::{ConfigCheck, Normality, config_checks, event_desc
 
 use super::article::{Article, ArticleItem, ArticleKind, ArticleLink, slug};
 use super::lists::EVENTS_AREA;
-use crate::explain::rule::{self, RelatedMessage};
-use crate::markdown::severity_name;
 
 /// Maximum length of a log message in a page title or list.
 const MAX_MESSAGE_CHARS: usize = 110;
@@ -118,7 +118,7 @@ fn event_article(table: &RuleTable, kind: &str) -> Option<Article> {
         ..base_article(kind, format!("Event: {kind}"), EVENTS_AREA, text.description.clone())
     };
     page.add_section("The message", vec![ArticleItem::Log(text.example.clone(), String::new())]);
-    let normal = crate::explain::print::describe_normality(text.normal);
+    let normal = galera_rca_report::explain::print::describe_normality(text.normal);
     page.add_section(
         "Is it normal?",
         vec![ArticleItem::Text(format!("{}{}.", normal[..1].to_uppercase(), &normal[1..]))],

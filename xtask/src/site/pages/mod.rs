@@ -14,11 +14,11 @@ use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tables::stall::StallRuleSet;
 
 /// The file name of the in-browser analyzer, which is placed next to `index.html`.
-pub const ANALYZER_PAGE: &str = "galera-rca.html";
+pub(crate) const ANALYZER_PAGE: &str = "galera-rca.html";
 
 /// Settings that depend on how the site is deployed.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct SiteOptions<'a> {
+pub(crate) struct SiteOptions<'a> {
     /// Whether [`ANALYZER_PAGE`] will be deployed. The search form needs it.
     pub has_analyzer: bool,
     /// The URL at which the site is published, ending in a slash.
@@ -27,7 +27,11 @@ pub struct SiteOptions<'a> {
 
 /// Returns the relative path and contents of each file of the site. `table` must have been loaded with its rule text
 /// and examples.
-pub fn generate_files(table: &RuleTable, stalls: &StallRuleSet, options: SiteOptions<'_>) -> Vec<(String, String)> {
+pub(crate) fn generate_files(
+    table: &RuleTable,
+    stalls: &StallRuleSet,
+    options: SiteOptions<'_>,
+) -> Vec<(String, String)> {
     let reference_pages = reference::articles(table, stalls);
     let areas = lists::area_pages(&reference_pages);
     let (home, terms) = (lists::home_page(&areas), lists::glossary_page(&reference_pages));

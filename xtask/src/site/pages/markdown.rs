@@ -1,8 +1,9 @@
 //! Renders the pages of the documentation site as Markdown, and its `llms.txt` index.
 
+use galera_rca_report::markdown::{code_block, escape_untrusted, risk_suffix};
+
 use super::article::{Article, ArticleItem, ArticleKind, ArticleLink, escape_hidden};
 use super::{SiteOptions, lists};
-use crate::markdown::{code_block, escape_untrusted, risk_suffix};
 
 /// Renders the Markdown version of an article.
 pub(crate) fn render_page(article: &Article) -> String {

@@ -1,5 +1,7 @@
 //! `cargo xtask site`: writes a static website with a page for every known message.
 
+mod pages;
+
 use std::fs;
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
@@ -8,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use galera_rca::{RuleDirArgs, load_rule_table, load_stall_rules};
 use galera_rca_document::printable::printable;
-use galera_rca_report::site::{self, ANALYZER_PAGE};
+use pages::ANALYZER_PAGE;
 
 use crate::output::{EXIT_OK, print_message, write_file};
 
@@ -48,8 +50,8 @@ pub(crate) fn run(options: &SiteArgs) -> Result<u8> {
     let analyzer_page = options.page.clone().or(existing_page).as_deref().map(read_analyzer_page).transpose()?;
     let (table, stalls) = (load_rule_table(&options.rules)?, load_stall_rules(&options.rules)?);
     let site_options =
-        site::SiteOptions { has_analyzer: analyzer_page.is_some(), base_url: options.base_url.as_deref() };
-    let mut files = site::generate_files(&table, &stalls, site_options);
+        pages::SiteOptions { has_analyzer: analyzer_page.is_some(), base_url: options.base_url.as_deref() };
+    let mut files = pages::generate_files(&table, &stalls, site_options);
     files.extend(analyzer_page.map(|page| (ANALYZER_PAGE.to_owned(), page)));
     for (name, text) in &files {
         let path = directory.join(name);

@@ -1,0 +1,311 @@
+//! Chooses the headline of a document: the label, the sentence and the next check that every report starts with.
+//!
+//! The choice depends only on the verdict, the first diagnosis, the node states and the startup forecasts. Renderers lay
+//! out the result and decide nothing.
+
+use galera_rca_model::state::OperationalState;
+use galera_rca_rules::schema::Severity;
+use galera_rca_rules::tables::StartupOutcome;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
+
+use crate::node_status::{NodeStatus, join_as_prose};
+use crate::outcome::EmptyReason;
+use crate::startup::StartupForecast;
+use crate::timestamp::ReportTimestamp;
+use crate::{CheckResult, Diagnosis, DiagnosisCheck, Document, InputSummary, STATUS_FORMAT, Verdict};
+
+/// The first line of every report.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Headline {
+    pub label: VerdictLabel,
+    /// One sentence without a final period.
+    pub text: String,
+    /// The rank of the diagnosis whose title is `text`. Absent if the headline is not a diagnosis.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<usize>,
+    /// The node whose state `text` reports, because no diagnosis explains that state.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
+    /// The read-only command to run first. Absent if there is none, or if the fix comes next.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_check: Option<CheckRef>,
+}
+
+/// The verdict as reports show it. It is more specific than `verdict`: a cleanly stopped server is `stopped`, for
+/// example, and not `healthy`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, IntoStaticStr, Serialize, Deserialize, JsonSchema)]
+#[strum(serialize_all = "UPPERCASE")]
+#[serde(rename_all = "kebab-case")]
+pub enum VerdictLabel {
+    Failure,
+    /// All failures are resolved.
+    Recovered,
+    Warning,
+    Healthy,
+    /// No failure is active, but a node was shut down cleanly.
+    Stopped,
+    /// No problem was found, but logs cannot prove that their servers are still running.
+    Info,
+    #[default]
+    Unknown,
+    /// `galera-rca verify` has ruled out the diagnoses.
+    Refuted,
+    /// The node will start and join with its option files.
+    Ok,
+    /// The log or option file is not from a Galera node.
+    #[strum(serialize = "NO GALERA")]
+    NoGalera,
+}
+
+impl VerdictLabel {
+    /// Returns the label in capital letters, such as `FAILURE`.
+    pub fn as_str(self) -> &'static str {
+        self.into()
+    }
+}
+
+/// Identifies a check command in the document.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(tag = "kind", rename_all = "kebab-case")]
+pub enum CheckRef {
+    /// The entry at this zero-based index in `verify` of the headline's diagnosis.
+    Diagnosis { index: usize },
+    /// The command `run` of this node in `now`.
+    NodeState { node: String },
+}
+
+impl Headline {
+    /// Chooses the headline of a ranked document whose verdict is set.
+    ///
+    /// The first of these that exists is taken: the worst startup forecast, a node state that is newer than all faults,
+    /// the first diagnosis unless it is only informational, the result of a comparison, a node state that no fault
+    /// explains, a server without Galera, and the reason why nothing was found.
+    pub fn choose(document: &Document) -> Self {
+        let plain = |label, text| Self { label, text, ..Self::default() };
+        if let Some(forecast) = document.startup_headlines().first() {
+            return plain(forecast.label(document.verdict), forecast.summary.clone());
+        }
+        let label = verdict_label(document);
+        if let Some(node) = node_down_after_faults(document) {
+            let label =
+                if node.state == OperationalState::Stopped { VerdictLabel::Stopped } else { VerdictLabel::Warning };
+            return Self::about_node(document, label, node);
+        }
+        if let Some(first) =
+            document.diagnoses.first().filter(|first| first.severity > Severity::Info || first.is_refuted())
+        {
+            let next_check = first.next_check_index().map(|index| CheckRef::Diagnosis { index });
+            return Self { diagnosis: Some(first.rank), next_check, ..plain(label, first.title.clone()) };
+        }
+        if let Some(comparison) = document.comparison.as_ref().filter(|_| document.ignored == 0) {
+            return plain(label, comparison.headline());
+        }
+        if let Some(node) = node_needing_attention(document).filter(|node| !is_without_galera(document, node)) {
+            return Self::about_node(document, if node.is_healthy() { VerdictLabel::Stopped } else { label }, node);
+        }
+        if let Some(node) = document.now.iter().find(|node| is_without_galera(document, node)) {
+            let text = format!(
+                "The log of {} is not from a Galera node, so the state of its group was not assessed",
+                node.node
+            );
+            let has_problem = matches!(document.verdict, Verdict::Warning | Verdict::Failure);
+            return plain(if has_problem { label } else { VerdictLabel::NoGalera }, text);
+        }
+        let unproven = document.nodes_with_unproven_liveness();
+        let next_check = unproven.first().filter(|_| label == VerdictLabel::Info).and_then(|node| state_check(node));
+        Self { next_check, ..plain(label, empty_report_headline(document)) }
+    }
+
+    fn about_node(document: &Document, label: VerdictLabel, node: &NodeStatus) -> Self {
+        let text = describe_unexplained_state(document, node);
+        Self { label, text, diagnosis: None, node: Some(node.node.clone()), next_check: state_check(node) }
+    }
+}
+
+impl Document {
+    /// Returns the diagnosis whose title is the headline.
+    pub fn headline_diagnosis(&self) -> Option<&Diagnosis> {
+        self.diagnoses.iter().find(|diagnosis| Some(diagnosis.rank) == self.headline.diagnosis)
+    }
+
+    /// Returns the node whose state the headline reports.
+    pub fn headline_node(&self) -> Option<&NodeStatus> {
+        self.now.iter().find(|status| Some(&status.node) == self.headline.node.as_ref())
+    }
+
+    /// Returns the next check of the headline if it confirms the headline's diagnosis.
+    pub fn next_check(&self) -> Option<&DiagnosisCheck> {
+        let Some(CheckRef::Diagnosis { index }) = self.headline.next_check else { return None };
+        self.headline_diagnosis()?.verify.get(index)
+    }
+
+    /// Returns the node whose command `run` is the next check of the headline.
+    pub fn node_to_check(&self) -> Option<&NodeStatus> {
+        let Some(CheckRef::NodeState { node }) = &self.headline.next_check else { return None };
+        self.now.iter().find(|status| status.node == *node)
+    }
+
+    /// Returns the nodes that served clients at the end of their logs, although nothing proves that they still run.
+    pub fn nodes_with_unproven_liveness(&self) -> Vec<&NodeStatus> {
+        self.now.iter().filter(|node| node.available_state_at_log_end().is_some()).collect()
+    }
+}
+
+impl Diagnosis {
+    /// Returns the first read-only check that has not been run. Returns `None` if there is none or the cause is already
+    /// certain, so that the remedy comes next.
+    pub fn next_check(&self) -> Option<&DiagnosisCheck> {
+        self.verify.get(self.next_check_index()?)
+    }
+
+    fn next_check_index(&self) -> Option<usize> {
+        let is_confirmed = self.verified.as_ref().is_some_and(|answer| answer.result == CheckResult::Confirmed);
+        let has_fix_to_paste = self.remedy.first().is_some_and(|remedy| !remedy.paste.is_empty());
+        if is_confirmed || has_fix_to_paste {
+            return None;
+        }
+        let has_run =
+            |check: &DiagnosisCheck| check.answer.as_ref().is_some_and(|answer| answer.result != CheckResult::NotRun);
+        self.verify.iter().position(|check| check.safe && !has_run(check))
+    }
+}
+
+impl StartupForecast {
+    /// Returns the label of the forecast in a document with this verdict.
+    pub fn label(&self, verdict: Verdict) -> VerdictLabel {
+        match self.outcome {
+            StartupOutcome::Joins => VerdictLabel::Ok,
+            StartupOutcome::NotGalera => VerdictLabel::NoGalera,
+            StartupOutcome::MayNotJoin | StartupOutcome::MayNotStart if verdict != Verdict::Failure => {
+                VerdictLabel::Warning
+            }
+            _ => VerdictLabel::Failure,
+        }
+    }
+}
+
+fn verdict_label(document: &Document) -> VerdictLabel {
+    let first = document.diagnoses.first();
+    match document.verdict {
+        _ if first.is_some_and(Diagnosis::is_refuted) => VerdictLabel::Refuted,
+        Verdict::Failure => VerdictLabel::Failure,
+        Verdict::Warning if document.recovered && first.is_none_or(Diagnosis::is_resolved) => VerdictLabel::Recovered,
+        Verdict::Warning => VerdictLabel::Warning,
+        Verdict::Healthy => VerdictLabel::Healthy,
+        // This is how the log of every running server ends, so it must not look like a problem.
+        Verdict::Unknown if has_only_unproven_liveness(document) => VerdictLabel::Info,
+        Verdict::Unknown => VerdictLabel::Unknown,
+    }
+}
+
+fn state_check(node: &NodeStatus) -> Option<CheckRef> {
+    (!node.run.is_empty()).then(|| CheckRef::NodeState { node: node.node.clone() })
+}
+
+/// Returns whether the node runs standalone and its log shows no earlier run with Galera either.
+fn is_without_galera(document: &Document, node: &NodeStatus) -> bool {
+    let info = document.cluster.nodes.iter().find(|info| info.name == node.node);
+    node.own_log
+        && [Some(node.state), node.last_state].contains(&Some(OperationalState::Standalone))
+        && info.is_some_and(|info| info.provider_version.is_none() && info.uuids.is_empty())
+}
+
+/// Returns the node to report on when no fault was found: the one in the worst state, and among those the earliest.
+/// Returns `None` if there is a fault or no node stands out.
+fn node_needing_attention(document: &Document) -> Option<&NodeStatus> {
+    let needs_attention = |node: &&NodeStatus| match document.verdict {
+        Verdict::Healthy | Verdict::Unknown if node.is_healthy() => {
+            node.own_log
+                && matches!(node.state, OperationalState::Stopped | OperationalState::Disconnected)
+                && (document.verdict == Verdict::Healthy || has_only_unproven_liveness(document))
+        }
+        Verdict::Unknown => document.is_fully_read() && node.available_state_at_log_end().is_none(),
+        Verdict::Healthy | Verdict::Warning | Verdict::Failure => false,
+    };
+    document.now.iter().filter(needs_attention).min_by_key(|node| (node.is_healthy(), node.state, node.since))
+}
+
+/// Returns whether the verdict is unknown only because a log cannot prove that its server is still running.
+fn has_only_unproven_liveness(document: &Document) -> bool {
+    let is_fine = |node: &NodeStatus| node.is_healthy() || node.available_state_at_log_end().is_some();
+    document.verdict == Verdict::Unknown
+        && document.is_fully_read()
+        && !document.coverage.is_incomplete
+        && document.now.iter().all(is_fine)
+        && !document.nodes_with_unproven_liveness().is_empty()
+}
+
+/// Returns the node that stopped serving clients at least a day after all faults were resolved, if there is one. Those
+/// old faults are then not what the user is asking about.
+fn node_down_after_faults(document: &Document) -> Option<&NodeStatus> {
+    if document.verdict != Verdict::Warning || document.has_unknown_errors() || document.hidden > 0 {
+        return None;
+    }
+    let faults = document.diagnoses.iter().filter(|diagnosis| diagnosis.severity > Severity::Info);
+    let recovered_at = faults.map(|fault| fault.in_service_since).collect::<Option<Vec<_>>>()?.into_iter().max()?;
+    let is_newer = |since: ReportTimestamp| (since.instant() - recovered_at.instant()).num_days() > 0;
+    let went_down_later =
+        |node: &&NodeStatus| node.own_log && !node.displayed_state().is_available() && node.since.is_some_and(is_newer);
+    document.now.iter().filter(went_down_later).min_by_key(|node| (node.state, node.since))
+}
+
+/// Describes in one sentence the state of a node that no fault explains.
+fn describe_unexplained_state(document: &Document, node: &NodeStatus) -> String {
+    let no_errors = if document.verdict == Verdict::Warning { "No new errors found" } else { "No errors found" };
+    let (name, state) = (&node.node, node.describe(document.end_time()));
+    match node.state {
+        OperationalState::Stopped => format!("{no_errors}; {name} was {state}"),
+        OperationalState::Unknown if let Some(lines) = node.suppressed_lines => {
+            format!("The state of {name} is unknown because journald's rate limit suppressed {lines} log lines")
+        }
+        OperationalState::Unknown if node.alive.is_some() => {
+            format!("{no_errors}; {name} is running, but its log does not prove that it is still Synced")
+        }
+        OperationalState::Unknown => format!("{no_errors}, but the log does not show the state of {name}"),
+        // A state transfer or a shutdown can run for hours without logging anything.
+        OperationalState::Joining | OperationalState::Stopping if node.may_be_dead() => {
+            format!("{no_errors}; {name} was still {} at the end of the log", node.describe_briefly())
+        }
+        _ if node.may_be_dead() => format!("{name} was {} at the end of the log", node.describe_briefly()),
+        _ if node.is_healthy() => format!("{no_errors}; {name} has been {state}"),
+        _ if document.ignored > 0 => format!("{name} has been {state}; the cause may be hidden by --ignore"),
+        _ => format!("{name} has been {state}, but the logs do not show why"),
+    }
+}
+
+/// Returns the headline of a report that has no diagnosis to show.
+fn empty_report_headline(document: &Document) -> String {
+    match document.empty_reason() {
+        EmptyReason::InsufficientInput if has_only_unproven_liveness(document) => no_problems_headline(document),
+        EmptyReason::InsufficientInput if document.is_fully_read() => {
+            "There is not enough data to assess the cluster".to_owned()
+        }
+        EmptyReason::InsufficientInput => "Cannot assess the cluster because some input could not be read".to_owned(),
+        EmptyReason::NoProblems => no_problems_headline(document),
+        EmptyReason::UnknownErrors => "The logs contain errors that no rule recognizes".to_owned(),
+        EmptyReason::BelowSeverity => "All problems found are below --min-severity and are not shown".to_owned(),
+    }
+}
+
+/// States that no problems were found, and which nodes were synced at the end of their logs.
+fn no_problems_headline(document: &Document) -> String {
+    if document.ignored > 0 {
+        return "No problems found, other than those excluded by --ignore".to_owned();
+    }
+    let is_snapshot = |input: &InputSummary| input.format == STATUS_FORMAT;
+    if document.inputs.iter().all(is_snapshot) {
+        return "No problems found in the status snapshots".to_owned();
+    }
+    if document.cluster.nodes.is_empty() {
+        return "No problems found in these files".to_owned();
+    }
+    let is_synced = |node: &&NodeStatus| node.own_log && node.displayed_state() == OperationalState::Synced;
+    let synced: Vec<&NodeStatus> = document.now.iter().filter(is_synced).collect();
+    match synced.len() {
+        0 => "No problems found in these logs".to_owned(),
+        1 => format!("No problems found; {} was Synced at the end of the log", join_as_prose(&synced)),
+        _ => format!("No problems found; {} were Synced at the end of the logs", join_as_prose(&synced)),
+    }
+}

@@ -1,0 +1,152 @@
+//! Lays out the sections of a report as HTML.
+
+use galera_rca_document::Diagnosis;
+use galera_rca_rules::schema::Risk;
+use maud::{Markup, html};
+
+use super::anchors::Anchors;
+use super::evidence::render_evidence;
+use super::limits::{MAX_TABLE_ROWS, effective_limit, limit_list, limit_text};
+use super::picture::time::to_millis;
+use super::runbook::render_plan;
+use crate::labels::{diagnosis_label, risk_class_and_label, sentence_case, severity_name};
+use crate::sections::{Block, Cell, CellKind, DiagnosisLabel, Item, Section, SectionKind, Table};
+use crate::ticket::Ticket;
+
+/// Maximum number of diagnoses that are shown with all fields. Nobody reads more, and the page size is limited.
+const MAX_FULL_DIAGNOSES: usize = 60;
+
+/// The fields of the other diagnoses, after their unlabeled facts.
+const ESSENTIAL_FIELDS: [&str; 3] = ["CAUSE", "NODE", "EVIDENCE"];
+
+/// Renders the parts of one page, whose limits are divided by `shrink`.
+pub(super) struct HtmlWriter<'a> {
+    pub ticket: &'a Ticket,
+    pub anchors: Anchors<'a>,
+    pub shrink: usize,
+}
+
+impl HtmlWriter<'_> {
+    /// Renders a section with its heading.
+    pub(super) fn section(&self, section: &Section<'_>) -> Markup {
+        let id = match section.kind {
+            SectionKind::Diagnosis(diagnosis, label) => return self.diagnosis(diagnosis, label, &section.blocks),
+            SectionKind::Appendix => {
+                return html! { details { summary { (section.title) } (self.blocks(&section.blocks)) } };
+            }
+            SectionKind::Recovery => Some("recovery"),
+            SectionKind::Incidents => Some("incidents"),
+            SectionKind::Nodes => Some("nodes"),
+            SectionKind::Inputs => Some("logs"),
+            _ => None,
+        };
+        html! { h2 id=[id] { (section.title) } (self.blocks(&section.blocks)) }
+    }
+
+    /// Renders a diagnosis as a collapsible section. Only the top-ranked one starts expanded.
+    fn diagnosis(&self, diagnosis: &Diagnosis, label: DiagnosisLabel, blocks: &[Block<'_>]) -> Markup {
+        let is_full = diagnosis.rank <= MAX_FULL_DIAGNOSES / self.shrink;
+        let is_shown = |block: &&Block<'_>| {
+            is_full || matches!(block, Block::Field(label, _) if ESSENTIAL_FIELDS.contains(&label.as_str()))
+        };
+        let (facts, fields) = blocks.split_at(1);
+        html! {
+            details.diagnosis #(format!("diagnosis-{}", diagnosis.rank)) open[diagnosis.rank == 1] {
+                summary {
+                    h3 {
+                        span.rank.(severity_name(diagnosis.severity)) { (diagnosis.rank) }
+                        (limit_text(&diagnosis.title, self.shrink))
+                    }
+                    div.line { b { (sentence_case(&diagnosis_label(diagnosis, label))) } (self.blocks(facts)) }
+                }
+                @for incident in self.ticket.document.incidents.iter().filter(|incident| incident.root == diagnosis.rank) {
+                    @let id = format!("incident-{}", incident.number);
+                    a.incident id=(id) href={ "#" (id) } title="Link to this incident" { "Incident " (incident.number) }
+                }
+                @for block in fields.iter().filter(is_shown) { (self.block(block)) }
+                @if !is_full { p.hint { "See the JSON report for the symptoms, checks and fixes." } }
+            }
+        }
+    }
+
+    /// Renders the blocks of a section, as many as fit.
+    pub(super) fn blocks(&self, blocks: &[Block<'_>]) -> Markup {
+        let (blocks, omitted_note) = limit_list(blocks, MAX_TABLE_ROWS, self.shrink, "items");
+        html! { @for block in blocks { (self.block(block)) } (omitted_note) }
+    }
+
+    /// Renders one block. A field has the class `field-cause` for the label `CAUSE`, and so on.
+    pub(super) fn block(&self, block: &Block<'_>) -> Markup {
+        html! {
+            @match block {
+                Block::Headline(label, text) => p { b { (label.as_str()) ": " } (limit_text(text, self.shrink)) },
+                Block::Field(label, items) if label.is_empty() => div.facts { (self.items(items)) },
+                Block::Field(label, items) => {
+                    div.field.(format!("field-{}", label.to_ascii_lowercase().replace(' ', "-"))) {
+                        b { (sentence_case(label)) " " }
+                        div { (self.items(items)) }
+                    }
+                }
+                Block::Table(table) => (self.table(table)),
+                Block::Diff(lines) => (command_block(&lines.join("\n"))),
+                Block::Plan(plan) => (render_plan(plan)),
+            }
+        }
+    }
+
+    fn items(&self, items: &[Item<'_>]) -> Markup {
+        let (items, omitted_note) = limit_list(items, MAX_TABLE_ROWS, self.shrink, "items");
+        html! {
+            @for item in items {
+                @match item {
+                    Item::Text(text) | Item::Entry(text) => p { (limit_text(text, self.shrink)) },
+                    Item::Lead(text) => p.hint { (limit_text(text, self.shrink)) },
+                    Item::Command(lines) => (command_block(lines)),
+                    Item::Step(number, step, risk) => p { @if let Some(number) = number { (number) ". " } (step) (risk_badge(*risk)) },
+                    Item::Evidence(diagnosis, _) => (render_evidence(diagnosis, &self.anchors, self.shrink)),
+                    Item::Outcome(answer) => p.hint { (answer.summary()) @for line in &answer.output { br; code { (line) } } },
+                    Item::Sources(sources) => p.source { "Sources: " (sources.join("; ")) },
+                }
+            }
+            (omitted_note)
+        }
+    }
+
+    fn table(&self, table: &Table<'_>) -> Markup {
+        let (rows, omitted) = table.limited_rows(effective_limit(MAX_TABLE_ROWS, self.shrink));
+        let is_count = |column: usize| rows.first().is_some_and(|row| matches!(row[column].1, CellKind::Count));
+        html! {
+            table data-filter=(table.noun) {
+                thead {
+                    tr { @for (column, name) in table.header.iter().enumerate() { th.count[is_count(column)] scope="col" { (name) } } }
+                }
+                tbody { @for row in rows { tr { @for cell in row { (self.cell(cell)) } } } }
+            }
+            @if let Some(omitted) = omitted { p.hint { (omitted) } }
+        }
+    }
+
+    fn cell(&self, Cell(text, kind): &Cell<'_>) -> Markup {
+        let text = limit_text(text, self.shrink);
+        html! {
+            @match *kind {
+                CellKind::Text => td { (text) },
+                CellKind::Count => td.count { (text) },
+                CellKind::Code => td { code { (text) } },
+                CellKind::Time(at) => td.time { span data-at=[to_millis(at)] { (text) } },
+                CellKind::Diagnosis(rank) => td { a href=(self.anchors.diagnosis_link(rank)) { (text) } },
+                CellKind::Line(input, line) => td.place { span data-input=(input) data-line=(line) { (text) } },
+            }
+        }
+    }
+}
+
+/// Renders a command. The page's script adds a copy button next to it.
+pub(crate) fn command_block(run: &str) -> Markup {
+    html! { pre.command { code { (run) } } }
+}
+
+/// Renders the warning badge for a risky step, or nothing for a safe one.
+pub(crate) fn risk_badge(level: Risk) -> Markup {
+    html! { @if let Some((class, words)) = risk_class_and_label(level) { " " span.risk.(class) { (words) } } }
+}

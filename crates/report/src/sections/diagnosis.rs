@@ -1,0 +1,153 @@
+//! Builds the fields of one diagnosis: in full, in brief, and as the digest in the summary of a ticket.
+
+use std::collections::BTreeSet;
+
+use galera_rca_document::{CheckResult, Diagnosis, DiagnosisCheck, Document, Evidence, EvidenceRole, RemedyStep};
+use galera_rca_model::template::template;
+
+use super::{Block, Detail, Item, field, text_field};
+use crate::labels::describe_faulty_node;
+use crate::runbook::print::describe_location;
+use crate::{screen, summary};
+
+/// Maximum number of evidence lines in a condensed report.
+const MAX_EVIDENCE_LINES: usize = 4;
+
+/// Returns the rule id and confidence of a diagnosis, when and how often it occurred, and whether it is resolved.
+pub(super) fn facts(diagnosis: &Diagnosis) -> Block<'_> {
+    let time = diagnosis.first_seen.map(|first| first.format_range(diagnosis.last_seen));
+    let times = (diagnosis.count > 1).then(|| format!("{} times", diagnosis.count));
+    let occurrences = time.into_iter().chain(times).collect::<Vec<_>>().join(", ");
+    let lines = [summary::describe_rule(diagnosis), occurrences, diagnosis.recovery_note().unwrap_or_default()];
+    field("", lines.map(Item::Lead))
+}
+
+/// Returns all fields of a diagnosis other than its [`facts`].
+pub(super) fn details<'a>(diagnosis: &'a Diagnosis, detail: Detail<'_>) -> Vec<Block<'a>> {
+    let is_condensed = matches!(detail, Detail::Condensed);
+    let lines = if is_condensed {
+        distinct_evidence(diagnosis, MAX_EVIDENCE_LINES)
+    } else {
+        diagnosis.evidence.iter().collect()
+    };
+    let mut blocks = Vec::from(cause_and_result(diagnosis));
+    blocks.push(text_field("NODE", Some(describe_faulty_node(diagnosis))));
+    blocks.push(field("EVIDENCE", [Item::Evidence(diagnosis, lines)]));
+    blocks.extend(diagnosis.verify.iter().map(check_field));
+    let steps = diagnosis.remedy.iter().zip(1..).flat_map(|(remedy, number)| step_items(remedy, Some(number)));
+    let sources = Item::Sources(if is_condensed { &[] } else { &diagnosis.references });
+    blocks.extend([
+        field("FIX", steps),
+        text_field("WHY", Some(&diagnosis.why)),
+        text_field("IMPACT", Some(&diagnosis.impact)),
+        field("SYMPTOMS", symptom_items(diagnosis)),
+        field("OTHER CAUSES", alternative_items(diagnosis)),
+        field("RULE", [Item::Command(format!("galera-rca rules show {}", diagnosis.rule)), sources]),
+    ]);
+    blocks
+}
+
+/// Returns the facts, the cause, one evidence line, the first check and a fix that can be pasted.
+pub(super) fn brief<'a>(document: &Document, diagnosis: &'a Diagnosis) -> Vec<Block<'a>> {
+    let mut blocks = vec![facts(diagnosis)];
+    blocks.extend(cause_and_result(diagnosis));
+    blocks.push(field("EVIDENCE", [Item::Evidence(diagnosis, distinct_evidence(diagnosis, 1))]));
+    blocks.extend(diagnosis.verify.first().map(check_field));
+    let with_paste = diagnosis.remedy.iter().find(|remedy| !remedy.paste.is_empty());
+    if let Some(remedy) = with_paste.or(diagnosis.remedy.first().filter(|_| !document.startup.is_empty())) {
+        blocks.push(
+            if with_paste.is_some() && document.corrections.iter().any(|patch| patch.adds_line(&remedy.paste)) {
+                field("FIX", [Item::Step(None, "Apply the diff below.".to_owned(), remedy.risk)])
+            } else {
+                field("FIX", step_items(remedy, None))
+            },
+        );
+    }
+    blocks
+}
+
+/// Returns what a reader needs first: the cause, the node, the next check, the first fix and one evidence line.
+pub(super) fn digest<'a>(document: &'a Document, diagnosis: &'a Diagnosis) -> Vec<Block<'a>> {
+    let mut blocks = Vec::from(cause_and_result(diagnosis));
+    blocks.push(text_field("NODE", Some(describe_faulty_node(diagnosis))));
+    blocks.extend(document.next_check().map(check_field));
+    if let Some(fix) = screen::fix(document) {
+        blocks.push(field("FIX", [Item::Step(None, fix.text, fix.risk), Item::Command(fix.lines.join("\n"))]));
+    }
+    blocks.push(field("EVIDENCE", [Item::Evidence(diagnosis, distinct_evidence(diagnosis, 1))]));
+    blocks
+}
+
+/// Returns a command with the words that say where to run it.
+pub(super) fn command_on<'a>(location: &str, command: &str) -> [Item<'a>; 2] {
+    [Item::Lead(format!("On {}:", describe_location(location))), Item::Command(command.to_owned())]
+}
+
+fn cause_and_result(diagnosis: &Diagnosis) -> [Block<'_>; 2] {
+    let result = diagnosis.verified.as_ref().map(|answer| answer.summary());
+    [text_field("CAUSE", Some(&diagnosis.cause)), text_field("RESULT", result)]
+}
+
+fn step_items(remedy: &RemedyStep, number: Option<usize>) -> [Item<'_>; 2] {
+    [Item::Step(number, remedy.step.clone(), remedy.risk), Item::Command(remedy.paste.clone())]
+}
+
+/// Returns a check command with its result if it was run, and how to interpret its output unless the result is
+/// conclusive.
+fn check_field(check: &DiagnosisCheck) -> Block<'_> {
+    // The reason why a check was not run is already shown with the diagnosis and in the verification plan.
+    let answer = check.answer.as_ref().filter(|answer| answer.result != CheckResult::NotRun);
+    // Only a read-only command is labeled CHECK. A custom rule can have commands that change something.
+    let (label, warning) = if check.safe { ("CHECK", "") } else { ("TEST", " (not read-only)") };
+    let lead = if answer.is_some() { "Already checked on" } else { "On" };
+    let lead = format!("{lead} {}{warning}:", describe_location(&check.on));
+    let mut items = vec![Item::Lead(lead), Item::Command(check.run.clone())];
+    match answer {
+        Some(answer) => items.push(Item::Outcome(answer)),
+        None => items.extend(check.node_variants.iter().flat_map(|other| command_on(&other.on, &other.run))),
+    }
+    if !answer.is_some_and(|answer| matches!(answer.result, CheckResult::Confirmed | CheckResult::Refuted)) {
+        items.extend([Item::Lead(check.missing_values_note()), Item::Command(check.lookup_command.clone())]);
+        items.push(Item::Text(format!("{} {}", check.confirmation(), check.refutation())));
+    }
+    field(label, items)
+}
+
+/// Returns the symptoms that are folded under a diagnosis, with one entry per rule.
+fn symptom_items(diagnosis: &Diagnosis) -> Vec<Item<'_>> {
+    let mut listed_rules = BTreeSet::new();
+    let mut items = Vec::new();
+    for first in diagnosis.explains.iter().filter(|symptom| listed_rules.insert(&symptom.rule)) {
+        let symptoms = diagnosis.explains.iter().filter(|symptom| symptom.rule == first.rule);
+        let count: u64 = symptoms.clone().map(|symptom| symptom.count).sum();
+        let nodes: Vec<&str> = symptoms.map(|symptom| symptom.node.as_str()).collect();
+        let times = if count > 1 { format!(", {count} times") } else { String::new() };
+        items.push(Item::Entry(format!("{} ({}{times})", first.title, nodes.join(", "))));
+    }
+    items
+}
+
+fn alternative_items(diagnosis: &Diagnosis) -> Vec<Item<'_>> {
+    let mut items = Vec::from_iter(diagnosis.settled.iter().map(|settled| Item::Entry(settled.summary())));
+    for alternative in &diagnosis.alternatives {
+        items.push(Item::Entry(alternative.cause.clone()));
+        if !alternative.check.is_empty() {
+            items.extend(command_on(&alternative.on, &alternative.check));
+        }
+        let lookup = &alternative.lookup_command;
+        if !lookup.is_empty() && diagnosis.verify.first().is_none_or(|first| first.lookup_command != *lookup) {
+            items.extend([Item::Lead("To find the missing values, run:".to_owned()), Item::Command(lookup.clone())]);
+        }
+        items.extend(alternative.answer.as_ref().map(Item::Outcome));
+    }
+    items
+}
+
+/// Returns up to `max_lines` of the decisive evidence followed by the supporting evidence. Of lines that differ only in
+/// numbers, only the first from each node is kept.
+fn distinct_evidence(diagnosis: &Diagnosis, max_lines: usize) -> Vec<&Evidence> {
+    let of_role = |role| diagnosis.evidence.iter().filter(move |line| line.role == role);
+    let mut seen_templates = BTreeSet::new();
+    let lines = of_role(EvidenceRole::Decisive).chain(of_role(EvidenceRole::Supports));
+    lines.filter(|line| seen_templates.insert((&line.node, template(line.text.as_bytes())))).take(max_lines).collect()
+}

@@ -1,0 +1,285 @@
+//! Lists the content of the full report once, independent of its format.
+//!
+//! The text, Markdown, ticket and HTML writers all render the result of [`build`]. They choose the layout and may shorten
+//! long lists, but they add and omit no statement. All strings are plain, unescaped text.
+
+mod diagnosis;
+mod tables;
+
+use std::collections::BTreeSet;
+
+use galera_rca_diagnosis::plan::Plan;
+use galera_rca_document::headline::VerdictLabel;
+use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_document::{CheckOutcome, Diagnosis, Document, Evidence};
+use galera_rca_rules::schema::{Risk, Severity};
+
+use crate::summary;
+use crate::ticket::Ticket;
+
+/// How much the report says.
+#[derive(Clone, Copy)]
+pub(crate) enum Detail<'a> {
+    /// For a terminal: the first diagnosis in full, and the others in brief.
+    Condensed,
+    /// All open diagnoses in full.
+    Complete,
+    /// For a reader without the logs: a summary that can be read alone, all diagnoses, the plan and the nodes.
+    Standalone(&'a Ticket),
+}
+
+/// One part of the report.
+pub(crate) struct Section<'a> {
+    pub kind: SectionKind<'a>,
+    pub title: String,
+    pub blocks: Vec<Block<'a>>,
+}
+
+/// The subject of a section. A writer uses it only to choose a layout.
+#[derive(Clone, Copy)]
+pub(crate) enum SectionKind<'a> {
+    Summary,
+    /// The details of the diagnosis whose title is the headline. The section continues the summary.
+    HeadlineDetails,
+    /// A diagnosis in full, with the label to show before its title.
+    Diagnosis(&'a Diagnosis, DiagnosisLabel),
+    /// A diagnosis in brief.
+    OtherDiagnosis(&'a Diagnosis, DiagnosisLabel),
+    Resolved,
+    Recovery,
+    /// The node to bootstrap, or the scope of a comparison.
+    Advice,
+    Corrections,
+    Incidents,
+    Timeline,
+    Unexplained,
+    Missing,
+    Nodes,
+    Inputs,
+    /// Details that few readers need.
+    Appendix,
+}
+
+/// What precedes the title of a diagnosis.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum DiagnosisLabel {
+    Severity,
+    /// A recommendation for option files with which the node works.
+    Advice,
+    Refuted,
+}
+
+/// A piece of a section.
+pub(crate) enum Block<'a> {
+    /// The headline. A check of several option files has one for each node.
+    Headline(VerdictLabel, &'a str),
+    /// An upper-case label such as `CAUSE`, which may be empty, and its content.
+    Field(String, Vec<Item<'a>>),
+    Table(Table<'a>),
+    /// The lines of a unified diff.
+    Diff(&'a [String]),
+    Plan(&'a Plan),
+}
+
+/// A piece of a field.
+pub(crate) enum Item<'a> {
+    Text(String),
+    /// One of several similar statements.
+    Entry(String),
+    /// The words that introduce a command.
+    Lead(String),
+    /// Commands or option lines that the user copies unchanged.
+    Command(String),
+    /// A step of a fix, with its number if there are several.
+    Step(Option<usize>, String, Risk),
+    /// The lines to show from the evidence of a diagnosis.
+    Evidence(&'a Diagnosis, Vec<&'a Evidence>),
+    Outcome(&'a CheckOutcome),
+    /// Sources of a rule, whose URLs may be links.
+    Sources(&'a [String]),
+}
+
+/// Rows with a header.
+pub(crate) struct Table<'a> {
+    /// What the rows are, in the plural.
+    pub noun: &'static str,
+    pub header: Vec<&'static str>,
+    pub rows: Vec<Vec<Cell<'a>>>,
+    /// Whether the last rows matter most, if not all can be shown.
+    pub keeps_last_rows: bool,
+}
+
+/// The text of a table cell, and what it refers to.
+pub(crate) struct Cell<'a>(pub String, pub CellKind<'a>);
+
+/// What the text of a cell is.
+#[derive(Clone, Copy)]
+pub(crate) enum CellKind<'a> {
+    Text,
+    Count,
+    /// Log text, an address or a checksum.
+    Code,
+    /// A time or period that starts at this cluster time.
+    Time(Option<ReportTimestamp>),
+    /// The title of the diagnosis with this rank.
+    Diagnosis(usize),
+    /// The position of a log line: the input and the line number.
+    Line(&'a str, u64),
+}
+
+impl<'a> Table<'a> {
+    /// Returns the `max_rows` most important rows, and a sentence that counts the others if there are any.
+    pub(crate) fn limited_rows(&self, max_rows: usize) -> (&[Vec<Cell<'a>>], Option<String>) {
+        let (total, omitted) = (self.rows.len(), self.rows.len().saturating_sub(max_rows));
+        let rows = if self.keeps_last_rows { &self.rows[omitted..] } else { &self.rows[..total - omitted] };
+        (rows, (omitted > 0).then(|| format!("Omitted {omitted} of {total} {}; the JSON report lists all.", self.noun)))
+    }
+}
+
+impl<'a> Section<'a> {
+    /// Creates a section without its empty fields and tables.
+    fn new(kind: SectionKind<'a>, title: impl Into<String>, blocks: impl IntoIterator<Item = Block<'a>>) -> Self {
+        let has_content = |block: &Block<'_>| match block {
+            Block::Field(_, items) => !items.is_empty(),
+            Block::Table(table) => !table.rows.is_empty(),
+            _ => true,
+        };
+        Self { kind, title: title.into(), blocks: blocks.into_iter().filter(has_content).collect() }
+    }
+}
+
+/// Creates a field without its blank items.
+fn field<'a>(label: &str, items: impl IntoIterator<Item = Item<'a>>) -> Block<'a> {
+    let has_content = |item: &Item<'_>| match item {
+        Item::Text(text) | Item::Entry(text) | Item::Lead(text) | Item::Command(text) => !text.trim().is_empty(),
+        Item::Evidence(_, lines) => !lines.is_empty(),
+        Item::Sources(sources) => !sources.is_empty(),
+        Item::Step(..) | Item::Outcome(_) => true,
+    };
+    Block::Field(label.to_owned(), items.into_iter().filter(has_content).collect())
+}
+
+/// Creates a field with at most one paragraph.
+fn text_field<'a>(label: &str, text: Option<impl Into<String>>) -> Block<'a> {
+    field(label, text.map(|text| Item::Text(text.into())))
+}
+
+/// Returns the sections of the full report in reading order. The first is always the summary, and none is empty.
+pub(crate) fn build<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Section<'a>> {
+    let ticket = if let Detail::Standalone(ticket) = detail { Some(ticket) } else { None };
+    let mut sections = vec![summary_section(document, ticket.is_some())];
+    sections.extend(diagnosis_sections(document, detail));
+    for plan in ticket.iter().flat_map(|ticket| &ticket.runbooks) {
+        sections.push(Section::new(SectionKind::Recovery, "Recovery steps", [Block::Plan(plan)]));
+    }
+    let bootstrap = text_field("BOOTSTRAP", document.bootstrap.as_ref().map(|advice| advice.summary()));
+    let scope = text_field("SCOPE", document.comparison.as_ref().map(|scope| scope.summary()));
+    sections.push(Section::new(SectionKind::Advice, "Advice", [bootstrap, scope]));
+    for patch in &document.corrections {
+        let apply = [Item::Command(patch.patch_command()), Item::Text(patch.decisions_note().unwrap_or_default())];
+        let title = format!("Configuration changes for {}", patch.node);
+        sections.push(Section::new(SectionKind::Corrections, title, [Block::Diff(&patch.diff), field("APPLY", apply)]));
+    }
+    sections.extend([tables::incidents(document), tables::timeline(document), tables::unexplained(document)]);
+    sections.push(missing_section(document));
+    sections.extend(ticket.map(|_| tables::nodes(document)));
+    sections.push(tables::inputs(document, ticket));
+    sections.extend(ticket.into_iter().flat_map(|_| tables::appendix(document)));
+    sections.retain(|section| !section.blocks.is_empty());
+    sections
+}
+
+/// Returns the sections that show one diagnosis of any rank in full, with the node states and the inputs.
+pub(crate) fn build_for_diagnosis<'a>(document: &'a Document, diagnosis: &'a Diagnosis) -> Vec<Section<'a>> {
+    let mut blocks = vec![diagnosis::facts(diagnosis), status_field(document, false)];
+    blocks.extend(diagnosis::details(diagnosis, Detail::Condensed));
+    let details = Section::new(SectionKind::Diagnosis(diagnosis, DiagnosisLabel::Severity), &diagnosis.title, blocks);
+    let sections = [details, missing_section(document), tables::inputs(document, None)];
+    sections.into_iter().filter(|section| !section.blocks.is_empty()).collect()
+}
+
+/// Returns the headline, the state of the cluster and the caveats. A summary that `stands_alone` also has the cause, the
+/// next check and the first fix.
+fn summary_section(document: &Document, stands_alone: bool) -> Section<'_> {
+    let mut blocks = vec![Block::Headline(document.headline.label, &document.headline.text)];
+    let forecasts = document.startup_headlines();
+    blocks.extend(forecasts.iter().skip(1).map(|other| Block::Headline(other.label(document.verdict), &other.summary)));
+    let scopes: BTreeSet<&str> = forecasts.iter().map(|forecast| forecast.scope.as_str()).collect();
+    blocks.push(field("", scopes.into_iter().map(|scope| Item::Text(scope.to_owned()))));
+    blocks.extend(document.headline_diagnosis().map(diagnosis::facts));
+    blocks.push(status_field(document, stands_alone));
+    // This precedes every fix, because a start can destroy data.
+    let statements = document.data.iter().flat_map(|data| &data.statements);
+    let shown = statements.filter(|statement| statement.is_current || !stands_alone);
+    blocks.push(field("DATA", shown.map(|statement| Item::Text(statement.text.clone()))));
+    match document.headline_diagnosis() {
+        Some(first) if stands_alone => blocks.extend(diagnosis::digest(document, first)),
+        Some(_) => {}
+        None => {
+            blocks.push(text_field("NOTE", summary::liveness_note(document)));
+            blocks.push(text_field("NOTE", summary::short_log_note(document)));
+            let check = document.node_to_check().map(|node| diagnosis::command_on(&node.node, &node.run));
+            blocks.push(field("CHECK", check.into_iter().flatten()));
+        }
+    }
+    Section::new(SectionKind::Summary, "", blocks)
+}
+
+/// Returns the state of the nodes and the outage of the whole cluster. With `is_grouped`, all nodes share one entry.
+fn status_field(document: &Document, is_grouped: bool) -> Block<'_> {
+    let nodes = if is_grouped {
+        vec![Item::Text(summary::summarize_nodes(&document.now, document.end_time()))]
+    } else {
+        summary::describe_each_node(document).map(Item::Entry).collect()
+    };
+    let zone = document.cluster.time_zone.as_ref().map(|zone| format!("All times are in {zone}."));
+    field("STATUS", nodes.into_iter().chain(summary::describe_outage(document).into_iter().chain(zone).map(Item::Text)))
+}
+
+fn diagnosis_sections<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Section<'a>> {
+    let Some(first) = document.diagnoses.first() else { return Vec::new() };
+    let stands_alone = matches!(detail, Detail::Standalone(_));
+    let (mut sections, mut resolved) = (Vec::new(), Vec::new());
+    for diagnosis in &document.diagnoses {
+        let is_first = diagnosis.rank == first.rank;
+        let label = label_of(document, diagnosis, is_first);
+        let title = format!("{}. {}", diagnosis.rank, diagnosis.title);
+        let (facts, details) = (diagnosis::facts(diagnosis), diagnosis::details(diagnosis, detail));
+        // Next to the state of a node, an informational diagnosis is not worth a page.
+        let is_main = is_first && (document.headline.node.is_none() || diagnosis.severity > Severity::Info);
+        if !stands_alone && document.headline.diagnosis == Some(diagnosis.rank) {
+            sections.push(Section::new(SectionKind::HeadlineDetails, "", details));
+        } else if !stands_alone && !is_first && diagnosis.is_historical(first) {
+            resolved.push(text_field(&format!("{}.", diagnosis.rank), Some(summary::summarize_resolved(diagnosis))));
+        } else if matches!(detail, Detail::Condensed) && !is_main {
+            let blocks = diagnosis::brief(document, diagnosis);
+            sections.push(Section::new(SectionKind::OtherDiagnosis(diagnosis, label), title, blocks));
+        } else {
+            let title = if matches!(detail, Detail::Condensed) { &diagnosis.title } else { &title };
+            sections.push(Section::new(
+                SectionKind::Diagnosis(diagnosis, label),
+                title,
+                [facts].into_iter().chain(details),
+            ));
+        }
+    }
+    sections.push(Section::new(SectionKind::Resolved, "Resolved problems", resolved));
+    sections
+}
+
+fn label_of(document: &Document, diagnosis: &Diagnosis, is_first: bool) -> DiagnosisLabel {
+    let forecasts = document.startup_headlines();
+    let all_nodes_work = !forecasts.is_empty() && forecasts.iter().all(|forecast| forecast.rule.is_none());
+    if diagnosis.is_refuted() {
+        DiagnosisLabel::Refuted
+    } else if is_first && all_nodes_work && diagnosis.severity < Severity::Error {
+        DiagnosisLabel::Advice
+    } else {
+        DiagnosisLabel::Severity
+    }
+}
+
+fn missing_section(document: &Document) -> Section<'_> {
+    let fields = document.missing_evidence.iter().map(|evidence| text_field("MISSING", Some(evidence.summary())));
+    Section::new(SectionKind::Missing, "Missing input", fields)
+}

@@ -1,0 +1,166 @@
+//! Builds the sections that are tables: incidents, the timeline, unrecognized messages, nodes and inputs.
+
+use galera_rca_document::history::LogPosition;
+use galera_rca_document::printable::truncate_chars;
+use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_document::{Document, NodeInfo};
+
+use super::{Block, Cell, CellKind, Item, Section, SectionKind, Table, field, text_field};
+use crate::html::labels::format_size;
+use crate::html::picture::time::{ClockOffsets, format_duration};
+use crate::summary;
+use crate::ticket::Ticket;
+
+/// Maximum length of a log message in a cell.
+const MAX_MESSAGE_CHARS: usize = 200;
+
+/// Maximum number of server runs that are listed per node. The latest ones are kept.
+const MAX_SERVER_RUNS: usize = 20;
+
+/// A smaller offset between the clocks of two logs is only logging delay.
+const MIN_CLOCK_OFFSET_MS: i64 = 1_500;
+
+/// Returns the incidents with the newest first, or an empty section if there are fewer than two.
+pub(super) fn incidents(document: &Document) -> Section<'_> {
+    let mut table = new_table("incidents", &["number", "time", "nodes", "root cause"]);
+    for incident in document.incidents.iter().rev().filter(|_| document.incidents.len() > 1) {
+        let when = incident.from.map_or_else(|| "time unknown".to_owned(), |from| from.format_range(incident.to));
+        let more = incident.diagnoses.len().saturating_sub(1);
+        let more = if more == 0 { String::new() } else { format!(" and {more} more") };
+        let cause = format!("{} (diagnosis {}{more})", incident.title, incident.root);
+        table.rows.push(vec![
+            count(incident.number),
+            Cell(when, CellKind::Time(incident.from)),
+            text(incident.nodes.join(", ")),
+            Cell(cause, CellKind::Diagnosis(incident.root)),
+        ]);
+    }
+    let title = format!("{} incidents{}", document.incidents.len(), document.time_zone_suffix());
+    Section::new(SectionKind::Incidents, title, [Block::Table(table)])
+}
+
+/// Returns the notable events of the history.
+pub(super) fn timeline(document: &Document) -> Section<'_> {
+    let mut table = Table { keeps_last_rows: true, ..new_table("events", &["time", "event"]) };
+    for highlight in document.history.highlights() {
+        table.rows.push(vec![Cell(format_time(highlight.at), CellKind::Time(highlight.at)), text(highlight.text)]);
+    }
+    Section::new(SectionKind::Timeline, format!("Timeline{}", document.time_zone_suffix()), [Block::Table(table)])
+}
+
+/// Returns the errors and warnings that no rule matches.
+pub(super) fn unexplained(document: &Document) -> Section<'_> {
+    let mut table = new_table("messages", &["count", "level", "first at", "message"]);
+    for message in &document.unexplained {
+        let position =
+            Cell(format!("{}:{}", message.input, message.line), CellKind::Line(&message.input, message.line));
+        table.rows.push(vec![count(message.count), text(message.level), position, code(&message.template)]);
+    }
+    Section::new(SectionKind::Unexplained, "Unrecognized errors and warnings", [Block::Table(table)])
+}
+
+/// Returns the state, data, versions, addresses and clock of each database server.
+pub(super) fn nodes(document: &Document) -> Section<'_> {
+    let clocks = ClockOffsets::from_history(&document.history);
+    let header = ["node", "server", "provider", "address and UUIDs", "starts", "last exit", "clock offset"];
+    let mut table = new_table("nodes", &header);
+    for node in document.cluster.nodes.iter().filter(|node| is_server(node)) {
+        let host = node.host.as_ref().filter(|host| **host != node.name);
+        let identifiers: Vec<&str> = node.address.iter().chain(&node.uuids).map(String::as_str).collect();
+        table.rows.push(vec![
+            text(host.map_or_else(|| node.name.clone(), |host| format!("{} on {host}", node.name))),
+            text(node.server_version.as_deref().unwrap_or("-")),
+            text(node.provider_version.as_deref().unwrap_or("-")),
+            Cell(identifiers.join(" "), CellKind::Code),
+            count(node.starts),
+            text(node.last_ending),
+            text(describe_clock_offset(clocks.last_offset(&node.name))),
+        ]);
+    }
+    let states = field("STATUS", summary::describe_each_node(document).map(Item::Entry));
+    let statements =
+        document.data.iter().flat_map(|data| &data.statements).map(|statement| Item::Text(statement.text.clone()));
+    let positions =
+        document.data.iter().flat_map(|data| &data.positions).map(|position| Item::Entry(position.summary()));
+    Section::new(SectionKind::Nodes, "Nodes", [states, field("DATA", statements.chain(positions)), Block::Table(table)])
+}
+
+/// Returns the inputs and the problems with reading them. A `ticket` adds their sizes and checksums.
+pub(super) fn inputs<'a>(document: &'a Document, ticket: Option<&Ticket>) -> Section<'a> {
+    let mut table = new_table("logs", &["node", "log", "lines", "from", "to"]);
+    table.header.extend(ticket.into_iter().flat_map(|_| ["size", "SHA-256"]));
+    for input in &document.inputs {
+        let mut row = vec![text(&input.node), Cell(input.name.clone(), CellKind::Code), count(input.lines)];
+        row.extend([input.first_time, input.last_time].map(|time| text(format_time(time))));
+        if let Some(ticket) = ticket {
+            let stored = ticket.files.iter().find(|file| file.name == input.name);
+            let on_disk = stored.filter(|file| file.bytes != input.bytes);
+            let on_disk = on_disk.map(|file| format!(" ({} on disk)", format_size(file.bytes))).unwrap_or_default();
+            row.extend([text(format_size(input.bytes) + &on_disk), code(stored.map_or("-", |file| &file.sha256))]);
+        }
+        table.rows.push(row);
+    }
+    let problems = document.inputs.iter().flat_map(|input| input.problems.iter().cloned());
+    let notes = document.cluster.mixed_versions_note().into_iter().chain(problems);
+    let notes = notes.map(|note| text_field("NOTE", Some(note)));
+    Section::new(SectionKind::Inputs, "Inputs", [Block::Table(table)].into_iter().chain(notes))
+}
+
+/// Returns the latest server runs of each node that restarted, and the harmless messages that were recognized.
+pub(super) fn appendix(document: &Document) -> [Section<'_>; 2] {
+    let mut runs = new_table("server runs", &["node", "started", "synced", "stopped", "reason", "last error"]);
+    for node in document.history.nodes.iter().filter(|node| node.lifetimes.len() > 1) {
+        for run in &node.lifetimes[node.lifetimes.len().saturating_sub(MAX_SERVER_RUNS)..] {
+            let time = |position: &Option<LogPosition>| text(format_time(position.as_ref().and_then(|line| line.at)));
+            let detail = run.detail.as_ref().map(|detail| format!(", {}", truncate_chars(detail, MAX_MESSAGE_CHARS)));
+            let reason = text(format!("{}{}", run.ending, detail.unwrap_or_default()));
+            let error = code(run.last_error.as_ref().map_or("", |error| &error.text));
+            runs.rows.push(vec![
+                text(&node.node),
+                time(&run.started),
+                time(&run.synced),
+                time(&run.ended),
+                reason,
+                error,
+            ]);
+        }
+    }
+    let mut benign = new_table("message types", &["count", "message"]);
+    benign.rows.extend(document.benign.iter().map(|message| vec![count(message.count), text(&message.title)]));
+    [("Latest server runs", runs), ("Known harmless messages", benign)]
+        .map(|(title, table)| Section::new(SectionKind::Appendix, title, [Block::Table(table)]))
+}
+
+fn new_table<'a>(noun: &'static str, header: &[&'static str]) -> Table<'a> {
+    Table { noun, header: header.to_vec(), rows: Vec::new(), keeps_last_rows: false }
+}
+
+fn text<'a>(text: impl ToString) -> Cell<'a> {
+    Cell(text.to_string(), CellKind::Text)
+}
+
+fn count<'a>(count: impl ToString) -> Cell<'a> {
+    Cell(count.to_string(), CellKind::Count)
+}
+
+fn code<'a>(text: &str) -> Cell<'a> {
+    Cell(truncate_chars(text, MAX_MESSAGE_CHARS), CellKind::Code)
+}
+
+fn format_time(time: Option<ReportTimestamp>) -> String {
+    time.map_or_else(|| "-".to_owned(), ReportTimestamp::format_date_time)
+}
+
+/// Returns whether the entry is a database server. Backup and SST logs get a node entry too.
+fn is_server(node: &NodeInfo) -> bool {
+    node.starts > 0 || node.server_version.is_some() || node.address.is_some() || !node.uuids.is_empty()
+}
+
+/// Describes how far a log's clock is from cluster time.
+fn describe_clock_offset(offset_ms: Option<i64>) -> String {
+    match offset_ms {
+        None => "unknown".to_owned(),
+        Some(offset) if offset.abs() < MIN_CLOCK_OFFSET_MS => "none".to_owned(),
+        Some(offset) => format!("{} {}", format_duration(offset.abs()), if offset > 0 { "behind" } else { "ahead" }),
+    }
+}
