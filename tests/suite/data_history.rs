@@ -81,9 +81,9 @@ fn loss_is_reported_together_with_the_node_that_has_the_last_copy() {
     assert!(lost.starts_with("Lost: db1 had reached seqno 48 when an SST from db3 overwrote it"), "{lost}");
     assert!(lost.ends_with("A copy may survive on db2."), "{lost}");
 
-    // The views in the other logs show that db2 is ahead.
-    assert_eq!(outcome(&analyze("newer-node-overwritten", &["db1", "db3"])), outcome(&document));
-    assert_eq!(outcome(&analyze("newer-node-overwritten", &["db1"])), ["failure", "transactions-lost", "lost"]);
+    for nodes in [&["db1", "db3"][..], &["db1"]] {
+        assert_eq!(outcome(&analyze("newer-node-overwritten", nodes)), ["failure", "transactions-lost", "lost"]);
+    }
 }
 
 #[test]
