@@ -24,7 +24,7 @@ enum Report<'a> {
     Synced,
     /// The node requested a state transfer.
     Joining,
-    /// The node is in a primary view in which some members, possibly others, need a state transfer.
+    /// The node is in a primary view in which some members, possibly others, may need a state transfer.
     Member,
     /// The node is missing from this view of the peer.
     Departed(&'a Departure, &'a View),
@@ -63,11 +63,10 @@ pub(super) fn collect_observations<'a>(model: &ClusterModel<'a>) -> BTreeMap<Nod
                         observe(model.name_of_id(log, &departure.id), Report::Departed(departure, view));
                     }
                     // After a short partition a member returns without a message, so only the quorum result shows it.
-                    let Some(joiners) = view.joiners.filter(|_| view.is_primary) else { continue };
-                    for member in &view.members {
+                    for member in view.members.iter().filter(|_| view.is_primary) {
                         observe(
                             model.name_of_id(log, member),
-                            if joiners == 0 { Report::Synced } else { Report::Member },
+                            if view.joiners == Some(0) { Report::Synced } else { Report::Member },
                         );
                     }
                 }
