@@ -142,6 +142,8 @@ impl<'a> PrimaryViews<'a> {
             }
             match event.event {
                 Event::GcommView { status: ViewStatus::Primary, members: listed, .. } => members = listed,
+                // A log may begin after the start line of its server.
+                Event::SavedState { .. } => (is_primary, was_primary) = (false, false),
                 Event::Bootstrapping { .. } => formation = Some((Formation::Bootstrap, event.line)),
                 Event::Component { primary: true, bootstrap: true, .. } if formation.is_none() => {
                     formation = Some((if was_primary { Formation::Forced } else { Formation::Recovery }, event.line));
