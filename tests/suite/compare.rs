@@ -366,6 +366,12 @@ fn every_differing_row_is_listed() {
     assert_eq!((differences.len(), &*differences[0].object, differences[0].count), (1, "shop.orders", 60));
     let keys = differences[0].items.iter().map(|item| item.key.clone().expect("a key"));
     assert!(keys.eq((1..=60).map(|id| format!("id={id}"))));
+
+    let mut report = Vec::new();
+    let options = galera_rca_report::text::TextOptions { width: 120, color: false };
+    galera_rca_report::text::write(&mut report, &document, options).expect("in memory");
+    let report = String::from_utf8_lossy(&report);
+    assert!(report.contains("shop.orders: 60 found") && report.contains("row id=60, column note"), "{report}");
 }
 
 #[test]

@@ -47,7 +47,7 @@ pub(crate) enum SectionKind<'a> {
     OtherDiagnosis(&'a Diagnosis, DiagnosisLabel),
     Resolved,
     Recovery,
-    /// The node to bootstrap, or the scope of a comparison.
+    /// The node to bootstrap, or the scope and the complete result of a comparison.
     Advice,
     Corrections,
     Incidents,
@@ -175,6 +175,7 @@ pub(crate) fn build<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Secti
     let bootstrap = text_field("BOOTSTRAP", document.bootstrap.as_ref().map(|advice| advice.summary()));
     let scope = text_field("SCOPE", document.comparison.as_ref().map(|scope| scope.summary()));
     sections.push(Section::new(SectionKind::Advice, "Advice", [bootstrap, scope]));
+    sections.push(differences_section(document));
     for patch in &document.corrections {
         let apply = [Item::Command(patch.patch_command()), Item::Text(patch.decisions_note().unwrap_or_default())];
         let title = format!("Configuration changes for {}", patch.node);
@@ -223,6 +224,22 @@ fn summary_section(document: &Document, stands_alone: bool) -> Section<'_> {
         }
     }
     Section::new(SectionKind::Summary, "", blocks)
+}
+
+/// Lists every object and row that a comparison has found. A single difference is already described by its diagnosis.
+fn differences_section(document: &Document) -> Section<'_> {
+    let mut objects = Vec::from_iter(document.comparison.iter().flat_map(|scope| &scope.differences));
+    objects.retain(|object| document.diagnoses.iter().any(|diagnosis| diagnosis.rule == object.rule));
+    let mut blocks = Vec::new();
+    if objects.iter().map(|object| object.count).sum::<u64>() > 1 {
+        for object in objects {
+            let name = if object.object.is_empty() { &object.rule } else { &object.object };
+            let heading = Item::Text(format!("{name}: {} found", object.count));
+            let details = object.items.iter().map(|item| Item::Entry(item.detail.clone()));
+            blocks.push(field("OBJECT", [heading].into_iter().chain(details)));
+        }
+    }
+    Section::new(SectionKind::Advice, "All differences", blocks)
 }
 
 /// Returns the state of the nodes and the outage of the whole cluster. With `is_grouped`, all nodes share one entry.
