@@ -7,10 +7,13 @@ use galera_rca_document::recovery::{Divergence, EvidenceGap, HostFacts, UniqueDa
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 
 use crate::support::tmux::collapse_whitespace;
-use crate::support::{Sandbox, read_sample};
+use crate::support::{Sandbox, read_sample, repo_root};
 
+/// Returns the path of a case's evidence. Some cases are shared with the tests of the diagnosis.
 fn archive(case: &str) -> String {
-    format!("tests/plans/{case}.tar.xz")
+    let shared = [format!("tests/topology/{case}.tar.xz"), format!("tests/hosts/{case}.tar.gz")];
+    let existing = shared.into_iter().find(|path| repo_root().join(path).exists());
+    existing.unwrap_or_else(|| format!("tests/plans/{case}.tar.xz"))
 }
 
 fn parse(stdout: &[u8]) -> Vec<Step> {
