@@ -76,6 +76,7 @@ fn state_file_alone_shows_that_a_node_is_ahead() {
 fn loss_is_reported_together_with_the_node_that_has_the_last_copy() {
     let document = analyze("newer-node-overwritten", &NODES);
     assert_eq!(outcome(&document), ["failure", "history-forked", "about-to-be-lost"]);
+    assert!(document["headline"]["text"].to_string().contains("transactions were lost"), "{}", document["headline"]);
     let [at_risk, lost] = statements(&document)[..] else { panic!("{}", document["data"]) };
     assert!(at_risk.contains("db2 (seqno 53) is ahead"), "{at_risk}");
     assert!(lost.starts_with("Lost: db1 had reached seqno 48 when an SST from db3 overwrote it"), "{lost}");
@@ -118,6 +119,10 @@ fn first_screen_warns_of_the_loss_before_any_fix() {
     let text = sandbox.run(&["--brief", "db1.log", "db2.log", "db3.log"]).text();
     let warning = text.find("About to be lost").unwrap_or_else(|| panic!("{text}"));
     assert!(text.find("FIX").is_some_and(|fix| warning < fix), "{text}");
+    for format in [&["--full"][..], &["--format", "markdown"], &["--format", "html"]] {
+        let text = sandbox.run(&[format, &["db1.log", "db2.log", "db3.log"]].concat()).text();
+        assert!(text.contains("About to be lost") && text.contains("b640989a7285:53"), "{text}");
+    }
 }
 
 #[test]

@@ -1,9 +1,11 @@
 //! The answer to the question whether transactions were lost, with the positions that it is based on.
 
 pub use galera_rca_model::cluster::history::DataAnswer;
+use galera_rca_rules::schema::Severity;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::Diagnosis;
 use crate::history::LogPosition;
 
 /// Whether data was lost or is at risk.
@@ -50,6 +52,17 @@ impl DataReport {
     /// Iterates over the statements about the present state or the latest outage, most urgent first.
     pub fn current(&self) -> impl Iterator<Item = &DataStatement> {
         self.statements.iter().filter(|statement| statement.is_current)
+    }
+
+    /// Returns the clause that the headline needs if the latest incident lost data, unless `diagnosis` is about that loss.
+    pub(crate) fn loss_note(&self, diagnosis: &Diagnosis) -> Option<&'static str> {
+        let is_loss = |statement: &&DataStatement| matches!(statement.answer, DataAnswer::Lost | DataAnswer::MayBeLost);
+        let loss = self.current().find(is_loss)?;
+        let line = loss.evidence.last()?;
+        let is_cited = diagnosis.evidence.iter().any(|cited| cited.input == line.input && cited.line == line.line);
+        let note = if loss.answer == DataAnswer::Lost { "transactions were lost" } else { "transactions may be lost" };
+        // An open warning can be about anything, and is no part of the incident.
+        (!is_cited && diagnosis.severity >= Severity::Error).then_some(note)
     }
 }
 

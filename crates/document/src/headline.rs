@@ -97,7 +97,11 @@ impl Headline {
             document.diagnoses.first().filter(|first| first.severity > Severity::Info || first.is_refuted())
         {
             let next_check = first.next_check_index().map(|index| CheckRef::Diagnosis { index });
-            return Self { diagnosis: Some(first.rank), next_check, ..plain(label, first.title.clone()) };
+            let text = match document.data.as_ref().and_then(|data| data.loss_note(first)) {
+                Some(note) => format!("{}; {note}", first.title),
+                None => first.title.clone(),
+            };
+            return Self { diagnosis: Some(first.rank), next_check, ..plain(label, text) };
         }
         if let Some(comparison) = document.comparison.as_ref().filter(|_| document.ignored == 0) {
             return plain(label, comparison.headline());

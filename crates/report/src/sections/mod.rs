@@ -212,7 +212,10 @@ fn summary_section(document: &Document, stands_alone: bool) -> Section<'_> {
     // This precedes every fix, because a start can destroy data.
     let statements = document.data.iter().flat_map(|data| &data.statements);
     let shown = statements.filter(|statement| statement.is_current || !stands_alone);
-    blocks.push(field("DATA", shown.map(|statement| Item::Text(statement.text.clone()))));
+    // A report that stands alone lists the positions with its nodes.
+    let proven = document.data.iter().filter(|data| !stands_alone && data.current().next().is_some());
+    let positions = proven.flat_map(|data| &data.positions).map(|position| Item::Entry(position.summary()));
+    blocks.push(field("DATA", shown.map(|statement| Item::Text(statement.with_evidence())).chain(positions)));
     match document.headline_diagnosis() {
         Some(first) if stands_alone => blocks.extend(diagnosis::digest(document, first)),
         Some(_) => {}
