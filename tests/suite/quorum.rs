@@ -67,7 +67,7 @@ fn majority_with_mixed_timeouts_is_not_a_split() {
 
 #[test]
 fn members_without_a_log_are_counted() {
-    let document = analyze("three-members-lost-and-recovered");
+    let document = assert_cause("three-members-lost-and-recovered", "member-out-of-service", &["had weight 2 of 5"]);
     let sentence = "nyc1 and nyc2 in segment 2 had weight 2 of 5; fra1, fra2 and garb (arbitrator) in segment 1 had";
     assert_contains(last_loss(&document)["reason"].as_str().expect("a text"), &[sentence]);
     assert_contains(&remedies(&document), &["The arbitrator garb is in segment 1"]);
@@ -115,8 +115,9 @@ fn vote_of_one_against_one_proves_only_a_difference() {
 #[test]
 fn node_of_another_cluster_is_warned_against_a_restart() {
     let case = "foreign-node-given-our-address";
-    assert_cause(case, "different-history", &["different cluster"]);
-    assert_contains(&first_screen(case), &["wsrep_cluster_address"]);
+    let diagnoses = analyze(case)["diagnoses"].to_string();
+    assert!(diagnoses.contains("\"different-history\"") && !diagnoses.contains("Increase gcache.size"), "{diagnoses}");
+    assert_contains(&first_screen(case), &["another cluster", "wsrep_cluster_address"]);
 }
 
 #[test]
@@ -173,7 +174,7 @@ fn assert_loss(document: &Value, kind: &str, phrase: &str) {
     let loss = last_loss(document);
     assert_eq!(loss["kind"], kind, "{loss}");
     assert_contains(loss["reason"].as_str().expect("a text"), &[phrase]);
-    assert_contains(document["diagnoses"][0]["cause"].as_str().expect("a text"), &[phrase]);
+    assert_contains(&document["diagnoses"].to_string(), &[phrase]);
 }
 
 #[test]

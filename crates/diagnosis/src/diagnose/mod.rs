@@ -24,7 +24,7 @@ pub(crate) mod operations;
 pub(crate) mod platform_detection;
 mod progress;
 mod provider_plugin;
-mod quorum;
+pub(crate) mod quorum;
 pub mod quote;
 mod recovery;
 mod releases;

@@ -12,6 +12,7 @@ use super::effect::ClusterEffects;
 use super::fold::Fault;
 use crate::check::CheckFinding;
 use crate::diagnose::platform_detection::detect_platform;
+use crate::diagnose::quorum::with_loss_of;
 use crate::diagnose::title::format_name_list;
 
 /// A failing member, and its state as the document reports it.
@@ -23,7 +24,7 @@ struct FailingMember<'a> {
 
 /// Returns a fault for an outage of the whole cluster, and for each group of failing members in the same state, unless
 /// one of `faults` explains it. `document` supplies the states of the nodes.
-pub(super) fn faults(effects: &ClusterEffects<'_>, faults: &[Fault<'_>], document: &Document) -> Vec<Fault<'static>> {
+pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], document: &Document) -> Vec<Fault<'a>> {
     let failures = Vec::from_iter(faults.iter().filter(|fault| fault.effect.is_some()));
     let mut members = Vec::new();
     for status in &document.now {
@@ -90,12 +91,12 @@ fn finding_for(check_id: &'static str, members: &[FailingMember<'_>]) -> CheckFi
     check
 }
 
-fn to_fault(
+fn to_fault<'a>(
     mut check: CheckFinding,
     effect: Effect,
     members: &[FailingMember<'_>],
-    effects: &ClusterEffects<'_>,
-) -> Option<Fault<'static>> {
+    effects: &ClusterEffects<'a>,
+) -> Option<Fault<'a>> {
     let own_platform = effects.model.log_of(members.first()?.node).map(detect_platform);
     let peer_platform = || Some(detect_platform(effects.model.logs().first()?).without_target());
     check.platform = own_platform.or_else(peer_platform).unwrap_or_default();
@@ -108,6 +109,7 @@ fn to_fault(
     (finding.observed.began, finding.observed.latest) = (began, began.zip(began));
     finding.scope.incident = members.iter().filter_map(|member| incident_of(*member, effects)).max();
     finding.scope.nodes_out = members.iter().map(|member| member.status.node.clone()).collect();
+    let finding = with_loss_of(finding, effects.model, members.first()?.node);
     Some(Fault { effect: Some(effect), ..Fault::new(finding) })
 }
 

@@ -12,8 +12,10 @@ use galera_rca_model::cluster::quorum::QuorumLoss;
 use galera_rca_model::cluster::thresholds::{CLOCK_SKEW, EvsTimeouts, VOTE_TRIGGER_WINDOW};
 use galera_rca_model::cluster::votes::Ballot;
 use galera_rca_model::cluster::waiting::{DonorWait, RecoveryWait};
-use galera_rca_model::cluster::{ClusterModel, Moment, Span};
+use galera_rca_model::cluster::{ClusterModel, Moment, NodeHistory, Span};
 use galera_rca_rules::schema::{RemedyKind, Risk, Rule, Severity};
+
+use super::finding::{Finding, FindingText, ObservedFault};
 
 /// Tags of the rules that report a loss of the primary component.
 const LOSS_TAGS: [&str; 2] = ["non-primary", "quorum-lost"];
@@ -63,12 +65,11 @@ impl<'a> QuorumAnswers<'a> {
             let has_tag = |lines: &&RuleLines<'_>| lines.rule.tags.iter().any(|tag| tags.contains(&tag.as_str()));
             lines.iter().filter(has_tag).map(|lines| lines.span).filter(|span| span.last.at >= start).collect()
         };
-        let mut additions = Vec::new();
         let votes = tagged(&VOTE_TAGS);
         if let Some(ballot) = self.tied_votes.iter().rfind(|ballot| votes.iter().any(|span| is_about(*span, ballot))) {
             let cluster = self.model.logs()[votes[0].first.log].cluster;
             let has_arbitrator = self.model.nodes_of(cluster).any(|node| node.is_arbitrator);
-            additions.push(sentences::tied_vote(ballot, has_arbitrator));
+            append(diagnosis, &sentences::tied_vote(ballot, has_arbitrator));
         }
         let non_primary = tagged(&LOSS_TAGS);
         let is_related = |loss: &&QuorumLoss<'_>| {
@@ -77,24 +78,19 @@ impl<'a> QuorumAnswers<'a> {
                 || (rule.severity >= Severity::Error && self.has_removed_member(diagnosis, lines, loss))
         };
         if let Some(loss) = self.losses.iter().rfind(is_related) {
-            additions.push(sentences::quorum_loss(loss));
-            for flaw in loss.layout_flaws() {
-                let detail = RemedyDetail { kind: RemedyKind::Prevention, ..RemedyDetail::default() };
-                let step = sentences::prevention(&flaw);
-                diagnosis.remedy.push(RemedyStep { step, risk: Risk::Low, paste: String::new(), detail });
-            }
+            append_loss(diagnosis, loss);
         }
         let waiting = tagged(&RECOVERY_TAGS);
         let is_waiting = |wait: &&RecoveryWait<'_>| {
             let start = Moment::new(self.model.logs(), wait.log, wait.start.line.position);
             !wait.missing.is_empty() && waiting.iter().any(|span| start.is_above(span.last))
         };
-        additions.extend(self.recovery_waits.iter().find(is_waiting).map(sentences::recovery_wait));
+        let recovery = self.recovery_waits.iter().find(is_waiting).map(sentences::recovery_wait);
         let refused = tagged(&DONOR_TAGS);
         let is_refused = |wait: &&DonorWait<'_>| refused.iter().any(|span| overlaps(*span, wait.span));
-        additions.extend(self.donor_waits.iter().rfind(is_refused).and_then(sentences::donor_wait));
-        for sentence in additions {
-            diagnosis.cause = format!("{} {sentence}", diagnosis.cause);
+        let donor = self.donor_waits.iter().rfind(is_refused).and_then(sentences::donor_wait);
+        for sentence in recovery.iter().chain(&donor) {
+            append(diagnosis, sentence);
         }
     }
 
@@ -108,6 +104,48 @@ impl<'a> QuorumAnswers<'a> {
             loss.lost_members().any(|member| member.fate.is_down() && diagnosis.node.contains(member.voter.name));
         is_same_cluster && is_at_fault && start <= at + CLOCK_SKEW && at <= end + slack
     }
+}
+
+/// The text of a finding, followed by the arithmetic of a loss.
+struct TextWithLoss<'a> {
+    text: Box<dyn FindingText + 'a>,
+    loss: QuorumLoss<'a>,
+}
+
+impl FindingText for TextWithLoss<'_> {
+    fn write(&self, observed: ObservedFault) -> Diagnosis {
+        let mut diagnosis = self.text.write(observed);
+        append_loss(&mut diagnosis, &self.loss);
+        diagnosis
+    }
+}
+
+/// Adds the arithmetic to a finding that no rule has produced, if `node` left service in a loss of quorum.
+pub(crate) fn with_loss_of<'a>(finding: Finding<'a>, model: &ClusterModel<'a>, node: &NodeHistory<'_>) -> Finding<'a> {
+    let Some(start) = node.open_outage().and_then(|outage| outage.start.at) else { return finding };
+    let is_related = |loss: &QuorumLoss<'_>| {
+        loss.cluster == node.cluster
+            && loss.members.iter().any(|member| member.voter.name == node.name)
+            && loss.at.is_some_and(|at| (at - start).abs() <= EvsTimeouts::DEFAULT.impact_window())
+    };
+    match model.quorum_losses().into_iter().rfind(is_related) {
+        Some(loss) => Finding { text: Box::new(TextWithLoss { text: finding.text, loss }), ..finding },
+        None => finding,
+    }
+}
+
+/// Appends the arithmetic of a loss to the cause, and advice on the layout to the remedies.
+fn append_loss(diagnosis: &mut Diagnosis, loss: &QuorumLoss<'_>) {
+    append(diagnosis, &sentences::quorum_loss(loss));
+    for flaw in loss.layout_flaws() {
+        let detail = RemedyDetail { kind: RemedyKind::Prevention, ..RemedyDetail::default() };
+        let step = sentences::prevention(&flaw);
+        diagnosis.remedy.push(RemedyStep { step, risk: Risk::Low, paste: String::new(), detail });
+    }
+}
+
+fn append(diagnosis: &mut Diagnosis, sentence: &str) {
+    diagnosis.cause = format!("{} {sentence}", diagnosis.cause);
 }
 
 /// Returns whether a line is in the log of `span`, and at most [`CLOCK_SKEW`] outside it.
