@@ -174,6 +174,20 @@ fn a_time_window_does_not_change_the_plan() {
 }
 
 #[test]
+fn a_vote_that_was_lost_before_the_time_window_is_still_a_failure() {
+    let output = Sandbox::new().run_at_root(&["--brief", "--since=2026-11-24T08:25", &archive("vote-lost-earlier")]);
+    assert_eq!(output.code, 1, "{}", output.text());
+}
+
+#[test]
+fn the_stale_log_of_a_rejoined_node_does_not_revive_a_split_brain() {
+    let case = "stale-log-of-a-rejoined-node";
+    let screen = Sandbox::new().run_at_root(&["--brief", &archive(case)]).text();
+    assert!(!screen.starts_with("FAILURE   Split brain"), "{screen}");
+    assert!(nodes_of(&runbook(case, &[]), Action::MoveDataAside).is_empty());
+}
+
+#[test]
 fn a_stale_log_or_a_second_cluster_allows_no_change() {
     for case in ["stale-log", "two-clusters"] {
         let steps = runbook(case, &[]);

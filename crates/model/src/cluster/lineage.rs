@@ -190,7 +190,14 @@ pub(crate) fn ongoing_splits(logs: &[&Log]) -> Vec<OngoingSplit> {
                 let started = log.processes.last().and_then(|process| log.cluster_time(process.started?.time));
                 includes(old_view, log) && started > Some(old_view.to + CLOCK_SKEW)
             });
-            if covers_old_view && !met_since && !has_missed_restart {
+            // After a restart, the node has a UUID that no log owns, so only its name shows that it has joined.
+            let has_rejoined = new_view.from > old_view.to
+                && new_view.members.iter().any(|member| {
+                    let mut names = new_log.identity.names_for_id(&member.uuid);
+                    names.any(|(_, name)| old_log.identity.own_name() == Some(name.value.as_str()))
+                        && !logs.iter().any(|log| log.identity.is_own_id(&member.uuid))
+                });
+            if covers_old_view && !met_since && !has_missed_restart && !has_rejoined {
                 found.push(OngoingSplit { older, younger, since: new_view.from });
             }
         }
