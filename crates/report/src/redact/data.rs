@@ -20,7 +20,6 @@ const FIXED_FIELDS: &[&str] = &[
     "category",
     "severity",
     "verdict",
-    "answer",
     "role",
     "kind",
     "risk",
@@ -164,6 +163,8 @@ struct ObjectLayout {
     /// In an alternative cause, `check` is a command. In a runbook step, it is a sentence.
     check_is_command: bool,
     text_is_sentence: bool,
+    /// About lost data, `answer` is an enum value. In a check, it is an object with names and log lines.
+    answer_is_enum: bool,
 }
 
 impl ObjectLayout {
@@ -171,6 +172,7 @@ impl ObjectLayout {
         // A row of the timeline can hold the title of a diagnosis.
         let is_diagnosis_row = fields.get("kind").is_some_and(|kind| kind == "diagnosis");
         Self {
+            answer_is_enum: fields.get("answer").is_some_and(Value::is_string),
             check_is_command: fields.contains_key("cause"),
             text_is_sentence: fields.contains_key("text")
                 && (is_diagnosis_row || FIELDS_NEXT_TO_SENTENCES.iter().any(|key| fields.contains_key(*key))),
@@ -180,6 +182,7 @@ impl ObjectLayout {
     /// Returns the name of an unambiguous field that is redacted like the field `key` of this object.
     fn role_of(self, key: &str) -> &str {
         match key {
+            "answer" if self.answer_is_enum => "kind",
             "check" if self.check_is_command => "run",
             "text" if self.text_is_sentence => "title",
             "lines" if self.text_is_sentence => "run",
