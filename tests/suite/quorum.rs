@@ -218,6 +218,20 @@ fn weight_that_is_set_during_the_view_change_does_not_count() {
     assert_loss(&document, "disagreement", "pc.weight was changed during the view change");
 }
 
+#[test]
+fn arbitrator_that_aborted_is_back_after_its_next_start() {
+    let run = |minute: u32| {
+        format!(
+            "2026-11-24 08:{minute}:00.100  INFO: Read config: \n\tname:    garb\n\toptions: gcs.stateless=yes;\n\n\
+             2026-11-24 08:{minute}:01.100  INFO: Shifting JOINED -> SYNCED (TO: 5)\n"
+        )
+    };
+    let aborted = run(10) + "2026-11-24 08:10:30.100  INFO: garbd: Terminated.\n";
+    let state = |log: String| analyze_logs(&[("garb", log)])["now"][0]["state"].clone();
+    assert_eq!(state(aborted.clone()), "aborted");
+    assert_eq!(state(aborted + &run(11)), state(run(11)));
+}
+
 /// Runs `check` on one option file per entry of `provider_options`, for a cluster of `size` members.
 fn check(size: usize, provider_options: &[&str]) -> Vec<String> {
     let sandbox = Sandbox::new();

@@ -280,6 +280,8 @@ impl<'a> Collector<'a> {
         let position = LinePosition { file, line: line.number, time };
         if matches!(event, Event::ServerStart { .. }) {
             self.start_process(file, line, event, time, record, in_window);
+        } else if matches!(event, Event::ArbitratorStart { .. }) {
+            lifecycle::restart_arbitrator(&mut self.log);
         } else if let Some(process) = self.log.processes.last_mut() {
             process.observe(event, position);
         }

@@ -61,12 +61,24 @@ fn is_part_of_start(line: LinePosition, start: LinePosition) -> bool {
 
 /// Adds the process that a start line begins. `rest` is the text of the block after that line.
 pub(crate) fn begin_process(log: &mut Log, event: &Event, position: LinePosition, rest: &[u8]) {
+    add_process(log, ServerProcess::from_start_event(event, position));
+    record_first_output(log, rest);
+}
+
+/// Begins a new process at the start of an arbitrator if its previous run has aborted or crashed, because a process that
+/// has ended ignores all further states. garbd logs no shutdown as a server does, so its other runs remain one process.
+pub(crate) fn restart_arbitrator(log: &mut Log) {
+    if log.processes.last().is_some_and(|process| !process.is_running()) {
+        add_process(log, ServerProcess::before_log());
+    }
+}
+
+fn add_process(log: &mut Log, process: ServerProcess) {
     if log.processes.len() >= 2 * MAX_PROCESSES {
         log.dropped_starts += log.processes.range(0..MAX_PROCESSES).filter(|process| process.start_seen).count();
         log.dropped_processes += log.processes.keep_last(MAX_PROCESSES);
     }
-    log.processes.push(ServerProcess::from_start_event(event, position));
-    record_first_output(log, rest);
+    log.processes.push(process);
 }
 
 /// Returns whether the last two processes both ended in an unknown way, such as with nothing logged after the start
