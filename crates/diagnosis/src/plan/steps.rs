@@ -454,6 +454,9 @@ impl<'a> Steps<'a> {
                  --keep NODE."
             ));
         }
+        // A side can have further nodes, whose data is at risk as well.
+        let nodes = self.state.nodes.iter().filter(|node| node.unique.is_some() || at_risk.contains(&&*node.name));
+        let at_risk: Vec<&str> = nodes.map(|node| &*node.name).collect();
         step.summarized(format!(
             "Do not start or restart {} yet, because an SST would replace data that may exist nowhere else. Back up \
              both sides and decide which to keep; the other side then rejoins.{otherwise}",
