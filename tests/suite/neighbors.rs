@@ -36,7 +36,7 @@ fn recorded_faults_are_named_first_and_stay_open() {
         ("encryption-key-differs-mariabackup", "prepare-encryption-key-differs", "node2"),
         ("encryption-key-differs-rsync", "sst-encryption-key-differs", "node2"),
         ("outside-replica-switched-by-gtid", "replica-skipped-transactions", "replica"),
-        ("pacemaker-bootstraps-stale-flag", "history-reversed", "node1"),
+        ("pacemaker-bootstraps-stale-flag", "history-forked", "node3"),
         ("proxy-host-blocked", "client-host-blocked", "node1, node2"),
         ("replica-replays-history-after-rsync-sst", "replica-replays-after-sst", "node2"),
         ("replica-settings-lost-by-sst-mariabackup", "replica-missing-after-sst", "node2"),

@@ -17,7 +17,7 @@ use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, EvidenceRole, Une
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::{Risk, Severity};
-use layout::LayoutPriority::{Always, High, Highest, Low, Lowest, Medium};
+use layout::LayoutPriority::{Always, High, Higher, Highest, Low, Lowest, Medium, VeryHigh};
 use layout::{ScreenLayout, wrap_truncated};
 use textwrap::core::display_width;
 
@@ -169,10 +169,10 @@ impl<'a> SummaryScreen<'a> {
         let statements = self.document.data.iter().flat_map(DataReport::current);
         for (index, statement) in statements.take(MAX_DATA_STATEMENTS).enumerate() {
             let lengths: &[_] = match (index, statement.answer) {
-                (0, DataAnswer::AboutToBeLost) => &[(Always, 2), (Highest, 5)],
+                (0, DataAnswer::AboutToBeLost) => &[(Always, 2), (Higher, 5)],
                 (_, DataAnswer::NoneLost) => &[(Low, 3)],
                 (_, DataAnswer::Unknown) => &[(Medium, 3)],
-                (0, _) => &[(Highest, 2), (High, 5)],
+                (0, _) => &[(Higher, 2), (High, 5)],
                 _ => &[(High, 2), (Medium, 4)],
             };
             self.layout.add_text("DATA", &statement.text, lengths);
@@ -231,7 +231,7 @@ impl<'a> SummaryScreen<'a> {
         let terms = self.layout.wrap(&terms);
         let dimmed = terms.iter().map(|line| self.layout.options.paint(Style::new().dimmed(), line));
         let explained = cause.iter().cloned().chain(dimmed).collect();
-        self.layout.add_section("CAUSE", [(Highest, cause), (Lowest, explained)]);
+        self.layout.add_section("CAUSE", [(Higher, cause), (Lowest, explained)]);
     }
 
     /// Adds an evidence line with its file name and line number. `label` precedes the message and `remark` follows it.
@@ -252,7 +252,7 @@ impl<'a> SummaryScreen<'a> {
         let needed = height(&message.decisive_only()).clamp(2, 5);
         self.layout.add_section(
             "EVIDENCE",
-            [(Always, variant(needed.min(3))), (High, variant(needed)), (Lowest, variant(needed.max(3)))],
+            [(Always, variant(needed.min(3))), (VeryHigh, variant(needed)), (Lowest, variant(needed.max(3)))],
         );
     }
 
@@ -263,7 +263,7 @@ impl<'a> SummaryScreen<'a> {
         let markers: Vec<String> = check.missing.iter().map(|name| format!("<{name}>")).collect();
         let hint = if markers.is_empty() { String::new() } else { format!(" (replace {})", markers.join(", ")) };
         let shortest = self.layout.format_command(&format!("On {location}{hint}:"), &check.run);
-        self.layout.add_section("CHECK", [(Always, self.layout.wrap(TOO_LONG)), (High, shortest)]);
+        self.layout.add_section("CHECK", [(Always, self.layout.wrap(TOO_LONG)), (VeryHigh, shortest)]);
         let mut command = self.layout.format_command(&format!("On {location}:"), &check.run);
         if check.lookup_command.is_empty() {
             command.extend(self.layout.wrap(&check.missing_values_note()));
