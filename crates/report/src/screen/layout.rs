@@ -23,6 +23,10 @@ pub(crate) enum LayoutPriority {
     /// Shown regardless of the row limit. All variants with this priority must fit together.
     Always,
     Highest,
+    /// The decisive words of the evidence, and the shortest form of the check.
+    VeryHigh,
+    /// The cause, and a statement about lost data.
+    Higher,
     High,
     Medium,
     Low,
