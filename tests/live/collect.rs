@@ -220,7 +220,8 @@ fn pods_are_collected_as_a_plugin_of_kubectl() {
         write_pods(&sandbox, &labels, container);
         let ran = kubectl(line);
         let first = find_diagnosis(&ran, "oom-killed");
-        assert_eq!(json!([first["rank"], first["node"]]), json!([1, "node3"]), "{container}");
+        // The kill is over, so the open warning about the missing pod precedes it.
+        assert_eq!(json!([first["rank"], first["node"]]), json!([2, "node3"]), "{container}");
         assert_eq!(find_diagnosis(&ran, "node-not-reached")["node"], "db-3");
         let archive = CollectedArchive::open(&sandbox.path("all.tar.gz"));
         for (pod, file, text) in [
@@ -234,7 +235,7 @@ fn pods_are_collected_as_a_plugin_of_kubectl() {
         }
         archive.assert_no_secrets(&["hunter22", "cache-0"]);
     }
-    assert_eq!(kubectl("-n prod db --redact").first_rule().as_deref(), Some("oom-killed"));
+    assert_eq!(find_diagnosis(&kubectl("-n prod db --redact"), "oom-killed")["rank"], 2);
     let ambiguous = kubectl("-n prod");
     assert!(ambiguous.code == 2 && ambiguous.stderr.contains("has pods from: cache, db"), "{}", ambiguous.stderr);
     let requests = fs::read_to_string(sandbox.path("requests")).expect("the request log exists");

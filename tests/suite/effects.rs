@@ -126,7 +126,8 @@ fn clean_shutdown_is_a_failure_only_if_the_member_is_known_to_be_down_now() {
     for files in [&files, &with_snapshot] {
         let (code, document) = analyze_files(files, &[]);
         assert_eq!((code, rules(&document)[0]), (1, "member-out-of-service"));
-        assert_eq!(analyze_files(files, &["--without=db2"]).0, 0);
+        let (code, document) = analyze_files(files, &["--without=db2"]);
+        assert_eq!((code, &status_of(&document, "db2")["excluded"]), (0, &true.into()));
     }
 }
 

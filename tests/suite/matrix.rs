@@ -124,6 +124,9 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("*", "", "--fail-on never", ExitStatus(0)),
     ("*", "", "--rules off", Removes("cannot join:")),
     ("*", "", "--ignore tls-peer-certificate-untrusted", Removes("cannot join:")),
+    ("analyze, check, verify", "", "--without node3", Adds("exit 0")),
+    ("report", "", "--without node3", Removes("FAILURE")),
+    ("timeline", "", "--without node3", Unchanged),
     ("stall", "", "--ignore stall-table-lock", Removes("stall-table-lock")),
     // The timeline wraps the title to the width of a node's column.
     ("timeline", "", "--min-severity critical", Removes("#1 node3 cannot")),
@@ -446,6 +449,8 @@ fn damaged_input_does_not_affect_good_inputs() {
             let mut expected = analysis_result(&baseline);
             if expected["verdict"] == "healthy" {
                 expected["verdict"] = "unknown".into();
+                let text = "Cannot assess the cluster because some input could not be read";
+                expected["headline"] = serde_json::json!({ "label": "unknown", "text": text });
             }
             if expected["bootstrap"].is_string() {
                 (expected["bootstrap"], expected["steps"]) = (Value::Null, Value::Array(Vec::new()));

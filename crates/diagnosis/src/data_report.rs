@@ -169,7 +169,7 @@ impl ReportWriter<'_> {
         let stopped = format_name_list(&Vec::from_iter(stopped.iter().map(String::as_str)));
         let text = match point {
             _ if !history.is_running => {
-                format!("the cluster ended at seqno {last_seqno}, and the nodes are {stopped}.")
+                format!("the cluster ended at seqno {last_seqno}, and the final positions of {stopped} are known.")
             }
             Some(point) => format!("{}, and no node had a later transaction.", describe_point(point)),
             None => format!("the primary component ran without interruption up to seqno {last_seqno}."),

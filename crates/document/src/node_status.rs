@@ -87,6 +87,9 @@ pub struct NodeStatus {
     /// For `unknown`: the number of lines that journald dropped after the last logged state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub suppressed_lines: Option<u64>,
+    /// True if the user has declared the node removed, with `--without`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub excluded: bool,
     /// The state of the server's systemd unit, if `collect` has recorded it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unit: Option<UnitState>,
@@ -112,6 +115,7 @@ impl NodeStatus {
             startup_failed: false,
             alive,
             suppressed_lines: None,
+            excluded: false,
             unit: None,
             run,
         }
@@ -123,13 +127,13 @@ impl NodeStatus {
     }
 
     /// Returns true if the node does not prevent the verdict "healthy": it serves clients, it was stopped, left or runs
-    /// standalone on purpose, or its log was not provided.
+    /// standalone on purpose, it is excluded, or its log was not provided.
     pub fn is_healthy(&self) -> bool {
         let is_intentional = matches!(
             self.state,
             OperationalState::Stopped | OperationalState::Disconnected | OperationalState::Standalone
         ) && !self.may_be_dead();
-        !self.own_log || self.state.is_available() || is_intentional
+        self.excluded || !self.own_log || self.state.is_available() || is_intentional
     }
 
     /// Returns the state in which the node served clients when its own log ended, if nothing else is known about it.

@@ -30,6 +30,9 @@ pub(super) fn write(
     if document.startup.iter().any(|forecast| forecast.rule.as_deref().is_some_and(is_ignored)) {
         document.startup.clear();
     }
+    for status in &mut document.now {
+        status.excluded = options.without.contains(&status.node);
+    }
     set_verdict(&mut document, &faults, effects);
     document.hidden = faults.extract_if(.., |fault| Some(fault.root.severity) < options.min_severity).count();
 

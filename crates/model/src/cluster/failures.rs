@@ -58,7 +58,8 @@ impl<'a> ClusterModel<'a> {
                 match (&timed.event, timed.at) {
                     (Event::TransferRequested { joiner, .. }, _) if is_node(joiner) => break,
                     (Event::NoDonor { joiner, .. }, Some(at)) if is_node(joiner) => {
-                        if *last_refusal.get_or_insert(at) - at >= MAX_RETRY_TIME {
+                        let refused_for = *last_refusal.get_or_insert(at) - at;
+                        if refused_for >= MAX_RETRY_TIME {
                             return true;
                         }
                     }

@@ -13,7 +13,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use data::{Data, SeqnoRange, UNBOUNDED};
-use galera_rca_log::parse::event::{GaleraId, Gtid};
+use galera_rca_log::parse::event::Gtid;
 use replay::{NodeState, Replay};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -342,7 +342,7 @@ impl ClusterModel<'_> {
         let logs: Vec<&Log> = self.logs.iter().filter(|log| log.cluster == cluster).collect();
         let mut splits = ongoing_splits(&logs);
         splits.retain(|split| may_run(logs[split.older]) && may_run(logs[split.younger]));
-        let mut components: Vec<(_, Option<(GaleraId, u64)>, BTreeSet<&str>)> = Vec::new();
+        let mut components: Vec<(_, _, BTreeSet<&str>)> = Vec::new();
         for index in splits.iter().flat_map(|split| [split.older, split.younger]) {
             let log = logs[index];
             let Some((record, view)) = log.membership.views().next_back() else { continue };

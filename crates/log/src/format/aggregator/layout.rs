@@ -103,7 +103,7 @@ pub(super) fn is_line_format(sample: &[u8]) -> bool {
     let sample = PasteArtifacts::detect(sample).strip(&color::strip(sample));
     let mut lines = sample.split(|byte| *byte == b'\n');
     match detect(&sample) {
-        LogFormat::Plain => lines.any(|line| heading::is_heading(line)),
+        LogFormat::Plain => lines.any(heading::is_heading),
         LogFormat::Prefixed => {
             let Some(mut prefix) = CustomPrefix::detect(&sample) else { return false };
             lines.any(|line| prefix.parse(line).is_some_and(|inner| inner.pod.is_some()))
