@@ -4,7 +4,7 @@
 //! 2. [`fold`] combines the findings that describe one fault.
 //! 3. [`effect`] determines what each open fault does to the cluster, and adds the effects that nothing explains.
 //! 4. [`rank`] orders the faults.
-//! 5. [`write`] turns them into diagnoses and incidents, and derives the verdict.
+//! 5. [`mod@write`] turns them into diagnoses and incidents, and derives the verdict.
 //!
 //! Nothing here does IO or can fail.
 
