@@ -86,7 +86,7 @@ class Page(unittest.TestCase):
 
     def test_archives_with_state_and_option_files(self):
         for number, log in enumerate(THREE_LOGS):
-            state = b"# GALERA saved state\nversion: 2.1\nuuid: ab4561a0-e7d9-11f1-b1f2-4f1a549f113b\nseqno: %d\n" % number
+            state = b"# GALERA saved state\nversion: 2.1\nuuid: ce7b9535-e7da-11f1-a359-aace47ddf325\nseqno: %d\n" % number
             self.write(f"all/{log.stem}/var/log/mysql/error.log", log.read_bytes())
             self.write(f"all/{log.stem}/var/lib/mysql/grastate.dat", state)
         self.write("all/node3/etc/mysql/my.cnf", (ROOT / "tests/check/node3.cnf").read_bytes())
