@@ -16,6 +16,7 @@ use galera_rca_host::probe::context::ProbeContext;
 use galera_rca_host::probe::local_node::{NodeHints, find_local_nodes};
 use galera_rca_host::probe::peer::parse_cluster_address;
 use galera_rca_host::probe::run_check::{execute_check, planned_commands};
+use galera_rca_model::facts::LogFact;
 use galera_rca_model::log::Log;
 use galera_rca_report::verify as report;
 
@@ -142,7 +143,7 @@ fn partition_nodes(logs: &[Log], context: &ProbeContext) -> NodeLocations {
                 remote.insert(name.to_owned());
             }
         }
-        if let Some(addresses) = log.facts.get("cluster_address") {
+        if let Some(addresses) = log.facts.get(LogFact::ClusterAddress) {
             configured_size = configured_size.max(parse_cluster_address(addresses).len());
         }
     }

@@ -7,6 +7,8 @@ use galera_rca_model::cluster::history::{
     SavedPosition, Writes,
 };
 use galera_rca_model::cluster::{ClusterModel, Moment};
+use galera_rca_model::facts::LogFact;
+use galera_rca_model::ids::ClusterId;
 
 use crate::diagnose::history::{log_position, sanitize};
 use crate::diagnose::title::format_name_list;
@@ -36,7 +38,7 @@ pub fn data_report(model: &ClusterModel<'_>, saved: &[SavedPosition]) -> Option<
 
 struct ReportWriter<'r> {
     model: &'r ClusterModel<'r>,
-    cluster: usize,
+    cluster: ClusterId,
     history: &'r DataHistory,
 }
 
@@ -152,7 +154,7 @@ impl ReportWriter<'_> {
             return format!("A copy may survive on {names}.");
         }
         let log = self.model.node(self.cluster, &loss.node).and_then(|node| self.model.log_of(node));
-        let datadir = log.and_then(|log| log.facts.get("datadir")).unwrap_or("DATADIR").trim_end_matches('/');
+        let datadir = log.and_then(|log| log.facts.get(LogFact::Datadir)).unwrap_or("DATADIR").trim_end_matches('/');
         format!(
             "No other node is known to have a copy. One may survive in a backup, or in {datadir}.saved-* on {} if the \
              data was moved aside.",

@@ -3,13 +3,13 @@
 //! [`DiagnosisCheck`] and [`CheckOutcome`] are part of the JSON output. [`CheckSpec`] tells `galera-rca verify` how to
 //! run and evaluate a check, and is never serialized.
 
+use galera_rca_log::keyword_enum;
 use galera_rca_model::ids::LogId;
 use galera_rca_rules::claim::Claim;
 use galera_rca_rules::command::platform::AdaptedCommand;
 use galera_rca_rules::schema::RunOn;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use strum::{Display, IntoStaticStr};
 
 use crate::command::PendingCommand;
 
@@ -100,37 +100,17 @@ pub struct NodeCommand {
     pub source: PendingCommand,
 }
 
-/// Whether a check is a shell command or an SQL statement passed to the `mariadb` client.
-#[derive(
-    Default,
-    Clone,
-    Copy,
-    Debug,
-    PartialEq,
-    Eq,
-    PartialOrd,
-    Ord,
-    Hash,
-    Display,
-    IntoStaticStr,
-    Serialize,
-    Deserialize,
-    JsonSchema,
-)]
-#[strum(serialize_all = "kebab-case")]
-#[serde(rename_all = "kebab-case")]
-pub enum CommandKind {
-    #[default]
-    Shell,
-    Sql,
+keyword_enum! {
+    /// Whether a check is a shell command or an SQL statement passed to the `mariadb` client.
+    #[derive(Default)]
+    pub enum CommandKind {
+        #[default]
+        Shell,
+        Sql,
+    }
 }
 
 impl CommandKind {
-    /// Returns the name that rules and reports use for this value.
-    pub fn as_str(self) -> &'static str {
-        self.into()
-    }
-
     /// Returns `Sql` if the command line invokes the `mariadb` client, and `Shell` otherwise.
     pub fn from_command(command: &str) -> Self {
         if command.starts_with("mariadb ") { Self::Sql } else { Self::Shell }

@@ -36,6 +36,7 @@ use std::borrow::Cow;
 
 pub use check::{CheckOutcome, CheckResult, CommandKind, DiagnosisCheck};
 use chrono::NaiveDateTime;
+use galera_rca_log::keyword_enum;
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_log::parse::version::Version;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
@@ -43,7 +44,6 @@ use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{Maturity, Risk, Role, RunOn, SettledBy, Severity};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use strum::Display;
 
 use crate::headline::Headline;
 use crate::history::ClusterHistory;
@@ -463,18 +463,18 @@ pub enum Resolution {
     Status,
 }
 
-/// The confidence in a diagnosis, as reports show it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Display, Serialize, Deserialize, JsonSchema)]
-#[strum(serialize_all = "kebab-case")]
-#[serde(rename_all = "kebab-case")]
-pub enum ConfidenceLevel {
-    /// Less than 0.7.
-    #[default]
-    Low,
-    /// At least 0.7 and less than 0.9.
-    Medium,
-    /// At least 0.9.
-    High,
+keyword_enum! {
+    /// The confidence in a diagnosis, as reports show it.
+    #[derive(Default)]
+    pub enum ConfidenceLevel {
+        /// Less than 0.7.
+        #[default]
+        Low,
+        /// At least 0.7 and less than 0.9.
+        Medium,
+        /// At least 0.9.
+        High,
+    }
 }
 
 impl ConfidenceLevel {

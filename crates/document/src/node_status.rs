@@ -1,58 +1,38 @@
 //! The state of each node at the end of the logs, and how reports describe it.
 
+use galera_rca_log::keyword_enum;
 use galera_rca_model::cluster::live::UnitState;
 use galera_rca_model::state::OperationalState;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use strum::{Display, IntoStaticStr};
 
 use super::history::QuotedLine;
 use super::timestamp::ReportTimestamp;
 
-/// Who requested a server shutdown.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display, IntoStaticStr, Serialize, Deserialize, JsonSchema,
-)]
-#[strum(serialize_all = "kebab-case")]
-#[serde(rename_all = "kebab-case")]
-pub enum ShutdownInitiator {
-    /// SIGTERM, whose sender the server does not know.
-    Signal,
-    /// A user, with the SHUTDOWN statement.
-    Operator,
-    Systemd,
-    /// A failed health check of the container platform.
-    Probe,
-}
-
-impl ShutdownInitiator {
-    /// Returns the name that rules and reports use for this value.
-    pub fn as_str(self) -> &'static str {
-        self.into()
+keyword_enum! {
+    /// Who requested a server shutdown.
+    pub enum ShutdownInitiator {
+        /// SIGTERM, whose sender the server does not know.
+        Signal,
+        /// A user, with the SHUTDOWN statement.
+        Operator,
+        Systemd,
+        /// A failed health check of the container platform.
+        Probe,
     }
 }
 
-/// Evidence that a server is still alive. The content of its own log can never prove that.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display, IntoStaticStr, Serialize, Deserialize, JsonSchema,
-)]
-#[strum(serialize_all = "kebab-case")]
-#[serde(rename_all = "kebab-case")]
-pub enum Liveness {
-    /// Its process runs on this machine.
-    Process,
-    /// Its log file is still growing.
-    GrowingLog,
-    /// Another member would have logged the loss of this node, and has not.
-    Peer,
-    /// It answered a status query.
-    Status,
-}
-
-impl Liveness {
-    /// Returns the name that rules and reports use for this value.
-    pub fn as_str(self) -> &'static str {
-        self.into()
+keyword_enum! {
+    /// Evidence that a server is still alive. The content of its own log can never prove that.
+    pub enum Liveness {
+        /// Its process runs on this machine.
+        Process,
+        /// Its log file is still growing.
+        GrowingLog,
+        /// Another member would have logged the loss of this node, and has not.
+        Peer,
+        /// It answered a status query.
+        Status,
     }
 }
 

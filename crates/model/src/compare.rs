@@ -26,6 +26,7 @@ use super::process::{EvidenceLine, LinePosition};
 use super::quorum_events;
 use super::state::OperationalState;
 use super::time_zone::{clock_errors, report_zones};
+use crate::ids::ClusterId;
 
 /// Finishes all logs: assigns clusters, adds inferred events to the logs they concern, and converts all times to
 /// cluster time.
@@ -38,10 +39,12 @@ pub fn compare(mut collectors: Vec<Collector<'_>>) -> Vec<Log> {
     // Logs with different cluster labels in an export are separate clusters, even if their names and addresses match.
     let mut logs: Vec<Log> = Vec::new();
     for label in labels {
-        let first_cluster = logs.iter().map(|log| log.cluster + 1).max().unwrap_or(0);
+        let first_cluster = logs.iter().map(|log| log.cluster.index() + 1).max().unwrap_or(0);
         let labeled_logs =
             compare_all(collectors.extract_if(.., |collector| collector.log.cluster_label == label).collect());
-        logs.extend(labeled_logs.into_iter().map(|log| Log { cluster: first_cluster + log.cluster, ..log }));
+        for log in labeled_logs {
+            logs.push(Log { cluster: ClusterId::new(first_cluster + log.cluster.index()), ..log });
+        }
     }
     disambiguate_names(&mut logs.iter_mut().collect::<Vec<_>>());
     logs
@@ -241,7 +244,7 @@ fn add_ongoing_splits(logs: &[&Log], ongoing: &[OngoingSplit], found: &mut Vec<(
 ///
 /// A log that ends with an error is not counted as silent: that server aborted, even if it did not log so.
 fn find_silent_logs(model: &ClusterModel<'_>) -> Vec<(usize, bool)> {
-    let mut cluster_ends: BTreeMap<usize, Option<NaiveDateTime>> = BTreeMap::new();
+    let mut cluster_ends: BTreeMap<ClusterId, Option<NaiveDateTime>> = BTreeMap::new();
     // The log of a host or of Pacemaker continues while a server is idle, so only server logs are compared.
     let is_server_log =
         |log: &&Log| log.last_process().is_some() || log.files.iter().any(|file| file.prefixed_lines > 0);
@@ -279,7 +282,7 @@ fn find_duplicate_addresses(collectors: &[Collector<'_>]) -> Vec<(usize, String,
     let since = |evidence: &EvidenceLine| evidence.position.time.map(|time| time.utc_or_local());
     let logs = || collectors.iter().map(|collector| &collector.log).enumerate();
     type Owner<'a> = (Option<NaiveDateTime>, &'a str);
-    let mut owners: HashMap<(usize, &str), Vec<Owner<'_>>> = HashMap::default();
+    let mut owners: HashMap<(ClusterId, &str), Vec<Owner<'_>>> = HashMap::default();
     for (_, log) in logs() {
         for (address, evidence) in &log.advertised_hosts {
             owners.entry((log.cluster, address.as_str())).or_default().push((since(evidence), log.name()));

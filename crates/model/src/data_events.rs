@@ -17,7 +17,7 @@ use crate::cluster::thresholds::EvsTimeouts;
 use crate::cluster::{ClusterModel, Moment};
 use crate::collect::{empty_bursts, event_captures};
 use crate::identity::id::is_nil_uuid;
-use crate::ids::LogId;
+use crate::ids::{ClusterId, LogId};
 use crate::log::Log;
 use crate::process::EvidenceLine;
 
@@ -67,7 +67,7 @@ pub fn add_data_events(table: &RuleTable, logs: &mut [Log], saved: &[SavedPositi
 }
 
 /// Returns each event with the line at which it is reported.
-fn derive_events(model: &ClusterModel<'_>, cluster: usize, history: &DataHistory) -> Vec<(Moment, Event)> {
+fn derive_events(model: &ClusterModel<'_>, cluster: ClusterId, history: &DataHistory) -> Vec<(Moment, Event)> {
     let mut events = Vec::new();
     let mut forks: Vec<&BootstrapPoint> = Vec::new();
     for node in history.nodes.iter().filter(|node| history.risk(node).is_some()) {

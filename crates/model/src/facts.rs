@@ -4,53 +4,127 @@
 use std::borrow::Cow;
 use std::sync::LazyLock;
 
+use galera_rca_log::keyword_enum;
 use galera_rca_log::parse::event::{Event, OptionList};
 use galera_rca_log::parse::vocabulary::{TlsReason, TlsSide};
 
+keyword_enum! {
+    @case "snake_case"
+    /// A fact about a node that its log may show. Rule texts refer to some of them by name, as in `{ssl_cert}`.
+    pub enum LogFact {
+        /// The version of the server, such as `10.11.19-MariaDB`.
+        ServerVersion,
+        /// The path of the Galera library.
+        Provider,
+        /// The version of the Galera library.
+        ProviderVersion,
+        /// The version of the backup program.
+        BackupVersion,
+        /// The protocol versions of the last quorum result.
+        Protocols,
+        /// `wsrep_cluster_name`.
+        ClusterName,
+        /// The peers in `wsrep_cluster_address`, separated by commas.
+        ClusterAddress,
+        /// The address for group communication, with its scheme and port.
+        ListenAddress,
+        /// The provider option `base_host`.
+        NodeAddress,
+        /// The provider option `ist.recv_addr`.
+        IstAddress,
+        /// The data directory, or the provider's `base_dir`, whichever was logged last.
+        Datadir,
+        /// The directory that contains the tables.
+        TableDir,
+        /// The provider's `base_dir`, which contains `grastate.dat`.
+        StateDir,
+        /// The option file that was passed to an SST script.
+        ConfigFile,
+        /// The UUID of the node as a member.
+        NodeUuid,
+        /// The state UUID of the node's cluster.
+        StateUuid,
+        /// The seqno at the last state change.
+        Seqno,
+        /// `donor` or `joiner`, in the last SST.
+        SstRole,
+        /// The certificate file for SSTs.
+        SstCert,
+        /// The key file for SSTs.
+        SstKey,
+        /// The CA file for SSTs.
+        SstCa,
+        /// The provider option `socket.ssl_cert`.
+        SslCert,
+        /// The provider option `socket.ssl_key`.
+        SslKey,
+        /// The provider option `socket.ssl_ca`.
+        SslCa,
+        /// The provider option `socket.ssl_cipher`.
+        SslCipher,
+        /// The provider option `evs.suspect_timeout`.
+        SuspectTimeout,
+        /// The provider option `evs.inactive_timeout`.
+        InactiveTimeout,
+        /// The role of the server in asynchronous replication.
+        ReplicationRole,
+        /// Present if the node has rejected a certificate as not yet valid.
+        RejectedFutureCertificate,
+        /// Present if the log has lines in MySQL's format.
+        MysqlLines,
+        /// Present if the log has lines of a container's entrypoint.
+        EntrypointLines,
+        /// The container that `kubectl logs` selected by default.
+        KubectlContainer,
+    }
+}
+
 /// Facts taken from an event field, as `(event kind, field, fact)`.
-const EVENT_FIELD_FACTS: &[(&str, &str, &str)] = &[
-    ("server-start", "version", "server_version"),
-    ("server-ready", "version", "server_version"),
-    ("provider-load", "path", "provider"),
-    ("provider-loaded", "version", "provider_version"),
-    ("backup-program", "version", "backup_version"),
-    ("quorum", "protocols", "protocols"),
-    ("connecting", "group", "cluster_name"),
-    ("connecting", "peers", "cluster_address"),
-    ("channel-failed", "peers", "cluster_address"),
-    ("bootstrapping", "group", "cluster_name"),
-    ("listening", "address", "listen_address"),
-    ("sst-run", "datadir", "datadir"),
-    // Unlike `datadir`, which may be the provider's `base_dir`, this is where the tables are.
-    ("sst-run", "datadir", "table_dir"),
-    ("buffer-pool-file", "directory", "table_dir"),
-    ("sst-run", "role", "sst_role"),
-    ("own-uuid", "uuid", "node_uuid"),
-    ("quorum", "group_uuid", "state_uuid"),
-    ("shift", "seqno", "seqno"),
-    ("sst-tls-files", "cert", "sst_cert"),
-    ("sst-tls-files", "key", "sst_key"),
-    ("sst-tls-files", "ca", "sst_ca"),
-    ("async-replication", "role", "replication_role"),
+const EVENT_FIELD_FACTS: &[(&str, &str, LogFact)] = &[
+    ("server-start", "version", LogFact::ServerVersion),
+    ("server-ready", "version", LogFact::ServerVersion),
+    ("provider-load", "path", LogFact::Provider),
+    ("provider-loaded", "version", LogFact::ProviderVersion),
+    ("backup-program", "version", LogFact::BackupVersion),
+    ("quorum", "protocols", LogFact::Protocols),
+    ("connecting", "group", LogFact::ClusterName),
+    ("connecting", "peers", LogFact::ClusterAddress),
+    ("channel-failed", "peers", LogFact::ClusterAddress),
+    ("bootstrapping", "group", LogFact::ClusterName),
+    ("listening", "address", LogFact::ListenAddress),
+    ("sst-run", "datadir", LogFact::Datadir),
+    ("sst-run", "datadir", LogFact::TableDir),
+    ("buffer-pool-file", "directory", LogFact::TableDir),
+    ("sst-run", "role", LogFact::SstRole),
+    ("own-uuid", "uuid", LogFact::NodeUuid),
+    ("quorum", "group_uuid", LogFact::StateUuid),
+    ("shift", "seqno", LogFact::Seqno),
+    ("sst-tls-files", "cert", LogFact::SstCert),
+    ("sst-tls-files", "key", LogFact::SstKey),
+    ("sst-tls-files", "ca", LogFact::SstCa),
+    ("async-replication", "role", LogFact::ReplicationRole),
 ];
 
 /// Facts taken from provider options, as `(option, fact)`.
-const PROVIDER_OPTION_FACTS: &[(&str, &str)] = &[
-    ("socket.ssl_cert", "ssl_cert"),
-    ("socket.ssl_key", "ssl_key"),
-    ("socket.ssl_ca", "ssl_ca"),
-    ("socket.ssl_cipher", "ssl_cipher"),
-    ("base_dir", "datadir"),
-    ("base_dir", "state_dir"),
-    ("base_host", "node_address"),
-    ("ist.recv_addr", "ist_address"),
-    ("evs.suspect_timeout", "suspect_timeout"),
-    ("evs.inactive_timeout", "inactive_timeout"),
+const PROVIDER_OPTION_FACTS: &[(&str, LogFact)] = &[
+    ("socket.ssl_cert", LogFact::SslCert),
+    ("socket.ssl_key", LogFact::SslKey),
+    ("socket.ssl_ca", LogFact::SslCa),
+    ("socket.ssl_cipher", LogFact::SslCipher),
+    ("base_dir", LogFact::Datadir),
+    ("base_dir", LogFact::StateDir),
+    ("base_host", LogFact::NodeAddress),
+    ("ist.recv_addr", LogFact::IstAddress),
+    ("evs.suspect_timeout", LogFact::SuspectTimeout),
+    ("evs.inactive_timeout", LogFact::InactiveTimeout),
 ];
 
 /// Facts that are set to `yes` if a marker occurs in the first lines of a file, as `(marker, fact)`.
-const MARKER_FACTS: &[(&str, &str)] =
-    &[("] [MY-0", "mysql_lines"), ("] [Entrypoint]", "entrypoint_lines"), (" INFO  ==> ", "entrypoint_lines")];
+const MARKER_FACTS: &[(&str, LogFact)] = &[
+    ("] [MY-0", LogFact::MysqlLines),
+    ("] [Entrypoint]", LogFact::EntrypointLines),
+    (" INFO  ==> ", LogFact::EntrypointLines),
+];
 
 /// Number of lines at the start of a file that are searched for markers.
 const MAX_MARKER_LINES: u64 = 20;
@@ -58,19 +132,19 @@ const MAX_MARKER_LINES: u64 = 20;
 /// The latest value of each fact found in one log.
 #[derive(Clone, Debug, Default)]
 pub struct LogFacts {
-    values: Vec<(&'static str, String)>,
+    values: Vec<(LogFact, String)>,
 }
 
 impl LogFacts {
     /// Returns the latest value of the fact, or `None` if the log does not contain it.
-    pub fn get(&self, name: &str) -> Option<&str> {
-        self.values.iter().find(|(fact, _)| *fact == name).map(|(_, value)| value.as_str())
+    pub fn get(&self, fact: LogFact) -> Option<&str> {
+        self.values.iter().find(|(known, _)| *known == fact).map(|(_, value)| value.as_str())
     }
 
     /// Updates the facts that `event` provides.
     pub fn observe(&mut self, event: &Event) {
-        /// Pairs of field index and fact name, indexed by `Event::number`.
-        static FACTS_BY_KIND: LazyLock<Vec<Vec<(usize, &str)>>> = LazyLock::new(|| {
+        /// Pairs of field index and fact, indexed by `Event::number`.
+        static FACTS_BY_KIND: LazyLock<Vec<Vec<(usize, LogFact)>>> = LazyLock::new(|| {
             let facts_of_kind = |(kind, fields): &(&str, &[&str])| {
                 let rows = EVENT_FIELD_FACTS.iter().filter(|(row_kind, ..)| row_kind == kind);
                 rows.filter_map(|(_, field, fact)| Some((fields.iter().position(|name| name == field)?, *fact)))
@@ -80,17 +154,17 @@ impl LogFacts {
         });
         for (field_index, fact) in &FACTS_BY_KIND[event.number()] {
             if let Some(value) = event.field_at(*field_index) {
-                self.set(fact, &normalize_value(fact, &value));
+                self.set(*fact, &normalize_value(*fact, &value));
             }
         }
         match event {
             Event::ProviderOptions { options } => self.observe_options(options),
             Event::TlsFailed { by: TlsSide::Own, reason: TlsReason::NotYetValid, .. } => {
-                self.set("rejected_future_certificate", "yes");
+                self.set(LogFact::RejectedFutureCertificate, "yes");
             }
             Event::SstRun { command, .. } => {
                 if let Some(file) = option_value(command, "--defaults-file") {
-                    self.set("config_file", &file);
+                    self.set(LogFact::ConfigFile, &file);
                 }
             }
             _ => {}
@@ -104,10 +178,10 @@ impl LogFacts {
             for (_, fact) in
                 MARKER_FACTS.iter().filter(|(marker, _)| memchr::memmem::find(line, marker.as_bytes()).is_some())
             {
-                self.set(fact, "yes");
+                self.set(*fact, "yes");
             }
             if let Some(container) = kubectl_container(line) {
-                self.set("kubectl_container", container);
+                self.set(LogFact::KubectlContainer, container);
             }
         }
     }
@@ -115,15 +189,15 @@ impl LogFacts {
     fn observe_options(&mut self, options: &OptionList) {
         for (name, fact) in PROVIDER_OPTION_FACTS {
             for (_, value) in options.pairs_with_prefix(name).filter(|(option, _)| option == name) {
-                self.set(fact, value);
+                self.set(*fact, value);
             }
         }
     }
 
     /// Stores the trimmed value. An empty value leaves the fact unchanged.
-    fn set(&mut self, fact: &'static str, value: &str) {
+    fn set(&mut self, fact: LogFact, value: &str) {
         let value = value.trim();
-        match self.values.iter_mut().find(|(name, _)| *name == fact) {
+        match self.values.iter_mut().find(|(known, _)| *known == fact) {
             _ if value.is_empty() => {}
             Some((_, current)) => value.clone_into(current),
             None => self.values.push((fact, value.to_owned())),
@@ -141,12 +215,12 @@ fn kubectl_container(line: &[u8]) -> Option<&str> {
 ///
 /// The provider prints `10.0.0.1:,10.0.0.2:` for addresses without a port, and the server loads the provider `none`
 /// after the real one failed to load.
-fn normalize_value<'a>(fact: &str, value: &'a str) -> Cow<'a, str> {
+fn normalize_value<'a>(fact: LogFact, value: &'a str) -> Cow<'a, str> {
     match fact {
-        "cluster_address" if value.contains(':') => {
+        LogFact::ClusterAddress if value.contains(':') => {
             value.split(',').map(|host| host.trim().trim_end_matches(':')).collect::<Vec<_>>().join(",").into()
         }
-        "provider" if value == "none" => Cow::Borrowed(""),
+        LogFact::Provider if value == "none" => Cow::Borrowed(""),
         _ => Cow::Borrowed(value),
     }
 }

@@ -16,13 +16,15 @@ use super::log::{Log, LogFileStats};
 use super::non_members::separate_non_members;
 use super::union_find::UnionFind;
 use crate::cluster::thresholds::OVERLAP_TOLERANCE_SECONDS;
+use crate::facts::LogFact;
+use crate::ids::ClusterId;
 
 /// Assigns each log its cluster index, gives unique labels to different nodes that have the same name, and marks the
 /// logs of servers that are not members.
 pub(crate) fn group_logs(logs: &mut [&mut Log]) {
     let clusters = assign_clusters(logs);
     for (log, cluster) in logs.iter_mut().zip(clusters) {
-        log.cluster = cluster;
+        log.cluster = ClusterId::new(cluster);
     }
     disambiguate_names(logs);
     separate_non_members(logs);
@@ -104,7 +106,7 @@ fn envelope_host(log: &Log) -> Option<&str> {
 
 /// Returns the port on which the node last listened for group communication.
 fn group_port(log: &Log) -> Option<u16> {
-    log.facts.get("listen_address")?.split('?').next()?.rsplit_once(':')?.1.parse().ok()
+    log.facts.get(LogFact::ListenAddress)?.split('?').next()?.rsplit_once(':')?.1.parse().ok()
 }
 
 /// Returns the cluster index of each log. Cluster 0 has the most logs.
@@ -216,8 +218,8 @@ fn join_by_addresses(logs: &[&mut Log], cluster_names: &[BTreeSet<&str>], sets: 
             let are_unrelated =
                 were_primary_concurrently(entry, logs[owner]) && cluster_names[log].is_disjoint(&cluster_names[owner]);
             // A rotated log may lack the UUID under which its peers knew it, but it still has their history.
-            let state_uuid = entry.facts.get("state_uuid");
-            let has_same_history = state_uuid.is_some() && state_uuid == logs[owner].facts.get("state_uuid");
+            let state_uuid = entry.facts.get(LogFact::StateUuid);
+            let has_same_history = state_uuid.is_some() && state_uuid == logs[owner].facts.get(LogFact::StateUuid);
             if has_same_history || (!are_unrelated && !has_known_peer_at(entry, host)) {
                 links.push((log, owner));
             }
@@ -415,7 +417,7 @@ impl<'a> Namesakes<'a> {
 /// The clusters, UUIDs, ports and running periods of one node's server processes.
 #[derive(Default)]
 struct NodeRuns<'a> {
-    clusters: BTreeSet<usize>,
+    clusters: BTreeSet<ClusterId>,
     uuids: BTreeSet<&'a str>,
     ports: BTreeSet<u16>,
     /// The periods in which the processes ran.

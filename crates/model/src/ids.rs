@@ -1,4 +1,4 @@
-//! Typed indexes of logs and bursts, which keep one kind of index from being used as another.
+//! Typed indexes of logs, clusters and bursts, which keep one kind of index from being used as another.
 
 use std::ops::Index;
 
@@ -43,6 +43,25 @@ impl Index<LogId> for Vec<Log> {
 /// Iterates over the logs with their ids, like [`Iterator::enumerate`].
 pub fn logs_with_ids(logs: &[Log]) -> impl DoubleEndedIterator<Item = (LogId, &Log)> {
     logs.iter().enumerate().map(|(index, log)| (LogId(index), log))
+}
+
+/// Identifies one of the clusters that the analyzed logs belong to. Larger clusters have lower ids.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ClusterId(usize);
+
+impl ClusterId {
+    /// The cluster that most logs belong to, and that the verdict is about.
+    pub const MAIN: Self = Self(0);
+
+    /// Returns the id of the cluster at this zero-based index.
+    pub const fn new(index: usize) -> Self {
+        Self(index)
+    }
+
+    /// Returns the zero-based index.
+    pub const fn index(self) -> usize {
+        self.0
+    }
 }
 
 /// The position of a burst among the bursts that one log has for one match id. Later bursts have greater ids.

@@ -24,6 +24,7 @@ use super::process::{EvidenceLine, LinePosition, ServerProcess};
 use super::quorum_log::QuorumLog;
 use super::recent::RecentLines;
 use super::time_zone::ReportZone;
+use crate::ids::ClusterId;
 
 /// Statistics and metadata of one file of a log, as listed under `inputs` in the report.
 #[derive(Clone, Debug, Default)]
@@ -104,7 +105,7 @@ pub struct Log {
     /// an unnamed node.
     pub label: Option<String>,
     /// Index of the log's cluster. Cluster 0 has the most logs.
-    pub cluster: usize,
+    pub cluster: ClusterId,
     /// The server is an asynchronous source or replica next to the cluster. See [`Self::is_member`].
     pub is_outside_cluster: bool,
     /// The cluster name from the labels of an export.

@@ -7,11 +7,13 @@ use std::collections::BTreeSet;
 
 use super::identity::id::short_host;
 use super::log::Log;
+use crate::facts::LogFact;
+use crate::ids::ClusterId;
 
 /// Marks the logs of non-members, and moves each to a cluster index of its own so that its lines are not evidence about
 /// a member. The logs must already have their names and cluster indexes.
 pub(crate) fn separate_non_members(logs: &mut [&mut Log]) {
-    let is_candidate = |log: &Log| log.facts.get("replication_role").is_some() && !has_galera_lines(log);
+    let is_candidate = |log: &Log| log.facts.get(LogFact::ReplicationRole).is_some() && !has_galera_lines(log);
     if !logs.iter().any(|log| is_candidate(log)) || !logs.iter().any(|log| has_galera_lines(log)) {
         return;
     }
@@ -35,15 +37,16 @@ pub(crate) fn separate_non_members(logs: &mut [&mut Log]) {
             non_members.push(index);
         }
     }
-    let first_free = logs.iter().map(|log| log.cluster + 1).max().unwrap_or_default();
+    let first_free = logs.iter().map(|log| log.cluster.index() + 1).max().unwrap_or_default();
     for (index, cluster) in non_members.into_iter().zip(first_free..) {
-        (logs[index].is_outside_cluster, logs[index].cluster) = (true, cluster);
+        (logs[index].is_outside_cluster, logs[index].cluster) = (true, ClusterId::new(cluster));
     }
 }
 
 /// Returns whether any server process of the log ran with a Galera provider.
 pub(crate) fn has_galera_lines(log: &Log) -> bool {
-    let has_fact =
-        ["provider", "provider_version", "cluster_name", "seqno"].iter().any(|fact| log.facts.get(fact).is_some());
+    let has_fact = [LogFact::Provider, LogFact::ProviderVersion, LogFact::ClusterName, LogFact::Seqno]
+        .into_iter()
+        .any(|fact| log.facts.get(fact).is_some());
     has_fact || log.identity.own_name().is_some() || log.identity.own_ids().next().is_some()
 }

@@ -8,8 +8,9 @@ use smallvec::SmallVec;
 
 use super::hash::{HashMap, fingerprint, map_with_capacity};
 use super::identity::id;
-use super::ids::{LogId, logs_with_ids};
+use super::ids::{ClusterId, LogId, logs_with_ids};
 use super::log::Log;
+use crate::facts::LogFact;
 
 /// Lazily built indexes for repeated lookups of node names and hosts. Lookups stay within one cluster.
 #[derive(Debug, Default)]
@@ -62,7 +63,7 @@ struct PeerSightings {
 
 /// A multimap keyed by a cluster index and the hash of a string.
 #[derive(Debug)]
-struct ClusterMultiMap<T>(HashMap<(usize, u64), SmallVec<[T; 4]>>);
+struct ClusterMultiMap<T>(HashMap<(ClusterId, u64), SmallVec<[T; 4]>>);
 
 impl<T> Default for ClusterMultiMap<T> {
     fn default() -> Self {
@@ -71,15 +72,15 @@ impl<T> Default for ClusterMultiMap<T> {
 }
 
 impl<T: PartialEq> ClusterMultiMap<T> {
-    fn get(&self, cluster: usize, key: &str) -> &[T] {
+    fn get(&self, cluster: ClusterId, key: &str) -> &[T] {
         self.0.get(&(cluster, fingerprint(key))).map_or(&[], SmallVec::as_slice)
     }
 
-    fn add(&mut self, cluster: usize, key: &str, item: T) {
+    fn add(&mut self, cluster: ClusterId, key: &str, item: T) {
         self.add_hashed(cluster, fingerprint(key), item);
     }
 
-    fn add_hashed(&mut self, cluster: usize, key: u64, item: T) {
+    fn add_hashed(&mut self, cluster: ClusterId, key: u64, item: T) {
         let list = self.0.entry((cluster, key)).or_default();
         if list.last() != Some(&item) {
             list.push(item);
@@ -114,7 +115,7 @@ impl<'a> NodeResolver<'a> {
     }
 
     /// Returns the host at which a peer last saw the node with this name or ID.
-    fn last_host(&self, cluster: usize, node: &str) -> Option<&'a str> {
+    fn last_host(&self, cluster: ClusterId, node: &str) -> Option<&'a str> {
         let PeerSightings { by_id, latest_by_name } = self.sightings();
         let candidates =
             by_id.get(cluster, id::first_group(node)).iter().map(|sighting| self.sighting_details(*sighting));
@@ -224,7 +225,7 @@ pub fn host_of_node<'l>(resolver: &NodeResolver<'l>, logs: &'l [Log], observer: 
 
 /// Returns the first host in the node's cluster address that is not the node itself.
 pub fn first_peer_host(log: &Log) -> Option<&str> {
-    let hosts = log.facts.get("cluster_address")?.split(',').map(str::trim).map(id::host_of);
+    let hosts = log.facts.get(LogFact::ClusterAddress)?.split(',').map(str::trim).map(id::host_of);
     hosts.filter(|host| id::is_specific_host(host)).find(|host| !is_own_host(log, host))
 }
 
@@ -237,7 +238,10 @@ fn is_own_host(log: &Log, host: &str) -> bool {
 
 /// Returns the node's listen address and node address as hosts, skipping wildcard and loopback addresses.
 fn own_hosts(log: &Log) -> impl Iterator<Item = &str> {
-    let hosts = ["listen_address", "node_address"].into_iter().filter_map(|fact| log.facts.get(fact)).map(id::host_of);
+    let hosts = [LogFact::ListenAddress, LogFact::NodeAddress]
+        .into_iter()
+        .filter_map(|fact| log.facts.get(fact))
+        .map(id::host_of);
     hosts.filter(|host| id::is_specific_host(host))
 }
 

@@ -1,57 +1,45 @@
 //! The operational states of a node, as shown to users.
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use strum::{Display, IntoStaticStr};
+use galera_rca_log::keyword_enum;
 
-/// The operational state of a node. It is coarser than Galera's member state and also covers processes that have ended.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display, IntoStaticStr, Serialize, Deserialize, JsonSchema,
-)]
-#[strum(serialize_all = "kebab-case")]
-#[serde(rename_all = "kebab-case")]
-pub enum OperationalState {
-    /// The process ended without logging a shutdown or a crash.
-    Killed,
-    /// The process ended with a fatal signal.
-    Crashed,
-    /// The server aborted after an error.
-    Aborted,
-    /// No server process is running, and the logs do not show how it ended.
-    Down,
-    /// The node went silent and its peers dropped it. It may be dead, frozen or partitioned.
-    Unreachable,
-    /// The node is in a non-primary component.
-    NonPrimary,
-    /// The node blocks the commits of the cluster.
-    Blocking,
-    /// The node's commits make no progress.
-    Stalled,
-    /// The node's commits are waiting for another node.
-    Waiting,
-    /// The node left the group. Its process may still be running.
-    Disconnected,
-    /// The server runs without Galera.
-    Standalone,
-    /// The node is starting or waiting for a state transfer.
-    Joining,
-    /// A shutdown is in progress.
-    Stopping,
-    Unknown,
-    /// The server shut down cleanly.
-    Stopped,
-    /// The node is the donor of a state transfer, or is desynced.
-    Donor,
-    /// The process is running, but the log shows nothing more specific.
-    Running,
-    /// The node is synced and serves clients.
-    Synced,
-}
-
-impl OperationalState {
-    /// Returns the name that rules and reports use for this value.
-    pub fn as_str(self) -> &'static str {
-        self.into()
+keyword_enum! {
+    /// The operational state of a node. It is coarser than Galera's member state and also covers processes that have ended.
+    pub enum OperationalState {
+        /// The process ended without logging a shutdown or a crash.
+        Killed,
+        /// The process ended with a fatal signal.
+        Crashed,
+        /// The server aborted after an error.
+        Aborted,
+        /// No server process is running, and the logs do not show how it ended.
+        Down,
+        /// The node went silent and its peers dropped it. It may be dead, frozen or partitioned.
+        Unreachable,
+        /// The node is in a non-primary component.
+        NonPrimary,
+        /// The node blocks the commits of the cluster.
+        Blocking,
+        /// The node's commits make no progress.
+        Stalled,
+        /// The node's commits are waiting for another node.
+        Waiting,
+        /// The node left the group. Its process may still be running.
+        Disconnected,
+        /// The server runs without Galera.
+        Standalone,
+        /// The node is starting or waiting for a state transfer.
+        Joining,
+        /// A shutdown is in progress.
+        Stopping,
+        Unknown,
+        /// The server shut down cleanly.
+        Stopped,
+        /// The node is the donor of a state transfer, or is desynced.
+        Donor,
+        /// The process is running, but the log shows nothing more specific.
+        Running,
+        /// The node is synced and serves clients.
+        Synced,
     }
 }
 

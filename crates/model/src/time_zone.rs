@@ -11,6 +11,8 @@ use galera_rca_log::parse::timestamp::Timestamp;
 use super::clock::ClockSegment;
 use super::cluster::thresholds::{MAX_ZONE_DIFFERENCE, MAX_ZONE_SKEW, ZONE_STEP};
 use super::log::Log;
+use crate::facts::LogFact;
+use crate::ids::ClusterId;
 
 /// The zone in which a report shows the times of logs that were written in several zones.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,7 +61,7 @@ pub(crate) fn clock_errors(log: &Log, logs: &[&Log], has_clock_step: bool) -> Ve
     // Timestamps with a UTC offset have been converted already, so no zone can explain a difference between them.
     let are_both_utc = log.utc_offset().is_some()
         && logs.iter().any(|other| other.is_in_reference_zone() && other.utc_offset().is_some());
-    let is_behind_certificate = zone > 0 && log.facts.get("rejected_future_certificate").is_some();
+    let is_behind_certificate = zone > 0 && log.facts.get(LogFact::RejectedFutureCertificate).is_some();
     if is_constant && !are_both_utc && !has_clock_step && !is_behind_certificate {
         for segment in &mut segments {
             segment.offset_seconds -= zone as f64;
@@ -69,8 +71,8 @@ pub(crate) fn clock_errors(log: &Log, logs: &[&Log], has_clock_step: bool) -> Ve
 }
 
 /// Returns the zone of the report for each cluster whose aligned logs use several zones, by cluster index.
-pub(crate) fn report_zones(logs: &[Log]) -> BTreeMap<usize, ReportZone> {
-    let mut clusters: BTreeMap<usize, Vec<&Log>> = BTreeMap::new();
+pub(crate) fn report_zones(logs: &[Log]) -> BTreeMap<ClusterId, ReportZone> {
+    let mut clusters: BTreeMap<ClusterId, Vec<&Log>> = BTreeMap::new();
     for log in logs {
         clusters.entry(log.cluster).or_default().push(log);
     }

@@ -30,7 +30,9 @@ use galera_rca_model::cluster::history::SavedPosition;
 use galera_rca_model::collect::{Collector, TimeWindow};
 use galera_rca_model::compare::compare;
 use galera_rca_model::data_events::add_data_events;
+use galera_rca_model::facts::LogFact;
 use galera_rca_model::grouping::{disambiguate_names, has_unrelated_clusters_in_one_input};
+use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::{Log, LogFileStats};
 use galera_rca_model::mixed::find_conflicting_identities;
 use galera_rca_model::recent::MAX_LOGS;
@@ -151,9 +153,9 @@ impl ScannedInputs {
         if !has_unrelated_clusters_in_one_input(&self.logs) {
             return Vec::new();
         }
-        let mut clusters: BTreeMap<usize, Vec<Log>> = BTreeMap::new();
+        let mut clusters: BTreeMap<ClusterId, Vec<Log>> = BTreeMap::new();
         for log in self.logs.drain(..) {
-            clusters.entry(log.cluster).or_default().push(Log { cluster: 0, ..log });
+            clusters.entry(log.cluster).or_default().push(Log { cluster: ClusterId::MAIN, ..log });
         }
         for logs in clusters.values_mut() {
             disambiguate_names(&mut logs.iter_mut().collect::<Vec<_>>());
@@ -446,7 +448,7 @@ fn flag_files_outside_window(window: TimeWindow, logs: &mut [Log]) -> bool {
 /// Adds a note to each log of a server that is not a cluster member.
 fn note_non_members(logs: &mut [Log]) {
     for log in logs.iter_mut().filter(|log| !log.is_member()) {
-        let role = log.facts.get("replication_role").unwrap_or("replica");
+        let role = log.facts.get(LogFact::ReplicationRole).unwrap_or("replica");
         if let Some(file) = log.files.iter_mut().rfind(|file| file.lines > 0) {
             file.problems.push(format!("{}: this server is an asynchronous {role}, not a cluster member", file.path));
         }

@@ -3,6 +3,7 @@
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_model::cluster::positions::{FinalPosition, LoggedPosition, ServerExit};
 use galera_rca_model::cluster::{ClusterModel, Moment};
+use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::LogId;
 
 use super::{BootstrapCandidate, ProvenPosition};
@@ -27,8 +28,8 @@ pub(super) fn candidate_from_logs(
         marked_safe: position.safe_to_bootstrap,
         stopped: model.server_exit(own_logs).map(|exit| describe_exit(model, exit)),
         contradiction: None,
-        datadir: logs.clone().rev().find_map(|log| log.facts.get("table_dir")).map(str::to_owned),
-        state_dir: logs.rev().find_map(|log| log.facts.get("state_dir")).map(str::to_owned),
+        datadir: logs.clone().rev().find_map(|log| log.facts.get(LogFact::TableDir)).map(str::to_owned),
+        state_dir: logs.rev().find_map(|log| log.facts.get(LogFact::StateDir)).map(str::to_owned),
         platform: latest.map(detect_platform).unwrap_or_default(),
         has_log: true,
     }

@@ -14,6 +14,7 @@ use galera_rca_document::{Document, InputSummary, MissingEvidence, Source};
 use galera_rca_log::parse::version::Series;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::live::LiveObservation;
+use galera_rca_model::facts::LogFact;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_model::ids::logs_with_ids;
 use galera_rca_model::log::Log;
@@ -241,7 +242,7 @@ impl NodeFiles {
     /// Returns the release series of a node according to its log. Without one, returns the series of the other logs and
     /// the status snapshots if they agree.
     fn observed_series(&self, name: &str, logs: &[Log]) -> Option<Series> {
-        let series_of = |log: &Log| log.facts.get("server_version")?.parse::<Series>().ok();
+        let series_of = |log: &Log| log.facts.get(LogFact::ServerVersion)?.parse::<Series>().ok();
         if let Some(own) = logs.iter().filter(|log| log.name() == name).find_map(series_of) {
             return Some(own);
         }

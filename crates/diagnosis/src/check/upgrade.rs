@@ -9,6 +9,7 @@ use galera_rca_document::MissingEvidence;
 use galera_rca_document::printable::printable;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::version::{ParseSeriesError, Series};
+use galera_rca_model::facts::LogFact;
 use galera_rca_model::log::Log;
 use galera_rca_node::configuration::table::{option_tables, tables_for};
 use galera_rca_node::status::StatusSnapshot;
@@ -95,7 +96,7 @@ fn collect_candidates<'a>(
     let from_logs = logs.iter().map(|log| {
         let mut sst_runs =
             log.event_log.events.iter().rev().filter(|timed| matches!(timed.event, Event::SstRun { .. }));
-        (log.name(), log.facts.get("server_version"), sst_runs.find_map(|timed| timed.event.field("method")))
+        (log.name(), log.facts.get(LogFact::ServerVersion), sst_runs.find_map(|timed| timed.event.field("method")))
     });
     let from_snapshots = snapshots
         .iter()

@@ -15,6 +15,7 @@ use galera_rca_log::block::file_line_number;
 use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
 use galera_rca_log::parse::sensitive::may_contain_password;
 use galera_rca_model::cluster::thresholds::{RELATED_LINE_WINDOW, UNRELATED_LINE_DISTANCE};
+use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::LogId;
 use galera_rca_model::log::Log;
 use galera_rca_model::recent::MAX_LOGS;
@@ -245,7 +246,8 @@ impl<'t, 'a> FaultLogSearch<'t, 'a> {
     /// Rules out a version mismatch if the logs of all relevant nodes show one and the same Galera version.
     fn refute_by_same_provider(&self, spec: &CheckSpec) -> Option<(bool, String)> {
         let logs = || spec.logs.iter().filter_map(|log| self.logs.get(log.index())).map(|searched| searched.log);
-        let all_versions_known = spec.has_all_logs && logs().all(|log| log.facts.get("provider_version").is_some());
+        let all_versions_known =
+            spec.has_all_logs && logs().all(|log| log.facts.get(LogFact::ProviderVersion).is_some());
         let versions: BTreeSet<&str> =
             logs().flat_map(|log| log.processes.iter()).filter_map(|process| process.provider.as_deref()).collect();
         let version = versions.first().filter(|_| all_versions_known && versions.len() == 1)?;

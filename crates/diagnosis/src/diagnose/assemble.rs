@@ -15,7 +15,8 @@ use galera_rca_model::burst::Hit;
 use galera_rca_model::cluster::incidents::{IncidentId, Incidents};
 use galera_rca_model::cluster::thresholds::{INCIDENT_GAP, QUIET_PERIOD};
 use galera_rca_model::cluster::{NodeHistory, Span};
-use galera_rca_model::ids::{LogId, bursts_with_ids};
+use galera_rca_model::facts::LogFact;
+use galera_rca_model::ids::{ClusterId, LogId, bursts_with_ids};
 use galera_rca_model::log::Log;
 use galera_rca_model::process::ServerProcess;
 use galera_rca_model::state::OperationalState;
@@ -31,7 +32,7 @@ use super::history::{log_position, sanitize};
 use super::progress::{self, Progress};
 use super::quorum::{QuorumAnswers, RuleLines};
 use super::recovery::{self, FaultScope};
-use super::rule_match::RuleMatch;
+use super::rule_match::{RuleMatch, RuleMatchId};
 use super::simultaneous::{self, LastOccurrence, NodeFinding};
 use super::values::MatchPlaceholders;
 use super::{coverage, highlight, missing};
@@ -42,20 +43,20 @@ const MAX_EVIDENCE_LINES_PER_NODE: usize = 4;
 /// The confidence in a crash that the server has logged itself, however well the rule for its signal is proven.
 const LOGGED_CRASH_CONFIDENCE: f64 = 0.95;
 
-/// Returns the findings of the logs. `parents` holds, for each rule match, the index of the root match that explains
+/// Returns the findings of the logs. `parents` holds, for each rule match, the id of the root match that explains
 /// it, if there is one. A fault that belongs to no outage is added to `incidents`.
 pub(crate) fn log_findings<'a>(
     causality: &'a Causality<'a>,
-    parents: &[Option<usize>],
+    parents: &[Option<RuleMatchId>],
     incidents: &mut Incidents<'_>,
 ) -> Vec<Finding<'a>> {
     let (table, logs, rule_matches) = (causality.table, causality.model.logs(), causality.rule_matches);
-    let mut roots: BTreeMap<(MatchId, &BlamedNode), Vec<usize>> = BTreeMap::new();
+    let mut roots: BTreeMap<(MatchId, &BlamedNode), Vec<RuleMatchId>> = BTreeMap::new();
     let mut folded = vec![Vec::new(); rule_matches.len()];
-    for (index, rule_match) in rule_matches.iter().enumerate() {
-        match parents[index] {
-            Some(parent) => folded[parent].push(index),
-            None => roots.entry((rule_match.rule, &causality.blamed[index])).or_default().push(index),
+    for (id, rule_match) in RuleMatchId::all(rule_matches).zip(rule_matches) {
+        match parents[id] {
+            Some(parent) => folded[parent].push(id),
+            None => roots.entry((rule_match.rule, &causality.blamed[id])).or_default().push(id),
         }
     }
     let builder = FindingBuilder { causality, table, logs, rule_matches, folded, cluster_keys: cluster_keys(logs) };
@@ -75,9 +76,9 @@ pub(crate) fn log_findings<'a>(
 /// The root matches of one rule and node at fault that become one finding. Both lists are in time order.
 struct MatchGroup {
     /// The matches of earlier occurrences.
-    older: Vec<usize>,
+    older: Vec<RuleMatchId>,
     /// The matches of the latest occurrence. Never empty.
-    recent: Vec<usize>,
+    recent: Vec<RuleMatchId>,
     incident: Option<IncidentId>,
 }
 
@@ -87,10 +88,10 @@ struct FindingBuilder<'a> {
     table: &'a RuleTable,
     logs: &'a [Log],
     rule_matches: &'a [RuleMatch],
-    /// For each rule match, the indexes of the matches that are folded under it.
-    folded: Vec<Vec<usize>>,
-    /// For each cluster index, the key that identifies the cluster in diagnosis ids.
-    cluster_keys: BTreeMap<usize, String>,
+    /// For each rule match, the ids of the matches that are folded under it.
+    folded: Vec<Vec<RuleMatchId>>,
+    /// For each cluster, the key that identifies the cluster in diagnosis ids.
+    cluster_keys: BTreeMap<ClusterId, String>,
 }
 
 impl<'a> FindingBuilder<'a> {
@@ -100,7 +101,7 @@ impl<'a> FindingBuilder<'a> {
     /// warning that takes no node out of service stays one finding, which belongs to the incident of its last lines.
     fn group_by_incident(
         &self,
-        roots: impl Iterator<Item = Vec<usize>>,
+        roots: impl Iterator<Item = Vec<RuleMatchId>>,
         incidents: &mut Incidents<'_>,
     ) -> Vec<MatchGroup> {
         let model = self.causality.model;
@@ -150,17 +151,16 @@ impl<'a> FindingBuilder<'a> {
     ) -> Option<NodeFinding<'a>> {
         let (model, rule_matches) = (self.causality.model, self.rule_matches);
         let members = [group.older.as_slice(), &group.recent].concat();
-        let recent = Vec::from_iter(group.recent.iter().map(|&index| &rule_matches[index]));
+        let recent = Vec::from_iter(group.recent.iter().map(|&id| &rule_matches[id]));
         let best = *recent.iter().max_by(|left, right| left.confidence.total_cmp(&right.confidence))?;
         let (newest, blamed) = (*recent.last()?, &self.causality.blamed[group.recent[0]]);
         let compiled = self.table.rule(best.rule)?;
         let rule = &compiled.rule;
 
         let mut severity = rule.severity;
-        let consequences =
-            group.recent.iter().flat_map(|&index| &self.folded[index]).map(|&index| &rule_matches[index]);
+        let consequences = group.recent.iter().flat_map(|&id| &self.folded[id]).map(|&id| &rule_matches[id]);
         let progress = progress::progress(model, self.table, scope, &recent, consequences);
-        if let Progress::Overcome(end) = progress {
+        if let Progress::Succeeded(end) = progress {
             (severity, resolved) = (Severity::Info, resolved.or(end));
         }
         let mut latest = self.period_with_consequences(&group.recent, rule);
@@ -168,12 +168,12 @@ impl<'a> FindingBuilder<'a> {
             *end = resolved.at.max(*end);
         }
 
-        let bursts = Vec::from_iter(members.iter().filter_map(|&index| rule_matches[index].burst(self.logs)));
+        let bursts = Vec::from_iter(members.iter().filter_map(|&id| rule_matches[id].burst(self.logs)));
         let mut observed_by =
-            Vec::from_iter(members.iter().map(|&index| sanitize(self.logs[rule_matches[index].log].name())));
+            Vec::from_iter(members.iter().map(|&id| sanitize(self.logs[rule_matches[id].log].name())));
         observed_by.sort();
         observed_by.dedup();
-        let spans = || members.iter().filter_map(|&index| rule_matches[index].span(self.logs));
+        let spans = || members.iter().filter_map(|&id| rule_matches[id].span(self.logs));
         let lines = || spans().flat_map(|span| [span.first, span.last]).filter(|line| line.position.time.is_some());
         let (first, last) = (lines().min_by_key(|line| line.at), lines().max_by_key(|line| line.at));
         let onset =
@@ -223,10 +223,10 @@ impl<'a> FindingBuilder<'a> {
     }
 
     /// Returns the rules and lines of these root matches and their consequences.
-    fn rule_lines(&self, members: &[usize]) -> Vec<RuleLines<'a>> {
+    fn rule_lines(&self, members: &[RuleMatchId]) -> Vec<RuleLines<'a>> {
         let mut lines = Vec::new();
-        for &index in members.iter().chain(members.iter().flat_map(|&member| &self.folded[member])) {
-            let rule_match = &self.rule_matches[index];
+        for &id in members.iter().chain(members.iter().flat_map(|&member| &self.folded[member])) {
+            let rule_match = &self.rule_matches[id];
             if let Some((compiled, span)) = self.table.rule(rule_match.rule).zip(rule_match.span(self.logs)) {
                 lines.push(RuleLines { rule: &compiled.rule, span });
             }
@@ -236,11 +236,11 @@ impl<'a> FindingBuilder<'a> {
 
     /// Returns the joiners that make no progress, if these root matches or their consequences are about state transfers.
     /// The donor and the other members do not always name the joiner that waits for them.
-    fn waiting_joiners(&self, members: &[usize], cluster: usize) -> Vec<&'a NodeHistory<'a>> {
+    fn waiting_joiners(&self, members: &[RuleMatchId], cluster: ClusterId) -> Vec<&'a NodeHistory<'a>> {
         let model = self.causality.model;
         let mut all = members.iter().chain(members.iter().flat_map(|&member| &self.folded[member]));
         let is_transfer =
-            all.any(|&index| self.table.rule(self.rule_matches[index].rule).is_some_and(|rule| rule.rule.transfer));
+            all.any(|&id| self.table.rule(self.rule_matches[id].rule).is_some_and(|rule| rule.rule.transfer));
         let is_waiting =
             |node: &&NodeHistory<'_>| node.present_state() == Some(OperationalState::Joining) && model.is_failing(node);
         model.nodes_of(cluster).filter(|_| is_transfer).filter(is_waiting).collect()
@@ -266,9 +266,9 @@ impl<'a> FindingBuilder<'a> {
 
     /// Splits matches into occurrences, in time order. An occurrence ends with its outage, or after a gap of more than
     /// [`INCIDENT_GAP`].
-    fn split_into_occurrences(&self, mut members: Vec<usize>) -> Vec<Vec<usize>> {
+    fn split_into_occurrences(&self, mut members: Vec<RuleMatchId>) -> Vec<Vec<RuleMatchId>> {
         members.sort_by_key(|&member| self.match_period(member).map(|(from, _)| from));
-        let (mut occurrences, mut latest) = (Vec::<Vec<usize>>::new(), None::<Span>);
+        let (mut occurrences, mut latest) = (Vec::<Vec<RuleMatchId>>::new(), None::<Span>);
         for member in members {
             let span = self.rule_matches[member].span(self.logs);
             let is_separate = latest.zip(span).is_some_and(|(latest, span)| {
@@ -287,8 +287,8 @@ impl<'a> FindingBuilder<'a> {
         occurrences
     }
 
-    /// Returns the times of the first and last line of the match with this index, if both are known.
-    fn match_period(&self, rule_match: usize) -> Option<(NaiveDateTime, NaiveDateTime)> {
+    /// Returns the times of the first and last line of the match with this id, if both are known.
+    fn match_period(&self, rule_match: RuleMatchId) -> Option<(NaiveDateTime, NaiveDateTime)> {
         self.rule_matches[rule_match].burst(self.logs)?.period()
     }
 
@@ -296,11 +296,11 @@ impl<'a> FindingBuilder<'a> {
     ///
     /// For a symptom, the period starts with the outage that its node was already in, so that a failed restart does not
     /// outrank the original cause as a newer event.
-    fn period_with_consequences(&self, members: &[usize], rule: &Rule) -> Option<(NaiveDateTime, NaiveDateTime)> {
+    fn period_with_consequences(&self, members: &[RuleMatchId], rule: &Rule) -> Option<(NaiveDateTime, NaiveDateTime)> {
         let (first, (from, _)) =
             members.iter().find_map(|&member| Some((&self.rule_matches[member], self.match_period(member)?)))?;
         let all = members.iter().chain(members.iter().flat_map(|&member| &self.folded[member]));
-        let to = all.filter_map(|&index| self.match_period(index)).map(|(_, to)| to).max()?;
+        let to = all.filter_map(|&id| self.match_period(id)).map(|(_, to)| to).max()?;
         let model = self.causality.model;
         let node = model.node_of_log(first.log).filter(|_| rule.role != Role::Cause);
         let outage = node.and_then(|node| model.outage_of(node, first.span(self.logs)?.first));
@@ -309,15 +309,15 @@ impl<'a> FindingBuilder<'a> {
     }
 
     /// Describes the fault that these root matches and their consequences show.
-    fn scope(&self, members: &[usize]) -> Option<FaultScope<'a>> {
-        let consequences: Vec<usize> = members.iter().flat_map(|&member| &self.folded[member]).copied().collect();
+    fn scope(&self, members: &[RuleMatchId]) -> Option<FaultScope<'a>> {
+        let consequences: Vec<RuleMatchId> = members.iter().flat_map(|&member| &self.folded[member]).copied().collect();
         self.causality.fault(members, &consequences)
     }
 
     /// Counts the hits that were evicted to bound memory. They belong with the oldest burst that a log has retained.
-    fn evicted_hit_count(&self, members: &[usize]) -> u64 {
+    fn evicted_hit_count(&self, members: &[RuleMatchId]) -> u64 {
         let mut count = 0;
-        for rule_match in members.iter().map(|&index| &self.rule_matches[index]) {
+        for rule_match in members.iter().map(|&id| &self.rule_matches[id]) {
             let log = &self.logs[rule_match.log];
             let is_oldest = bursts_with_ids(log, rule_match.rule).next().is_some_and(|(id, _)| id == rule_match.burst);
             count += log.bursts.get(&rule_match.rule).filter(|_| is_oldest).map_or(0, |bursts| bursts.dropped_hits);
@@ -364,11 +364,11 @@ impl<'a> FindingBuilder<'a> {
 
     /// Collects the evidence lines of a diagnosis, sorted by role. Within a role, lines of the most recent occurrence
     /// come first.
-    fn collect_evidence(&self, recent: &[usize], older: &[usize]) -> Vec<Evidence> {
+    fn collect_evidence(&self, recent: &[RuleMatchId], older: &[RuleMatchId]) -> Vec<Evidence> {
         let mut lines =
             Vec::from_iter(recent.last().and_then(|&last| self.last_line_evidence(&self.rule_matches[last])));
         for members in [recent, older] {
-            self.cite_matches(&mut lines, &members.iter().map(|&index| &self.rule_matches[index]).collect::<Vec<_>>());
+            self.cite_matches(&mut lines, &members.iter().map(|&id| &self.rule_matches[id]).collect::<Vec<_>>());
         }
         lines.sort_by_key(|line| line.role);
         lines.iter_mut().for_each(|line| line.line = file_line_number(line.line));
@@ -431,16 +431,16 @@ impl<'a> FindingBuilder<'a> {
     }
 
     /// Counts the hits that are folded under these matches, per rule and node.
-    fn summarize_consequences(&self, members: &[usize]) -> Vec<FoldedSymptom> {
-        let mut counts: BTreeMap<(MatchId, &str), (u64, usize)> = BTreeMap::new();
-        for &index in members.iter().flat_map(|&member| &self.folded[member]) {
-            let rule_match = &self.rule_matches[index];
+    fn summarize_consequences(&self, members: &[RuleMatchId]) -> Vec<FoldedSymptom> {
+        let mut counts: BTreeMap<(MatchId, &str), (u64, RuleMatchId)> = BTreeMap::new();
+        for &id in members.iter().flat_map(|&member| &self.folded[member]) {
+            let rule_match = &self.rule_matches[id];
             let count = rule_match.burst(self.logs).map_or(0, |burst| burst.count);
-            counts.entry((rule_match.rule, self.logs[rule_match.log].name())).or_insert((0, index)).0 += count;
+            counts.entry((rule_match.rule, self.logs[rule_match.log].name())).or_insert((0, id)).0 += count;
         }
         counts
             .into_iter()
-            .filter_map(|((rule, node), (count, index))| {
+            .filter_map(|((rule, node), (count, id))| {
                 let rule = &self.table.rule(rule)?.rule;
                 let title = generic_title(&rule.title);
                 Some(FoldedSymptom {
@@ -448,7 +448,7 @@ impl<'a> FindingBuilder<'a> {
                     title,
                     node: sanitize(node),
                     count,
-                    first: self.first_line_evidence(index),
+                    first: self.first_line_evidence(id),
                 })
             })
             .collect()
@@ -456,7 +456,7 @@ impl<'a> FindingBuilder<'a> {
 
     /// Returns the corrected time and the first line of a match, or `None` if its log has no line index to navigate
     /// with.
-    fn first_line_evidence(&self, rule_match: usize) -> Option<Box<(Option<NaiveDateTime>, Evidence)>> {
+    fn first_line_evidence(&self, rule_match: RuleMatchId) -> Option<Box<(Option<NaiveDateTime>, Evidence)>> {
         let (rule_match, mut lines) = (&self.rule_matches[rule_match], Vec::new());
         let log = Some(&self.logs[rule_match.log]).filter(|log| log.index.row_count() > 0)?;
         let hit = &rule_match.burst(self.logs)?.first;
@@ -467,12 +467,12 @@ impl<'a> FindingBuilder<'a> {
 
 /// Returns the key of each cluster for use in diagnosis ids. A key does not depend on which other clusters are
 /// analyzed.
-fn cluster_keys(logs: &[Log]) -> BTreeMap<usize, String> {
-    let mut names_by_cluster: BTreeMap<usize, (Option<&str>, Option<&str>)> = BTreeMap::new();
+fn cluster_keys(logs: &[Log]) -> BTreeMap<ClusterId, String> {
+    let mut names_by_cluster: BTreeMap<ClusterId, (Option<&str>, Option<&str>)> = BTreeMap::new();
     for log in logs {
         let (label, name) = names_by_cluster.entry(log.cluster).or_default();
         *label = log.cluster_label.as_deref().max(*label);
-        *name = log.facts.get("cluster_name").max(*name);
+        *name = log.facts.get(LogFact::ClusterName).max(*name);
     }
     names_by_cluster
         .into_iter()

@@ -7,10 +7,10 @@ use galera_rca_rules::table::RuleTable;
 
 use super::blame::{self, BlamedNode};
 use super::recovery::{FaultScope, Involvement};
-use super::rule_match::RuleMatch;
+use super::rule_match::{RuleMatch, RuleMatchId};
 use super::transfer_peers::TransferPeers;
 
-/// The rule matches of one analysis with the nodes that they are about. Rule matches are identified by their index.
+/// The rule matches of one analysis with the nodes that they are about.
 pub(crate) struct Causality<'a> {
     pub table: &'a RuleTable,
     pub model: &'a ClusterModel<'a>,
@@ -41,7 +41,7 @@ impl<'a> Causality<'a> {
 
     /// Returns whether the model allows `cause` to explain `effect`: both belong to one outage, and the effect is not
     /// about an unrelated node.
-    pub(crate) fn can_explain(&self, cause: usize, effect: usize) -> bool {
+    pub(crate) fn can_explain(&self, cause: RuleMatchId, effect: RuleMatchId) -> bool {
         self.is_active_at(cause, effect)
             && (self.concerns_same_nodes(cause, effect) || self.concerns_same_write_set(cause, effect))
             && !self.is_earlier_fault(cause, effect)
@@ -50,7 +50,7 @@ impl<'a> Causality<'a> {
 
     /// Returns whether `cause` is a loss of contact, and `effect` is the failure of a member that was already out of
     /// service. That member stays away when the contact returns.
-    fn is_earlier_loss_of_member(&self, cause: usize, effect: usize) -> bool {
+    fn is_earlier_loss_of_member(&self, cause: RuleMatchId, effect: RuleMatchId) -> bool {
         let is_lost_contact = self.rule(cause).is_some_and(|rule| rule.resolved_by == Some(ResolvedBy::Reconnect));
         let is_peer_failure =
             self.rule(effect).is_some_and(|rule| rule.role == Role::Cause && rule.blame == Blame::Peer);
@@ -67,19 +67,22 @@ impl<'a> Causality<'a> {
 
     /// Returns whether `effect` is a fault that another log shows, or that another node has, and that began before the
     /// server process of `cause` was started.
-    fn is_earlier_fault(&self, cause: usize, effect: usize) -> bool {
+    fn is_earlier_fault(&self, cause: RuleMatchId, effect: RuleMatchId) -> bool {
         let (logs, rule_match) = (self.model.logs(), &self.rule_matches[cause]);
         let is_elsewhere = self.observer(effect) != self.observer(cause) || self.blamed[effect] != self.blamed[cause];
         let log = &logs[rule_match.log];
         let started =
             rule_match.burst(logs).and_then(|burst| log.cluster_time(log.process(burst.process)?.started?.time));
         let began = self.span(effect).and_then(|span| span.first.at);
-        let is_earlier = began.zip(started).is_some_and(|(began, started)| started - began > CLOCK_SKEW);
+        let (Some(began), Some(started)) = (began, started) else {
+            return false; // Without timestamps, the effect cannot be shown to be older.
+        };
+        let is_earlier = started - began > CLOCK_SKEW;
         is_earlier && is_elsewhere && self.rule(effect).is_some_and(|rule| rule.role == Role::Cause)
     }
 
     /// Returns whether the fault of `cause` still existed at the time of `effect`.
-    fn is_active_at(&self, cause: usize, effect: usize) -> bool {
+    fn is_active_at(&self, cause: RuleMatchId, effect: RuleMatchId) -> bool {
         let Some((cause_span, effect_span)) = self.span(cause).zip(self.span(effect)) else { return true };
         if !self.model.are_separated(cause_span, effect_span) {
             return true;
@@ -94,7 +97,7 @@ impl<'a> Causality<'a> {
             }
             Some(ResolvedBy::History) => cause_span.first.may_precede(effect_span.last),
             Some(ResolvedBy::Restart) => {
-                let burst = |index: usize| self.rule_matches[index].burst(self.model.logs());
+                let burst = |id: RuleMatchId| self.rule_matches[id].burst(self.model.logs());
                 let is_same_process =
                     burst(cause).zip(burst(effect)).is_some_and(|(own, other)| own.shares_process(other));
                 self.rule_matches[cause].log == self.rule_matches[effect].log && is_same_process
@@ -104,13 +107,13 @@ impl<'a> Causality<'a> {
     }
 
     /// Returns the donor and the joiner of a rule match, and the other node that its line mentions.
-    pub(crate) fn parties(&self, rule_match: usize) -> [Option<&str>; 3] {
+    pub(crate) fn parties(&self, rule_match: RuleMatchId) -> [Option<&str>; 3] {
         let TransferPeers { donor, joiner } = self.transfers[rule_match];
         [donor, joiner, self.mentioned[rule_match].as_deref()]
     }
 
     /// Returns false if `effect` is known to be about a node that has no part in `cause`.
-    fn concerns_same_nodes(&self, cause: usize, effect: usize) -> bool {
+    fn concerns_same_nodes(&self, cause: RuleMatchId, effect: RuleMatchId) -> bool {
         let Some(at_fault) = &self.blamed[cause].names else { return true };
         let parties @ [donor, joiner, _] = self.parties(cause);
         let takes_part = |name: &str| at_fault.contains(name) || parties.contains(&Some(name));
@@ -134,8 +137,8 @@ impl<'a> Causality<'a> {
     }
 
     /// Returns whether both rule matches name the same seqno. All members log the votes of all others on a write-set.
-    fn concerns_same_write_set(&self, cause: usize, effect: usize) -> bool {
-        let seqno = |rule_match: usize| {
+    fn concerns_same_write_set(&self, cause: RuleMatchId, effect: RuleMatchId) -> bool {
+        let seqno = |rule_match: RuleMatchId| {
             let captures = self.rule_matches[rule_match].burst(self.model.logs())?.first.captures();
             captures.iter().find(|(name, _)| name == "seqno").map(|(_, value)| value)
         };
@@ -144,22 +147,21 @@ impl<'a> Causality<'a> {
 
     /// Describes one fault for [`super::recovery`]. `members` are its rule matches, which share a rule and a node at fault,
     /// and `consequences` are the rule matches that are folded under them. Returns `None` if there are no members.
-    pub(crate) fn fault(&'a self, members: &[usize], consequences: &[usize]) -> Option<FaultScope<'a>> {
+    pub(crate) fn fault(&'a self, members: &[RuleMatchId], consequences: &[RuleMatchId]) -> Option<FaultScope<'a>> {
         let logs = self.model.logs();
         // The order of lines within one second is known only for the log of the node at fault.
-        let is_own = |index: usize| self.blamed[index].log == Some(self.rule_matches[index].log);
-        let last =
-            *members.iter().max_by_key(|&&index| (self.last_line(index).and_then(|line| line.at), is_own(index)))?;
+        let is_own = |id: RuleMatchId| self.blamed[id].log == Some(self.rule_matches[id].log);
+        let last = *members.iter().max_by_key(|&&id| (self.last_line(id).and_then(|line| line.at), is_own(id)))?;
         let burst = self.rule_matches[last].burst(logs)?;
         let cluster = logs[self.rule_matches[last].log].cluster;
         let node = |name| self.model.node(cluster, name);
 
         let mut involved = Vec::new();
-        let is_failure = |index: &&usize| self.rule(**index).is_some_and(|rule| rule.severity >= Severity::Error);
-        for &index in members.iter().chain(consequences.iter().filter(is_failure)) {
-            let Some(line) = self.last_line(index) else { continue };
-            let blamed = self.blamed[index].names.iter().flat_map(|names| names.iter());
-            for name in blamed.chain([self.observer(index)]).chain(self.transfers[index].joiner) {
+        let is_failure = |id: &&RuleMatchId| self.rule(**id).is_some_and(|rule| rule.severity >= Severity::Error);
+        for &id in members.iter().chain(consequences.iter().filter(is_failure)) {
+            let Some(line) = self.last_line(id) else { continue };
+            let blamed = self.blamed[id].names.iter().flat_map(|names| names.iter());
+            for name in blamed.chain([self.observer(id)]).chain(self.transfers[id].joiner) {
                 involved.extend(node(name).map(|node| Involvement { node, line }));
             }
         }
@@ -175,20 +177,20 @@ impl<'a> Causality<'a> {
         })
     }
 
-    fn rule(&self, rule_match: usize) -> Option<&'a Rule> {
+    fn rule(&self, rule_match: RuleMatchId) -> Option<&'a Rule> {
         self.table.rule(self.rule_matches[rule_match].rule).map(|compiled| &compiled.rule)
     }
 
-    fn span(&self, rule_match: usize) -> Option<Span> {
+    fn span(&self, rule_match: RuleMatchId) -> Option<Span> {
         self.rule_matches[rule_match].span(self.model.logs())
     }
 
-    fn last_line(&self, rule_match: usize) -> Option<Moment> {
+    fn last_line(&self, rule_match: RuleMatchId) -> Option<Moment> {
         self.span(rule_match).map(|span| span.last)
     }
 
     /// Returns the name of the node that logged a rule match.
-    fn observer(&self, rule_match: usize) -> &'a str {
+    fn observer(&self, rule_match: RuleMatchId) -> &'a str {
         self.model.logs()[self.rule_matches[rule_match].log].name()
     }
 }

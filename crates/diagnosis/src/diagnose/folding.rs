@@ -16,22 +16,22 @@ use galera_rca_rules::table::{CompiledExplains, MatchId, RuleTable};
 
 use super::causality::Causality;
 use super::interval_index::{IntervalIndex, VisitAction};
-use super::rule_match::{LogScope, LogTopology, RuleMatch};
+use super::rule_match::{LogScope, LogTopology, RuleMatch, RuleMatchId};
 use super::trace;
 use galera_rca_model::cluster::thresholds::{DEFAULT_WINDOW_SECONDS, EARLY_SYMPTOM, SAME_LOG_WINDOW_SECONDS};
 
-/// Returns, for each rule match, the index of its root cause (not of its direct cause), or `None` if nothing explains it.
-pub(crate) fn fold(causality: &Causality<'_>, nodes: &LogTopology) -> Vec<Option<usize>> {
+/// Returns, for each rule match, the id of its root cause (not of its direct cause), or `None` if nothing explains it.
+pub(crate) fn fold(causality: &Causality<'_>, nodes: &LogTopology) -> Vec<Option<RuleMatchId>> {
     let (table, logs, rule_matches) = (causality.table, causality.model.logs(), causality.rule_matches);
     let match_index = MatchIndex::new(logs, rule_matches);
-    let mut parents: Vec<Option<usize>> = vec![None; rule_matches.len()];
+    let mut parents: Vec<Option<RuleMatchId>> = vec![None; rule_matches.len()];
     // A rule can explain hundreds of rules, of which few have rule matches. Those few are computed once per rule.
     let mut explained_rules: Vec<Option<Vec<Vec<MatchId>>>> = vec![None; match_index.by_rule.len()];
     // Process the best explanations first, so that an effect in another log can be removed from the index once it has
     // been visited.
-    let mut causes: Vec<usize> = (0..rule_matches.len()).collect();
+    let mut causes: Vec<RuleMatchId> = RuleMatchId::all(rule_matches).collect();
     causes.sort_by_cached_key(|&cause| (Reverse(explanation_score(table, logs, &rule_matches[cause])), cause));
-    let mut interval_cache: BTreeMap<(MatchId, LogScope), IntervalIndex<usize>> = BTreeMap::new();
+    let mut interval_cache: BTreeMap<(MatchId, LogScope), IntervalIndex<RuleMatchId>> = BTreeMap::new();
     for cause in causes {
         let rule_match = &rule_matches[cause];
         let Some((rule, burst)) = table.rule(rule_match.rule).zip(rule_match.burst(logs)) else { continue };
@@ -77,19 +77,19 @@ pub(crate) fn fold(causality: &Causality<'_>, nodes: &LogTopology) -> Vec<Option
             }
         }
     }
-    let roots: Vec<Option<usize>> = (0..rule_matches.len()).map(|index| root_cause(&parents, index)).collect();
+    let roots: Vec<Option<RuleMatchId>> = RuleMatchId::all(rule_matches).map(|id| root_cause(&parents, id)).collect();
     trace::folded(table, logs, rule_matches, &roots);
     roots
 }
 
-/// Looks up the indexes of rule matches by rule, log and server process.
+/// Looks up the ids of rule matches by rule, log and server process.
 struct MatchIndex<'a> {
     /// The burst of each rule match.
     bursts: Vec<Option<&'a Burst>>,
     /// The rule matches of each rule, ordered by log.
-    by_rule: Vec<Vec<usize>>,
+    by_rule: Vec<Vec<RuleMatchId>>,
     /// The rule matches of each pair of log and process number.
-    by_process: BTreeMap<(LogId, usize), Vec<usize>>,
+    by_process: BTreeMap<(LogId, usize), Vec<RuleMatchId>>,
 }
 
 impl<'a> MatchIndex<'a> {
@@ -97,31 +97,31 @@ impl<'a> MatchIndex<'a> {
         let rule_count = rule_matches.iter().map(|rule_match| rule_match.rule.index() + 1).max().unwrap_or_default();
         let bursts = rule_matches.iter().map(|rule_match| rule_match.burst(logs)).collect();
         let mut match_index = Self { bursts, by_rule: vec![Vec::new(); rule_count], by_process: BTreeMap::new() };
-        for (index, rule_match) in rule_matches.iter().enumerate() {
+        for (id, rule_match) in RuleMatchId::all(rule_matches).zip(rule_matches) {
             let process = rule_match.burst(logs).map_or(0, |burst| burst.process);
-            match_index.by_rule[rule_match.rule.index()].push(index);
-            match_index.by_process.entry((rule_match.log, process)).or_default().push(index);
+            match_index.by_rule[rule_match.rule.index()].push(id);
+            match_index.by_process.entry((rule_match.log, process)).or_default().push(id);
         }
         match_index
     }
 
     /// Returns those of the given rules that have rule matches, sorted.
     fn rules_with_matches(&self, explained: &[MatchId]) -> Vec<MatchId> {
-        let has_any = |rule: &MatchId| self.by_rule.get(rule.index()).is_some_and(|indexes| !indexes.is_empty());
+        let has_any = |rule: &MatchId| self.by_rule.get(rule.index()).is_some_and(|ids| !ids.is_empty());
         let mut rules: Vec<_> = explained.iter().copied().filter(has_any).collect();
         rules.sort();
         rules
     }
 
     /// Returns the rule matches of a rule in one log.
-    fn for_rule(&self, rule_matches: &[RuleMatch], rule: MatchId, log: LogId) -> &[usize] {
-        let indexes = &self.by_rule[rule.index()];
-        let start = indexes.partition_point(|&index| rule_matches[index].log < log);
-        let end = indexes.partition_point(|&index| rule_matches[index].log <= log);
-        &indexes[start..end]
+    fn for_rule(&self, rule_matches: &[RuleMatch], rule: MatchId, log: LogId) -> &[RuleMatchId] {
+        let ids = &self.by_rule[rule.index()];
+        let start = ids.partition_point(|&id| rule_matches[id].log < log);
+        let end = ids.partition_point(|&id| rule_matches[id].log <= log);
+        &ids[start..end]
     }
 
-    fn for_process(&self, log: LogId, process: usize) -> &[usize] {
+    fn for_process(&self, log: LogId, process: usize) -> &[RuleMatchId] {
         self.by_process.get(&(log, process)).map(Vec::as_slice).unwrap_or_default()
     }
 
@@ -133,11 +133,11 @@ impl<'a> MatchIndex<'a> {
         nodes: &LogTopology,
         rule: MatchId,
         scope: LogScope,
-    ) -> IntervalIndex<usize> {
+    ) -> IntervalIndex<RuleMatchId> {
         let in_scope = nodes.logs(scope).iter().flat_map(|&log| self.for_rule(rule_matches, rule, log));
-        IntervalIndex::new(in_scope.filter_map(|&index| {
-            let burst = rule_matches[index].burst(logs)?;
-            Some((burst.first.instant()?, burst.last().instant()?, index))
+        IntervalIndex::new(in_scope.filter_map(|&id| {
+            let burst = rule_matches[id].burst(logs)?;
+            Some((burst.first.instant()?, burst.last().instant()?, id))
         }))
     }
 }
@@ -150,10 +150,10 @@ fn effects_in_same_log(
     cause: &RuleMatch,
     explains: &CompiledExplains,
     rules: &[MatchId],
-) -> Vec<usize> {
+) -> Vec<RuleMatchId> {
     let Some(burst) = cause.burst(logs) else { return Vec::new() };
     let is_in_window = effect_window_filter(burst, explains);
-    let can_be_effect = |effect: &usize| match_index.bursts[*effect].is_some_and(&is_in_window);
+    let can_be_effect = |effect: &RuleMatchId| match_index.bursts[*effect].is_some_and(&is_in_window);
     match explains.node {
         NodeRelation::Same => {
             // Search by process, because a process has few rule matches while a long log has many per rule.
@@ -200,26 +200,26 @@ fn is_better_explanation(
     table: &RuleTable,
     rule_matches: &[RuleMatch],
     logs: &[Log],
-    new: usize,
-    old: Option<usize>,
-    effect: usize,
+    new: RuleMatchId,
+    old: Option<RuleMatchId>,
+    effect: RuleMatchId,
 ) -> bool {
     let Some(old) = old else { return true };
-    let key = |index: usize| {
-        let (cause, confidence, first) = explanation_score(table, logs, &rule_matches[index]);
-        (cause, rule_matches[index].log == rule_matches[effect].log, confidence, first)
+    let key = |id: RuleMatchId| {
+        let (cause, confidence, first) = explanation_score(table, logs, &rule_matches[id]);
+        (cause, rule_matches[id].log == rule_matches[effect].log, confidence, first)
     };
     key(new) > key(old)
 }
 
 /// Follows the parents of a rule match to the end of the chain. Returns `None` if the rule match has no parent.
-fn root_cause(parents: &[Option<usize>], index: usize) -> Option<usize> {
-    let mut current = parents[index]?;
+fn root_cause(parents: &[Option<RuleMatchId>], id: RuleMatchId) -> Option<RuleMatchId> {
+    let mut current = parents[id]?;
     // Rule matches can explain each other, so guard against cycles.
     let mut visited = Vec::new();
-    while let Some(next) = parents[current].filter(|next| *next != index && !visited.contains(next)) {
+    while let Some(next) = parents[current].filter(|next| *next != id && !visited.contains(next)) {
         visited.push(current);
         current = next;
     }
-    (current != index).then_some(current)
+    (current != id).then_some(current)
 }

@@ -10,6 +10,7 @@ use galera_rca_document::{Diagnosis, MissingEvidence};
 use galera_rca_model::cluster::arbitrator::is_arbitrator;
 use galera_rca_model::cluster::gaps::LogGaps;
 use galera_rca_model::cluster::thresholds::LOG_REQUEST_MARGIN_MINUTES;
+use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::{Log, LogFileStats};
 
 /// Returns the escaped names of the cluster members whose log is not among the inputs, except the arbitrator.
@@ -98,9 +99,9 @@ pub(crate) fn foreign_cluster_logs(logs: &[Log]) -> Vec<MissingEvidence> {
         Some(name) => format!("cluster '{name}'"),
         None => "an unnamed cluster".to_owned(),
     };
-    let main_cluster = describe(logs.iter().filter(|log| log.cluster == 0).find_map(cluster_name));
+    let main_cluster = describe(logs.iter().filter(|log| log.cluster == ClusterId::MAIN).find_map(cluster_name));
     let mut missing = Vec::new();
-    for log in logs.iter().filter(|log| log.cluster != 0 && log.is_member()) {
+    for log in logs.iter().filter(|log| log.cluster != ClusterId::MAIN && log.is_member()) {
         let file = printable(log.files.first().map_or(&log.stem, |file| &file.path).as_bytes());
         let other = describe(cluster_name(log));
         missing.push(MissingEvidence {

@@ -2,6 +2,7 @@
 //! Commands are adapted to the result.
 
 use galera_rca_log::format::LogFormat;
+use galera_rca_model::facts::LogFact;
 use galera_rca_model::log::{Log, LogFileStats};
 use galera_rca_node::layout;
 use galera_rca_node::pod::SERVER_CONTAINERS;
@@ -9,11 +10,11 @@ use galera_rca_rules::command::platform::{Platform, Supervisor};
 
 /// Returns the platform of a log's server. The default is a host with systemd.
 pub(crate) fn detect_platform(log: &Log) -> Platform {
-    let is_mysql = match log.facts.get("server_version") {
+    let is_mysql = match log.facts.get(LogFact::ServerVersion) {
         Some(version) => {
             !version.contains("MariaDB") && ["5.", "8.", "9."].iter().any(|series| version.starts_with(series))
         }
-        None => log.facts.get("mysql_lines").is_some(),
+        None => log.facts.get(LogFact::MysqlLines).is_some(),
     };
     let host_platform = Platform { is_mysql, is_arbitrator: log.is_arbitrator(), ..Platform::default() };
     // A log may include system logs of the host, so prefer the last file of the server itself.
@@ -30,7 +31,7 @@ pub(crate) fn detect_platform(log: &Log) -> Platform {
             let container = file
                 .container
                 .clone()
-                .or_else(|| log.facts.get("kubectl_container").map(str::to_owned))
+                .or_else(|| log.facts.get(LogFact::KubectlContainer).map(str::to_owned))
                 .filter(|name| is_safe_name(name) && SERVER_CONTAINERS.contains(&name.as_str()));
             Platform { supervisor: runner, target: pod_argument(log, file), container, ..host_platform }
         }
@@ -39,14 +40,14 @@ pub(crate) fn detect_platform(log: &Log) -> Platform {
 
 fn detect_runner(log: &Log, file: &LogFileStats) -> Supervisor {
     let has_format = |formats: &[LogFormat]| formats.iter().any(|transport| transport.name() == file.format);
-    let has_service = log.facts.get("cluster_address").is_some_and(|peers| peers.contains(".svc"));
+    let has_service = log.facts.get(LogFact::ClusterAddress).is_some_and(|peers| peers.contains(".svc"));
     let is_in_container = file.container.is_some()
         || layout::container_from_path(&file.path).is_some()
         || has_format(&[LogFormat::DockerJson, LogFormat::ContainerPrefix])
-        || log.facts.get("entrypoint_lines").is_some();
+        || log.facts.get(LogFact::EntrypointLines).is_some();
     if file.is_from_pod
         || has_service
-        || log.facts.get("kubectl_container").is_some()
+        || log.facts.get(LogFact::KubectlContainer).is_some()
         || (has_format(&[LogFormat::OperatorJson]) && is_stateful_set_pod(log.name()))
         || has_format(&[LogFormat::Cri, LogFormat::FluentBit])
         || pod_from_path(file).is_some()

@@ -14,7 +14,7 @@ use super::finding::Resolved;
 use super::recovery::{FaultScope, resolved_at};
 use super::rule_match::RuleMatch;
 
-/// What the operation that a fault belongs to has made of it.
+/// The state of the operation during which a fault was logged.
 #[derive(Clone, Copy)]
 pub(super) enum Progress {
     /// The fault belongs to no operation, or to one that has failed or makes no progress.
@@ -22,7 +22,7 @@ pub(super) enum Progress {
     /// The operation is still in progress.
     Retrying,
     /// The operation has succeeded.
-    Overcome(Option<Resolved>),
+    Succeeded(Option<Resolved>),
 }
 
 /// Returns the progress of the fault whose latest occurrence consists of `roots` and their `consequences`.
@@ -69,7 +69,7 @@ pub(super) fn progress<'m>(
         }
         _ if is_in_progress && !has_fatal_line => Progress::Retrying,
         Some(end) if !is_in_progress && !blames_failed_peer(model, scope) => {
-            Progress::Overcome(resolved_at(model, end, Resolution::Rejoin))
+            Progress::Succeeded(resolved_at(model, end, Resolution::Rejoin))
         }
         _ => Progress::None,
     }

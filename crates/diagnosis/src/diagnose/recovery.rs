@@ -10,7 +10,7 @@ use galera_rca_document::Resolution;
 use galera_rca_model::cluster::incidents::{IncidentId, Incidents};
 use galera_rca_model::cluster::thresholds::QUIET_PERIOD;
 use galera_rca_model::cluster::{ClusterModel, Moment, NodeHistory, NodeKey, Outage};
-use galera_rca_model::ids::logs_with_ids;
+use galera_rca_model::ids::{ClusterId, logs_with_ids};
 use galera_rca_model::process::ServerProcess;
 use galera_rca_rules::schema::{ResolvedBy, Role, Rule, Severity};
 
@@ -20,7 +20,7 @@ use super::finding::Resolved;
 pub(crate) struct FaultScope<'a> {
     pub rule: &'a Rule,
     /// Index of the cluster.
-    pub cluster: usize,
+    pub cluster: ClusterId,
     /// The nodes at fault. Empty if they are unknown.
     pub at_fault: Vec<&'a NodeHistory<'a>>,
     /// The node that the line names as its `peer`, such as the other side of a split brain.

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::version::Version;
 use galera_rca_model::burst::Burst;
+use galera_rca_model::facts::LogFact;
 use galera_rca_model::log::Log;
 use galera_rca_model::process::ServerProcess;
 use galera_rca_rules::schema::{RelativeAge, ReleaseCondition, ReleaseRange};
@@ -30,7 +31,7 @@ impl RunningVersions<'_> {
     pub(crate) fn matches(&self, wanted: &ReleaseCondition) -> bool {
         let own_version = self.server();
         let provider = || Version::parse_provider(self.process()?.provider.as_deref()?);
-        let backup = || Version::parse(self.log.facts.get("backup_version")?);
+        let backup = || Version::parse(self.log.facts.get(LogFact::BackupVersion)?);
         wanted.server.as_ref().is_none_or(|range| any_in_range(range, own_version, own_version))
             && wanted.provider.as_ref().is_none_or(|range| any_in_range(range, provider(), None))
             && wanted.backup.as_ref().is_none_or(|range| any_in_range(range, backup(), own_version))
@@ -98,13 +99,13 @@ fn any_in_range(range: &ReleaseRange, known: impl IntoIterator<Item = Version>, 
 
 /// Returns the last server version in a log, which is the version that will run the suggested commands.
 pub(crate) fn latest_server_version(log: &Log) -> Option<Version> {
-    Version::parse(log.facts.get("server_version")?)
+    Version::parse(log.facts.get(LogFact::ServerVersion)?)
 }
 
 /// Returns whether the logs of any one cluster end with different server series or different provider versions.
 pub(crate) fn has_mixed_versions(logs: &[Log]) -> bool {
     differs_within_cluster(logs, |log| latest_server_version(log).map(Version::series))
-        || differs_within_cluster(logs, |log| Version::parse_provider(log.facts.get("provider_version")?))
+        || differs_within_cluster(logs, |log| Version::parse_provider(log.facts.get(LogFact::ProviderVersion)?))
 }
 
 fn differs_within_cluster<T: Copy + PartialEq>(logs: &[Log], value_of: impl Fn(&Log) -> Option<T>) -> bool {

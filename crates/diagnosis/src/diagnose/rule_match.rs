@@ -4,12 +4,13 @@
 //! conditions and version ranges. Optional evidence conditions then raise or lower its confidence.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::ops::{Index, IndexMut};
 
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_model::burst::Burst;
 use galera_rca_model::cluster::thresholds::DEFAULT_WINDOW_SECONDS;
 use galera_rca_model::cluster::{ClusterModel, Span};
-use galera_rca_model::ids::{BurstId, BurstRef, LogId, bursts_with_ids, logs_with_ids};
+use galera_rca_model::ids::{BurstId, BurstRef, ClusterId, LogId, bursts_with_ids, logs_with_ids};
 use galera_rca_model::log::Log;
 use galera_rca_rules::schema::{NodeRelation, Role, TimeRelation};
 use galera_rca_rules::table::{CompiledCondition, MatchGroupId, MatchId, RuleTable};
@@ -24,6 +25,39 @@ const MAX_SUPPORTING_BURSTS: usize = 100;
 
 /// Upper limit of the confidence. Logs alone never give certainty, because the host itself was not inspected.
 const MAX_CONFIDENCE: f64 = 0.99;
+
+/// The position of a [`RuleMatch`] among those of one analysis. It indexes them, and any list with one entry for each.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct RuleMatchId(usize);
+
+impl RuleMatchId {
+    /// Iterates over the ids of all rule matches, in order.
+    pub(crate) fn all(rule_matches: &[RuleMatch]) -> impl Iterator<Item = Self> + use<> {
+        (0..rule_matches.len()).map(Self)
+    }
+}
+
+impl<T> Index<RuleMatchId> for [T] {
+    type Output = T;
+
+    fn index(&self, id: RuleMatchId) -> &T {
+        &self[id.0]
+    }
+}
+
+impl<T> Index<RuleMatchId> for Vec<T> {
+    type Output = T;
+
+    fn index(&self, id: RuleMatchId) -> &T {
+        &self[id.0]
+    }
+}
+
+impl<T> IndexMut<RuleMatchId> for Vec<T> {
+    fn index_mut(&mut self, id: RuleMatchId) -> &mut T {
+        &mut self[id.0]
+    }
+}
 
 /// A rule that fired on one burst of one log.
 #[derive(Clone, Debug)]
@@ -384,7 +418,7 @@ struct ConditionOutcome {
 pub struct LogTopology {
     /// For each log, a number that identifies its node.
     node_of_log: Vec<usize>,
-    cluster_of_log: Vec<usize>,
+    cluster_of_log: Vec<ClusterId>,
     logs_by_scope: BTreeMap<LogScope, Vec<LogId>>,
 }
 
@@ -392,13 +426,13 @@ pub struct LogTopology {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LogScope {
     Node(usize),
-    Cluster(usize),
+    Cluster(ClusterId),
 }
 
 impl LogTopology {
     /// Groups the logs. Logs with the same cluster and node name belong to one node.
     pub fn new(logs: &[Log]) -> Self {
-        let mut numbers: HashMap<(usize, &str), usize> = HashMap::new();
+        let mut numbers: HashMap<(ClusterId, &str), usize> = HashMap::new();
         let mut nodes = Self { node_of_log: Vec::new(), cluster_of_log: Vec::new(), logs_by_scope: BTreeMap::new() };
         for (log, entry) in logs_with_ids(logs) {
             let next = numbers.len();

@@ -10,6 +10,7 @@ use galera_rca_document::{Diagnosis, DiagnosisCheck, Source};
 use galera_rca_log::parse::event::GaleraId;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_model::cluster::thresholds::{EvsTimeouts, SAME_EVENT_WINDOW};
+use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::Log;
 use galera_rca_rules::schema::{Blame, CaptureType, Maturity, Rule, Severity};
 
@@ -39,7 +40,7 @@ pub(super) struct NodeFinding<'a> {
 /// The cluster and time of the most recent rule match of a finding.
 #[derive(Clone, Copy)]
 pub(crate) struct LastOccurrence {
-    cluster: usize,
+    cluster: ClusterId,
     at: Option<NaiveDateTime>,
     /// The largest time difference at which another occurrence is the same event.
     tolerance: TimeDelta,

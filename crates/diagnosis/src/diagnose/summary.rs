@@ -11,6 +11,8 @@ use galera_rca_document::{
 use galera_rca_log::block::file_line_number;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::facts::LogFact;
+use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::Log;
 use galera_rca_model::time_zone::ReportZone;
 use galera_rca_rules::placeholder::generic_title;
@@ -38,7 +40,7 @@ pub(crate) fn describe_logs(table: &RuleTable, model: &ClusterModel<'_>) -> Docu
 
 /// Returns the latest period in which the cluster with the most logs had no node in service.
 fn cluster_outage(model: &ClusterModel<'_>) -> Option<ClusterOutage> {
-    let outage = model.last_cluster_outage(0)?;
+    let outage = model.last_cluster_outage(ClusterId::MAIN)?;
     let end = outage.end.map_or_else(|| model.end_time(), |end| end.at)?;
     Some(ClusterOutage {
         from: outage.start.report_time(model.logs())?.into(),
@@ -74,12 +76,12 @@ fn summarize_inputs(logs: &[Log]) -> Vec<InputSummary> {
 
 /// Describes the cluster and each node that has a log.
 pub(crate) fn summarize_cluster(logs: &[Log]) -> ClusterInfo {
-    let mut names: Vec<&str> = logs.iter().filter_map(|log| log.facts.get("cluster_name")).collect();
+    let mut names: Vec<&str> = logs.iter().filter_map(|log| log.facts.get(LogFact::ClusterName)).collect();
     names.sort();
     names.dedup();
     // The backup program writes separate logs, so its version is looked up by node name.
     let backups: BTreeMap<&str, &str> =
-        logs.iter().filter_map(|log| Some((log.name(), log.facts.get("backup_version")?))).collect();
+        logs.iter().filter_map(|log| Some((log.name(), log.facts.get(LogFact::BackupVersion)?))).collect();
     let mut nodes: Vec<NodeInfo> = logs
         .iter()
         .filter(|log| log.is_member())
@@ -101,14 +103,14 @@ pub(crate) fn summarize_cluster(logs: &[Log]) -> ClusterInfo {
 }
 
 fn summarize_node(log: &Log, backup: Option<&str>) -> NodeInfo {
-    let fact = |name| log.facts.get(name).map(sanitize);
+    let fact = |fact| log.facts.get(fact).map(sanitize);
     NodeInfo {
         name: sanitize(log.name()),
-        server_version: fact("server_version"),
-        provider_version: fact("provider_version"),
-        protocols: fact("protocols"),
+        server_version: fact(LogFact::ServerVersion),
+        provider_version: fact(LogFact::ProviderVersion),
+        protocols: fact(LogFact::Protocols),
         backup_version: backup.map(sanitize),
-        address: fact("listen_address"),
+        address: fact(LogFact::ListenAddress),
         starts: log.dropped_starts + log.processes.iter().filter(|process| process.start_seen).count(),
         last_ending: log.processes.last().map_or(ProcessEnding::Running, |process| process.ending),
         host: log.files.iter().find_map(|file| file.host.as_deref().map(sanitize)),

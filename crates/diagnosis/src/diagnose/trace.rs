@@ -12,7 +12,7 @@ use galera_rca_rules::schema::{Condition, NodeRelation, TimeRelation};
 use galera_rca_rules::table::{CompiledExplains, CompiledRule, RuleTable};
 use tracing::{Level, debug, info};
 
-use super::rule_match::RuleMatch;
+use super::rule_match::{RuleMatch, RuleMatchId};
 
 /// A rule and a burst of its matching lines, displayed as `RULE at FILE:LINE`.
 pub(crate) struct RuleTrace<'a> {
@@ -109,8 +109,8 @@ pub(crate) fn explained(
     }
 }
 
-/// Reports each rule match that was folded. `roots` holds the index of each rule match's root cause, if it has one.
-pub(crate) fn folded(table: &RuleTable, logs: &[Log], rule_matches: &[RuleMatch], roots: &[Option<usize>]) {
+/// Reports each rule match that was folded. `roots` holds the id of each rule match's root cause, if it has one.
+pub(crate) fn folded(table: &RuleTable, logs: &[Log], rule_matches: &[RuleMatch], roots: &[Option<RuleMatchId>]) {
     if !tracing::enabled!(Level::INFO) {
         return;
     }

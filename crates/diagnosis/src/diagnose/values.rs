@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::run_on_label;
 use galera_rca_log::parse::version::Version;
+use galera_rca_model::facts::LogFact;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_model::ids::LogId;
 use galera_rca_model::log::Log;
@@ -200,7 +201,8 @@ impl<'a> MatchPlaceholders<'a> {
         } else {
             (self.transfer.joiner, self.transfer.donor)
         };
-        let observer_had_role = opposite.is_none() && self.node_fact("sst_role", self.rule_match.log) == Some(role);
+        let observer_had_role =
+            opposite.is_none() && self.node_fact(LogFact::SstRole, self.rule_match.log) == Some(role);
         from_line.or(side).or(observer_had_role.then(|| self.observer()))
     }
 
@@ -292,17 +294,18 @@ impl<'a> MatchPlaceholders<'a> {
 
     /// Returns a fact from this log or else from another log of the same node, because the log of a backup tool has few
     /// facts.
-    fn node_fact(&self, name: &str, log: LogId) -> Option<&str> {
+    fn node_fact(&self, fact: LogFact, log: LogId) -> Option<&str> {
         let requested_log = &self.logs[log];
         let same_node = self.logs.iter().take(MAX_LOGS).filter(|log| log.name() == requested_log.name());
-        [requested_log].into_iter().chain(same_node).find_map(|log| log.facts.get(name))
+        [requested_log].into_iter().chain(same_node).find_map(|log| log.facts.get(fact))
     }
 
     /// Returns a node fact with its type, or `None` if it is unknown or not available as a placeholder.
     fn typed_fact(&self, name: &str, log: LogId) -> Option<(String, CaptureType)> {
-        let (kind, value) = (FACTS.iter().find(|(known, _)| *known == name)?.1, self.node_fact(name, log)?);
+        let (kind, fact) = (FACTS.iter().find(|(known, _)| *known == name)?.1, name.parse().ok()?);
+        let value = self.node_fact(fact, log)?;
         // These files usually only include others, so they are not where the options are set.
-        let is_include_only = name == "config_file" && matches!(value, "/etc/my.cnf" | "/etc/mysql/my.cnf");
+        let is_include_only = fact == LogFact::ConfigFile && matches!(value, "/etc/my.cnf" | "/etc/mysql/my.cnf");
         (!is_include_only).then(|| (value.to_owned(), kind))
     }
 }

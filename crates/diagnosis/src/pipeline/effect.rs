@@ -9,6 +9,7 @@ use galera_rca_document::{CheckResult, Effect, Source};
 use galera_rca_model::cluster::incidents::Incidents;
 use galera_rca_model::cluster::thresholds::{INCIDENT_GAP, SAME_EVENT_WINDOW};
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
+use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 
@@ -52,10 +53,11 @@ impl<'a> ClusterEffects<'a> {
                 && since.zip(read.since).is_some_and(|(since, start)| since.time < start);
             (model.is_failing(node) || has_left_before_range) && !is_after_range && !without.contains(name)
         });
-        let has_peers = model.nodes_of(0).nth(1).is_some();
+        let has_peers = model.nodes_of(ClusterId::MAIN).nth(1).is_some();
         // In logs alone, a cluster whose last member was shut down cleanly is stopped, whatever has failed before.
         let is_failing = |last: &&NodeHistory<'_>| failing.contains_key(&sanitize(last.name));
-        let last_of_down_cluster = model.last_node_of_down_cluster(0).filter(is_failing).filter(|_| has_peers);
+        let last_of_down_cluster =
+            model.last_node_of_down_cluster(ClusterId::MAIN).filter(is_failing).filter(|_| has_peers);
         Self { model, incidents, read, judges_configuration: false, nodes, failing, last_of_down_cluster, without }
     }
 
@@ -127,7 +129,7 @@ impl<'a> ClusterEffects<'a> {
             return Some(effect);
         }
         // An arbitrator that keeps the cluster down is not out of service itself.
-        if scope.prevents_bootstrap && self.model.last_node_of_down_cluster(0).is_some() {
+        if scope.prevents_bootstrap && self.model.last_node_of_down_cluster(ClusterId::MAIN).is_some() {
             return Some(Effect::ClusterDown);
         }
         let is_harmless = match finding.source {

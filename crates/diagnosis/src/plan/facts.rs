@@ -9,7 +9,8 @@ use galera_rca_model::cluster::history::SavedPosition;
 use galera_rca_model::cluster::live::ProcessProbe;
 use galera_rca_model::cluster::thresholds::STALE_LOG_MARGIN;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
-use galera_rca_model::ids::{LogId, logs_with_ids};
+use galera_rca_model::facts::LogFact;
+use galera_rca_model::ids::{ClusterId, LogId, logs_with_ids};
 use galera_rca_model::log::Log;
 use galera_rca_model::state::OperationalState;
 use galera_rca_node::state_file::NIL_STATE_UUID;
@@ -58,7 +59,7 @@ pub fn gather(model: &ClusterModel<'_>, sources: &FactSources<'_>, choices: &Ope
     let clusters = clusters(model, choices);
     for (cluster, history) in model.data_histories(sources.saved_positions) {
         // A node that has moved on to another cluster is judged there.
-        if clusters.is_empty() || clusters.iter().any(|known| known.index == cluster) {
+        if clusters.is_empty() || clusters.iter().any(|known| known.id == cluster) {
             facts.unique_data.extend(unique_data(model, &history));
         }
     }
@@ -82,8 +83,8 @@ pub fn gather(model: &ClusterModel<'_>, sources: &FactSources<'_>, choices: &Ope
 
 /// Nodes that have shared a view or a history, directly or through other nodes.
 struct Cluster<'a> {
-    /// The index under which the model lists the nodes. The model also combines strangers with the same cluster name.
-    index: usize,
+    /// The id under which the model lists the nodes. The model also combines strangers with the same cluster name.
+    id: ClusterId,
     members: BTreeSet<&'a str>,
     state_uuids: BTreeSet<&'a str>,
 }
@@ -100,13 +101,13 @@ fn clusters<'a>(model: &ClusterModel<'a>, choices: &OperatorChoices) -> Vec<Clus
         let mut members: BTreeSet<&'a str> = log.identity.member_names();
         members.insert(log.name());
         members.extend(log.identity.own_name());
-        let state_uuids = log.facts.get("state_uuid").into_iter().collect();
-        let mut own = Cluster { index: log.cluster, members, state_uuids };
+        let state_uuids = log.facts.get(LogFact::StateUuid).into_iter().collect();
+        let mut own = Cluster { id: log.cluster, members, state_uuids };
         let mut others = Vec::new();
         for other in clusters {
             let is_related =
                 !other.members.is_disjoint(&own.members) || !other.state_uuids.is_disjoint(&own.state_uuids);
-            if other.index == own.index && is_related {
+            if other.id == own.id && is_related {
                 own.members.extend(other.members);
                 own.state_uuids.extend(other.state_uuids);
             } else {
@@ -124,11 +125,11 @@ fn clusters<'a>(model: &ClusterModel<'a>, choices: &OperatorChoices) -> Vec<Clus
 /// `--keep` then says which of them the others must join.
 fn add_other_clusters(facts: &mut RecoveryFacts, model: &ClusterModel<'_>, clusters: &[Cluster<'_>]) {
     let logs = model.logs().iter().filter(|log| log.is_member());
-    let names: BTreeSet<&str> = logs.filter_map(|log| log.facts.get("cluster_name")).collect();
+    let names: BTreeSet<&str> = logs.filter_map(|log| log.facts.get(LogFact::ClusterName)).collect();
     let have_same_name = names.len() <= 1;
     let mut lists: Vec<Vec<String>> = Vec::new();
     for cluster in clusters {
-        let nodes = model.nodes_of(cluster.index).filter(|node| cluster.members.contains(node.name));
+        let nodes = model.nodes_of(cluster.id).filter(|node| cluster.members.contains(node.name));
         lists.push(nodes.map(|node| sanitize(node.name)).collect());
     }
     let Some(keep) = facts.choices.keep.clone().filter(|_| have_same_name) else {
@@ -149,7 +150,7 @@ fn add_other_clusters(facts: &mut RecoveryFacts, model: &ClusterModel<'_>, clust
 /// server or its processes has current evidence even so.
 fn stale_logs(model: &ClusterModel<'_>, files: &NodeFiles, choices: &OperatorChoices) -> impl Iterator<Item = String> {
     let mut stale = Vec::new();
-    let clusters: BTreeSet<usize> = model.logs().iter().map(|log| log.cluster).collect();
+    let clusters: BTreeSet<ClusterId> = model.logs().iter().map(|log| log.cluster).collect();
     for cluster in clusters {
         let logs: Vec<LogId> =
             logs_with_ids(model.logs()).filter(|(_, log)| log.cluster == cluster).map(|(id, _)| id).collect();
@@ -175,7 +176,7 @@ fn host_facts(model: &ClusterModel<'_>, history: &NodeHistory<'_>, id: LogId, so
     let node = sanitize(log.name());
     let options = sources.configurations.iter().find(|configuration| configuration.name == log.name());
     let option = |name: &str| options?.server.value(name);
-    let datadir = option("datadir").or(log.facts.get("table_dir")).and_then(usable_directory);
+    let datadir = option("datadir").or(log.facts.get(LogFact::TableDir)).and_then(usable_directory);
     let mut other_directories: Vec<String> =
         INNODB_DIRECTORY_OPTIONS.iter().filter_map(|name| usable_directory(option(name)?)).collect();
     other_directories.retain(|other| {
@@ -191,7 +192,7 @@ fn host_facts(model: &ClusterModel<'_>, history: &NodeHistory<'_>, id: LogId, so
         let saved = sources.saved_positions.iter().find(|saved| saved.node == log.name())?;
         Some(saved.gtid.seqno).filter(|seqno| *seqno >= 0)
     };
-    let logged_seqno = || log.facts.get("seqno")?.parse().ok();
+    let logged_seqno = || log.facts.get(LogFact::Seqno)?.parse().ok();
     let status = latest_status(sources.files, log.name());
     let live_state = match history.live.status().map(|status| status.state) {
         _ if history.live.is_not_running() => Some(OperationalState::Down),
@@ -206,11 +207,11 @@ fn host_facts(model: &ClusterModel<'_>, history: &NodeHistory<'_>, id: LogId, so
     let has_crashed = |ending| !matches!(ending, ProcessEnding::Shutdown | ProcessEnding::Abort);
     let waits_for_saved_view = current_start.is_some_and(|run| run.availability.awaits_first_primary)
         && previous_run.is_some_and(|run| has_crashed(run.ending) && (run.synced || !run.start_seen));
-    let version = log.facts.get("server_version").and_then(Version::parse);
+    let version = log.facts.get(LogFact::ServerVersion).and_then(Version::parse);
     HostFacts {
         platform: detect_platform(log),
         datadir,
-        state_dir: log.facts.get("state_dir").and_then(usable_directory),
+        state_dir: log.facts.get(LogFact::StateDir).and_then(usable_directory),
         other_directories,
         may_have_provider_plugin: version.is_none_or(|version| version >= Version(11, 0, 0)),
         live_state,

@@ -4,33 +4,26 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
+use galera_rca_log::keyword_enum;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_node::activity::Activity;
 use galera_rca_node::activity::session::{HeldLock, LockWait, ProcessListEntry, Transaction};
 use galera_rca_node::status::StatusSnapshot;
-use strum::{Display, IntoStaticStr};
 
 use crate::check::node_files::NodeFiles;
 use crate::check::status::attribution::StatusByNode;
 use crate::check::status::interval::{comparison_pair, seconds_between};
 use crate::check::status::names::own_address;
 
-/// What a connection is waiting for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display, IntoStaticStr)]
-#[strum(serialize_all = "kebab-case")]
-pub enum WaitKind {
-    Row,
-    Table,
-    Backup,
-    /// Its turn in the cluster's commit order.
-    Commit,
-    Nothing,
-}
-
-impl WaitKind {
-    /// Returns the name that rules and reports use for this value.
-    pub fn as_str(self) -> &'static str {
-        self.into()
+keyword_enum! {
+    /// What a connection is waiting for.
+    pub enum WaitKind {
+        Row,
+        Table,
+        Backup,
+        /// Its turn in the cluster's commit order.
+        Commit,
+        Nothing,
     }
 }
 

@@ -5,6 +5,7 @@
 
 mod highlight;
 
+use galera_rca_log::keyword_enum;
 use galera_rca_log::parse::vocabulary::{
     MemberState, ProcessEnding, SstMethod, TransferKind, TransferOutcome, TransferRole,
 };
@@ -12,7 +13,6 @@ use galera_rca_model::cluster::Basis;
 use galera_rca_model::state::OperationalState;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use strum::{Display, IntoStaticStr};
 
 use crate::timestamp::ReportTimestamp;
 
@@ -261,22 +261,12 @@ pub struct Vote {
     pub write_set_file: String,
 }
 
-/// The side that won a vote.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display, IntoStaticStr, Serialize, Deserialize, JsonSchema,
-)]
-#[strum(serialize_all = "kebab-case")]
-#[serde(rename_all = "kebab-case")]
-pub enum VoteWinner {
-    /// The nodes that applied the write-set.
-    Success,
-    /// The nodes that failed to apply the write-set.
-    Error,
-}
-
-impl VoteWinner {
-    /// Returns the name that rules and reports use for this value.
-    pub fn as_str(self) -> &'static str {
-        self.into()
+keyword_enum! {
+    /// The side that won a vote.
+    pub enum VoteWinner {
+        /// The nodes that applied the write-set.
+        Success,
+        /// The nodes that failed to apply the write-set.
+        Error,
     }
 }

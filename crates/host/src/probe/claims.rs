@@ -3,6 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
+use galera_rca_model::facts::LogFact;
 use galera_rca_node::certificate::{read_certificates, read_key};
 use galera_rca_rules::claim::{ClaimKind, ClusterClaim, NodeClaim};
 use galera_rca_rules::tables::value::parse_size;
@@ -136,7 +137,7 @@ impl ClaimProbe<'_> {
             NodeClaim::InodesFull => space::check_inodes_full(path),
             NodeClaim::KeyEncrypted => {
                 // No fact from the log holds this setting, hence the empty fact name.
-                certificates::check_key_encrypted(path, node.setting_or_fact("socket.ssl_password_file", ""))
+                certificates::check_key_encrypted(path, node.setting("socket.ssl_password_file"))
             }
             NodeClaim::KeyMalformed => certificates::check_malformed(path, read_key),
             NodeClaim::KeyMismatch => certificates::check_key_mismatch(path, &related_path),
@@ -177,7 +178,7 @@ impl ClaimProbe<'_> {
     /// Returns the CA file used to verify a certificate. If none is configured, the provider uses the certificate file
     /// itself.
     fn ca_file(&self, node: &LocalNode, certificate: &Path) -> PathBuf {
-        node.setting_or_fact("socket.ssl_ca", "ssl_ca")
+        node.setting_or_fact("socket.ssl_ca", LogFact::SslCa)
             .map_or_else(|| certificate.to_path_buf(), |file| node.resolve_path(file))
     }
 
@@ -189,7 +190,7 @@ impl ClaimProbe<'_> {
         let ca_files: Vec<&Path> = [ca_file].into_iter().chain(peer_ca_files.iter().map(PathBuf::as_path)).collect();
         let own_result = certificates::check_untrusted(certificate, &ca_files, self.context.now);
         let peer_certificates = others()
-            .filter_map(|other| Some(other.resolve_path(other.setting_or_fact("socket.ssl_cert", "ssl_cert")?)));
+            .filter_map(|other| Some(other.resolve_path(other.setting_or_fact("socket.ssl_cert", LogFact::SslCert)?)));
         peer_certificates
             .map(|peer_certificate| certificates::check_untrusted(&peer_certificate, &[ca_file], self.context.now))
             .fold(own_result, more_severe)
@@ -217,7 +218,7 @@ impl ClaimProbe<'_> {
         let Some(logged) = self.logged_argument(0) else { return ProbeResult::unknown("the port is unknown") };
         let node_host = || {
             local_node
-                .setting_or_fact("wsrep_node_address", "node_address")
+                .setting_or_fact("wsrep_node_address", LogFact::NodeAddress)
                 .map(|address| port::split_host_port(address).0)
         };
         let (host, port) = match logged.parse() {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use galera_rca_diagnosis::diagnose::quote::node_argument;
 use galera_rca_document::check::{ClaimArgument, FilledClaim};
+use galera_rca_model::facts::LogFact;
 
 use super::ProbeResult;
 use super::client::ClientOptions;
@@ -23,14 +24,14 @@ pub struct ProbeContext {
     pub client: ClientOptions,
 }
 
-/// Maps the name of a log fact to the corresponding setting. A currently configured path takes precedence over the
+/// Maps a log fact to the corresponding setting. A currently configured path takes precedence over the
 /// logged one.
-const FACT_SETTINGS: &[(&str, &str)] = &[
-    ("ssl_cert", "socket.ssl_cert"),
-    ("ssl_key", "socket.ssl_key"),
-    ("ssl_ca", "socket.ssl_ca"),
-    ("datadir", "datadir"),
-    ("provider", "wsrep_provider"),
+const FACT_SETTINGS: &[(LogFact, &str)] = &[
+    (LogFact::SslCert, "socket.ssl_cert"),
+    (LogFact::SslKey, "socket.ssl_key"),
+    (LogFact::SslCa, "socket.ssl_ca"),
+    (LogFact::Datadir, "datadir"),
+    (LogFact::Provider, "wsrep_provider"),
 ];
 
 /// One claim to test, with its context.
@@ -92,7 +93,7 @@ impl ClaimProbe<'_> {
     /// else by a fact with the same value.
     fn setting_name<'s>(&'s self, node: &LocalNode, argument: &ClaimArgument) -> Option<&'s str> {
         for &(fact, setting) in FACT_SETTINGS {
-            if fact == argument.name {
+            if fact.as_str() == argument.name {
                 return Some(setting);
             }
         }

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, UdpSocket};
 use std::path::{Path, PathBuf, absolute};
 
-use galera_rca_model::facts::LogFacts;
+use galera_rca_model::facts::{LogFact, LogFacts};
 use galera_rca_model::identity::address_source;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_model::log::Log;
@@ -85,7 +85,7 @@ pub fn running_nodes() -> Vec<LocalNode> {
 /// Returns whether the log names an address or the host name of this host, or is its configured error log. The logged
 /// data directory must also exist, because private addresses are not unique.
 fn is_local_log(log: &Log, settings: Option<&LocalSettings>) -> bool {
-    if log.facts.get("datadir").is_some_and(|datadir| !Path::new(datadir).exists()) {
+    if log.facts.get(LogFact::Datadir).is_some_and(|datadir| !Path::new(datadir).exists()) {
         return false;
     }
     let mut known_hosts: Vec<&str> = log.files.iter().filter_map(|file| file.host.as_deref()).collect();
@@ -94,8 +94,8 @@ fn is_local_log(log: &Log, settings: Option<&LocalSettings>) -> bool {
             known_hosts.push(latest.value.as_str());
         }
     }
-    for name in ["node_address", "listen_address", "ist_address"] {
-        known_hosts.extend(log.facts.get(name).map(host_of));
+    for fact in [LogFact::NodeAddress, LogFact::ListenAddress, LogFact::IstAddress] {
+        known_hosts.extend(log.facts.get(fact).map(host_of));
     }
     if known_hosts.into_iter().any(is_local_host) {
         return true;
@@ -123,12 +123,12 @@ pub fn host_name() -> String {
 /// files if their data directory matches. A file named only by the log must be trusted, because anyone who can reach a
 /// server port can inject log text.
 fn load_settings(log: &Log, explicit_file: Option<&Path>, servers: &[ProcessInfo]) -> Option<LocalSettings> {
-    let datadir = log.facts.get("datadir").map(|dir| Path::new(dir.trim_end_matches('/')));
+    let datadir = log.facts.get(LogFact::Datadir).map(|dir| Path::new(dir.trim_end_matches('/')));
     let running = servers.iter().find(|server| datadir.is_some() && server.working_dir.as_deref() == datadir);
     let from_process = running.and_then(|server| {
         server.arguments.iter().find_map(|word| word.strip_prefix("--defaults-file=")).map(Path::new)
     });
-    let from_log = log.facts.get("config_file").map(Path::new).filter(|file| ensure_trusted(file).is_ok());
+    let from_log = log.facts.get(LogFact::ConfigFile).map(Path::new).filter(|file| ensure_trusted(file).is_ok());
     let option_file = explicit_file.or(from_process).or(from_log);
     if let Some(file) = option_file.filter(|file| explicit_file.is_some() || file.is_file()) {
         return Some(LocalSettings::read(&[file]));
@@ -163,15 +163,19 @@ impl LocalSettings {
 }
 
 impl LocalNode {
+    /// Returns the value of a setting in the node's option files.
+    pub(crate) fn setting(&self, setting: &str) -> Option<&str> {
+        self.settings.as_ref()?.get(setting)
+    }
+
     /// Returns the current value of `setting`, or else the logged value of `fact`.
-    pub(crate) fn setting_or_fact(&self, setting: &str, fact: &str) -> Option<&str> {
-        let configured = self.settings.as_ref().and_then(|settings| settings.get(setting));
-        configured.or_else(|| self.facts.get(fact))
+    pub(crate) fn setting_or_fact(&self, setting: &str, fact: LogFact) -> Option<&str> {
+        self.setting(setting).or_else(|| self.facts.get(fact))
     }
 
     /// Returns the data directory: the configured one, else the logged one, else the default.
     pub fn datadir(&self) -> PathBuf {
-        PathBuf::from(self.setting_or_fact("datadir", "datadir").unwrap_or(default_datadir()))
+        PathBuf::from(self.setting_or_fact("datadir", LogFact::Datadir).unwrap_or(default_datadir()))
     }
 
     /// Returns the configured or default data directory, ignoring the untrusted log.

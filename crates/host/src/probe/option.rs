@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use galera_rca_diagnosis::diagnose::quote::node_argument;
+use galera_rca_model::facts::LogFact;
 use galera_rca_node::configuration::provider::ProviderOption;
 use galera_rca_rules::tables::provider_option_specs;
 
@@ -79,7 +80,7 @@ pub(crate) fn check_cluster_names_differ(nodes: &[&LocalNode], covers_all_nodes:
         }
         // The rejected node is local. The fault is fixed only if it now uses the members' cluster name.
         (_, [member, rejected])
-            if configured.iter().any(|(node, _)| node.facts.get("cluster_name") == Some(rejected)) =>
+            if configured.iter().any(|(node, _)| node.facts.get(LogFact::ClusterName) == Some(rejected)) =>
         {
             ProbeResult::decided(
                 !names.iter().any(|name| name == member),

@@ -3,6 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use galera_rca_model::facts::LogFact;
 use galera_rca_node::certificate::{read_certificates, read_key};
 use galera_rca_rules::claim::NetworkClaim;
 
@@ -34,7 +35,7 @@ impl ClaimProbe<'_> {
     /// Returns the address named in the log, or else all addresses in the node's `wsrep_cluster_address`. The error is
     /// the probe's final result if there is nothing to test.
     fn peer_addresses(&self, node: Option<&LocalNode>) -> Result<Vec<String>, ProbeResult> {
-        let listed = node.and_then(|node| node.setting_or_fact("wsrep_cluster_address", "cluster_address"));
+        let listed = node.and_then(|node| node.setting_or_fact("wsrep_cluster_address", LogFact::ClusterAddress));
         let listed: Vec<String> = listed.map(parse_cluster_address).unwrap_or_default();
         let is_configured = node.is_some_and(|node| node.settings.is_some());
         match self.logged_argument(0) {
@@ -82,8 +83,8 @@ impl ClaimProbe<'_> {
             Err(result) => return result,
         };
         let file = |setting, fact| file::read(&node?.resolve_path(node?.setting_or_fact(setting, fact)?)).ok();
-        let chain = file("socket.ssl_cert", "ssl_cert").and_then(|text| read_certificates(&text).ok());
-        let key = file("socket.ssl_key", "ssl_key").and_then(|text| read_key(&text).ok());
+        let chain = file("socket.ssl_cert", LogFact::SslCert).and_then(|text| read_certificates(&text).ok());
+        let key = file("socket.ssl_key", LogFact::SslKey).and_then(|text| read_key(&text).ok());
         let identity = chain.as_ref().zip(key.as_ref()).map(|(chain, key)| ClientIdentity { chain, key });
         let mut details = Vec::new();
         for address in &addresses {
@@ -120,7 +121,7 @@ impl ClaimProbe<'_> {
             Ok(addresses) => addresses,
             Err(result) => return result,
         };
-        let own_address = node.and_then(|node| node.setting_or_fact("wsrep_node_address", "node_address"));
+        let own_address = node.and_then(|node| node.setting_or_fact("wsrep_node_address", LogFact::NodeAddress));
         let mut details = Vec::new();
         let mut holds = Some(true);
         for address in

@@ -7,7 +7,7 @@
 use galera_rca_log::parse::line_prefix::{Producer, parse_line_prefix};
 
 use super::{ClusterModel, NodeHistory};
-use crate::ids::LogId;
+use crate::ids::{ClusterId, LogId};
 use crate::log::Log;
 use crate::process::EvidenceLine;
 
@@ -60,12 +60,12 @@ pub enum DataNodes {
 
 impl<'a> ClusterModel<'a> {
     /// Iterates over the nodes of one cluster that store data, ordered by name.
-    pub fn data_nodes_of(&self, cluster: usize) -> impl Iterator<Item = &NodeHistory<'a>> {
+    pub fn data_nodes_of(&self, cluster: ClusterId) -> impl Iterator<Item = &NodeHistory<'a>> {
         self.nodes_of(cluster).filter(|node| !node.is_arbitrator)
     }
 
     /// Returns whether the member with this display name or `wsrep_node_name` is an arbitrator.
-    pub fn is_arbitrator(&self, cluster: usize, name: &str) -> bool {
+    pub fn is_arbitrator(&self, cluster: ClusterId, name: &str) -> bool {
         self.node(cluster, name).map_or_else(|| is_arbitrator(name, None), |node| node.is_arbitrator)
     }
 

@@ -4,6 +4,7 @@ use galera_rca_log::parse::event::Event;
 
 use super::thresholds::{MAX_CONNECT_TIME, MAX_RETRY_TIME, QUIET_PERIOD};
 use super::{ClusterModel, NodeHistory};
+use crate::ids::ClusterId;
 use crate::state::OperationalState;
 
 impl<'a> ClusterModel<'a> {
@@ -31,7 +32,7 @@ impl<'a> ClusterModel<'a> {
     }
 
     /// Returns the node that left service last, if no node of the cluster is in service at the end of the evidence.
-    pub fn last_node_of_down_cluster(&self, cluster: usize) -> Option<&NodeHistory<'a>> {
+    pub fn last_node_of_down_cluster(&self, cluster: ClusterId) -> Option<&NodeHistory<'a>> {
         let outage = self.last_cluster_outage(cluster).filter(|outage| outage.end.is_none())?;
         self.nodes_of(cluster).find(|node| node.open_outage().is_some_and(|open| open.start == outage.start))
     }

@@ -20,7 +20,9 @@ use serde::{Deserialize, Serialize};
 
 use super::lineage::ongoing_splits;
 use super::{Basis, ClusterModel, Moment};
+use crate::facts::LogFact;
 use crate::identity::id::is_nil_uuid;
+use crate::ids::ClusterId;
 use crate::log::Log;
 
 /// The position in the `grastate.dat` of a node.
@@ -306,7 +308,7 @@ impl ClusterModel<'_> {
     ///
     /// `saved` holds the positions in the `grastate.dat` files of its nodes. A file has no timestamp, so it is ignored if
     /// its node is a member or has logged a higher seqno.
-    pub fn data_history(&self, cluster: usize, saved: &[SavedPosition]) -> DataHistory {
+    pub fn data_history(&self, cluster: ClusterId, saved: &[SavedPosition]) -> DataHistory {
         let mut replay = Replay::run(self, cluster);
         let sides = self.sides(cluster);
         for name in sides.iter().flatten() {
@@ -321,8 +323,9 @@ impl ClusterModel<'_> {
 
     /// Returns the index and the history of each cluster that has a member's log. A state file belongs to the cluster
     /// that has a node of its name, or else to the only cluster.
-    pub fn data_histories(&self, saved: &[SavedPosition]) -> Vec<(usize, DataHistory)> {
-        let clusters: BTreeSet<usize> = self.logs.iter().filter(|log| log.is_member()).map(|log| log.cluster).collect();
+    pub fn data_histories(&self, saved: &[SavedPosition]) -> Vec<(ClusterId, DataHistory)> {
+        let clusters: BTreeSet<ClusterId> =
+            self.logs.iter().filter(|log| log.is_member()).map(|log| log.cluster).collect();
         let mut histories = Vec::new();
         for &cluster in &clusters {
             let belongs = |file: &&SavedPosition| clusters.len() == 1 || self.node(cluster, &file.node).is_some();
@@ -333,7 +336,7 @@ impl ClusterModel<'_> {
     }
 
     /// Returns the nodes of each primary component if several are running, the main one first.
-    fn sides(&self, cluster: usize) -> Vec<Vec<String>> {
+    fn sides(&self, cluster: ClusterId) -> Vec<Vec<String>> {
         let may_run = |log: &Log| {
             let current = self.node(cluster, log.name()).and_then(|node| node.current());
             // The other side of a split lists a node as lost, which does not show that it has stopped.
@@ -530,7 +533,7 @@ impl Replay<'_, '_> {
             .nodes
             .iter()
             .flat_map(|node| &node.logs)
-            .filter_map(|&log| Some(self.model.logs[log].facts.get("cluster_address")?.split(',').count()));
+            .filter_map(|&log| Some(self.model.logs[log].facts.get(LogFact::ClusterAddress)?.split(',').count()));
         let largest_view = self.views.iter().map(|view| view.size).max().unwrap_or_default();
         if addresses.max().unwrap_or_default().max(2) > self.nodes.len().max(largest_view) {
             self.doubts.insert(Doubt::UnknownMembers);

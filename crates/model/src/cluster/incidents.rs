@@ -10,6 +10,7 @@ use chrono::NaiveDateTime;
 
 use super::thresholds::{CLOCK_SKEW, EARLY_SYMPTOM, INCIDENT_GAP};
 use super::{ClusterModel, NodeHistory, NodeKey, Outage};
+use crate::ids::ClusterId;
 
 /// Identifies an incident among the [`Incidents`] of one model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,7 +19,7 @@ pub struct IncidentId(usize);
 /// A period in which a cluster was not whole, or in which its nodes logged faults without an outage.
 #[derive(Clone, Copy, Debug)]
 pub struct Incident {
-    pub cluster: usize,
+    pub cluster: ClusterId,
     /// The start in cluster time, or `None` if the lines have no timestamps.
     pub from: Option<NaiveDateTime>,
     /// When the last of its outages ended, or the time of its last fault if it has no outage.
@@ -72,7 +73,7 @@ impl Incidents<'_> {
     /// Returns the incident of a fault that is tied to no outage, and creates one if there is none at that time. Such
     /// faults share an incident until there is a quiet gap, and must be added in the order of their start. `period`
     /// has the times of the first and last line.
-    pub fn add_fault(&mut self, cluster: usize, period: Option<(NaiveDateTime, NaiveDateTime)>) -> IncidentId {
+    pub fn add_fault(&mut self, cluster: ClusterId, period: Option<(NaiveDateTime, NaiveDateTime)>) -> IncidentId {
         let (from, to) = period.unzip();
         let is_during = |incident: &Incident| {
             let earliest = incident.from.map(|start| start - EARLY_SYMPTOM);
@@ -92,7 +93,7 @@ impl Incidents<'_> {
     }
 
     /// Adds an outage to the latest incident or starts a new one. Outages must be added in the order of their start.
-    fn add_outage(&mut self, cluster: usize, outage: &Outage) -> IncidentId {
+    fn add_outage(&mut self, cluster: ClusterId, outage: &Outage) -> IncidentId {
         let (from, to) = (outage.start.at, outage.end.and_then(|end| end.at));
         let continues = self.incidents.last().is_some_and(|last| last.cluster == cluster && from <= last.accepts_until);
         if !continues {

@@ -20,7 +20,7 @@ use crate::event_log::TimedEvent;
 use crate::hash::HashMap;
 use crate::identity::history::IdentityFact;
 use crate::identity::id::is_same_id;
-use crate::ids::LogId;
+use crate::ids::{ClusterId, LogId};
 use crate::log::Log;
 use crate::process::{EvidenceLine, ServerProcess};
 
@@ -206,7 +206,7 @@ pub(crate) fn ongoing_splits(logs: &[&Log]) -> Vec<OngoingSplit> {
 }
 
 /// Groups the spans into primary components, keyed by cluster and sorted by start time.
-fn components<'l>(logs: &[&Log], lineages: &'l [DataLineage<'l>]) -> BTreeMap<usize, Vec<PrimaryComponent<'l>>> {
+fn components<'l>(logs: &[&Log], lineages: &'l [DataLineage<'l>]) -> BTreeMap<ClusterId, Vec<PrimaryComponent<'l>>> {
     let mut by_view: HashMap<_, Vec<LogSpan<'_>>> = HashMap::default();
     for (log, lineage) in lineages.iter().enumerate() {
         for span in lineage.all_spans() {
@@ -214,7 +214,7 @@ fn components<'l>(logs: &[&Log], lineages: &'l [DataLineage<'l>]) -> BTreeMap<us
             by_view.entry((logs[log].cluster, span.view, members)).or_default().push((log, span));
         }
     }
-    let mut clusters: BTreeMap<usize, Vec<PrimaryComponent<'_>>> = BTreeMap::new();
+    let mut clusters: BTreeMap<ClusterId, Vec<PrimaryComponent<'_>>> = BTreeMap::new();
     for ((cluster, ..), spans) in by_view {
         let from = spans.iter().map(|(_, span)| span.from).min().unwrap_or_default();
         let to = spans.iter().map(|(_, span)| span.to).max().unwrap_or_default();

@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Basis, ClusterModel, Moment, NodeHistory, StateInterval};
+use crate::ids::ClusterId;
 use crate::log::Log;
 use crate::state::OperationalState;
 
@@ -153,7 +154,7 @@ impl<'a> ClusterModel<'a> {
         for observation in observations {
             let name = observation.node.as_str();
             let key = self.nodes.keys().copied().find(|(_, known)| *known == name);
-            let key = key.unwrap_or((0, self.display_name(0, name)));
+            let key = key.unwrap_or((ClusterId::MAIN, self.display_name(ClusterId::MAIN, name)));
             let mut node = match self.nodes.remove(&key) {
                 Some(node) => node,
                 None if matches!(observation.fact, LiveFact::Status(_)) => NodeHistory::new(key.0, key.1, None),

@@ -12,15 +12,16 @@ use galera_rca_log::parse::vocabulary::ProcessEnding;
 use super::node::NodeHistory;
 use super::thresholds::{CLOCK_SKEW, EvsTimeouts};
 use super::{ClusterModel, Moment};
+use crate::ids::ClusterId;
 use crate::log::Log;
 use crate::membership::{MembershipRecord, View};
 use crate::state::OperationalState;
 
 impl<'a> ClusterModel<'a> {
     /// Returns the nodes of which a running peer would have logged the loss.
-    pub fn confirmed_by_peers(&self) -> BTreeSet<(usize, &'a str)> {
+    pub fn confirmed_by_peers(&self) -> BTreeSet<(ClusterId, &'a str)> {
         let views_at_kill = self.views_at_kill();
-        let incomplete_clusters: BTreeSet<usize> =
+        let incomplete_clusters: BTreeSet<ClusterId> =
             self.nodes().filter(|node| node.open_outage().is_some()).map(|node| node.cluster).collect();
         let mut witnesses = Vec::new();
         let mut missed_ids: Vec<&GaleraId> = Vec::new();

@@ -49,14 +49,14 @@ use thresholds::EvsTimeouts;
 
 use crate::hash::HashMap;
 use crate::identity::id::first_group;
-use crate::ids::{LogId, logs_with_ids};
+use crate::ids::{ClusterId, LogId, logs_with_ids};
 use crate::log::Log;
 use crate::membership::DepartureKind;
 use crate::resolve::NodeResolver;
 use crate::state::OperationalState;
 
-/// Identifies a node by the index of its cluster and its display name.
-pub type NodeKey<'a> = (usize, &'a str);
+/// Identifies a node by its cluster and its display name.
+pub type NodeKey<'a> = (ClusterId, &'a str);
 
 /// The state history of all nodes that the logs mention. The logs may belong to several clusters.
 #[derive(Debug)]
@@ -69,7 +69,7 @@ pub struct ClusterModel<'a> {
     /// Names that no line gives together with the member's UUID, keyed by cluster and the first group of that UUID.
     deduced_names: HashMap<NodeKey<'a>, &'a str>,
     /// For each cluster, the sorted times at which any of its nodes returned to service.
-    recoveries: BTreeMap<usize, Vec<NaiveDateTime>>,
+    recoveries: BTreeMap<ClusterId, Vec<NaiveDateTime>>,
 }
 
 /// A period in which no node of a cluster served clients.
@@ -140,12 +140,12 @@ impl<'a> ClusterModel<'a> {
     }
 
     /// Iterates over the nodes of one cluster, ordered by name.
-    pub fn nodes_of(&self, cluster: usize) -> impl Iterator<Item = &NodeHistory<'a>> {
-        self.nodes.range((cluster, "")..(cluster + 1, "")).map(|(_, node)| node)
+    pub fn nodes_of(&self, cluster: ClusterId) -> impl Iterator<Item = &NodeHistory<'a>> {
+        self.nodes.range((cluster, "")..(ClusterId::new(cluster.index() + 1), "")).map(|(_, node)| node)
     }
 
     /// Returns the node with this display name or `wsrep_node_name`.
-    pub fn node<'s>(&'s self, cluster: usize, name: &'s str) -> Option<&'s NodeHistory<'s>> {
+    pub fn node<'s>(&'s self, cluster: ClusterId, name: &'s str) -> Option<&'s NodeHistory<'s>> {
         let nodes: &BTreeMap<NodeKey<'s>, NodeHistory<'s>> = &self.nodes;
         let display_names: &HashMap<NodeKey<'s>, &str> = &self.display_names;
         nodes.get(&(cluster, name)).or_else(|| nodes.get(&(cluster, *display_names.get(&(cluster, name))?)))
@@ -222,7 +222,7 @@ impl<'a> ClusterModel<'a> {
 
     /// Returns the latest period in which every data node of the cluster was out of service after one had served.
     /// Returns `None` if there is none, if the state of a node at that time is unknown, or if a clock was set back.
-    pub fn last_cluster_outage(&self, cluster: usize) -> Option<ClusterOutage> {
+    pub fn last_cluster_outage(&self, cluster: ClusterId) -> Option<ClusterOutage> {
         let nodes: Vec<_> = self.data_nodes_of(cluster).collect();
         if nodes.iter().any(|node| node.has_clock_step()) {
             return None;
@@ -279,13 +279,13 @@ impl<'a> ClusterModel<'a> {
     }
 
     /// Returns whether a node of the cluster returned to service after `from` and before `to`.
-    fn has_recovery_between(&self, cluster: usize, from: NaiveDateTime, to: NaiveDateTime) -> bool {
+    fn has_recovery_between(&self, cluster: ClusterId, from: NaiveDateTime, to: NaiveDateTime) -> bool {
         let recoveries = self.recoveries.get(&cluster).map_or(&[][..], Vec::as_slice);
         recoveries.get(recoveries.partition_point(|recovery| *recovery <= from)).is_some_and(|recovery| *recovery < to)
     }
 
     /// Returns the display name of the node that the logs call `name`.
-    fn display_name(&self, cluster: usize, name: &'a str) -> &'a str {
+    fn display_name(&self, cluster: ClusterId, name: &'a str) -> &'a str {
         self.display_names.get(&(cluster, name)).copied().unwrap_or(name)
     }
 }

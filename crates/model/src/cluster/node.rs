@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::live::LiveEvidence;
 use super::moment::Moment;
 use super::thresholds::{CLOCK_SKEW, EvsTimeouts};
-use crate::ids::LogId;
+use crate::ids::{ClusterId, LogId};
 use crate::state::OperationalState;
 
 /// Where the knowledge of a state comes from.
@@ -63,7 +63,7 @@ pub struct Outage {
 pub struct NodeHistory<'a> {
     pub name: &'a str,
     /// Index of the node's cluster.
-    pub cluster: usize,
+    pub cluster: ClusterId,
     /// The node's most recent server log, or `None` if only its peers' logs mention the node.
     pub log: Option<LogId>,
     /// The member is `garbd`, which has no data. See [`super::arbitrator`].
@@ -81,7 +81,7 @@ pub struct NodeHistory<'a> {
 }
 
 impl<'a> NodeHistory<'a> {
-    pub(super) fn new(cluster: usize, name: &'a str, log: Option<LogId>) -> Self {
+    pub(super) fn new(cluster: ClusterId, name: &'a str, log: Option<LogId>) -> Self {
         let (intervals, outages, primary_entries, ssts) = Default::default();
         Self {
             name,

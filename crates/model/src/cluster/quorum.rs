@@ -15,7 +15,7 @@ use galera_rca_rules::tables::value::parse_duration_seconds;
 use super::thresholds::{CLOCK_SKEW, SUCCESSIVE_LOSS_GAP};
 use super::{Basis, ClusterModel, Moment, NodeHistory};
 use crate::identity::id::is_same_id;
-use crate::ids::{LogId, logs_with_ids};
+use crate::ids::{ClusterId, LogId, logs_with_ids};
 use crate::layout::{Layout, Voter, is_majority};
 use crate::log::Log;
 use crate::membership::DepartureKind;
@@ -26,7 +26,7 @@ use crate::state::OperationalState;
 #[derive(Clone, Debug)]
 pub struct QuorumLoss<'a> {
     /// Index of the cluster.
-    pub cluster: usize,
+    pub cluster: ClusterId,
     /// When the first member logged a non-primary view, in cluster time.
     pub at: Option<NaiveDateTime>,
     /// The members of the last primary view, sorted by name.
@@ -202,7 +202,7 @@ impl<'a> ClusterModel<'a> {
     /// Returns the losses of the primary component in chronological order. Nodes that leave the group lose nothing.
     pub fn quorum_losses(&self) -> Vec<QuorumLoss<'a>> {
         // A view is identified by its sequence number and its lowest member ID, which is the representative.
-        let mut by_view: BTreeMap<(usize, u64, Option<GaleraId>), Vec<LoggedLoss<'a>>> = BTreeMap::new();
+        let mut by_view: BTreeMap<(ClusterId, u64, Option<GaleraId>), Vec<LoggedLoss<'a>>> = BTreeMap::new();
         for (id, log) in logs_with_ids(self.logs).filter(|(_, log)| !log.is_reversed()) {
             for record in log.quorum.losses.iter().filter(|record| !record.component.is_empty()) {
                 let representative = record.primary.members.iter().map(|member| member.id).min();

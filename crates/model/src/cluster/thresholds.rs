@@ -3,11 +3,16 @@
 use chrono::TimeDelta;
 use galera_rca_rules::tables::value::parse_duration_seconds;
 
+use crate::facts::LogFact;
 use crate::log::Log;
 
 /// Timestamps of one event may differ by this much between logs whose clocks have been aligned. MariaDB prints whole
 /// seconds, and each of the two threads may log late.
 pub const CLOCK_SKEW: TimeDelta = TimeDelta::seconds(2);
+
+/// The lines of all members about one event, such as a new view, lie within this time: [`CLOCK_SKEW`], and one second
+/// for the message to reach every member.
+pub const SHARED_EVENT_WINDOW: TimeDelta = TimeDelta::seconds(CLOCK_SKEW.num_seconds() + 1);
 
 /// The sender of a stop signal logs it within this time of the shutdown. It is the default
 /// `terminationGracePeriodSeconds` of Kubernetes; systemd logs the signal immediately.
@@ -141,14 +146,14 @@ impl EvsTimeouts {
 
     /// Returns the timeouts that the node logged at its latest start, or the defaults if the log does not show them.
     pub fn of(log: &Log) -> Self {
-        let configured = |fact: &str| {
+        let configured = |fact: LogFact| {
             let seconds = parse_duration_seconds(log.facts.get(fact)?)?;
             // The upper limit keeps date arithmetic from overflowing on hostile input.
             Some(TimeDelta::milliseconds((seconds * 1000.0) as i64).clamp(TimeDelta::zero(), QUIET_PERIOD))
         };
         Self {
-            suspect: configured("suspect_timeout").unwrap_or(Self::DEFAULT.suspect),
-            inactive: configured("inactive_timeout").unwrap_or(Self::DEFAULT.inactive),
+            suspect: configured(LogFact::SuspectTimeout).unwrap_or(Self::DEFAULT.suspect),
+            inactive: configured(LogFact::InactiveTimeout).unwrap_or(Self::DEFAULT.inactive),
         }
     }
 

@@ -11,7 +11,7 @@ use chrono::{NaiveDateTime, TimeDelta};
 use super::thresholds::{CLOCK_SKEW, SAME_REQUEST_WINDOW};
 use super::{ClusterModel, Moment, NodeHistory, Span};
 use crate::identity::id::first_group;
-use crate::ids::{LogId, logs_with_ids};
+use crate::ids::{ClusterId, LogId, logs_with_ids};
 use crate::log::Log;
 use crate::process::EvidenceLine;
 use crate::quorum_log::{CitedLine, MemberActivity, PrimaryView, RecoveryRecord, RefusalRecord};
@@ -52,7 +52,7 @@ pub enum Absence {
 #[derive(Clone, Debug)]
 pub struct DonorWait<'a> {
     /// Index of the cluster.
-    pub cluster: usize,
+    pub cluster: ClusterId,
     pub joiner: &'a str,
     /// The first and the last refusal, in the joiner's own log if that was given.
     pub span: Span,

@@ -71,7 +71,7 @@ fn clusters_and_names(logs: &mut [Log]) -> Vec<(usize, String)> {
         log.identity.finish(log.last_time);
     }
     group_logs(&mut logs.iter_mut().collect::<Vec<_>>());
-    logs.iter().map(|log| (log.cluster, log.name().to_owned())).collect()
+    logs.iter().map(|log| (log.cluster.index(), log.name().to_owned())).collect()
 }
 
 fn expected(pairs: &[(usize, &str)]) -> Vec<(usize, String)> {

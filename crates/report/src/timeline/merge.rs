@@ -3,15 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use chrono::TimeDelta;
 use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_model::cluster::thresholds::SHARED_EVENT_WINDOW;
 
 use super::row::{RowKind, TimelineRow};
 use super::transfer::TransferEndpoints;
-
-/// Maximum time difference between the entries of different nodes for the same event. Clocks are aligned to about one
-/// second, and timestamps have a resolution of one second.
-const MAX_CLOCK_SKEW: TimeDelta = TimeDelta::seconds(3);
 
 /// A row of one log before merging.
 pub(crate) struct TimelineEntry {
@@ -104,7 +100,10 @@ fn group_shared_events(logs: &mut [Vec<TimelineEntry>]) -> Vec<SharedEvent> {
     for (time, log, index) in shared {
         let entry = &mut logs[log][index];
         let (endpoints, shared_text) = (entry.endpoints(), entry.shared_text.clone().unwrap_or_default());
-        while open.front().is_some_and(|&group| time.instant() - groups[group].first_time.instant() > MAX_CLOCK_SKEW) {
+        while open
+            .front()
+            .is_some_and(|&group| time.instant() - groups[group].first_time.instant() > SHARED_EVENT_WINDOW)
+        {
             open.pop_front();
         }
         let fits = |group: &SharedEvent| {

@@ -1,46 +1,22 @@
 //! Defines the rows of the timeline.
 
 use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_log::keyword_enum;
 use galera_rca_model::state::OperationalState;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use strum::{Display, EnumString, IntoStaticStr, VariantNames};
 
-/// The category of a timeline row.
-#[derive(
-    Clone,
-    Copy,
-    Debug,
-    PartialEq,
-    Eq,
-    PartialOrd,
-    Ord,
-    Hash,
-    Display,
-    EnumString,
-    IntoStaticStr,
-    VariantNames,
-    Serialize,
-    Deserialize,
-    JsonSchema,
-)]
-#[strum(serialize_all = "kebab-case")]
-#[serde(rename_all = "kebab-case")]
-pub enum RowKind {
-    Process,
-    State,
-    View,
-    Transfer,
-    Vote,
-    Link,
-    Flow,
-    Diagnosis,
-}
-
-impl RowKind {
-    /// Returns the name that rules and reports use for this value.
-    pub fn as_str(self) -> &'static str {
-        self.into()
+keyword_enum! {
+    /// The category of a timeline row.
+    pub enum RowKind {
+        Process,
+        State,
+        View,
+        Transfer,
+        Vote,
+        Link,
+        Flow,
+        Diagnosis,
     }
 }
 

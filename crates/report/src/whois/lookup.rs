@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use galera_rca_model::identity::id::{host_of, is_same_id, is_specific_host};
+use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::Log;
 
 /// A query, parsed as each kind of identifier that it could be.
@@ -34,7 +35,7 @@ impl<'a> WhoisQuery<'a> {
 /// A node that matches the query.
 pub(crate) struct MatchedNode<'a> {
     /// The index of the node's cluster.
-    pub cluster: usize,
+    pub cluster: ClusterId,
     pub name: Option<String>,
     /// All UUIDs and short ids that the node has had.
     pub ids: BTreeSet<&'a str>,
@@ -51,11 +52,11 @@ impl MatchedNode<'_> {
 
 /// Returns all nodes, in any cluster, that match the query.
 pub(crate) fn find_nodes<'a>(logs: &'a [Log], query: &WhoisQuery<'_>) -> Vec<MatchedNode<'a>> {
-    let clusters: BTreeSet<usize> = logs.iter().map(|log| log.cluster).collect();
+    let clusters: BTreeSet<ClusterId> = logs.iter().map(|log| log.cluster).collect();
     clusters.into_iter().flat_map(|cluster| find_in_cluster(logs, cluster, query)).collect()
 }
 
-fn find_in_cluster<'a>(logs: &'a [Log], cluster: usize, query: &WhoisQuery<'_>) -> Vec<MatchedNode<'a>> {
+fn find_in_cluster<'a>(logs: &'a [Log], cluster: ClusterId, query: &WhoisQuery<'_>) -> Vec<MatchedNode<'a>> {
     let cluster_logs: Vec<usize> = (0..logs.len()).filter(|&log| logs[log].cluster == cluster).collect();
     let ids = matching_ids(logs, &cluster_logs, query);
     let mut nodes: Vec<MatchedNode<'a>> = Vec::new();

@@ -13,13 +13,13 @@ use galera_rca_diagnosis::diagnose::history::{log_position, node_name};
 use galera_rca_document::history::LogPosition;
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_log::keyword_enum;
 use galera_rca_model::identity::history::IdentityFact;
 use galera_rca_model::log::Log;
 use galera_rca_model::process::LinePosition;
 use lookup::{MatchedNode, WhoisQuery, find_nodes};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use strum::{Display, IntoStaticStr};
+use serde::Serialize;
 
 /// The identifier and version of the JSON format of [`WhoisResult`].
 pub const SCHEMA: &str = "galera-rca/whois/1";
@@ -50,24 +50,14 @@ pub struct NodeProfile {
     pub facts: Vec<FactRow>,
 }
 
-/// The kind of a fact. Facts are listed in this order.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display, IntoStaticStr, Serialize, Deserialize, JsonSchema,
-)]
-#[strum(serialize_all = "kebab-case")]
-#[serde(rename_all = "kebab-case")]
-pub enum FactKind {
-    Name,
-    Uuid,
-    Address,
-    Cluster,
-    Process,
-}
-
-impl FactKind {
-    /// Returns the name that rules and reports use for this value.
-    pub fn as_str(self) -> &'static str {
-        self.into()
+keyword_enum! {
+    /// The kind of a fact. Facts are listed in this order.
+    pub enum FactKind {
+        Name,
+        Uuid,
+        Address,
+        Cluster,
+        Process,
     }
 }
 

@@ -63,12 +63,12 @@ impl ServerAddress {
 
     /// Returns whether this is a TCP address whose host is the `wsrep_node_address` of `node`.
     fn is_node_address_of(&self, node: &LocalNode) -> bool {
-        let node_address = node.setting_or_fact("wsrep_node_address", "wsrep_node_address");
+        let node_address = node.setting("wsrep_node_address");
         matches!(self, Self::Tcp(host, _) if node_address.is_some_and(|address| host_of(address) == host))
     }
 
     fn refers_to(&self, node: &LocalNode) -> bool {
-        let setting = |name| node.setting_or_fact(name, name);
+        let setting = |name| node.setting(name);
         match self {
             Self::ClientDefault => true,
             Self::Socket(path) => node.socket().is_some_and(|socket| is_same_socket(&socket, path)),
@@ -114,7 +114,7 @@ impl ConnectOptions {
     /// answer. The result is empty unless its configuration is trusted.
     pub(super) fn configured_peers(&self, address: &ServerAddress) -> Vec<ServerAddress> {
         let Some(node) = self.local_node(address).filter(|node| node.has_trusted_config()) else { return Vec::new() };
-        let listed = parse_cluster_address(node.setting_or_fact("wsrep_cluster_address", "").unwrap_or_default());
+        let listed = parse_cluster_address(node.setting("wsrep_cluster_address").unwrap_or_default());
         listed
             .iter()
             .filter_map(|peer| ServerAddress::parse_tcp(host_of(peer)))
@@ -149,7 +149,7 @@ impl ConnectOptions {
     /// Returns a command that connects through `extra_port`, for a server that has reached `max_connections`. Returns
     /// `None` if no such port is known.
     pub(super) fn extra_port_attempt(&self, address: &ServerAddress) -> Option<CommandSpec> {
-        let setting = |name| self.local_node(address)?.setting_or_fact(name, name);
+        let setting = |name| self.local_node(address)?.setting(name);
         let port =
             setting("extra_port").and_then(|port| port.parse().ok()).filter(|port| *port != 0).or(self.extra_port)?;
         let host = match address {

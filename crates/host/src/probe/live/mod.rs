@@ -165,7 +165,7 @@ impl PolledServer {
     }
 
     fn name(&self, options: &ConnectOptions) -> String {
-        let configured = || options.local_node(&self.address)?.setting_or_fact("wsrep_node_name", "");
+        let configured = || options.local_node(&self.address)?.setting("wsrep_node_name");
         self.snapshot
             .text("wsrep_node_name")
             .or_else(configured)

@@ -12,7 +12,7 @@ use crate::availability::SstDetector;
 use crate::cluster::thresholds::CLOCK_SKEW;
 use crate::cluster::{ClusterModel, Moment};
 use crate::identity::id::is_nil_uuid;
-use crate::ids::{LogId, logs_with_ids};
+use crate::ids::{ClusterId, LogId, logs_with_ids};
 use crate::process::SetupRun;
 
 /// One uninterrupted run of a primary component.
@@ -84,7 +84,7 @@ pub(super) struct NodeState<'a> {
 /// The state of a cluster's data, from the first view to the end of the logs.
 pub(super) struct Replay<'m, 'a> {
     pub model: &'m ClusterModel<'a>,
-    cluster: usize,
+    cluster: ClusterId,
     pub nodes: Vec<NodeState<'a>>,
     node_by_name: BTreeMap<String, usize>,
     pub arbitrators: BTreeSet<&'a str>,
@@ -99,7 +99,7 @@ pub(super) struct Replay<'m, 'a> {
 
 impl<'m, 'a> Replay<'m, 'a> {
     /// Applies all events in the logs of a cluster.
-    pub(super) fn run(model: &'m ClusterModel<'a>, cluster: usize) -> Self {
+    pub(super) fn run(model: &'m ClusterModel<'a>, cluster: ClusterId) -> Self {
         let (nodes, node_by_name, views, branches, branch_of_view, losses, doubts) = Default::default();
         let arbitrators = BTreeSet::from([crate::cluster::arbitrator::DEFAULT_NAME]);
         let last_view = None;
