@@ -7,6 +7,7 @@ use std::os::unix::fs::MetadataExt;
 
 use anyhow::{Result, bail};
 use clap::Args;
+use galera_rca_diagnosis::bootstrap::decision::BootstrapDecision;
 use galera_rca_diagnosis::bootstrap::evidence::{FileId, NodeStateFile};
 use galera_rca_diagnosis::plan::bootstrap::BootstrapAnswer;
 use galera_rca_host::probe::file;
@@ -67,8 +68,8 @@ pub(crate) struct BootstrapArgs {
 /// Runs the command. Returns exit status 0 if a node can be bootstrapped, 1 if none can be recommended, and 2 if an
 /// input could not be read.
 pub(crate) fn run(options: &BootstrapArgs) -> Result<u8> {
-    let analysis = analyze(options)?;
-    let advice = advise(options, &analysis)?;
+    let (analysis, decision) = analyze(options)?;
+    let advice = advise(&analysis, decision)?;
     let mut out = BufWriter::new(io::stdout().lock());
     match options.format.selected() {
         TextOrJson::Json => json::write(&mut out, &advice)?,
@@ -78,22 +79,25 @@ pub(crate) fn run(options: &BootstrapArgs) -> Result<u8> {
     Ok(analysis.exit_status(advice.decision.bootstrap.is_none()))
 }
 
-/// Reads and analyzes the state files and the logs.
-pub(crate) fn analyze(options: &BootstrapArgs) -> Result<Analysis> {
-    let mut analysis =
-        options.logs.clone().into_analysis_args().analyze_with(event_log::TIMELINE_LIMITS, feed_state_files)?;
+/// Reads and analyzes the state files and the logs, and decides which node can be bootstrapped.
+pub(crate) fn analyze(options: &BootstrapArgs) -> Result<(Analysis, BootstrapDecision)> {
+    let (mut analysis, decision) = options.logs.clone().into_analysis_args().analyze_and_query(
+        event_log::TIMELINE_LIMITS,
+        feed_state_files,
+        |scanned, _, model| scanned.bootstrap(model, options.size.map(usize::from), &options.without, file_id),
+    )?;
     // State files say nothing about cluster health, but they are sufficient input for choosing a node.
     analysis.document.coverage.has_server_data |= !analysis.scanned.node_files.state_files.is_empty();
     // An unreadable input may be that of the most advanced node, so it is an error even next to usable logs.
     analysis.document.coverage.is_incomplete |= analysis.scanned.problems.iter().any(|problem| problem.is_fatal);
-    Ok(analysis)
+    Ok((analysis, decision))
 }
 
-/// Decides which node can be bootstrapped.
+/// Adds the steps to the decision.
 ///
 /// # Errors
 /// Two state files belong to the same node.
-pub(crate) fn advise(options: &BootstrapArgs, analysis: &Analysis) -> Result<BootstrapAnswer> {
+pub(crate) fn advise(analysis: &Analysis, decision: BootstrapDecision) -> Result<BootstrapAnswer> {
     let mut nodes = BTreeSet::new();
     if let Some(duplicate) =
         analysis.scanned.node_files.state_files.iter().find(|saved| !nodes.insert(&saved.node_name))
@@ -103,7 +107,7 @@ pub(crate) fn advise(options: &BootstrapArgs, analysis: &Analysis) -> Result<Boo
             duplicate.node_name
         );
     }
-    Ok(BootstrapAnswer::new(analysis.scanned.bootstrap(options.size.map(usize::from), &options.without, file_id)))
+    Ok(BootstrapAnswer::new(decision))
 }
 
 /// Feeds the state files among `inputs` to the session and returns the remaining inputs. A data directory stands for

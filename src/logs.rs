@@ -11,13 +11,14 @@ use std::time::SystemTime;
 use anyhow::{Result, bail};
 use chrono::Local;
 use clap::Args;
-use galera_rca_diagnosis::pipeline::AnalysisOptions;
+use galera_rca_diagnosis::pipeline::{AnalysisOptions, Detail};
 use galera_rca_document::Document;
 use galera_rca_document::recovery::OperatorChoices;
 use galera_rca_host::host::LocalHost;
 use galera_rca_host::probe::file;
 use galera_rca_host::probe::liveness;
 use galera_rca_input::{LogSource, STDIN, open, read_small_file};
+use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::collect::TimeWindow;
 use galera_rca_model::event_log::{self, EventLimits};
 use galera_rca_node::kind::{SNIFF_BYTES, is_snapshot};
@@ -223,9 +224,24 @@ impl AnalysisArgs {
         limits: EventLimits,
         feed_non_logs: impl FnOnce(InputArgs, &mut Session<'_>) -> Result<InputArgs>,
     ) -> Result<Analysis> {
+        Ok(self.analyze_and_query(limits, feed_non_logs, |_, _, _| ())?.0)
+    }
+
+    /// Like [`Self::analyze_with`], and also returns what `query` derives from the model of the analysis.
+    pub fn analyze_and_query<T>(
+        &self,
+        limits: EventLimits,
+        feed_non_logs: impl FnOnce(InputArgs, &mut Session<'_>) -> Result<InputArgs>,
+        query: impl FnOnce(&ScannedInputs, &Document, &ClusterModel<'_>) -> T,
+    ) -> Result<(Analysis, T)> {
         let started = SystemTime::now();
-        let (scanned, table) = self.scan_inputs(limits, feed_non_logs)?;
-        Ok(self.evaluate(scanned, &table, started))
+        let (mut scanned, table) = self.scan_inputs(limits, feed_non_logs)?;
+        self.add_options_and_probes(&mut scanned, started);
+        let (document, result) =
+            scanned.analyze(&table, &LocalHost, Detail::Full, |document, model| query(&scanned, document, model));
+        let analysis = Analysis { document, scanned };
+        analysis.print_notes();
+        Ok((analysis, result))
     }
 
     /// Like [`Self::analyze`], for a recovery plan that follows the operator's `choices`.
@@ -280,31 +296,28 @@ impl AnalysisArgs {
         Ok(session)
     }
 
-    /// Builds the report, and warns if no line falls within the time window or if diagnoses were ignored.
+    /// Builds the report, and prints the notes about it.
     fn evaluate(&self, scanned: ScannedInputs, table: &RuleTable, started: SystemTime) -> Analysis {
         let analysis = self.evaluate_quietly(scanned, table, started);
-        if analysis.scanned.is_outside_window && !analysis.document.coverage.has_server_data {
-            terminal::print_message("the logs have no lines in the time range selected by --since and --until");
-        }
-        match analysis.document.ignored {
-            0 => {}
-            1 => terminal::print_message("ignored 1 diagnosis because of --ignore"),
-            count => terminal::print_message(&format!("ignored {count} diagnoses because of --ignore")),
-        }
+        analysis.print_notes();
         analysis
     }
 
     /// Builds the report for scanned inputs without printing anything. `started` is when reading began, which is used
     /// to detect logs that are still growing.
     pub fn evaluate_quietly(&self, mut scanned: ScannedInputs, table: &RuleTable, started: SystemTime) -> Analysis {
+        self.add_options_and_probes(&mut scanned, started);
+        let document = scanned.document(table, &LocalHost);
+        Analysis { document, scanned }
+    }
+
+    fn add_options_and_probes(&self, scanned: &mut ScannedInputs, started: SystemTime) {
         scanned.node_files.observations.extend(liveness::probe_servers(&scanned.logs, started));
         scanned.options = AnalysisOptions {
             min_severity: Some(self.min_severity.into()),
             without: self.without.clone(),
             ..self.ignore.to_options()
         };
-        let document = scanned.document(table, &LocalHost);
-        Analysis { document, scanned }
     }
 
     /// Returns whether `--since` or `--until` is given. Fails if either is invalid.
@@ -327,6 +340,18 @@ impl AnalysisArgs {
 }
 
 impl Analysis {
+    /// Warns if no line falls within the time window, or if diagnoses were ignored.
+    fn print_notes(&self) {
+        if self.scanned.is_outside_window && !self.document.coverage.has_server_data {
+            terminal::print_message("the logs have no lines in the time range selected by --since and --until");
+        }
+        match self.document.ignored {
+            0 => {}
+            1 => terminal::print_message("ignored 1 diagnosis because of --ignore"),
+            count => terminal::print_message(&format!("ignored {count} diagnoses because of --ignore")),
+        }
+    }
+
     /// Returns the exit status for a command that decides for itself whether something was `found`.
     pub fn exit_status(&self, found: bool) -> u8 {
         terminal::exit_status(self.document.coverage.outcome(found))

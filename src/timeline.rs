@@ -52,30 +52,32 @@ pub(crate) struct TimelineArgs {
     pub redaction: RedactionArgs,
 }
 
-/// Analyzes the logs, keeping as many events as a timeline needs.
-pub(crate) fn analyze(options: &TimelineArgs) -> Result<Analysis> {
-    options.analysis.analyze_with(event_log::TIMELINE_LIMITS, InputArgs::or_local_log)
+/// Analyzes the logs, keeping as many events as a timeline needs, and builds the timeline of the nodes in `--only`.
+pub(crate) fn analyze(options: &TimelineArgs) -> Result<(Analysis, Timeline)> {
+    options.analysis.analyze_and_query(event_log::TIMELINE_LIMITS, InputArgs::or_local_log, |_, document, model| {
+        build_timeline(model, document, &options.only)
+    })
 }
 
-/// Builds the cluster history, filtered by `--only` and `--kind`.
+/// Removes the rows that `--kind` does not select.
 ///
 /// # Errors
 /// `--only` names a node that has no log. The message lists the real names of the nodes.
-pub(crate) fn build_history(options: &TimelineArgs, analysis: &Analysis) -> Result<Timeline> {
+pub(crate) fn select_rows(options: &TimelineArgs, analysis: &Analysis, history: &mut Timeline) -> Result<()> {
     let nodes: BTreeSet<&str> = analysis.scanned.logs.iter().map(|log| log.name()).collect();
     if let Some(unknown) = options.only.iter().find(|name| !nodes.contains(name.as_str())) {
         let known = if nodes.is_empty() { "none".to_owned() } else { Vec::from_iter(nodes).join(", ") };
         bail!("--only: no log for node '{unknown}'; nodes with a log: {known}");
     }
-    let mut history = build_timeline(&analysis.scanned.logs, &analysis.document, &options.only);
     history.retain_rows(|row| options.kind.is_empty() || options.kind.contains(&row.kind));
-    Ok(history)
+    Ok(())
 }
 
 /// Prints the timeline. Returns exit status 2 if an input could not be read, and 0 otherwise.
 pub(crate) fn run(options: &TimelineArgs) -> Result<u8> {
-    let (analysis, format) = (analyze(options)?, options.format.selected());
-    let mut history = build_history(options, &analysis)?;
+    let (analysis, mut history) = analyze(options)?;
+    select_rows(options, &analysis, &mut history)?;
+    let format = options.format.selected();
     let mut hidden_links = 0;
     if format == RowsFormat::Text && options.kind.is_empty() && !options.all {
         let total_rows = history.rows.len();

@@ -205,11 +205,11 @@ impl ToolRunner<'_> {
 
     fn timeline(&mut self) -> Result<(Vec<Value>, Value)> {
         let options: timeline::TimelineArgs = self.call.parse_options(self.call.inputs()?)?;
-        let analysis = timeline::analyze(&options)?;
+        let (analysis, mut history) = timeline::analyze(&options)?;
         // The error for an unknown node lists real names, including one that `only` resolved from an earlier call.
         self.collect_secrets(from_ref(&analysis))?;
         self.redactor.iter_mut().for_each(|redactor| options.only.iter().for_each(|node| redactor.add_node(node)));
-        let mut history = timeline::build_history(&options, &analysis)?;
+        timeline::select_rows(&options, &analysis, &mut history)?;
         history.retain_rows(|row| row.kind != RowKind::Link || !options.kind.is_empty());
         history.rows.iter_mut().for_each(|row| row.printed = None);
         let mut complete = json!(history);
@@ -220,11 +220,11 @@ impl ToolRunner<'_> {
 
     fn bootstrap(&mut self) -> Result<(Vec<Value>, Value)> {
         let options: bootstrap::BootstrapArgs = self.call.parse_options(self.call.inputs()?)?;
-        let analysis = bootstrap::analyze(&options)?;
+        let (analysis, decision) = bootstrap::analyze(&options)?;
         self.collect_secrets(from_ref(&analysis))?;
         // `without` may name a node that appeared only in an earlier call, and the result may repeat that name.
         self.redactor.iter_mut().for_each(|redactor| options.without.iter().for_each(|node| redactor.add_node(node)));
-        let advice = bootstrap::advise(&options, &analysis)?;
+        let advice = bootstrap::advise(&analysis, decision)?;
         let mut complete = remove_empty_fields(json!(advice));
         complete["bootstrap"] = json!(advice.decision.bootstrap);
         Ok(paginate_with_original(complete, if advice.steps.is_empty() { "refusals" } else { "steps" }))

@@ -17,7 +17,7 @@ use crate::diagnose::title::format_name_list;
 const MAX_LOSSES: usize = 10;
 
 /// Returns the report for the cluster with the most urgent answer, or `None` if the evidence shows no position at all.
-pub fn data_report(model: &ClusterModel<'_>, saved: &[SavedPosition]) -> Option<DataReport> {
+pub(crate) fn data_report(model: &ClusterModel<'_>, saved: &[SavedPosition]) -> Option<DataReport> {
     let (cluster, history) = model.data_histories(saved).into_iter().min_by_key(|(_, history)| {
         // Another cluster's "unknown" must not displace the answer for the main one.
         history.answer().min(DataAnswer::Unknown)

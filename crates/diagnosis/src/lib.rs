@@ -27,7 +27,7 @@
 pub mod bootstrap;
 pub mod check;
 pub mod compare;
-pub mod data_report;
+mod data_report;
 pub mod diagnose;
 pub mod follow;
 mod node_config;

@@ -12,17 +12,14 @@ use galera_rca_diagnosis::bootstrap::evidence::{self, FileId, NodeStateFile, gat
 use galera_rca_diagnosis::bootstrap::excluded::excluded_nodes;
 use galera_rca_diagnosis::check::NodeConfig;
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles};
-use galera_rca_diagnosis::data_report::data_report;
-use galera_rca_diagnosis::diagnose::{self, history::build_history};
 use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
-use galera_rca_diagnosis::pipeline::{self, AnalysisOptions, NodeEvidence, ReadSummary};
+use galera_rca_diagnosis::pipeline::{self, AnalysisInputs, AnalysisOptions, Detail, NodeEvidence, ReadSummary};
 use galera_rca_diagnosis::plan::facts::FactSources;
 use galera_rca_diagnosis::plan::{self, OperatorChoices};
-use galera_rca_document::headline::Headline;
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::printable::printable;
 use galera_rca_document::recovery::RecoveryFacts;
-use galera_rca_document::{Document, InputSummary, Verdict};
+use galera_rca_document::{BootstrapAdvice, Document, InputSummary, Verdict};
 use galera_rca_input::rotation_number;
 use galera_rca_log::block::file_line_number;
 use galera_rca_model::cluster::ClusterModel;
@@ -196,32 +193,92 @@ impl ScannedInputs {
 
     /// Builds the complete document. `env` supplies what the configuration checks need from the host.
     pub fn document(&self, table: &RuleTable, env: &dyn HostEnv) -> Document {
-        let choices = OperatorChoices { without: self.options.without.clone(), ..self.choices.clone() };
-        let details = |document: &Document, model: &ClusterModel<'_>| {
-            let recovery = self.recovery_facts(model, document, &choices);
-            (build_history(model), data_report(model, &self.saved_positions()), recovery)
-        };
-        let (mut document, (history, data, recovery)) = self.analyze(table, env, details);
-        (document.history, document.data, document.recovery) = (history, data, recovery);
-        diagnose::answers::answer_checks(&mut document.diagnoses, &self.logs);
-        diagnose::highlight::highlight_matches(table, &mut document.diagnoses);
-        for diagnosis in &mut document.diagnoses {
-            if let Some(checks) = self.options.executed_checks.get(&diagnosis.id) {
-                diagnosis.verify.clone_from(checks);
-            }
-        }
-        // A check that has been answered is no longer the next one.
-        document.headline = Headline::choose(&document);
-        document
+        self.analyze(table, env, Detail::Full, |_, _| ()).0
     }
 
-    /// Gathers the facts for a recovery plan. `choices` determine which nodes a bootstrap must take into account.
+    /// Builds the document with [`Detail::Brief`], from the fed files alone.
+    pub fn document_without_details(&self, table: &RuleTable) -> Document {
+        self.analyze(table, &self.texts, Detail::Brief, |_, _| ()).0
+    }
+
+    /// Builds the document like [`Self::document_without_details`], and the node states that `follow` reports.
+    pub fn document_and_nodes(&self, table: &RuleTable) -> (Document, FollowedNodes) {
+        self.analyze(table, &self.texts, Detail::Brief, followed_nodes)
+    }
+
+    /// Builds the model from all evidence, and runs the pipeline. Returns the document, and what `query` derives from
+    /// it and from that model.
+    pub fn analyze<T>(
+        &self,
+        table: &RuleTable,
+        env: &dyn HostEnv,
+        detail: Detail,
+        query: impl FnOnce(&Document, &ClusterModel<'_>) -> T,
+    ) -> (Document, T) {
+        let env = DiscoveredFilesEnv { discovered: &self.discovered, fallback: env };
+        let nodes = NodeEvidence::new(&self.node_files, &self.logs, &env);
+        let configurations = Vec::from_iter(nodes.configurations().iter().chain(&self.local_configuration).cloned());
+        let saved_positions = self.saved_positions();
+        let inputs = AnalysisInputs {
+            nodes: &nodes,
+            read: ReadSummary {
+                is_incomplete: self.problems.iter().any(|problem| self.prevents_verdict(problem)),
+                is_outside_window: self.is_outside_window,
+                since: self.window.since,
+                until: self.window.until,
+            },
+            other_inputs: self.other_inputs(),
+            configurations: &configurations,
+            saved_positions: &saved_positions,
+            options: &self.options,
+            detail,
+        };
+        let mut model = ClusterModel::new(&self.logs);
+        let mut document = pipeline::analyze(table, &mut model, &inputs);
+        if !self.discovered.is_empty() {
+            // A patch must apply to the original files, but collected copies may lack their comments and passwords.
+            document.corrections = Default::default();
+        }
+        document.bootstrap = self.bootstrap_advice(&model, document.verdict);
+        if detail == Detail::Full {
+            document.recovery = self.recovery_facts(&model, &document, &inputs);
+        }
+        let result = query(&document, &model);
+        (document, result)
+    }
+
+    /// Describes the state files that were discovered next to the logs, and the problems of all inputs.
+    fn other_inputs(&self) -> Vec<InputSummary> {
+        let mut inputs = Vec::new();
+        for saved in self.discovered_state_files() {
+            inputs.push(InputSummary {
+                name: printable(saved.path.as_bytes()),
+                node: printable(saved.node_name.as_bytes()),
+                format: "state file".to_owned(),
+                lines: self.discovered.iter().map(|directory| directory.line_count(&saved.path)).sum(),
+                ..InputSummary::default()
+            });
+        }
+        for problem in &self.problems {
+            let Some(input) = &problem.input else { continue };
+            let (name, problems) = (printable(input.as_bytes()), vec![printable(problem.text.as_bytes())]);
+            inputs.push(InputSummary { name, problems, ..InputSummary::default() });
+        }
+        inputs
+    }
+
+    fn discovered_state_files(&self) -> &[NodeStateFile] {
+        if self.discovered.is_empty() { &[] } else { &self.node_files.state_files }
+    }
+
+    /// Gathers the facts for a recovery plan.
     fn recovery_facts(
         &self,
         model: &ClusterModel<'_>,
         document: &Document,
-        choices: &OperatorChoices,
+        inputs: &AnalysisInputs<'_>,
     ) -> RecoveryFacts {
+        let choices = &OperatorChoices { without: self.options.without.clone(), ..self.choices.clone() };
         let without = &choices.without;
         let is_arbitrator = |name: &str| model.nodes().any(|node| node.is_arbitrator && node.name == name);
         let is_serving = |node: &NodeStatus| {
@@ -230,52 +287,42 @@ impl ScannedInputs {
         // Comparing the positions in all logs is expensive, and pointless while a node is serving.
         let may_be_down = !document.now.iter().any(is_serving) && self.logs.len() <= MAX_LOGS;
         let decision = may_be_down.then(|| {
-            self.decide_bootstrap(choices.size, without, |_| None, BootstrapEvidence::assume_dropped_nodes_stopped)
+            self.decide_bootstrap(
+                model,
+                choices.size,
+                without,
+                |_| None,
+                BootstrapEvidence::assume_dropped_nodes_stopped,
+            )
         });
         let sources = FactSources {
             files: &self.node_files,
-            configurations: &self.configurations(),
-            saved_positions: &self.saved_positions(),
+            configurations: inputs.configurations,
+            saved_positions: inputs.saved_positions,
             decision: decision.as_ref(),
             has_time_window: self.window.since.or(self.window.until).is_some(),
         };
         plan::facts::gather(model, &sources, choices)
     }
 
-    /// Returns the configurations from which commands take their values.
-    fn configurations(&self) -> Vec<NodeConfig> {
-        let mut configurations = self.node_files.configured_nodes(&self.logs, &self.texts);
-        configurations.extend(self.local_configuration.clone());
-        configurations
-    }
-
-    /// Builds the document without the cluster history, answers and highlights, which take most of the time
-    /// and do not affect the verdict or ranking.
-    pub fn document_without_details(&self, table: &RuleTable) -> Document {
-        self.analyze(table, &self.texts, |_, _| ()).0
-    }
-
-    /// Builds the document like [`Self::document_without_details`], and the node states that `follow` reports.
-    pub fn document_and_nodes(&self, table: &RuleTable) -> (Document, FollowedNodes) {
-        self.analyze(table, &self.texts, followed_nodes)
-    }
-
-    /// Determines which node is safe to bootstrap.
+    /// Determines which node is safe to bootstrap. `model` is the one that [`Self::analyze`] passes to its query.
     ///
     /// `size` is the number of nodes in the cluster, if known, and `without` names the nodes to leave out. `file_id`
     /// detects two paths that refer to the same file.
     pub fn bootstrap(
         &self,
+        model: &ClusterModel<'_>,
         size: Option<usize>,
         without: &[String],
         file_id: impl Fn(&str) -> Option<FileId>,
     ) -> BootstrapDecision {
-        self.decide_bootstrap(size, without, file_id, |_| {})
+        self.decide_bootstrap(model, size, without, file_id, |_| {})
     }
 
     /// Decides like [`Self::bootstrap`], after `assume` has added to the evidence.
     fn decide_bootstrap(
         &self,
+        model: &ClusterModel<'_>,
         size: Option<usize>,
         without: &[String],
         file_id: impl Fn(&str) -> Option<FileId>,
@@ -294,8 +341,7 @@ impl ScannedInputs {
             excluded_nodes: without,
             file_ids: files,
         };
-        let model = ClusterModel::new(logs);
-        let mut evidence = gather_evidence(&model, &inputs);
+        let mut evidence = gather_evidence(model, &inputs);
         assume(&mut evidence);
         let mut decision = decide(evidence);
         for problem in self.problems.iter().filter(|problem| problem.is_fatal) {
@@ -305,28 +351,19 @@ impl ScannedInputs {
             decision.refuse(refusal);
         }
         let chosen = decision.nodes.iter().find(|node| Some(&node.name) == decision.bootstrap.as_ref());
-        decision.excluded = excluded_nodes(&model, &inputs, chosen.and_then(|node| node.position.as_ref()));
+        decision.excluded = excluded_nodes(model, &inputs, chosen.and_then(|node| node.position.as_ref()));
         decision
     }
 
-    /// Adds bootstrap advice if state files were discovered next to the logs, and either the cluster appears to be down
-    /// or a node to bootstrap was determined.
-    fn add_bootstrap(&self, document: &mut Document) {
-        if self.discovered.is_empty() || self.node_files.state_files.is_empty() {
-            return;
+    /// Returns bootstrap advice if state files were discovered next to the logs, and either the cluster appears to be
+    /// down or a node to bootstrap was determined.
+    fn bootstrap_advice(&self, model: &ClusterModel<'_>, verdict: Verdict) -> Option<BootstrapAdvice> {
+        if self.discovered_state_files().is_empty() {
+            return None;
         }
-        let decision = self.bootstrap(None, &[], |_| None);
-        let is_cluster_down =
-            document.verdict == Verdict::Failure && self.node_files.primary_statuses().next().is_none();
-        document.bootstrap = (is_cluster_down || decision.bootstrap.is_some()).then(|| decision.summary());
-        document.inputs.extend(self.node_files.state_files.iter().map(|saved| InputSummary {
-            name: printable(saved.path.as_bytes()),
-            node: printable(saved.node_name.as_bytes()),
-            format: "state file".to_owned(),
-            lines: self.discovered.iter().map(|directory| directory.line_count(&saved.path)).sum(),
-            ..InputSummary::default()
-        }));
-        document.inputs.sort_by(|left, right| left.name.cmp(&right.name));
+        let decision = self.bootstrap(model, None, &[], |_| None);
+        let is_cluster_down = verdict == Verdict::Failure && self.node_files.primary_statuses().next().is_none();
+        (is_cluster_down || decision.bootstrap.is_some()).then(|| decision.summary())
     }
 
     /// Returns whether a problem leaves the analysis incomplete. An unusable input does not if there are usable logs,
@@ -337,34 +374,6 @@ impl ScannedInputs {
         let is_rest_of_input = |file: &LogFileStats| file.path.starts_with(input) || file.path == super::JOURNAL;
         let is_current_file = rotation_number(Path::new(input)) == 0 && usable_files().any(is_rest_of_input);
         is_current_file || usable_files().next().is_none()
-    }
-
-    /// Builds the model and runs the pipeline. Returns the document, and what `query` derives from it and the model.
-    fn analyze<T>(
-        &self,
-        table: &RuleTable,
-        env: &dyn HostEnv,
-        query: impl FnOnce(&Document, &ClusterModel<'_>) -> T,
-    ) -> (Document, T) {
-        let env = DiscoveredFilesEnv { discovered: &self.discovered, fallback: env };
-        let nodes = NodeEvidence::new(&self.node_files, &self.logs, &env);
-        let mut model = ClusterModel::new(&self.logs);
-        let read = ReadSummary {
-            is_incomplete: self.problems.iter().any(|problem| self.prevents_verdict(problem)),
-            is_outside_window: self.is_outside_window,
-            since: self.window.since,
-            until: self.window.until,
-        };
-        let mut document = pipeline::analyze(table, &mut model, &nodes, read, &self.options);
-        if !self.discovered.is_empty() {
-            // A patch must apply to the original files, but collected copies may lack their comments and passwords.
-            document.corrections = Default::default();
-        }
-        self.problems.iter().for_each(|problem| add_problem(&mut document.inputs, problem));
-        self.add_bootstrap(&mut document);
-        diagnose::runnable::make_commands_runnable(&mut document, &self.configurations());
-        let result = query(&document, &model);
-        (document, result)
     }
 }
 
@@ -413,17 +422,6 @@ fn non_database_file_problems(logs: &[Collector<'_>], known: &[SessionProblem]) 
         }
     }
     problems
-}
-
-/// Attaches a problem to its input, so that the document alone shows what is missing. `inputs` is sorted by name and
-/// stays sorted.
-fn add_problem(inputs: &mut Vec<InputSummary>, problem: &SessionProblem) {
-    let Some(name) = problem.input.as_ref().map(|input| printable(input.as_bytes())) else { return };
-    let place = inputs.partition_point(|input| input.name < name);
-    if inputs.get(place).is_none_or(|input| input.name != name) {
-        inputs.insert(place, InputSummary { name, ..InputSummary::default() });
-    }
-    inputs[place].problems.push(printable(problem.text.as_bytes()));
 }
 
 /// Adds a problem to each required file that lies outside the requested time range. Returns `true` if all non-empty

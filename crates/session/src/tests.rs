@@ -2,7 +2,9 @@
 
 use std::sync::LazyLock;
 
+use galera_rca_diagnosis::pipeline::Detail;
 use galera_rca_document::Verdict;
+use galera_rca_model::cluster::ClusterModel;
 
 use super::*;
 
@@ -79,7 +81,9 @@ fn status_output_is_analyzed() {
 fn node_to_bootstrap(session: &mut Session<'_>) -> Option<String> {
     let cluster_size = Some(2);
     let no_file_id = |_: &str| None;
-    session.snapshot().bootstrap(cluster_size, &[], no_file_id).bootstrap
+    let inputs = session.snapshot();
+    let decide = |_: &_, model: &ClusterModel<'_>| inputs.bootstrap(model, cluster_size, &[], no_file_id);
+    inputs.analyze(&session.scanner.table, inputs.host_env(), Detail::Brief, decide).1.bootstrap
 }
 
 #[test]

@@ -37,7 +37,7 @@ const MAX_LINE_BYTES: usize = 1_000;
 ///
 /// Unanswered checks, which the user still has to run, are sorted first. Does nothing if there are more than
 /// [`MAX_LOGS`] logs.
-pub fn answer_checks(diagnoses: &mut [Diagnosis], logs: &[Log]) {
+pub(crate) fn answer_checks(diagnoses: &mut [Diagnosis], logs: &[Log]) {
     if logs.len() > MAX_LOGS {
         return;
     }

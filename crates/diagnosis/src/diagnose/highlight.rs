@@ -19,7 +19,7 @@ pub(crate) fn event_reason(hit: &Hit, text: &str) -> String {
 }
 
 /// Stores in each decisive evidence line the text that a literal or regex of its rule matched.
-pub fn highlight_matches(table: &RuleTable, diagnoses: &mut [Diagnosis]) {
+pub(crate) fn highlight_matches(table: &RuleTable, diagnoses: &mut [Diagnosis]) {
     for diagnosis in diagnoses.iter_mut().take(MAX_HIGHLIGHTED_DIAGNOSES) {
         let Some(rule) = table.rule_by_id(&diagnosis.rule) else { continue };
         // Iterate in reverse, so that the rule's first pattern overwrites the later ones.

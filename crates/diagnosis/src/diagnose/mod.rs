@@ -4,7 +4,7 @@
 //! others are folded under their cause ([`folding`]). The remaining matches are grouped into [`finding`]s
 //! ([`assemble`]). Each of these steps asks the cluster model which outage a line belongs to.
 
-pub mod answers;
+pub(crate) mod answers;
 pub(crate) mod assemble;
 pub(crate) mod blame;
 pub(crate) mod causality;
@@ -15,7 +15,7 @@ pub mod fill;
 pub(crate) mod finding;
 pub(crate) mod folding;
 pub mod guess;
-pub mod highlight;
+pub(crate) mod highlight;
 pub mod history;
 mod interval_index;
 pub(crate) mod missing;
@@ -30,7 +30,7 @@ mod recovery;
 mod releases;
 mod remedy;
 pub mod rule_match;
-pub mod runnable;
+pub(crate) mod runnable;
 mod simultaneous;
 pub(crate) mod summary;
 pub(crate) mod title;

@@ -1,4 +1,4 @@
-//! Writes the commands of a finished document so that they work as printed: with values from the option files, in the
+//! Writes the commands of the diagnoses and node states so that they work as printed: with values from the option files, in the
 //! form for a stopped server where needed, and with `sudo`.
 //!
 //! Each command is written anew from its template and its values. `galera-rca verify` does not run these forms. It uses
@@ -35,7 +35,7 @@ const SYSTEMCTL_QUERIES: [&str; 5] = ["cat", "is-", "list-", "show", "status"];
 const IN_COPY_OF_POD: &str = "a copy of the pod, if the container is not running (delete the copy afterward)";
 
 /// Writes all commands of the diagnoses and node states. `configurations` are the option files of the nodes.
-pub fn make_commands_runnable(document: &mut Document, configurations: &[NodeConfig]) {
+pub(crate) fn make_commands_runnable(document: &mut Document, configurations: &[NodeConfig]) {
     let writer = CommandWriter {
         stopped: document.now.iter().filter(|node| node.state.has_ended()).map(|node| &node.node).collect(),
         copies: document.inputs.iter().map(|input| &input.name).filter(|name| !name.starts_with("/var/")).collect(),

@@ -13,7 +13,6 @@ use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Document, Resolution as FaultResolution};
 use galera_rca_log::parse::vocabulary::{TransferKind, TransferOutcome};
-use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::thresholds::RELATED_DIAGNOSIS_WINDOW;
 use galera_rca_model::log::Log;
 use galera_rca_rules::schema::Severity;
@@ -22,7 +21,6 @@ use serde::{Deserialize, Serialize};
 
 use super::state::FollowedNode;
 use crate::diagnose::history::node_name;
-use crate::diagnose::history::transfer::collect_transfers;
 
 /// The thresholds for opening and resolving alerts.
 #[derive(Clone, Copy, Debug)]
@@ -477,7 +475,7 @@ impl AlertEnd {
                 format!("{} reconnected to the primary component", diagnosis.node)
             }
             (Self::Resolved(since), _) => {
-                describe_recovery(last_recovered_node(diagnosis, input), diagnosis, input.logs, *since)
+                describe_recovery(last_recovered_node(diagnosis, input), diagnosis, input.document, *since)
             }
         }
     }
@@ -516,16 +514,15 @@ fn last_recovered_node<'a>(diagnosis: &'a Diagnosis, input: &AlertInput<'_>) -> 
 }
 
 /// Describes a node's recovery, for example `node2 back after 14 s, IST of 12 write-sets`.
-fn describe_recovery(node: &str, diagnosis: &Diagnosis, logs: &[Log], recovered_at: NaiveDateTime) -> String {
+fn describe_recovery(node: &str, diagnosis: &Diagnosis, document: &Document, recovered_at: NaiveDateTime) -> String {
     let first = diagnosis.first_seen.map(ReportTimestamp::instant);
     let after = first.map_or_else(String::new, |first| format!(" after {}", format_duration(recovered_at - first)));
     let is_later = |at: Option<ReportTimestamp>| {
         at.map(ReportTimestamp::instant).zip(first).is_some_and(|(at, first)| at >= first)
     };
-    let all_transfers = collect_transfers(&ClusterModel::new(logs));
-    let complete = all_transfers
-        .iter()
-        .filter(|transfer| transfer.joiner == node && transfer.outcome == TransferOutcome::Complete);
+    let transfers = document.history.transfers.iter();
+    let complete =
+        transfers.filter(|transfer| transfer.joiner == node && transfer.outcome == TransferOutcome::Complete);
     let transfer = complete.rev().find(|transfer| is_later(transfer.requested));
     let transfer_text = transfer.map_or_else(String::new, |transfer| {
         match (transfer.kind, transfer.first_seqno, transfer.last_seqno) {

@@ -24,7 +24,7 @@ pub(super) struct ClusterEffects<'a> {
     pub incidents: &'a Incidents<'a>,
     pub read: ReadSummary,
     /// The user asks whether the configuration is right, so an error in it is a failure even on a serving node.
-    pub judges_configuration: bool,
+    pub is_configuration_check: bool,
     /// All nodes, by their escaped name.
     nodes: BTreeMap<String, &'a NodeHistory<'a>>,
     /// The members whose absence is a failure, by their escaped name.
@@ -58,7 +58,7 @@ impl<'a> ClusterEffects<'a> {
         let is_failing = |last: &&NodeHistory<'_>| failing.contains_key(&sanitize(last.name));
         let last_of_down_cluster =
             model.last_node_of_down_cluster(ClusterId::MAIN).filter(is_failing).filter(|_| has_peers);
-        Self { model, incidents, read, judges_configuration: false, nodes, failing, last_of_down_cluster, without }
+        Self { model, incidents, read, is_configuration_check: false, nodes, failing, last_of_down_cluster, without }
     }
 
     /// Sets the effect of each open fault, and adjusts its severity to match.
@@ -133,8 +133,8 @@ impl<'a> ClusterEffects<'a> {
             return Some(Effect::ClusterDown);
         }
         let is_harmless = match finding.source {
-            Source::Log => !is_confirmed && self.is_outlived(finding),
-            Source::Check => !self.judges_configuration && self.are_in_service(finding),
+            Source::Log => !is_confirmed && self.has_stopped_recurring(finding),
+            Source::Check => !self.is_configuration_check && self.are_in_service(finding),
             Source::Status | Source::Stall | Source::Compare | Source::Model => false,
         };
         (!is_harmless).then_some(Effect::ClientsFailing)
@@ -158,7 +158,7 @@ impl<'a> ClusterEffects<'a> {
     }
 
     /// Returns whether the nodes of an error in the logs have stayed in service and have stopped logging it.
-    fn is_outlived(&self, finding: &Finding<'_>) -> bool {
+    fn has_stopped_recurring(&self, finding: &Finding<'_>) -> bool {
         // These last until somebody acts, although they are logged only once.
         if matches!(finding.scope.resolved_by, Some(ResolvedBy::Restart | ResolvedBy::Replication)) {
             return false;

@@ -4,7 +4,7 @@
 //! 2. [`fold`] combines the findings that describe one fault.
 //! 3. [`effect`] determines what each open fault does to the cluster, and adds the effects that nothing explains.
 //! 4. [`rank`] orders the faults.
-//! 5. [`mod@write`] turns them into diagnoses and incidents, and derives the verdict.
+//! 5. [`mod@write`] turns them into diagnoses and incidents, and derives the verdict. The headline is chosen last.
 //!
 //! Nothing here does IO or can fail.
 
@@ -21,19 +21,22 @@ use std::collections::BTreeMap;
 
 use chrono::NaiveDateTime;
 use effect::ClusterEffects;
-use galera_rca_document::{DiagnosisCheck, Document, InputCoverage, ToolInfo, Verdict};
+use galera_rca_document::headline::Headline;
+use galera_rca_document::{DiagnosisCheck, Document, InputCoverage, InputSummary, ToolInfo, Verdict};
 use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::cluster::history::SavedPosition;
 use galera_rca_model::cluster::incidents::Incidents;
 use galera_rca_model::log::Log;
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
 pub use nodes::NodeEvidence;
 
+use crate::check::NodeConfig;
 use crate::check::node_files::{HostEnv, NodeFiles, UnknownHost};
 use crate::diagnose::causality::Causality;
 use crate::diagnose::finding::Finding;
 use crate::diagnose::rule_match::{LogTopology, evaluate_rules};
-use crate::diagnose::{assemble, coverage, folding, history, node_state, summary};
+use crate::diagnose::{assemble, coverage, folding, node_state, summary};
 use crate::stall::StallAnalysis;
 
 /// The user's choices that affect which faults count and which are shown.
@@ -62,21 +65,48 @@ pub struct ReadSummary {
     pub until: Option<NaiveDateTime>,
 }
 
-/// Analyzes the logs of `model` together with `nodes`. The model receives the exits that only rules recognize, and the
-/// live evidence. The document lacks the cluster history, which takes most of the time and affects no diagnosis.
-pub fn analyze<'a>(
-    table: &RuleTable,
-    model: &mut ClusterModel<'a>,
-    nodes: &'a NodeEvidence<'_>,
-    read: ReadSummary,
-    options: &AnalysisOptions,
-) -> Document {
-    let logs = model.logs();
+/// How much of the document to write.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Detail {
+    /// Everything.
+    #[default]
+    Full,
+    /// Only the state transfers of the cluster history, and no answers to checks, highlights or report on the data. These
+    /// take most of the time, and affect neither the verdict nor the ranking.
+    Brief,
+}
+
+/// What an analysis takes besides the model and the rules.
+pub struct AnalysisInputs<'a> {
+    pub nodes: &'a NodeEvidence<'a>,
+    pub read: ReadSummary,
+    /// The inputs that no other step describes, and the problems of any input. Entries are merged by name.
+    pub other_inputs: Vec<InputSummary>,
+    /// The option files from which commands take the values that the logs lack.
+    pub configurations: &'a [NodeConfig],
+    /// The positions in the `grastate.dat` files.
+    pub saved_positions: &'a [SavedPosition],
+    pub options: &'a AnalysisOptions,
+    pub detail: Detail,
+}
+
+impl<'a> AnalysisInputs<'a> {
+    /// Returns the inputs of a full analysis in which everything could be read.
+    fn new(nodes: &'a NodeEvidence<'a>, options: &'a AnalysisOptions) -> Self {
+        let (read, other_inputs, saved_positions, detail) = Default::default();
+        Self { nodes, read, other_inputs, configurations: &nodes.configurations, saved_positions, options, detail }
+    }
+}
+
+/// Analyzes the logs of `model` together with `inputs`. The model receives the exits that only rules recognize, and the
+/// live evidence, so that later queries see all evidence.
+pub fn analyze<'a>(table: &RuleTable, model: &mut ClusterModel<'a>, inputs: &AnalysisInputs<'a>) -> Document {
+    let (logs, read) = (model.logs(), inputs.read);
     let topology = LogTopology::new(logs);
     let rule_matches = evaluate_rules(table, model, &topology);
     let exits = node_state::collect_exit_evidence(table, logs, &rule_matches);
     node_state::record_exits(model, &exits);
-    model.observe(&nodes.observations);
+    model.observe(&inputs.nodes.observations);
 
     let model = &*model;
     let mut incidents = model.incidents();
@@ -90,16 +120,17 @@ pub fn analyze<'a>(
     if let Some(until) = read.until {
         document.cluster_outage.take_if(|outage| outage.from.truncated_to_second() > until);
     }
-    analyze_nodes(document, findings, model, &incidents, nodes, (read, options))
+    let mut document = analyze_nodes(document, findings, model, &incidents, inputs);
+    write::merge_inputs(&mut document.inputs, &inputs.other_inputs);
+    write::write_details(&mut document, table, model, inputs);
+    with_headline(document)
 }
 
-/// Analyzes logs without other inputs, and returns the complete document with the cluster history.
+/// Analyzes logs without other inputs.
 pub fn analyze_logs(table: &RuleTable, logs: &[Log]) -> Document {
-    let files = NodeFiles::default();
+    let (files, options) = (NodeFiles::default(), AnalysisOptions::default());
     let nodes = NodeEvidence::new(&files, logs, &UnknownHost);
-    let mut model = ClusterModel::new(logs);
-    let document = analyze(table, &mut model, &nodes, ReadSummary::default(), &AnalysisOptions::default());
-    Document { history: history::build_history(&model), ..document }
+    analyze(table, &mut ClusterModel::new(logs), &AnalysisInputs::new(&nodes, &options))
 }
 
 /// Analyzes option files, certificates and status snapshots without a log, and therefore without log rules.
@@ -109,7 +140,8 @@ pub fn analyze_node_files(files: &NodeFiles, host_env: &dyn HostEnv, options: &A
     model.observe(&nodes.observations);
     let mut document = Document::empty(ToolInfo::with_rules(0));
     document.now = node_state::node_states(&model, &BTreeMap::new());
-    analyze_nodes(document, Vec::new(), &model, &model.incidents(), &nodes, (ReadSummary::default(), options))
+    let inputs = AnalysisInputs::new(&nodes, options);
+    with_headline(analyze_nodes(document, Vec::new(), &model, &model.incidents(), &inputs))
 }
 
 /// Ranks findings that need no model, and writes them into `document`, which describes their inputs.
@@ -117,25 +149,25 @@ pub(crate) fn conclude(document: Document, findings: Vec<Finding<'_>>, options: 
     let model = ClusterModel::new(&[]);
     let incidents = model.incidents();
     let effects = ClusterEffects::new(&model, &incidents, ReadSummary::default(), &options.without);
-    decide_and_write(document, findings, &effects, options)
+    with_headline(decide_and_write(document, findings, &effects, options))
 }
 
-/// Adds the findings of the checks and stall rules to those of the logs, and completes `document`.
+/// Adds the findings of the checks and stall rules to those of the logs, and writes all of them into `document`.
 fn analyze_nodes(
     mut document: Document,
     log_findings: Vec<Finding<'_>>,
     model: &ClusterModel<'_>,
     incidents: &Incidents<'_>,
-    nodes: &NodeEvidence<'_>,
-    (read, options): (ReadSummary, &AnalysisOptions),
+    inputs: &AnalysisInputs<'_>,
 ) -> Document {
+    let (nodes, options) = (inputs.nodes, inputs.options);
     let stalls = StallAnalysis::new(nodes.files, &nodes.samples);
     let mut findings = log_findings;
     findings.extend(nodes.files.check(&nodes.configurations, &nodes.statuses, model, nodes.host_env, &mut document));
     findings.extend(stalls.findings(&mut document));
 
-    let mut effects = ClusterEffects::new(model, incidents, read, &options.without);
-    effects.judges_configuration = nodes.files.options.forecasts_startup;
+    let mut effects = ClusterEffects::new(model, incidents, inputs.read, &options.without);
+    effects.is_configuration_check = nodes.files.options.forecasts_startup;
     let mut document = decide_and_write(document, findings, &effects, options);
 
     let mut missing = coverage::missing_log_evidence(model, &document);
@@ -146,6 +178,10 @@ fn analyze_nodes(
     document.missing_evidence = missing;
     stalls.request_snapshots(&mut document);
     document
+}
+
+fn with_headline(document: Document) -> Document {
+    Document { headline: Headline::choose(&document), ..document }
 }
 
 fn decide_and_write(

@@ -34,4 +34,9 @@ impl<'a> NodeEvidence<'a> {
         observations.extend(status_observations(&statuses.snapshots));
         Self { files, host_env, configurations, statuses, samples, observations }
     }
+
+    /// Returns the effective configuration of each node that has option files.
+    pub fn configurations(&self) -> &[NodeConfig] {
+        &self.configurations
+    }
 }

@@ -2,20 +2,27 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use galera_rca_document::headline::Headline;
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
-    CheckResult, Diagnosis, Document, Evidence, EvidenceRole, FoldedSymptom, Incident, Source, Verdict,
+    CheckResult, Diagnosis, Document, Evidence, EvidenceRole, FoldedSymptom, Incident, InputSummary, Source, Verdict,
 };
+use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::{IncidentId, Incidents};
 use galera_rca_rules::schema::Severity;
+use galera_rca_rules::table::RuleTable;
 
-use super::AnalysisOptions;
 use super::effect::ClusterEffects;
 use super::fold::Fault;
 use super::rank::rank;
+use super::{AnalysisInputs, AnalysisOptions, Detail};
+use crate::data_report::data_report;
+use crate::diagnose::answers::answer_checks;
 use crate::diagnose::finding::Finding;
+use crate::diagnose::highlight::highlight_matches;
+use crate::diagnose::history::build_history;
+use crate::diagnose::history::transfer::collect_transfers;
+use crate::diagnose::runnable::make_commands_runnable;
 
 /// Completes `document`, which describes the inputs and the nodes.
 pub(super) fn write(
@@ -57,8 +64,43 @@ pub(super) fn write(
         document.diagnoses.push(Diagnosis { rank, rank_reason, ..write_fault(fault) });
     }
     document.incidents = write_incidents(ranks_by_incident, effects.incidents, &document.diagnoses);
-    document.headline = Headline::choose(&document);
     document
+}
+
+/// Writes the parts that only an analysis of logs has: commands that work as printed, the answers to checks, the
+/// highlights, and the history of the cluster and its data.
+pub(super) fn write_details(
+    document: &mut Document,
+    table: &RuleTable,
+    model: &ClusterModel<'_>,
+    inputs: &AnalysisInputs<'_>,
+) {
+    make_commands_runnable(document, inputs.configurations);
+    if inputs.detail == Detail::Brief {
+        document.history.transfers = collect_transfers(model);
+        return;
+    }
+    document.history = build_history(model);
+    document.data = data_report(model, inputs.saved_positions);
+    answer_checks(&mut document.diagnoses, model.logs());
+    highlight_matches(table, &mut document.diagnoses);
+    for diagnosis in &mut document.diagnoses {
+        if let Some(checks) = inputs.options.executed_checks.get(&diagnosis.id) {
+            diagnosis.verify.clone_from(checks);
+        }
+    }
+}
+
+/// Adds `others` to `inputs`, which are sorted by name and stay sorted. An input that is already listed receives only
+/// the problems.
+pub(super) fn merge_inputs(inputs: &mut Vec<InputSummary>, others: &[InputSummary]) {
+    for other in others {
+        let place = inputs.partition_point(|input| input.name < other.name);
+        match inputs.get_mut(place).filter(|input| input.name == other.name) {
+            Some(input) => input.problems.extend_from_slice(&other.problems),
+            None => inputs.insert(place, other.clone()),
+        }
+    }
 }
 
 /// Sets the verdict, which covers hidden faults too. A resolved fault counts as a warning at most.

@@ -62,15 +62,15 @@ pub struct TimelineColumn {
 
 /// Builds the timeline of the `selected_nodes`, or of all nodes if that is empty. Each diagnosis gets a row at the time
 /// of its first evidence line.
-pub fn build_timeline(logs: &[Log], document: &Document, selected_nodes: &[String]) -> Timeline {
-    let model = ClusterModel::new(logs);
+pub fn build_timeline(model: &ClusterModel<'_>, document: &Document, selected_nodes: &[String]) -> Timeline {
+    let logs = model.logs();
     let is_selected = |log: &Log| selected_nodes.is_empty() || selected_nodes.iter().any(|name| name == log.name());
     let mut selected: Vec<(LogId, &Log)> = logs_with_ids(logs).filter(|(_, log)| is_selected(log)).collect();
     selected.sort_by_key(|&(_, log)| (log.name(), &log.stem));
     let selected_logs: Vec<&Log> = selected.iter().map(|(_, log)| *log).collect();
     let columns = ColumnNames::new(&logs.iter().collect::<Vec<_>>());
     let mut entries: Vec<Vec<TimelineEntry>> =
-        selected.iter().map(|(id, _)| log_entries(&model, *id, &columns)).collect();
+        selected.iter().map(|(id, _)| log_entries(model, *id, &columns)).collect();
     insert_diagnoses(&selected_logs, document, &mut entries);
     let mut nodes: Vec<TimelineColumn> = selected_logs.iter().map(|log| column(log)).collect();
     nodes.dedup_by(|left, right| left.name == right.name);

@@ -15,7 +15,7 @@ use galera_rca_document::history::ClusterHistory;
 use galera_rca_model::cluster::ClusterModel;
 
 /// Builds the cluster history from the model.
-pub fn build_history(model: &ClusterModel<'_>) -> ClusterHistory {
+pub(crate) fn build_history(model: &ClusterModel<'_>) -> ClusterHistory {
     ClusterHistory {
         nodes: lifetime::node_histories(model),
         views: view::collect_views(model),
