@@ -24,6 +24,7 @@ use crate::diagnose::commands::Placeholders;
 use crate::diagnose::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
 use crate::diagnose::fill;
 use crate::diagnose::finding::{Finding, FindingText, ObservedFault, Scope};
+use crate::diagnose::runnable::with_sudo;
 use crate::diagnose::title::{DiagnosisNodes, format_name_list};
 
 /// Caps the confidence of a diagnosis whose command targets a connection that is only suspected.
@@ -138,7 +139,7 @@ impl FindingText for StallDiagnosisBuilder<'_> {
         let render = |text: &str| values.render_text(text);
         (result.title, result.cause) = (subject.title(&rule.title, render), subject.cause(&rule.cause, render));
         if let Some(first) = result.remedy.first_mut().filter(|_| command.missing.is_empty()) {
-            first.paste = escape(&command.text);
+            first.paste = escape(&with_sudo(&command.text));
         }
         let stall = self.stall_details(&fill::fill_text(&rule.avoid, &lookup));
         result.impact = self.impact_text(&stall.victims);
