@@ -17,7 +17,7 @@ use galera_rca_document::recovery::OperatorChoices;
 use galera_rca_host::host::LocalHost;
 use galera_rca_host::probe::file;
 use galera_rca_host::probe::liveness;
-use galera_rca_input::{LogSource, STDIN, open, read_small_file};
+use galera_rca_input::{LogSource, STDIN, is_stream, open, read_small_file};
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::collect::TimeWindow;
 use galera_rca_model::event_log::{self, EventLimits};
@@ -107,6 +107,12 @@ impl InputArgs {
     /// Returns whether no input was given.
     pub fn is_empty(&self) -> bool {
         self.inputs.is_empty() && self.nodes.is_empty()
+    }
+
+    /// Returns whether any input is a pipe, which can be read only once.
+    pub fn has_stream(&self) -> bool {
+        let mut paths = self.inputs.iter().chain(self.nodes.iter().map(|(_, path)| path));
+        if self.is_empty() { !local_log::is_nothing_piped() } else { paths.any(|path| is_stream(path)) }
     }
 
     /// Uses standard input if no input was given. Fails with [`NoInputError`] if standard input is a terminal.
@@ -244,13 +250,15 @@ impl AnalysisArgs {
         Ok((analysis, result))
     }
 
-    /// Like [`Self::analyze`], for a recovery plan that follows the operator's `choices`.
+    /// Like [`Self::analyze`], for a recovery plan that follows the operator's `choices`. It ignores the time window,
+    /// because a plan is about the present, and any line may show that a node has data that must be saved.
     pub fn analyze_for_plan(&self, choices: &OperatorChoices) -> Result<Analysis> {
         let started = SystemTime::now();
+        let whole_logs = Self { since: None, until: None, ..self.clone() };
         // Choosing a node to bootstrap needs as much of the history as `bootstrap` keeps.
-        let (mut scanned, table) = self.scan_inputs(event_log::TIMELINE_LIMITS, InputArgs::or_local_log)?;
+        let (mut scanned, table) = whole_logs.scan_inputs(event_log::TIMELINE_LIMITS, InputArgs::or_local_log)?;
         scanned.choices.clone_from(choices);
-        Ok(self.evaluate(scanned, &table, started))
+        Ok(whole_logs.evaluate(scanned, &table, started))
     }
 
     /// Like [`Self::analyze`], but returns a separate analysis for each cluster if an input has lines of several.

@@ -97,8 +97,6 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
         let known: Vec<&str> = procedures().iter().map(|procedure| procedure.id.as_str()).collect();
         bail!("unknown procedure or file '{}'; available procedures: {}", missing.display(), known.join(", "));
     }
-    // A plan is about the present, and any line may show that a node has data that must be saved.
-    let whole_logs = AnalysisArgs { since: None, until: None, ..options.analysis.clone() };
     if options.analysis.has_time_window()? {
         terminal::print_message("--since and --until do not apply to a recovery plan; reading the whole logs");
     }
@@ -107,7 +105,7 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
         without: options.analysis.without.clone(),
         size: options.size.map(usize::from),
     };
-    let analysis = match whole_logs.analyze_for_plan(&choices) {
+    let analysis = match options.analysis.analyze_for_plan(&choices) {
         Err(error) if error.is::<NoInputError>() => {
             bail!("no logs to plan from; pass them as arguments, or use --list for the planned procedures")
         }

@@ -9,7 +9,7 @@ use std::slice::from_ref;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::{Args, Command};
-use galera_rca_diagnosis::plan::plan_recovery;
+use galera_rca_diagnosis::plan::{OperatorChoices, plan_recovery};
 use galera_rca_host::probe::file;
 use galera_rca_input::{STDIN, roots};
 use galera_rca_report::brief::budget::paginate;
@@ -236,7 +236,8 @@ impl ToolRunner<'_> {
             return planned_procedure(call.argument("procedure"));
         }
         ensure!(call.argument("procedure").is_none(), "pass either a procedure or logs, not both");
-        let analysis = call.parse_options::<AnalysisArgs>(call.inputs()?)?.analyze()?;
+        let analysis =
+            call.parse_options::<AnalysisArgs>(call.inputs()?)?.analyze_for_plan(&OperatorChoices::default())?;
         self.collect_secrets(from_ref(&analysis))?;
         let first = plan_recovery(&analysis.document);
         let mut brief =

@@ -11,6 +11,7 @@ use anyhow::{Context, Result, bail};
 use bundle::{BundleEntry, ReadSeek};
 use chrono::Local;
 use clap::Args;
+use galera_rca_diagnosis::plan::{OperatorChoices, Plan, plan_recovery};
 use galera_rca_input::is_stream;
 use galera_rca_report::file_format::ReportFormat;
 use galera_rca_report::redact::Redactor;
@@ -73,6 +74,7 @@ pub(crate) fn run(options: &ReportArgs) -> Result<u8> {
         }
         used_paths.push(file);
     }
+    let needs_second_pass = options.analysis.has_time_window()? && !options.analysis.logs.has_stream();
     let analysis = options.analysis.analyze()?;
     let status = options
         .fail_on
@@ -82,7 +84,9 @@ pub(crate) fn run(options: &ReportArgs) -> Result<u8> {
         bail!("no report was written because the input contains no server data");
     }
     let logs = options.logs_to_bundle(&analysis);
-    let (ticket, redactor, scanned_logs) = build_ticket(analysis, &options.redaction)?;
+    let whole_logs =
+        needs_second_pass.then(|| options.analysis.analyze_for_plan(&OperatorChoices::default())).transpose()?;
+    let (ticket, redactor, scanned_logs) = build_ticket(analysis, whole_logs, &options.redaction)?;
     let default_path = uses_default_name.then(|| default_file_name(&ticket));
     if let Some(path) = options.output.as_ref().or(default_path.as_ref()) {
         let rendered = report_format.render(&ticket)?;
@@ -158,18 +162,25 @@ impl ReportArgs {
 }
 
 /// Builds the ticket and, unless `--redact=off` is set, redacts it. Also returns the redactor and the logs that were
-/// scanned for secrets.
+/// scanned for secrets. If `analysis` covers only a time window, the plan comes from `whole_logs`.
 fn build_ticket(
     analysis: Analysis,
+    whole_logs: Option<Analysis>,
     redaction: &RedactionArgs,
 ) -> Result<(Ticket, Option<Redactor>, Vec<secrets::RedactableLog>)> {
     let Analysis { document, scanned: reading } = analysis;
     let (files, excerpts) = files::read_checksums_and_excerpts(&document, &reading);
-    let ticket = Ticket::new(document, files, excerpts);
+    let mut ticket = Ticket::new(document, files, excerpts);
+    if let Some(whole_logs) = &whole_logs {
+        // The ranks of that analysis are not those of the report.
+        let plan = plan_recovery(&whole_logs.document).map(|plan| Plan { diagnosis: None, ..plan });
+        ticket.runbooks = Vec::from_iter(plan);
+    }
     if redaction.is_disabled() {
         return Ok((ticket, None, Vec::new()));
     }
-    let mut redactor = Redactor::from_logs(&reading.logs, redaction.redact_uuids);
+    let logs = whole_logs.iter().flat_map(|whole_logs| &whole_logs.scanned.logs).chain(&reading.logs);
+    let mut redactor = Redactor::from_logs(logs, redaction.redact_uuids);
     redactor.add_discovered_files(&reading);
     let scanned_logs = secrets::scan_document_logs(&mut redactor, &ticket.document)?;
     let ticket = gather::redact_ticket(ticket, &mut redactor).context("cannot redact the report")?;
