@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::run_on_label;
 use galera_rca_log::parse::version::Version;
+use galera_rca_model::cluster::arbitrator::is_arbitrator;
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_model::ids::LogId;
@@ -185,6 +186,7 @@ impl<'a> MatchPlaceholders<'a> {
         let log = log.filter(|log| self.logs[*log].cluster == observer_log.cluster);
         let mut platform =
             log.map_or_else(|| detect_platform(observer_log).without_target(), |log| detect_platform(&self.logs[log]));
+        platform.is_arbitrator = is_arbitrator(name, log.map(|log| &self.logs[log]));
         if platform.supervisor == Supervisor::Kubernetes && is_stateful_set_pod(name) {
             platform.target.get_or_insert_with(|| name.to_owned());
         }
