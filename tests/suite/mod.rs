@@ -45,6 +45,7 @@ mod origins;
 mod outages;
 mod page;
 mod plan;
+mod plan_partial_evidence;
 mod plan_safety;
 mod properties;
 mod quorum;

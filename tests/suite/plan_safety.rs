@@ -10,28 +10,28 @@ use crate::support::tmux::collapse_whitespace;
 use crate::support::{Sandbox, read_sample, repo_root};
 
 /// Returns the path of a case's evidence. Some cases are shared with the tests of the diagnosis.
-fn archive(case: &str) -> String {
+pub(super) fn archive(case: &str) -> String {
     let shared = [format!("tests/topology/{case}.tar.xz"), format!("tests/hosts/{case}.tar.gz")];
     let existing = shared.into_iter().find(|path| repo_root().join(path).exists());
     existing.unwrap_or_else(|| format!("tests/plans/{case}.tar.xz"))
 }
 
-fn parse(stdout: &[u8]) -> Vec<Step> {
+pub(super) fn parse(stdout: &[u8]) -> Vec<Step> {
     let plans: Vec<Plan> = serde_json::from_slice(stdout).expect("a list of plans");
     plans.into_iter().flat_map(|plan| plan.steps).collect()
 }
 
-fn runbook(case: &str, options: &[&str]) -> Vec<Step> {
+pub(super) fn runbook(case: &str, options: &[&str]) -> Vec<Step> {
     parse(&Sandbox::new().run_at_root(&[&["runbook", "--json", archive(case).as_str()], options].concat()).stdout)
 }
 
 /// Lists the steps that change something, and the last one, as in `Stop db1, db2`.
-fn outline(steps: &[Step]) -> Vec<String> {
+pub(super) fn outline(steps: &[Step]) -> Vec<String> {
     let listed = steps.iter().enumerate().filter(|(index, step)| step.action.is_change() || index + 1 == steps.len());
     listed.map(|(_, step)| format!("{:?} {}", step.action, step.nodes.join(", ")).trim_end().to_owned()).collect()
 }
 
-fn nodes_of(steps: &[Step], action: Action) -> Vec<&str> {
+pub(super) fn nodes_of(steps: &[Step], action: Action) -> Vec<&str> {
     steps.iter().filter(|step| step.action == action).flat_map(|step| &step.nodes).map(String::as_str).collect()
 }
 
@@ -42,7 +42,7 @@ fn ends_by_offering(steps: &[Step], option: &str) -> bool {
 }
 
 /// Returns the FIX section of the first screen on one line.
-fn fix(case: &str) -> String {
+pub(super) fn fix(case: &str) -> String {
     let screen = Sandbox::new().run_at_root(&["--brief", "--width=120", &archive(case)]).text();
     let lines = screen.lines().skip_while(|line| !line.starts_with("FIX"));
     let section: Vec<&str> = lines.take_while(|line| line.starts_with("FIX") || line.starts_with(' ')).collect();
@@ -247,6 +247,10 @@ fn the_safety_check_enforces_each_rule() {
     let unsaved = cluster(diverged("db3", Down, false));
     assert_eq!(first_unsafe_step(&unsaved, &[(Dump, "db3"), (Start, "db3")]), Some(1), "a dump may be incomplete");
     assert_eq!(first_unsafe_step(&unsaved, &[(MoveDataAside, "db3"), (Start, "db3")]), None);
+
+    let cut_off = cluster(diverged("db3", Condition::NonPrimary, false));
+    assert_eq!(first_unsafe_step(&cut_off, &[(Fix, "db1")]), Some(0), "a repair may reconnect db3");
+    assert_eq!(first_unsafe_step(&cut_off, &[(Stop, "db3"), (Fix, "db1")]), None);
 
     let mut healthy = cluster(node("db3", Down));
     for action in [Stop, StopWrites, MoveDataAside] {

@@ -123,6 +123,16 @@ pub struct HostFacts {
     pub is_desync_on: Option<bool>,
     /// The last seqno that the node is known to have reached.
     pub seqno: Option<i64>,
+    /// Whether `seqno` is the node's present position. One from the log of a running server is only a lower bound.
+    pub is_seqno_current: bool,
+    /// Whether the evidence proves that a running primary component has all of its data.
+    pub is_data_in_cluster: bool,
+    /// Whether it was the only data node of its last primary component.
+    pub was_last_member: bool,
+    /// Whether its server is running without Galera.
+    pub runs_standalone: bool,
+    /// Whether its systemd unit is stopped, with no restart pending.
+    pub is_unit_inactive: bool,
     /// Whether the evidence proves that the server has stopped, and at which position.
     pub has_final_position: bool,
     /// Whether its data is at a lower position than its log shows it had reached.

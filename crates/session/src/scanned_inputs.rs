@@ -361,7 +361,7 @@ impl ScannedInputs {
         if self.discovered_state_files().is_empty() {
             return None;
         }
-        let decision = self.bootstrap(model, None, &[], |_| None);
+        let decision = self.bootstrap(model, None, &self.options.without, |_| None);
         let is_cluster_down = verdict == Verdict::Failure && self.node_files.primary_statuses().next().is_none();
         (is_cluster_down || decision.bootstrap.is_some()).then(|| decision.summary())
     }

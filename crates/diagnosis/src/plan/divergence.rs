@@ -3,30 +3,42 @@
 use std::collections::BTreeMap;
 
 use galera_rca_document::recovery::{Divergence, UniqueData};
-use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::history::{self, DataHistory, Formation, NodeData, Reason};
 use galera_rca_model::cluster::votes::Ballot;
 
+use super::unlogged::{ClusterEvidence, is_serving};
 use crate::diagnose::history::sanitize;
 
 /// Returns the nodes of one cluster that may have writes that its main primary component lacks, by escaped name.
-pub(super) fn unique_data(model: &ClusterModel<'_>, history: &DataHistory) -> BTreeMap<String, UniqueData> {
-    let has_lost_vote = |node: &NodeData| {
-        node.divergence().is_some_and(|divergence| matches!(divergence.reason, Reason::LostVote { .. }))
-    };
-    let ballots = if history.nodes.iter().any(has_lost_vote) { model.votes() } else { Vec::new() };
+pub(super) fn unique_data(evidence: &ClusterEvidence<'_>) -> BTreeMap<String, UniqueData> {
+    let ClusterEvidence { model, cluster, history, ballots, .. } = *evidence;
     let mut unique = BTreeMap::new();
     for node in &history.nodes {
         let Some(divergence) = node.divergence() else { continue };
-        let ballot = ballots.iter().rfind(|ballot| ballot.expelled.contains(&node.name.as_str()));
+        let has_lost_vote = matches!(divergence.reason, Reason::LostVote { .. });
+        let ballot = ballots.iter().rfind(|ballot| has_lost_vote && ballot.expelled.contains(&node.name.as_str()));
         let reason = describe(divergence, ballot);
+        // The history loses track of a member whose log begins after its last view.
+        if reason == Divergence::MayBeAhead
+            && !node.is_member
+            && model.node(cluster, &node.name).is_some_and(is_serving)
+        {
+            continue;
+        }
         let data = UniqueData {
             reason,
             is_contested: reason == Divergence::DisputedVote || is_contested(history, node, divergence),
             side: side(history, node),
-            table: ballot.filter(|_| has_lost_vote(node)).and_then(|ballot| ballot.table).map(sanitize),
+            table: ballot.and_then(|ballot| ballot.table).map(sanitize),
         };
         unique.insert(sanitize(&node.name), data);
+    }
+    for (index, node) in model.data_nodes_of(cluster).enumerate() {
+        let Some(reason) = evidence.unlogged_divergence(node) else { continue };
+        let is_contested = matches!(reason, Divergence::DisputedVote | Divergence::OtherHistory | Divergence::Ahead);
+        // Nothing shows which of these nodes share a history, so each has a number that `side` does not return.
+        let side = history.sides.len() + history.nodes.len() + index;
+        unique.entry(sanitize(node.name)).or_insert(UniqueData { reason, is_contested, side, table: None });
     }
     unique
 }

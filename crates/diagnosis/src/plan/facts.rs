@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use galera_rca_document::recovery::{Divergence, EvidenceGap, HostFacts, OperatorChoices, RecoveryFacts, UniqueData};
 use galera_rca_log::parse::version::Version;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
-use galera_rca_model::cluster::history::SavedPosition;
+use galera_rca_model::cluster::history::{DataHistory, SavedPosition};
 use galera_rca_model::cluster::live::ProcessProbe;
 use galera_rca_model::cluster::thresholds::STALE_LOG_MARGIN;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
@@ -17,6 +17,7 @@ use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
 
 use super::divergence::unique_data;
+use super::unlogged::{ClusterEvidence, is_contained, is_serving, was_last_member};
 use crate::bootstrap::decision::BootstrapDecision;
 use crate::check::NodeConfig;
 use crate::check::gaps::UNREACHABLE_PREFIX;
@@ -44,9 +45,11 @@ pub struct FactSources<'a> {
 /// Gathers the facts about the cluster and each of its nodes.
 pub fn gather(model: &ClusterModel<'_>, sources: &FactSources<'_>, choices: &OperatorChoices) -> RecoveryFacts {
     let mut facts = RecoveryFacts { choices: choices.clone(), ..RecoveryFacts::default() };
+    let histories = model.data_histories(sources.saved_positions);
     for node in model.nodes() {
         let name = sanitize(node.name);
-        facts.hosts.extend(node.log.map(|log| host_facts(model, node, log, sources)));
+        let data = histories.iter().find(|(cluster, _)| *cluster == node.cluster).map(|(_, history)| history);
+        facts.hosts.extend(node.log.map(|log| host_facts(model, node, log, data, sources)));
         if node.is_arbitrator {
             facts.arbitrators.push(name);
         } else if model.log_of(node).is_some_and(|log| !log.is_member()) {
@@ -57,10 +60,12 @@ pub fn gather(model: &ClusterModel<'_>, sources: &FactSources<'_>, choices: &Ope
     facts.unreachable_hosts = unreached.map(|gap| sanitize(&gap.node)).collect();
 
     let clusters = clusters(model, choices);
-    for (cluster, history) in model.data_histories(sources.saved_positions) {
+    let ballots = if model.nodes().all(is_serving) { Vec::new() } else { model.votes() };
+    for (cluster, history) in &histories {
+        let evidence = ClusterEvidence { model, cluster: *cluster, history, ballots: &ballots, files: sources.files };
         // A node that has moved on to another cluster is judged there.
-        if clusters.is_empty() || clusters.iter().any(|known| known.id == cluster) {
-            facts.unique_data.extend(unique_data(model, &history));
+        if clusters.is_empty() || clusters.iter().any(|known| known.id == *cluster) {
+            facts.unique_data.extend(unique_data(&evidence));
         }
     }
     if clusters.is_empty() {
@@ -170,8 +175,14 @@ fn stale_logs(model: &ClusterModel<'_>, files: &NodeFiles, choices: &OperatorCho
     stale.into_iter()
 }
 
-/// Gathers the facts about a node, whose most recent server log is `id`.
-fn host_facts(model: &ClusterModel<'_>, history: &NodeHistory<'_>, id: LogId, sources: &FactSources<'_>) -> HostFacts {
+/// Gathers the facts about a node, whose most recent server log is `id`. `data` is the history of its cluster's data.
+fn host_facts(
+    model: &ClusterModel<'_>,
+    history: &NodeHistory<'_>,
+    id: LogId,
+    data: Option<&DataHistory>,
+    sources: &FactSources<'_>,
+) -> HostFacts {
     let log = &model.logs()[id];
     let node = sanitize(log.name());
     let options = sources.configurations.iter().find(|configuration| configuration.name == log.name());
@@ -192,6 +203,7 @@ fn host_facts(model: &ClusterModel<'_>, history: &NodeHistory<'_>, id: LogId, so
         let saved = sources.saved_positions.iter().find(|saved| saved.node == log.name())?;
         Some(saved.gtid.seqno).filter(|seqno| *seqno >= 0)
     };
+    let final_seqno = history.live.status().and_then(|status| status.seqno).or(stored_seqno).or_else(saved_seqno);
     let logged_seqno = || log.facts.get(LogFact::Seqno)?.parse().ok();
     let status = latest_status(sources.files, log.name());
     let live_state = match history.live.status().map(|status| status.state) {
@@ -219,13 +231,12 @@ fn host_facts(model: &ClusterModel<'_>, history: &NodeHistory<'_>, id: LogId, so
             .as_ref()
             .and_then(|status| status.text("wsrep_desync"))
             .map(|value| matches!(value, "ON" | "1")),
-        seqno: history
-            .live
-            .status()
-            .and_then(|status| status.seqno)
-            .or(stored_seqno)
-            .or_else(saved_seqno)
-            .or_else(logged_seqno),
+        seqno: final_seqno.or_else(logged_seqno),
+        is_seqno_current: final_seqno.is_some(),
+        is_data_in_cluster: data.is_some_and(|data| is_contained(data, history.name)),
+        was_last_member: was_last_member(model, history, sources.files),
+        runs_standalone: history.present_state() == Some(OperationalState::Standalone),
+        is_unit_inactive: history.live.unit.is_some_and(|(unit, _)| !unit.is_active),
         has_final_position: stopped
             .is_some_and(|candidate| candidate.position.is_some() && candidate.contradiction.is_none()),
         has_older_data_than_log: stopped.is_some_and(|candidate| {
@@ -241,7 +252,8 @@ fn host_facts(model: &ClusterModel<'_>, history: &NodeHistory<'_>, id: LogId, so
     }
 }
 
-fn latest_status(files: &NodeFiles, node: &str) -> Option<StatusSnapshot> {
+/// Returns the last snapshot of a node that shows its Galera status.
+pub(super) fn latest_status(files: &NodeFiles, node: &str) -> Option<StatusSnapshot> {
     let inputs = files.statuses.iter().filter(|status| status.node.as_deref() == Some(node));
     let mut snapshots = inputs.flat_map(|status| parse_snapshots(&status.text));
     snapshots.rfind(|snapshot| snapshot.text("wsrep_cluster_status").is_some())

@@ -5,7 +5,7 @@ use galera_rca_document::{Diagnosis, Document, Source};
 use galera_rca_rules::schema::{RemedyKind, Risk, Severity};
 use galera_rca_rules::tables::RunbookStage;
 
-use super::state::{ClusterState, Remedy};
+use super::state::{ClusterState, Node, Remedy};
 use super::steps::{Steps, list};
 use super::{Action, Plan, Step, plan};
 
@@ -115,14 +115,23 @@ fn from_remedy(state: &ClusterState, remedy: &Remedy) -> Option<FirstFix> {
     Some(describe(&step, has_one_command))
 }
 
-/// Warns against the start that usually follows a fix, if it could destroy data.
-fn with_warning(mut fix: FirstFix, state: &ClusterState) -> FirstFix {
-    let at_risk: Vec<&str> = state.nodes.iter().filter(|node| node.unique.is_some()).map(|node| &*node.name).collect();
-    if !at_risk.is_empty() {
-        fix.text =
-            format!("Save the data on {} before any start, as galera-rca runbook shows. {}", list(&at_risk), fix.text);
-    }
-    fix
+/// Warns if a fix, or the start that usually follows it, could destroy data.
+fn with_warning(fix: FirstFix, state: &ClusterState) -> FirstFix {
+    let at_risk: Vec<&Node> = state.nodes.iter().filter(|node| node.unique.is_some()).collect();
+    let names = list(&Vec::from_iter(at_risk.iter().map(|node| &node.name)));
+    let standalone = state.nodes.iter().find(|node| node.host.as_ref().is_some_and(|host| host.runs_standalone));
+    let warning = match standalone {
+        _ if at_risk.iter().any(|node| node.condition.may_connect()) => {
+            format!("First stop {names} and save the data, as galera-rca runbook shows.")
+        }
+        _ if !at_risk.is_empty() => format!("Save the data on {names} before any start, as galera-rca runbook shows."),
+        Some(node) if fix.risk >= Risk::Restart => format!("Save the data on {} before it joins a cluster.", node.name),
+        _ if fix.risk >= Risk::Restart && !state.gaps.is_empty() => {
+            "Run galera-rca runbook before any start, because these logs do not show the present state.".to_owned()
+        }
+        _ => return fix,
+    };
+    FirstFix { text: format!("{warning} {}", fix.text), ..fix }
 }
 
 /// Returns what keeps a resolved fault from recurring. No step that restores service is needed any more.

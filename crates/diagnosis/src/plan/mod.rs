@@ -17,6 +17,7 @@ pub mod safety;
 mod shell;
 pub mod state;
 mod steps;
+mod unlogged;
 
 pub use fix::first_fix;
 use galera_rca_document::Document;

@@ -150,6 +150,8 @@ enum Situation {
     Recovering,
     /// No node serves, and a host that may have the newest data cannot be reached.
     HostsMissing,
+    /// There may be a primary component that the evidence does not show, and it would lack the writes of some node.
+    EvidenceMissing,
     /// The cluster must be bootstrapped.
     Stopped,
     /// There are several sets of data, and a person must choose one.
@@ -199,7 +201,7 @@ impl Situation {
         } else if can_recover(state, nodes) {
             Self::Recovering
         } else if has(Condition::Unknown) || may_have_other_nodes || may_be_running {
-            Self::PresumedRunning
+            if state.describe_unseen_cluster_risk().is_some() { Self::EvidenceMissing } else { Self::PresumedRunning }
         } else {
             Self::Stopped
         }
@@ -304,7 +306,11 @@ impl Planner<'_> {
         for node in self.select(|node| node.unique.is_some() && node.condition == Condition::Joining) {
             self.push(steps.stop_starting(&node, RunbookStage::Isolate, " at once, before an SST replaces its data"));
         }
-        let is_looping = |node: &Node| node.is_failing_to_start && !node.condition.is_member();
+        let is_looping = |node: &Node| {
+            let has_given_up =
+                node.condition == Condition::Down && node.host.as_ref().is_some_and(|host| host.is_unit_inactive);
+            node.is_failing_to_start && !node.condition.is_member() && !has_given_up
+        };
         let looping: Vec<Node> = self.select(|node| is_looping(node) && !self.has_planned(Action::Stop, node));
         for node in looping {
             let reason = ", because its startup fails and it may be restarted automatically";
@@ -427,8 +433,12 @@ impl Planner<'_> {
         let template = &check.spec.source.template;
         let needs_server =
             template.needs_running_server || (template.is_in_container && template.when_stopped.is_none());
+        // A check for several nodes is written for a server, and not for garbd.
+        let is_for_servers = self.nodes.iter().any(|node| check.spec.nodes.contains(&node.name));
         let works_on = |name: &&String| {
-            let Some(node) = self.nodes.iter().find(|node| node.name == **name) else { return true };
+            let Some(node) = self.nodes.iter().find(|node| node.name == **name) else {
+                return !(is_for_servers && self.arbitrators.iter().any(|node| node.name == **name));
+            };
             match node.condition {
                 _ if node.is_host_unreachable => false,
                 Condition::Down | Condition::Unreachable => !needs_server,
@@ -452,6 +462,10 @@ impl Planner<'_> {
 
     fn fix(&mut self) {
         let (state, steps) = (self.state, self.steps);
+        // A repair could bring the two sides together, and the server would then make the choice.
+        if self.situation == Situation::Undecided && !state.is_comparison {
+            return;
+        }
         for fault in &state.faults {
             let fixes = self.fixes_of(fault);
             let changed: Vec<String> = fixes.iter().flat_map(|fix| fix.nodes.clone()).collect();
@@ -464,24 +478,46 @@ impl Planner<'_> {
                 } else if self.endangers_unique_data(fix.risk, &fix.nodes) {
                     self.fixes_after_saving.push(Step { stage: RunbookStage::Rejoin, ..fix });
                 } else {
-                    self.push(fix);
+                    self.push_fix(fix);
                 }
             }
             if fault.remedies.iter().any(|remedy| remedy.kind == RemedyKind::ReloadTls) {
                 let keeps_running = |node: &Node| node.condition.is_member() || node.condition == Condition::NonPrimary;
                 for node in self.select(|node| keeps_running(node) && changed.contains(&node.name)) {
-                    self.push(steps.reload_tls(&node));
+                    self.push_fix(steps.reload_tls(&node));
                 }
             }
         }
-        if self.situation.has_primary_component() {
-            for node in self.select(|node| node.is_desynced && is_trusted(node)) {
-                self.push(steps.reset_desync(&node));
-            }
+        self.reset_desync().into_iter().for_each(|step| self.push_fix(step));
+        for node in self.select(|node| node.is_masked) {
+            self.push_fix(steps.unmask(&node));
         }
-        for node in self.select(|node| node.is_masked && self.situation != Situation::Undecided) {
-            self.push(steps.unmask(&node));
+    }
+
+    /// Appends a repair. It may let nodes reconnect, so those whose data must be saved are stopped first.
+    fn push_fix(&mut self, fix: Step) {
+        // The nodes of a comparison are connected already.
+        if !self.state.is_comparison {
+            self.stop_diverged_nodes(RunbookStage::Fix, Condition::may_connect);
         }
+        self.push(fix);
+    }
+
+    /// Stops the nodes in the given conditions that may have writes that the cluster lacks.
+    fn stop_diverged_nodes(&mut self, stage: RunbookStage, is_affected: fn(Condition) -> bool) {
+        for node in self.select(|node| node.unique.is_some() && is_affected(node.condition)) {
+            self.push(self.steps.stop(&node, stage, ", so that it cannot rejoin before its data is saved"));
+        }
+    }
+
+    /// Returns the steps that reset `wsrep_desync` on the members that still have it.
+    fn reset_desync(&mut self) -> Vec<Step> {
+        let (can_reset, mut resets) = (self.situation.has_primary_component(), Vec::new());
+        for node in self.nodes.iter_mut().filter(|node| can_reset && node.is_desynced && is_trusted(node)) {
+            node.is_desynced = false;
+            append(&mut resets, self.steps.reset_desync(node));
+        }
+        resets
     }
 
     fn endangers_unique_data(&self, risk: Risk, names: &[String]) -> bool {
@@ -508,6 +544,7 @@ impl Planner<'_> {
                     None => fixes.extend(as_steps()),
                 },
                 _ if self.lacks_nodes_for(remedy) => fixes.extend(as_steps()),
+                RemedyKind::ResetDesync => fixes.extend(self.reset_desync()),
                 _ => {}
             }
         }
@@ -520,7 +557,7 @@ impl Planner<'_> {
             RemedyKind::Restart | RemedyKind::Rebuild | RemedyKind::Discard => {
                 remedy.nodes.is_empty() && !self.nodes.iter().any(must_rejoin)
             }
-            RemedyKind::ResetDesync => !self.nodes.iter().any(|node| node.is_desynced),
+            RemedyKind::ResetDesync => !self.state.nodes.iter().any(|node| node.is_desynced),
             _ => false,
         }
     }
@@ -534,6 +571,11 @@ impl Planner<'_> {
                 let hosts = names(&self.select(|node| node.is_host_unreachable));
                 self.obstacles.push(format!("The data on {} is unknown.", list(&hosts)));
                 self.push(self.steps.await_hosts(&hosts));
+                false
+            }
+            Situation::EvidenceMissing => {
+                self.obstacles.extend(self.state.describe_unseen_cluster_risk());
+                self.push(self.steps.collect_before_joining());
                 false
             }
             Situation::Stopped => self.bootstrap(),
@@ -551,10 +593,11 @@ impl Planner<'_> {
             format!("Only you can decide whether to keep the data on {}. There is no default.", list(&contested));
         self.obstacles.push(obstacle);
         // A comparison has already shown the differences.
-        if let Some(compare) = self.steps.compare_dumps(&self.sides_to_save()).filter(|_| !self.state.is_comparison) {
-            self.push(compare);
-        }
-        self.push(self.steps.choose_data(&self.sides()));
+        let compare = self.steps.compare_dumps(&self.sides_to_save()).filter(|_| !self.state.is_comparison);
+        let choice = self.steps.choose_data(&self.sides());
+        // Such a node serves no clients, and would rejoin by itself if the network recovered in the meantime.
+        self.stop_diverged_nodes(RunbookStage::Rejoin, |condition| condition == Condition::NonPrimary);
+        compare.into_iter().chain([choice]).for_each(|step| self.push(step));
         false
     }
 
@@ -582,6 +625,7 @@ impl Planner<'_> {
         let Some(best) = survivors.iter().rev().max_by_key(|node| node.seqno()) else {
             return self.ask_for_source("No running node has data that is known to be right.");
         };
+        self.stop_diverged_nodes(RunbookStage::Rejoin, Condition::may_connect);
         let may_be_primary = |node: &Node| matches!(node.condition, Condition::Unknown | Condition::Unreachable);
         let can_force = !is_recovering
             && missing.is_empty()
@@ -638,6 +682,20 @@ impl Planner<'_> {
         let name = state.choices.keep.as_ref().or(state.bootstrap.as_ref());
         let chosen = self.nodes.iter().find(|node| Some(&node.name) == name).cloned();
         let running = self.select(|node| node.condition != Condition::Down);
+        // Somebody may have restored the cluster since the evidence was gathered.
+        if chosen.is_some() {
+            let role = if running.is_empty() { NodeRole::Every } else { NodeRole::Joiner };
+            for node in self.select(|node| node.condition == Condition::Down) {
+                self.push(steps.check_stopped(&node, role));
+            }
+        }
+        // A server that is starting accepts no queries.
+        let may_have_recovered = |node: &&Node| {
+            node.condition != Condition::Joining && node.host.as_ref().is_none_or(|host| host.live_state.is_none())
+        };
+        for node in running.iter().filter(may_have_recovered).filter(|_| state.choices.keep.is_none()) {
+            self.push(steps.check_not_primary(node));
+        }
         for node in &running {
             let stop = if node.condition == Condition::Joining { Steps::stop_starting } else { Steps::stop };
             self.push(stop(steps, node, RunbookStage::Rejoin, ", because the cluster must be bootstrapped"));
@@ -646,9 +704,6 @@ impl Planner<'_> {
         if !is_trusted(&chosen) {
             return self
                 .ask_for_source(&format!("{} is the most advanced node, but its data may be wrong.", chosen.name));
-        }
-        if running.is_empty() {
-            state.nodes.iter().for_each(|node| self.push(steps.check_stopped(node)));
         }
         for arbitrator in state.arbitrators.iter().filter(|node| node.condition != Condition::Down) {
             self.push(steps.stop_arbitrator(arbitrator));
@@ -716,6 +771,11 @@ impl Planner<'_> {
         }
         self.rejoin_trusted_nodes();
         let untrusted = self.select(|node| !is_trusted(node));
+        for node in &untrusted {
+            if !self.has_planned(Action::Stop, node) {
+                self.push(steps.check_stopped(node, NodeRole::Joiner));
+            }
+        }
         for node in &untrusted {
             steps.check_space(node, RunbookStage::Rejoin).into_iter().for_each(|step| self.push(step));
         }

@@ -5,7 +5,7 @@
 //! the evidence and the operator's choices, and it knows nothing about rules or faults. It enforces four rules:
 //!
 //! 1. Every start can end in an SST, so a node that may have writes that the cluster lacks starts only after its data
-//!    has been moved aside.
+//!    has been moved aside. A repair can reconnect such a node too, so it is stopped first.
 //! 2. The members of the main primary component keep their data and their quorum, unless `--keep` decides otherwise. A
 //!    plan has one source of the right data.
 //! 3. Where two sets of data compete, nothing is started or replaced until a person has chosen one.
@@ -16,7 +16,7 @@ use galera_rca_rules::schema::Risk;
 
 use super::state::{ClusterState, Condition, Node};
 use super::steps::list;
-use super::{Action, Step};
+use super::{Action, Precondition, Step};
 
 /// The first step of a plan that is not safe.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,6 +77,14 @@ impl<'a> Simulation<'a> {
         if let Some(gap) = self.state.gaps.first().filter(|_| step.action.is_change()) {
             return Err(describe_gap(gap));
         }
+        if matches!(step.action, Action::Fix | Action::ReloadTls | Action::ForcePrimary)
+            && let Some(running) = self.nodes.iter().find(|node| node.has_unique_writes && node.condition.may_connect())
+        {
+            let name = &running.node.name;
+            return Err(format!(
+                "{name} may have writes that the cluster lacks, and could rejoin before they are saved."
+            ));
+        }
         // A branch is taken instead of the step, or because the step has had no effect.
         for branch in &step.branches {
             let mut alternative = self.clone();
@@ -109,7 +117,7 @@ impl<'a> Simulation<'a> {
         if action == Action::MoveDataAside && (target.is_kept || target.condition != Condition::Down) {
             return Err(format!("The data of {name} cannot be moved aside, because it is in use."));
         }
-        let is_in_main_component = target.node.condition.is_member() && target.node.unique.is_none();
+        let is_in_main_component = target.node.condition.is_member() && !target.node.is_contested();
         let takes_out_of_service = match action {
             Action::Stop | Action::MoveDataAside => true,
             Action::StopWrites => contested.is_none(),
@@ -123,6 +131,12 @@ impl<'a> Simulation<'a> {
         }
         if starts && let Some(donor) = self.members().find(|member| member.has_unique_writes) {
             return Err(format!("{} has different data and could become the donor of {name}.", donor.node.name));
+        }
+        if step.precondition == Precondition::PrimaryComponent
+            && self.members().next().is_none()
+            && let Some(missing) = self.state.describe_unseen_cluster_risk()
+        {
+            return Err(missing);
         }
         if starts && self.may_restore_component_without_positions() {
             return Err("pc.recovery could restore the cluster from nodes that do not know their positions.".to_owned());

@@ -98,6 +98,11 @@ impl Condition {
         matches!(self, Self::Member | Self::PresumedMember)
     }
 
+    /// Returns whether the server may be running, and then joins any primary component that it can reach.
+    pub fn may_connect(self) -> bool {
+        !matches!(self, Self::Down | Self::Detached)
+    }
+
     /// Returns whether the server accepts connections, as far as is known.
     pub fn accepts_connections(self) -> bool {
         self.is_member() || matches!(self, Self::NonPrimary | Self::Detached)
@@ -164,7 +169,9 @@ impl ClusterState {
             state.choices.keep = None;
         }
         for diagnosis in &failures {
-            if !state.faults.is_empty() && state.concerns_synced_joiner(diagnosis) {
+            // The absence of a node needs no steps of its own beside a cause.
+            let is_symptom = diagnosis.source == Source::Model || state.concerns_synced_joiner(diagnosis);
+            if is_symptom && !state.faults.is_empty() {
                 continue;
             }
             let fault = state.add_fault(diagnosis);
@@ -186,6 +193,16 @@ impl ClusterState {
     /// Returns the node that `--keep` names.
     pub fn kept_node(&self) -> Option<&Node> {
         self.nodes.iter().find(|node| Some(&node.name) == self.choices.keep.as_ref())
+    }
+
+    /// Returns a sentence that says why the nodes must not join a primary component that the evidence does not show, if
+    /// there is a reason.
+    pub(super) fn describe_unseen_cluster_risk(&self) -> Option<String> {
+        let (name, reason) =
+            self.nodes.iter().find_map(|node| Some((&node.name, node.reason_not_to_join_unseen_cluster()?)))?;
+        Some(format!(
+            "{name} {reason}, and nothing shows that a running cluster has its data. An SST would replace it."
+        ))
     }
 
     /// Places the checks and remedies of a diagnosis on the nodes.
@@ -313,6 +330,10 @@ impl ClusterState {
         // Which node has other data follows from votes and views, and not from who logged the error.
         let is_divergence_known = self.nodes.iter().any(|node| node.unique.is_some());
         let is_about_vote = diagnosis.category == "consistency";
+        // A server that has left after an apply error is inconsistent, even if the lines of the vote are missing.
+        for node in self.nodes.iter_mut().filter(|node| is_about_vote && diagnosis.node.contains(&node.name)) {
+            node.is_damaged |= node.condition == Condition::Detached && node.unique.is_none();
+        }
         let mut has_milder_remedy = false;
         for (remedy, original) in fault.remedies.iter().zip(&diagnosis.remedy) {
             let needs_restart = remedy.kind == RemedyKind::Restart
@@ -358,6 +379,17 @@ impl Node {
     /// Returns the last seqno that the node is known to have reached.
     pub fn seqno(&self) -> Option<i64> {
         self.host.as_ref()?.seqno
+    }
+
+    /// Returns why the node must not join a primary component that the evidence does not show, as the predicate of a
+    /// sentence. Returns `None` if nothing suggests that such a component lacks some of its writes.
+    pub fn reason_not_to_join_unseen_cluster(&self) -> Option<&'static str> {
+        let host =
+            self.host.as_ref().filter(|_| !self.condition.is_member() && self.condition != Condition::Unknown)?;
+        if host.runs_standalone && self.unique.is_none() {
+            return Some("runs without Galera");
+        }
+        host.was_last_member.then_some("was the last member of its primary component")
     }
 
     /// Returns whether clients can write to the node.

@@ -8,7 +8,7 @@ use galera_rca_rules::tables::platform::Operation;
 
 use super::shell::DumpScope;
 use super::state::{ClusterState, Condition, Node, Remedy};
-use super::{Action, Branch, NodeRole, Precondition, Step};
+use super::{Action, Branch, NodeRole, Postcondition, Precondition, Step};
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::diagnose::operations::Shell;
 use crate::diagnose::quote::{node_argument, shell_word};
@@ -337,6 +337,33 @@ impl<'a> Steps<'a> {
         if let Some(node) = node {
             step = offer_to_give_up(step, node);
         }
+        self.offer_single_node(step)
+    }
+
+    /// Checks that a node which is about to be stopped for a bootstrap has not become Primary after its log ends.
+    pub(super) fn check_not_primary(self, node: &Node) -> Step {
+        let text = "Check that the server has not joined or formed a primary component since its log ends.";
+        let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
+        let (expected_words, forbidden_words) = (Vec::new(), vec!["Primary".to_owned()]);
+        let postcondition =
+            Some(Postcondition { expected_words, forbidden_words, ..self.shell(&node.name).is_synced() });
+        let step = Step {
+            check: "the status is not Primary, or the server does not answer".to_owned(),
+            postcondition,
+            ..step
+        };
+        step.or_else("If it is Primary, do not stop it:", vec![self.collect()])
+    }
+
+    /// Ends a plan whose nodes would otherwise join a cluster of which nothing is known.
+    pub(super) fn collect_before_joining(self) -> Step {
+        let collect = self.collect();
+        let text = format!("Do not start or restart any server yet. {}", collect.text);
+        self.offer_single_node(Step { text, ..collect })
+    }
+
+    /// Adds the way to continue if the evidence shows a single node, which may be the whole cluster.
+    fn offer_single_node(self, step: Step) -> Step {
         let [only] = &self.state.nodes[..] else { return step };
         let (name, argument) = (&only.name, node_argument(&only.name));
         step.unless(
@@ -426,7 +453,8 @@ impl<'a> Steps<'a> {
         );
         let mut step = Step::new(Rejoin, Action::Decide, text);
         for node in sides {
-            let position = node.seqno().map(|seqno| format!(" (seqno {seqno})")).unwrap_or_default();
+            let seqno = node.host.as_ref().filter(|host| host.is_seqno_current).and_then(|host| host.seqno);
+            let position = seqno.map(|seqno| format!(" (seqno {seqno})")).unwrap_or_default();
             let (name, argument) = (&node.name, node_argument(&node.name));
             let reason = if node.unique.is_some() { format!(": {}", describe_divergence(node)) } else { String::new() };
             step = step.unless(format!("`--keep {argument}` keeps the data on {name}{position}{reason}."), Vec::new());
@@ -599,15 +627,15 @@ impl<'a> Steps<'a> {
         Step::new(Rejoin, Action::Collect, text).running(commands, Risk::None)
     }
 
-    pub(super) fn check_stopped(self, node: &Node) -> Step {
+    pub(super) fn check_stopped(self, node: &Node, role: NodeRole) -> Step {
         let shell = self.shell(&node.name);
         let text = "Check that no server has been started since the logs were collected.";
-        let mut step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Every, node);
+        let mut step = Step::new(Rejoin, Action::Inspect, text).on_node(role, node);
         (step.check, step.postcondition) = ("no server is running".to_owned(), shell.is_stopped());
         if step.postcondition.is_none() {
             step = step.on_node(NodeRole::Member, node).running(shell.commands(Operation::ServiceStatus), Risk::None);
         }
-        step.or_else("If a server is running, do not bootstrap:", vec![self.collect()])
+        step.or_else("If a server is running, do not continue:", vec![self.collect()])
     }
 
     pub(super) fn mark_safe(self, node: &Node) -> Step {
@@ -667,10 +695,10 @@ impl<'a> Steps<'a> {
         let text = "Check that the disk has space for a second copy of the data directory.";
         let step = Step::new(stage, Action::Inspect, text).on_node(role_of(node), node);
         let step = Step { check: "this prints 'enough'".to_owned(), postcondition, ..step };
-        let outcome = if node.unique.is_some() {
-            "Otherwise free or add space first, and do not start the server until its data is saved:"
-        } else {
+        let outcome = if node.unique.is_none() && node.host.as_ref().is_some_and(|host| host.is_data_in_cluster) {
             "Otherwise delete the files instead of moving them, because the cluster has all of their data. Or add space:"
+        } else {
+            "Otherwise free or add space first, and do not start the server until its data is saved:"
         };
         Some(step.or_else(outcome, vec![Step { stage, ..self.collect() }]))
     }
@@ -712,7 +740,12 @@ impl<'a> Steps<'a> {
             Condition::Unreachable => "Start the server if it is not running.",
             _ => "Start the server.",
         };
-        let step = Step::new(Rejoin, Action::Start, format!("{action}{}", describe_sst(donors)));
+        let mut step = Step::new(Rejoin, Action::Start, format!("{action}{}", describe_sst(donors)));
+        if node.host.is_none() && donors.is_none() {
+            let warning =
+                "Its log is missing. If it has run without Galera or in another cluster, save its data first.";
+            step = Step { text: format!("{action} {warning}"), ..step.summarized(action) };
+        }
         let step = step.on_node(role_of(node), node).performing(&shell, Operation::Start, Risk::Restart);
         offer_to_give_up(step.requiring(Precondition::PrimaryComponent).until_synced(&shell), node)
     }

@@ -1,0 +1,159 @@
+//! Tests that a plan cannot lose data if parts of the evidence of a real incident are missing, as after a log rotation
+//! or when only some nodes are collected.
+
+use std::fs::{self, File};
+
+use galera_rca_diagnosis::plan::{Action, Plan, Step};
+
+use super::plan_safety::{archive, fix, nodes_of, outline, parse, runbook};
+use crate::support::{Sandbox, repo_root};
+
+/// The files of an incident, which a test can cut and delete.
+struct Evidence(Sandbox);
+
+impl Evidence {
+    fn of(case: &str) -> Self {
+        let sandbox = Sandbox::new();
+        let file = File::open(repo_root().join(archive(case))).expect("an archive");
+        tar::Archive::new(liblzma::read::XzDecoder::new(file)).unpack(sandbox.path("case")).expect("its files");
+        Self(sandbox)
+    }
+
+    fn without(self, name: &str) -> Self {
+        let path = self.0.path("case").join(name);
+        if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) }.expect("an existing file");
+        self
+    }
+
+    /// Keeps the lines of a log from `start` to `end` percent.
+    fn cut(self, name: &str, start: usize, end: usize) -> Self {
+        let path = self.0.path("case").join(name);
+        let text = fs::read_to_string(&path).expect("a log");
+        let lines: Vec<&str> = text.split_inclusive('\n').collect();
+        fs::write(path, lines[lines.len() * start / 100..lines.len() * end / 100].concat()).expect("written");
+        self
+    }
+
+    fn rotated(self, name: &str) -> Self {
+        self.cut(name, 90, 100)
+    }
+
+    fn plan(&self) -> Vec<Step> {
+        parse(&self.0.run(&["runbook", "--json", "case"]).stdout)
+    }
+}
+
+fn position(steps: &[Step], action: Action, node: &str) -> Option<usize> {
+    steps.iter().position(|step| step.action == action && step.nodes.iter().any(|name| name == node))
+}
+
+/// Asserts that the plan leads somewhere, and does not start `node` before it has moved its data aside.
+#[track_caller]
+fn assert_data_is_kept(steps: &[Step], node: &str) {
+    let start = position(steps, Action::Start, node).or(position(steps, Action::Restart, node));
+    let is_saved = position(steps, Action::MoveDataAside, node).is_some_and(|saved| Some(saved) < start);
+    assert!(!steps.is_empty() && (start.is_none() || is_saved), "{node}: {:#?}", outline(steps));
+}
+
+#[test]
+fn the_last_member_does_not_join_a_cluster_that_no_log_shows() {
+    let without_bootstrapped_node = Evidence::of("stale-node-was-bootstrapped").without("db1.node");
+    assert_eq!(outline(&without_bootstrapped_node.plan()), ["Collect"]);
+    assert_eq!(outline(&without_bootstrapped_node.without("db3.node").plan()), ["Collect"]);
+}
+
+#[test]
+fn a_snapshot_shows_a_stale_bootstrap_whose_log_is_gone() {
+    let evidence = || Evidence::of("stale-node-was-bootstrapped");
+    for evidence in [evidence().rotated("db1.node/journal.log"), evidence().without("db1.node/journal.log")] {
+        let steps = evidence.plan();
+        assert!(nodes_of(&steps, Action::CopyData).contains(&"db2"), "{:#?}", outline(&steps));
+        assert_eq!(steps.last().map(|step| step.action), Some(Action::Decide));
+    }
+}
+
+#[test]
+fn the_last_member_is_saved_although_the_cluster_has_passed_its_seqno() {
+    let evidence = Evidence::of("newer-node-already-overwritten");
+    let evidence = evidence.rotated("db1.node/journal.log").rotated("db2.node/journal.log");
+    assert_data_is_kept(&evidence.rotated("db3.node/journal.log").plan(), "db2");
+}
+
+#[test]
+fn a_lost_vote_is_known_from_the_peers_or_from_the_status() {
+    let evidence = || Evidence::of("dump-of-a-corrupt-table");
+    assert_data_is_kept(&evidence().without("db2.node").plan(), "db2");
+    let logs = ["db1.node/journal.log", "db2.node/journal.log", "db3.node/journal.log"];
+    assert_data_is_kept(&logs.iter().fold(evidence(), |evidence, log| evidence.cut(log, 98, 100)).plan(), "db2");
+    let tie = Evidence::of("vote-of-one-against-one").without("db1.log").plan();
+    assert_eq!(tie.last().map(|step| step.action), Some(Action::Decide), "{:#?}", outline(&tie));
+}
+
+#[test]
+fn a_node_that_left_after_an_apply_error_is_saved_without_the_lines_of_the_vote() {
+    let steps =
+        Evidence::of("vote-of-one-against-one").rotated("db1.log").rotated("db2.log").rotated("garb.log").plan();
+    assert_data_is_kept(&steps, "db1");
+    assert!(!serde_json::to_string(&steps).expect("JSON").contains("delete the files"), "{steps:#?}");
+}
+
+#[test]
+fn a_standalone_server_is_not_restarted_into_an_unknown_cluster() {
+    let evidence = Evidence::of("standalone-node-chosen-as-donor").without("db1.log").without("db2.log");
+    assert_data_is_kept(&evidence.plan(), "db3");
+    let screen = evidence.0.run(&["--brief", "--width=200", "case"]).text();
+    assert!(screen.contains("Save the data on db3 before it joins a cluster"), "{screen}");
+}
+
+#[test]
+fn a_member_with_a_rotated_log_is_not_rebuilt() {
+    let steps = Evidence::of("three-members-lost-and-recovered").rotated("nyc1.log").plan();
+    assert_eq!(nodes_of(&steps, Action::MoveDataAside), ["fra1", "fra2"]);
+}
+
+#[test]
+fn a_node_is_queried_before_it_is_stopped_for_a_bootstrap() {
+    let steps = runbook("only-the-arbitrator-is-left", &[]);
+    let stop = position(&steps, Action::Stop, "nyc1").expect("a stop");
+    let forbids = |word: &str, node: &str| {
+        let checks = steps[..stop].iter().filter(|step| step.nodes.iter().any(|name| name == node));
+        checks.flat_map(|step| &step.postcondition).any(|check| check.forbidden_words.iter().any(|other| other == word))
+    };
+    assert!(forbids("Primary", "nyc1") && forbids("active", "fra2"), "{steps:#?}");
+}
+
+/// In the real incident, the link was repaired first. fra1 and fra2 then joined by IST, and became inconsistent.
+#[test]
+fn nodes_that_are_ahead_are_stopped_before_their_link_is_repaired() {
+    let case = "site-boots-without-its-link";
+    assert_eq!(outline(&runbook(case, &[]))[..3], ["Stop fra1", "Stop fra2", "Fix"]);
+    assert!(fix(case).starts_with("FIX First stop fra1 and fra2"), "{}", fix(case));
+}
+
+#[test]
+fn a_kill_that_a_plan_asked_for_is_no_fault() {
+    let case = "killed-as-the-plan-asked";
+    let document = Sandbox::new().run_at_root(&["--json", "--without=db3", &archive(case)]).json();
+    let rules = Vec::from_iter(document["diagnoses"].as_array().expect("a list").iter().map(|fault| &fault["rule"]));
+    assert!(!rules.iter().any(|rule| *rule == "node-killed" || *rule == "service-process-killed"), "{rules:?}");
+    let steps = runbook(case, &["--without=db3"]);
+    assert!(nodes_of(&steps, Action::Stop).is_empty(), "the servers are stopped already: {:#?}", outline(&steps));
+}
+
+#[test]
+fn a_joiner_whose_donors_are_still_desynced_is_a_failure() {
+    let output = Sandbox::new().run_at_root(&["--json", &archive("no-donor-because-of-desync")]);
+    assert_eq!((output.code, output.first_rule().as_deref()), (1, Some("sst-donor-desynced")));
+}
+
+#[test]
+fn a_time_window_does_not_change_the_plan_of_a_report() {
+    let (sandbox, case) = (Sandbox::new(), "vote-lost-earlier");
+    let (input, output) = (repo_root().join(archive(case)), sandbox.path("report.json"));
+    let input = input.to_string_lossy();
+    sandbox.run(&["report", "--redact=off", "--since=2026-11-24T08:25", "--output=report.json", &input]);
+    let mut report: serde_json::Value = serde_json::from_slice(&fs::read(output).expect("a report")).expect("JSON");
+    let plans: Vec<Plan> = serde_json::from_value(report["runbooks"].take()).expect("plans");
+    assert_eq!(outline(&plans[0].steps), outline(&runbook(case, &[])));
+    assert_eq!(nodes_of(&plans[0].steps, Action::MoveDataAside), ["node3"]);
+}
