@@ -15,14 +15,14 @@ use chrono::{Local, Utc};
 use clap::Args;
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use galera_rca_host::collect::pods::ClusterPods;
 use galera_rca_host::collect::ssh::SshTarget;
-use galera_rca_host::collect::{CollectObserver, CollectOptions, NodeBundle, compose};
+use galera_rca_host::collect::{CollectObserver, CollectOptions, NodeBundle};
 use galera_rca_node::layout::NODE_DIR_SUFFIX;
 use galera_rca_report::redact::Redactor;
 use indicatif::{ProgressBar, ProgressStyle};
 
 use super::analyze::{self, AnalyzeArgs};
+use super::containers::{ContainerArgs, SELECTING_OPTIONS, Selection};
 use super::logs::{AnalysisArgs, InputArgs};
 use super::options::{DetailArgs, ExportSplitArgs, FailOnArgs, IgnoreArgs, OutputArgs, RuleDirArgs};
 use super::output::{FileVisibility, OutputFile};
@@ -48,7 +48,8 @@ Examples:
   galera-rca collect db1 db2 db3
   galera-rca collect admin@db1 --since 3h --redact -o incident.tar.gz
   galera-rca collect -n prod
-  galera-rca collect --compose";
+  galera-rca collect --compose
+  galera-rca collect --containers=podman db1 db2 db3";
 
 /// The options of `collect`.
 #[derive(Debug, Args)]
@@ -57,8 +58,9 @@ pub(crate) struct CollectArgs {
     /// SSH hosts to collect from.
     ///
     /// If you pass a single host, you are asked whether to include the other members of its cluster. With Kubernetes,
-    /// pass the name of a StatefulSet instead; with --compose, pass service names.
-    #[arg(value_name = "[USER@]HOST", required_unless_present_any = ["Kubernetes", "compose"])]
+    /// pass the name of a StatefulSet instead; with --compose, pass service names, and with --containers,
+    /// container names.
+    #[arg(value_name = "[USER@]HOST", required_unless_present_any = SELECTING_OPTIONS)]
     pub names: Vec<String>,
     /// Start at TIME, such as 07:48, 3h or "2 hours ago".
     ///
@@ -76,21 +78,15 @@ pub(crate) struct CollectArgs {
     #[arg(short, long)]
     pub yes: bool,
     /// Use FILE instead of ~/.ssh/config.
-    #[arg(short = 'F', long, value_name = "FILE", conflicts_with_all = ["Kubernetes", "compose"])]
+    #[arg(short = 'F', long, value_name = "FILE", conflicts_with_all = SELECTING_OPTIONS)]
     pub ssh_config: Option<String>,
     /// Path of the server's option file on the nodes.
     ///
     /// Needed only if the file is not in a standard location.
     #[arg(long, value_name = "PATH", alias = "defaults-file")]
     pub config: Option<PathBuf>,
-    /// Collect from a Compose project.
-    ///
-    /// Uses the project in the current directory. The default engine is docker.
-    #[arg(long, value_name = "ENGINE", value_parser = ["docker", "podman"], num_args = 0..=1, require_equals = true)]
-    #[arg(default_missing_value = "docker", conflicts_with = "Kubernetes")]
-    pub compose: Option<String>,
     #[command(flatten)]
-    pub pods: Option<Kubernetes>,
+    pub platform: ContainerArgs,
     #[command(flatten)]
     pub redaction: RedactionArgs,
     #[command(flatten)]
@@ -101,25 +97,6 @@ pub(crate) struct CollectArgs {
     pub report_output: OutputArgs,
     #[command(flatten)]
     pub detail: DetailArgs,
-}
-
-/// The options for collecting from pods. Any of them selects Kubernetes.
-#[derive(Debug, Args)]
-pub(crate) struct Kubernetes {
-    /// Collect from Kubernetes pods, using kubectl.
-    ///
-    /// Supports mariadb-operator, the Percona operator and the Bitnami chart.
-    #[arg(long)]
-    pub kubernetes: bool,
-    /// Kubernetes namespace (implies --kubernetes).
-    #[arg(short, long, value_name = "NAME")]
-    pub namespace: Option<String>,
-    /// Kubernetes context (implies --kubernetes).
-    #[arg(long, value_name = "NAME")]
-    pub context: Option<String>,
-    /// Path of the kubeconfig file (implies --kubernetes).
-    #[arg(long, value_name = "FILE")]
-    pub kubeconfig: Option<String>,
 }
 
 /// Rewrites the arguments to `galera-rca collect --kubernetes ...` if the program was started as a kubectl plugin.
@@ -194,21 +171,13 @@ impl CollectArgs {
             .finish()
     }
 
-    /// Fetches from compose containers, pods or ssh hosts, depending on the options.
+    /// Fetches from containers, pods or ssh hosts, depending on the options.
     fn fetch(&self, job: CollectOptions<'_>, progress: &CollectProgress) -> Result<Vec<NodeBundle>> {
-        if let Some(engine) = &self.compose {
-            let containers = compose::list_containers(engine, &self.names, job)?;
-            return progress.fetch_in_parallel(&containers, |container| container.fetch(job));
+        match self.platform.select(&self.names, progress)? {
+            Some(Selection::Containers(all)) => progress.fetch_in_parallel(&all, |container| container.fetch(job)),
+            Some(Selection::Pods(pods)) => progress.fetch_in_parallel(&pods.names, |name| pods.fetch(name, job)),
+            None => self.fetch_over_ssh(job, progress),
         }
-        let Some(Kubernetes { namespace, context, kubeconfig, .. }) = &self.pods else {
-            return self.fetch_over_ssh(job, progress);
-        };
-        let mut kubectl = vec!["kubectl"];
-        for (option, value) in [("--kubeconfig", kubeconfig), ("--context", context), ("-n", namespace)] {
-            kubectl.extend(value.iter().flat_map(|value| [option, value]));
-        }
-        let pods = ClusterPods::find(&kubectl, &self.names, job)?;
-        progress.fetch_in_parallel(&pods.names, |name| pods.fetch(name))
     }
 
     /// Fetches from the named hosts. If there is only one, also fetches from the cluster members that it lists, once

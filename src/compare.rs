@@ -1,6 +1,7 @@
 //! `galera-rca compare`: finds differences between the definitions, accounts and rows of running nodes, or between the
 //! catalogs that `collect` has saved.
 
+use std::collections::BTreeMap;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -13,6 +14,7 @@ use galera_rca_diagnosis::compare::table::TableSelector;
 use galera_rca_diagnosis::compare::{self, CompareOptions, Comparison, Disclosure};
 use galera_rca_diagnosis::plan::Plan;
 use galera_rca_document::Document;
+use galera_rca_document::printable::printable;
 use galera_rca_host::probe::live::{CatalogText, ServerAddress};
 use galera_rca_input::{discover_all, is_archive, open};
 use galera_rca_log::decode::first_timestamp_millis;
@@ -22,6 +24,7 @@ use galera_rca_report::redact::Redactor;
 use galera_rca_report::{json, runbook};
 use signal_hook::consts::{SIGINT, SIGTERM};
 
+use super::containers::ContainerArgs;
 use super::help;
 use super::options::{DetailArgs, FailOnArgs, IgnoreArgs, OutputArgs, OutputFormat, RuleDirArgs};
 use super::output::{FileVisibility, create_directory, write_atomically};
@@ -41,6 +44,7 @@ Examples:
   galera-rca compare
   galera-rca compare --defaults-file admin.cnf db1 db2 db3
   galera-rca compare --rows shop --rows crm.customers
+  galera-rca compare --compose --rows shop
   galera-rca compare cluster.tar.gz";
 
 /// The options of `compare`.
@@ -51,7 +55,8 @@ pub(crate) struct CompareArgs {
     ///
     /// Specify a server as HOST, HOST:PORT or a socket path. If you pass a single server, the other nodes of its
     /// cluster are compared too. The default is the local server. Saved catalogs are files, directories or archives
-    /// from --save or 'galera-rca collect'.
+    /// from --save or 'galera-rca collect'. With --compose, --containers or --kubernetes, pass services, containers
+    /// or a StatefulSet instead.
     #[arg(value_name = "NODE|FILE|DIR")]
     inputs: Vec<PathBuf>,
     /// Also compare the rows of a database or table (repeatable).
@@ -77,6 +82,8 @@ pub(crate) struct CompareArgs {
     /// They contain definitions and account names, but no password hashes and no rows.
     #[arg(long, value_name = "DIR")]
     save: Option<PathBuf>,
+    #[command(flatten)]
+    platform: ContainerArgs,
     #[command(flatten)]
     client: ClientArgs,
     /// Time limit for each query.
@@ -105,8 +112,16 @@ pub(crate) fn run(options: &CompareArgs) -> Result<u8> {
     };
     let choices = CompareOptions { keep: options.keep.clone(), disclosure };
     let addresses: Vec<_> = options.inputs.iter().filter_map(|input| polling::server_address(input)).collect();
-    let comparison = if addresses.len() == options.inputs.len() {
-        compare_servers(options, addresses, choices)?
+    let mut containers = BTreeMap::new();
+    let comparison = if let Some(servers) = options.platform.servers(&options.inputs)? {
+        let addresses = servers.iter().map(|server| server.address.clone()).collect();
+        let (comparison, names) = compare_servers(options, addresses, choices)?;
+        for (name, server) in names.iter().zip(servers) {
+            containers.extend(server.container.map(|container| (printable(name.as_bytes()), container)));
+        }
+        comparison
+    } else if addresses.len() == options.inputs.len() {
+        compare_servers(options, addresses, choices)?.0
     } else {
         ensure!(addresses.is_empty(), "cannot compare running servers with saved catalogs; pass only one kind");
         ensure!(options.rows.is_empty(), "--rows requires running servers, because saved catalogs contain no rows");
@@ -115,7 +130,8 @@ pub(crate) fn run(options: &CompareArgs) -> Result<u8> {
         check_kept_node(options, &comparison)?;
         comparison
     };
-    let document = comparison.document_with(&options.ignore.to_options());
+    let mut document = comparison.document_with(&options.ignore.to_options());
+    document.recovery.containers = containers;
     print(options, &comparison, &document)?;
     Ok(match options.exit_policy.exit_status(&document) {
         EXIT_OK if document.coverage.is_inconclusive => EXIT_ERROR,
@@ -123,12 +139,13 @@ pub(crate) fn run(options: &CompareArgs) -> Result<u8> {
     })
 }
 
-/// Reads and compares running servers. After Ctrl-C, the rest is reported as not compared.
+/// Reads and compares running servers. After Ctrl-C, the rest is reported as not compared. Also returns the node
+/// names, which begin with those of `addresses` in their order.
 fn compare_servers(
     options: &CompareArgs,
     addresses: Vec<ServerAddress>,
     choices: CompareOptions,
-) -> Result<Comparison> {
+) -> Result<(Comparison, Vec<String>)> {
     let is_interrupted = Arc::new(AtomicBool::new(false));
     for signal in [SIGINT, SIGTERM] {
         // A second signal ends the program at once.
@@ -160,7 +177,7 @@ fn compare_servers(
     if !options.rows.is_empty() {
         comparison.compare_rows(&options.rows, &mut reader);
     }
-    Ok(comparison)
+    Ok((comparison, texts.into_iter().map(|catalog| catalog.name).collect()))
 }
 
 /// Rejects a misspelled `--keep`, which would silently keep the data of the majority.

@@ -15,6 +15,8 @@ pub(crate) const OUTPUT: &str = "Output options";
 pub(crate) const REDACTION: &str = "Redaction options";
 /// Heading of the options for connecting to running servers.
 pub(crate) const CONNECTION: &str = "Connection options";
+/// Heading of the options that select containers or pods.
+pub(crate) const CONTAINERS: &str = "Container options";
 /// Heading of the options that every command accepts.
 pub(crate) const GLOBAL: &str = "Global options";
 

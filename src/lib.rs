@@ -9,6 +9,7 @@ mod collect;
 mod compare;
 mod completions;
 mod config;
+mod containers;
 mod explain;
 mod follow;
 mod help;

@@ -70,7 +70,8 @@ impl ClientArgs {
         if addresses.is_empty() {
             addresses.push(socket.map_or(ServerAddress::ClientDefault, ServerAddress::Socket));
         }
-        let finds_members = addresses.len() == 1 && !is_alone;
+        let finds_members =
+            !is_alone && matches!(&addresses[..], [only] if !matches!(only, ServerAddress::Container(_)));
         let options = ConnectOptions {
             option_file: option_file.or_else(client::user_option_file),
             user,

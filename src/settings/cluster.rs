@@ -10,6 +10,7 @@ use super::command_line::{self, PartialCommandLine};
 use super::file::{ConfiguredNode, NodeLogSource, UserSettings, find_option};
 use super::find;
 use crate::collect::CollectArgs;
+use crate::containers::SELECTING_OPTIONS;
 use crate::local_log::is_nothing_piped;
 use crate::output::create_directory;
 use crate::terminal::print_message;
@@ -27,7 +28,7 @@ pub(crate) fn add_configured_nodes(settings: &UserSettings, parser: &Command, ar
     let Some(command_line) = PartialCommandLine::parse(parser, args) else { return Ok(()) };
     let remote: Vec<(&str, &str)> = settings.nodes.iter().filter_map(ssh_target).collect();
     if command_line.name == "collect"
-        && !["names", "Kubernetes", "compose"].iter().any(|id| command_line.has_argument(id))
+        && !SELECTING_OPTIONS.iter().chain(&["names"]).any(|id| command_line.has_argument(id))
     {
         args.extend(remote.iter().map(|(_, login)| login.into()));
     }

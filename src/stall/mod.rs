@@ -23,8 +23,13 @@ use super::terminal;
 pub(crate) fn run(options: &StallArgs) -> Result<u8> {
     // Report a mistyped rule before polling, which takes several seconds.
     options.ignore.validate(&options.rules)?;
-    let addresses: Vec<_> = options.inputs.iter().filter_map(|input| polling::server_address(input)).collect();
-    let inputs = options.inputs.iter().filter(|input| polling::server_address(input).is_none()).cloned().collect();
+    let (addresses, inputs) = match options.platform.servers(&options.inputs)? {
+        Some(servers) => (servers.into_iter().map(|server| server.address).collect(), Vec::new()),
+        None => (
+            Vec::from_iter(options.inputs.iter().filter_map(|input| polling::server_address(input))),
+            options.inputs.iter().filter(|input| polling::server_address(input).is_none()).cloned().collect(),
+        ),
+    };
     let files = InputArgs { inputs, nodes: options.nodes.clone(), ..InputArgs::default() };
     let poller =
         (files.is_empty() || !addresses.is_empty()).then(|| options.polling.poller(addresses, options.timeout));

@@ -6,6 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use galera_rca_document::{Document, Verdict};
 
+use crate::containers::ContainerArgs;
 use crate::help;
 use crate::options::{DetailArgs, FailOnArgs, IgnoreArgs, OutputArgs, RuleDirArgs, parse_named_file};
 use crate::polling::{DEFAULT_QUERY_TIMEOUT, PollingArgs};
@@ -22,6 +23,7 @@ Examples:
   galera-rca stall
   galera-rca stall -u monitor --defaults-file monitor.cnf db1 db2 db3
   galera-rca stall --watch db1
+  galera-rca stall -n prod
   galera-rca stall --save snapshots db1
   galera-rca stall snapshots/";
 
@@ -33,7 +35,8 @@ pub(crate) struct StallArgs {
     ///
     /// Specify a server as HOST, HOST:PORT or a socket path. If you pass a single server, the other members of its
     /// cluster are queried too. The default is the local server. Pass snapshots and logs as files, archives or
-    /// directories (one per node). Use - for standard input.
+    /// directories (one per node). Use - for standard input. With --compose, --containers or --kubernetes, pass
+    /// services, containers or a StatefulSet instead.
     #[arg(value_name = "NODE|FILE|DIR")]
     pub inputs: Vec<PathBuf>,
     /// Display the status of all nodes until you press Ctrl-C.
@@ -46,6 +49,8 @@ pub(crate) struct StallArgs {
     /// With --watch, snapshots are saved each time a new stall is detected.
     #[arg(long, value_name = "DIR")]
     pub save: Option<PathBuf>,
+    #[command(flatten)]
+    pub platform: ContainerArgs,
     #[command(flatten)]
     pub polling: PollingArgs,
     /// Time limit for each query.

@@ -237,7 +237,11 @@ fn pods_are_collected_as_a_plugin_of_kubectl() {
     }
     assert_eq!(find_diagnosis(&kubectl("-n prod db --redact"), "oom-killed")["rank"], 2);
     let ambiguous = kubectl("-n prod");
-    assert!(ambiguous.code == 2 && ambiguous.stderr.contains("has pods from: cache, db"), "{}", ambiguous.stderr);
+    assert!(
+        ambiguous.code == 2 && ambiguous.stderr.contains("has these StatefulSets: cache, db"),
+        "{}",
+        ambiguous.stderr
+    );
     let requests = fs::read_to_string(sandbox.path("requests")).expect("the request log exists");
     assert_eq!(requests.lines().find(|line| !line.starts_with("GET ") && !line.contains("/exec?")), None);
 }

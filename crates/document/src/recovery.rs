@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use galera_rca_model::state::OperationalState;
+use galera_rca_node::container::Container;
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk, StepTarget};
 use serde::{Deserialize, Serialize};
@@ -24,6 +25,9 @@ pub struct FirstFix {
 pub struct RecoveryFacts {
     /// One entry for each node whose log was read.
     pub hosts: Vec<HostFacts>,
+    /// The container or pod of each node that has a description, including nodes without a log. The values are not
+    /// escaped.
+    pub containers: BTreeMap<String, Container>,
     /// The nodes that may have writes that the main primary component lacks.
     pub unique_data: BTreeMap<String, UniqueData>,
     pub arbitrators: Vec<String>,

@@ -70,9 +70,7 @@ impl NodeDir {
         let others = [FileKind::StateFile, FileKind::NotCollected, FileKind::Unit, FileKind::OptionFile, FileKind::Pem]
             .into_iter()
             .flat_map(files_of_kind);
-        let is_of_this_node = |path: &&Path| {
-            layout::node_dir(&path.to_string_lossy()).1 == Grouping::Server && !path.ends_with("events.json")
-        };
+        let is_of_this_node = |path: &&Path| layout::node_dir(&path.to_string_lossy()).1 == Grouping::Server;
         others.chain(files_of_kind(FileKind::Pods).filter(is_of_this_node)).take(MAX_NON_STATUS_FILES).chain(statuses)
     }
 }

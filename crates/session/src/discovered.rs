@@ -13,7 +13,8 @@ use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles, NodeOptionFile
 use galera_rca_diagnosis::check::tls::TlsFile;
 use galera_rca_log::parse::event::Event;
 use galera_rca_model::log::Log;
-use galera_rca_node::layout::{NOT_COLLECTED_FILE, UNIT_FILE};
+use galera_rca_node::container;
+use galera_rca_node::layout::{NOT_COLLECTED_FILE, UNIT_FILE, parse_node_dir_name};
 use galera_rca_node::pod::is_description;
 
 use super::text_files::TextFiles;
@@ -77,6 +78,7 @@ impl DiscoveredFiles {
             servers = self.combine_option_files(&servers).into_iter().collect();
         }
         node_files.configurations.extend(servers.into_iter().filter(|server| is_galera_config(server, log)));
+        let mut descriptions = Vec::new();
         for (source, node) in &nodes {
             let content = self.texts.content(source);
             let text = || String::from_utf8_lossy(content);
@@ -85,8 +87,14 @@ impl DiscoveredFiles {
             } else if source.ends_with(UNIT_FILE) {
                 node_files.observations.extend(unit_observation(node, source, &text()));
             } else if is_description(content) {
-                node_files.observations.extend(container_observation(node, source, &text()));
+                descriptions.push((source.as_str(), text().into_owned()));
             }
+        }
+        // The directory has the name of the container or pod, which may differ from that of the node.
+        let directory = descriptions.first().and_then(|(source, _)| Path::new(source).parent()?.file_name()?.to_str());
+        if let Some((node, directory)) = name.zip(directory) {
+            let container = container::describe(parse_node_dir_name(directory).0, &descriptions);
+            node_files.observations.extend(container.map(|container| container_observation(node, container)));
         }
         unread
     }

@@ -126,6 +126,7 @@ impl ScannedInputs {
                 self.problems.push(SessionProblem::unreadable(&input, reason));
             }
         }
+        self.node_files.add_pods_without_description();
         Self { discovered, ..self }
     }
 

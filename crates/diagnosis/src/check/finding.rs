@@ -33,6 +33,8 @@ pub struct CheckFinding {
     pub platform: Platform,
     /// Whether the problem is left out of the patch although its check is usually fixed there.
     pub needs_decision: bool,
+    /// Whether the problem keeps the server from running at all, so that it explains what the peers log about the node.
+    pub prevents_start: bool,
 }
 
 /// A change to one key of `wsrep_provider_options`.

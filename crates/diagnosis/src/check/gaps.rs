@@ -18,12 +18,15 @@ pub const NO_SERVER_PROCESS: &str = "no server process is running";
 /// Part of the line that says that a systemd socket unit listens in place of the server.
 pub const SERVER_STOPPED: &str = "the server is stopped";
 
+/// The reason after [`UNREACHABLE_PREFIX`] for a pod that does not exist.
+pub const POD_NOT_CREATED: &str = "the StatefulSet has not created this pod";
+
 /// Something that could not be collected from a node.
 #[derive(Clone, Debug)]
 pub struct CollectionGap {
     pub node: String,
-    input: String,
-    line: u64,
+    pub(super) input: String,
+    pub(super) line: u64,
     /// What is missing, and why.
     pub text: String,
 }

@@ -4,8 +4,8 @@ use galera_rca_document::MissingEvidence;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::live::{Citation, LiveFact, LiveObservation, StatusReport, UnitState};
 use galera_rca_model::state::OperationalState;
+use galera_rca_node::container::{Container, DescriptionLine};
 use galera_rca_node::layout::{Grouping, node_dir};
-use galera_rca_node::pod::find_stopped_server;
 use galera_rca_node::status::StatusSnapshot;
 
 use super::status::interval::comparison_pair;
@@ -66,12 +66,11 @@ pub fn unit_observation(node: &str, input: &str, text: &str) -> Option<LiveObser
     Some(LiveObservation { node: node.to_owned(), fact: LiveFact::Unit(unit), citation: Some(citation) })
 }
 
-/// Reads the description of a node's pod or container in the file `input`. Returns `None` if the server's container is
-/// running or is being created.
-pub fn container_observation(node: &str, input: &str, description: &str) -> Option<LiveObservation> {
-    let (line, text) = find_stopped_server(description)?;
-    let citation = Some(Citation { input: input.to_owned(), line, text });
-    Some(LiveObservation { node: node.to_owned(), fact: LiveFact::NotRunning, citation })
+/// Returns the description of a node's container or pod as an observation that cites the line with its state.
+pub fn container_observation(node: &str, container: Container) -> LiveObservation {
+    let DescriptionLine { input, line, text } = container.state_line.clone();
+    let citation = Some(Citation { input, line, text });
+    LiveObservation { node: node.to_owned(), fact: LiveFact::Container(Box::new(container)), citation }
 }
 
 /// Reports each node whose snapshot and log disagree on whether it serves clients, unless the snapshot is known to be

@@ -5,6 +5,7 @@
 
 pub mod cluster;
 pub mod configuration;
+mod container;
 mod corrections;
 mod divergence;
 pub mod finding;

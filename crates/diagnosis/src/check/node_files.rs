@@ -13,12 +13,13 @@ use galera_rca_document::printable::printable;
 use galera_rca_document::{Document, InputSummary, MissingEvidence, Source};
 use galera_rca_log::parse::version::Series;
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_model::cluster::live::LiveObservation;
+use galera_rca_model::cluster::live::{LiveFact, LiveObservation};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_model::ids::logs_with_ids;
 use galera_rca_model::log::Log;
 use galera_rca_node::configuration::Configuration;
+use galera_rca_node::container::{Container, DescriptionLine};
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
 use galera_rca_rules::tables::stall::StallRuleSet;
@@ -26,13 +27,13 @@ use galera_rca_rules::tables::{Release, StartupOutcome};
 
 use super::configuration::{self, GcacheTargets, required_files};
 use super::corrections::build_patch;
-use super::gaps::CollectionGap;
+use super::gaps::{CollectionGap, POD_NOT_CREATED};
 use super::status::attribution::StatusByNode;
 pub use super::status::attribution::StatusInput;
 use super::status::names::KnownNode;
 use super::status::{self, NodePosition, STATUS_FORMAT};
 use super::tls::{self, TlsFile, TlsFileSet, ValidityWindow};
-use super::{CheckFinding, NodeConfig, cluster, divergence, inodes, layout, live, startup, upgrade};
+use super::{CheckFinding, NodeConfig, cluster, container, divergence, inodes, layout, live, startup, upgrade};
 use crate::bootstrap::Refusal;
 use crate::bootstrap::evidence::NodeStateFile;
 use crate::diagnose::finding::Finding;
@@ -145,13 +146,21 @@ impl NodeFiles {
         }
         findings.extend(layout::findings(nodes));
         findings.extend(divergence::findings(nodes));
+        findings.extend(container::risks(model, nodes));
         let stopped = if snapshots.is_empty() { Vec::new() } else { self.stopped_positions(model) };
         let mut observed = status::findings(snapshots, &stopped);
 
         let missing = &mut document.missing_evidence;
         missing.extend(nodes.iter().flat_map(missing_includes));
         missing.extend(live::conflicts(model));
-        observed.extend(self.gaps.iter().filter_map(CollectionGap::finding));
+        let failures = container::failures(model);
+        document.coverage.has_server_data |= !failures.is_empty();
+        // The state of such a container already says why it has no log.
+        let has_never_run = |node: &str| {
+            self.containers().any(|(name, own)| name == node && own.is_stopped() && own.last_exit.is_none())
+        };
+        observed.extend(self.gaps.iter().filter(|gap| !has_never_run(&gap.node)).filter_map(CollectionGap::finding));
+        observed.extend(failures);
         missing.extend(self.gaps.iter().filter(|gap| gap.finding().is_none() && gap.observation().is_none()).map(
             |gap| MissingEvidence {
                 what: printable(format!("more files from {}", gap.node).as_bytes()),
@@ -191,6 +200,27 @@ impl NodeFiles {
         }
         let configured = findings.into_iter().filter_map(|finding| finding.into_finding(Source::Check));
         configured.chain(observed.into_iter().filter_map(|finding| finding.into_finding(Source::Status))).collect()
+    }
+
+    /// Iterates over the nodes that have the description of a container or pod.
+    pub fn containers(&self) -> impl Iterator<Item = (&str, &Container)> {
+        self.observations.iter().filter_map(|observation| match &observation.fact {
+            LiveFact::Container(container) => Some((observation.node.as_str(), &**container)),
+            _ => None,
+        })
+    }
+
+    /// Describes each pod that does not exist by another pod of its StatefulSet, unless the archive has the template.
+    pub fn add_pods_without_description(&mut self) {
+        let mut added = Vec::new();
+        for gap in self.gaps.iter().filter(|gap| gap.text.ends_with(POD_NOT_CREATED)) {
+            if self.containers().all(|(node, _)| node != gap.node) {
+                let line = DescriptionLine { input: gap.input.clone(), line: gap.line, text: gap.text.clone() };
+                let pod = self.containers().find_map(|(_, other)| other.missing_sibling(&gap.node, &line));
+                added.extend(pod.map(|pod| live::container_observation(&gap.node, pod)));
+            }
+        }
+        self.observations.extend(added);
     }
 
     /// Returns the status inputs whose last snapshot shows a primary component.

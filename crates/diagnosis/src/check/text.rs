@@ -5,7 +5,7 @@ use galera_rca_document::{Diagnosis, Evidence, EvidenceRole, Source, run_on_labe
 use galera_rca_log::parse::version::Version;
 use galera_rca_model::ids::LogId;
 use galera_rca_rules::placeholder::{TemplateSegment, parse_template};
-use galera_rca_rules::schema::{self, CaptureType, RunOn, Severity};
+use galera_rca_rules::schema::{self, CaptureType, Role, RunOn, Severity};
 use galera_rca_rules::tables::{ConfigCheck, config_check};
 
 use super::finding::{CheckFinding, CitedFileLine};
@@ -31,7 +31,7 @@ impl CheckFinding {
         Some(Finding {
             source,
             rule: &check.id,
-            role: None,
+            role: self.prevents_start.then_some(Role::Cause),
             severity: check.severity,
             precedence: check.confidence,
             observed,
@@ -40,6 +40,7 @@ impl CheckFinding {
                 explains: &check.explains,
                 is_root_cause: check.is_root_cause,
                 is_state: check.is_symptom,
+                prevents_start: self.prevents_start,
                 ..Scope::default()
             },
             text: Box::new(CheckText { check, values: self }),

@@ -95,6 +95,8 @@ pub(crate) struct Scope<'a> {
     pub is_root_cause: bool,
     /// The finding shows only that a node is out of service, which a failure of that node explains.
     pub is_state: bool,
+    /// The platform shows that the fault keeps the servers of its nodes from running now.
+    pub prevents_start: bool,
 }
 
 impl Finding<'_> {

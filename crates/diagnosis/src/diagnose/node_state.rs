@@ -118,6 +118,9 @@ pub(crate) fn node_states(model: &ClusterModel<'_>, exits: &ExitsByNode<'_>) -> 
         let Some(log) = model.log_of(node) else {
             let reported = node.live.status().map(|status| status_from_observation(node, status.state));
             states.extend(reported.map(|status| NodeStatus { alive: Some(Liveness::Status), ..status }));
+            if node.live.is_not_running() {
+                states.push(NodeStatus { own_log: false, ..status_from_observation(node, OperationalState::Down) });
+            }
             continue;
         };
         let key = (node.cluster, node.name);
@@ -130,7 +133,7 @@ pub(crate) fn node_states(model: &ClusterModel<'_>, exits: &ExitsByNode<'_>) -> 
     }
     let without_log: Vec<NodeStatus> = model
         .nodes()
-        .filter(|node| node.log.is_none() && node.live.status().is_none())
+        .filter(|node| node.log.is_none() && node.live.present.is_none())
         .filter_map(|node| Some(status_without_log(model, node, node.current()?, &states)))
         .collect();
     states.extend(without_log);

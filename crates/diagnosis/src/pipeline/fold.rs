@@ -11,7 +11,7 @@ use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck, Effect, Source};
 use galera_rca_model::cluster::thresholds::MAX_CAUSE_TO_STALL_GAP;
-use galera_rca_rules::schema::{Role, Severity};
+use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 
 use crate::diagnose::finding::Finding;
 use crate::verify::verdict::{combined_outcome, confirms_claim};
@@ -82,12 +82,16 @@ pub(super) fn fold(findings: Vec<Finding<'_>>, until: Option<NaiveDateTime>) -> 
             faults.push(fault);
             continue;
         }
-        if let Some(confirmed) = most_current(&mut faults, |root| confirms(&finding, root)) {
+        if !finding.scope.prevents_start
+            && let Some(confirmed) = most_current(&mut faults, |root| confirms(&finding, root))
+        {
             confirmed.add_confirmation(finding);
             continue;
         }
         let mut fault = Fault::new(finding);
-        for consequence in Vec::from_iter(faults.extract_if(.., |other| causes(&fault.root, &other.root))) {
+        let is_consequence =
+            |other: &mut Fault<'_>| causes(&fault.root, &other.root) || keeps_out_same_nodes(&fault.root, &other.root);
+        for consequence in Vec::from_iter(faults.extract_if(.., is_consequence)) {
             fault.add_symptom(consequence);
         }
         match most_current(&mut faults, |root| is_symptom_of(&fault.root, root)) {
@@ -142,6 +146,23 @@ fn causes(stall: &Finding<'_>, other: &Finding<'_>) -> bool {
         && stall.scope.explains.iter().any(|rule| rule == other.rule)
         && other.is_open()
         && stall.observed.observed_by.iter().any(|node| other.nodes().eq([node.as_str()]))
+}
+
+/// Returns whether an open fault in the logs is only about nodes whose start `cause` prevents. A cause that such a node
+/// has logged itself remains a fault of its own, unless `cause` lists its rule.
+fn keeps_out_same_nodes(cause: &Finding<'_>, other: &Finding<'_>) -> bool {
+    if !cause.scope.prevents_start || other.source != Source::Log || !other.is_open() {
+        return false;
+    }
+    let is_affected = |node: &String| cause.involves(node);
+    let is_own = other.observed.observed_by.iter().any(is_affected);
+    if is_own && cause.scope.explains.iter().any(|rule| rule == other.rule) {
+        return true;
+    }
+    let nodes_out = &other.scope.nodes_out;
+    let ends_with_return = matches!(other.scope.resolved_by, Some(ResolvedBy::Rejoin | ResolvedBy::Reconnect));
+    let is_own_cause = is_own && other.role == Some(Role::Cause);
+    ends_with_return && !is_own_cause && !nodes_out.is_empty() && nodes_out.iter().all(is_affected)
 }
 
 /// Returns whether a finding about the present is only a symptom of an open failure in the logs.

@@ -50,6 +50,7 @@ pub fn gather(model: &ClusterModel<'_>, sources: &FactSources<'_>, choices: &Ope
         let name = sanitize(node.name);
         let data = histories.iter().find(|(cluster, _)| *cluster == node.cluster).map(|(_, history)| history);
         facts.hosts.extend(node.log.map(|log| host_facts(model, node, log, data, sources)));
+        facts.containers.extend(node.live.container.map(|container| (name.clone(), container.clone())));
         if node.is_arbitrator {
             facts.arbitrators.push(name);
         } else if model.log_of(node).is_some_and(|log| !log.is_member()) {

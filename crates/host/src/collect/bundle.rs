@@ -7,7 +7,6 @@ use std::path::{Component, Path, PathBuf};
 
 use chrono::{DateTime, Utc};
 use galera_rca_diagnosis::check::gaps::{NO_LOG_PREFIX, UNREACHABLE_PREFIX};
-use galera_rca_node::configuration::load::before_secret;
 use galera_rca_node::layout::NOT_COLLECTED_FILE;
 use serde_json::Value;
 
@@ -77,10 +76,8 @@ impl NodeBundle {
         Ok(())
     }
 
-    /// Adds the JSON description of a container or pod, with secrets redacted. The message of a failed probe quotes its
-    /// command, including any password.
-    pub(super) fn add_description(&mut self, path: &str, mut description: Value) -> io::Result<()> {
-        redact_secrets(&mut description);
+    /// Adds the JSON description of a container or pod, from which the secrets have been removed.
+    pub(super) fn add_description(&mut self, path: &str, description: &Value) -> io::Result<()> {
         self.append_text(path, &format!("{description:#}\n"))
     }
 
@@ -123,13 +120,4 @@ pub(crate) fn temporary_file_error(error: io::Error) -> io::Error {
         "cannot write to the local temporary directory: {error}; set TMPDIR to a writable directory with free space"
     );
     io::Error::new(error.kind(), message)
-}
-
-fn redact_secrets(value: &mut Value) {
-    match value {
-        Value::String(text) if let Some(prefix) = before_secret(text) => *text = format!("{prefix}***"),
-        Value::Array(items) => items.iter_mut().for_each(redact_secrets),
-        Value::Object(fields) => fields.values_mut().for_each(redact_secrets),
-        _ => {}
-    }
 }

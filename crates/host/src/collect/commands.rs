@@ -40,8 +40,8 @@ const fn row(file_name: &'static str, kind: OutputKind, command: &'static str) -
 /// The file that receives the server's variables and first status sample.
 pub(super) const STATUS_FILE: &str = "status-1.txt";
 
-/// The commands in execution order. Server queries come last, because the server may hang and logs a refused login. In
-/// a container, only the host information commands run, since it has no journal and its server requires a password.
+/// The commands in execution order. Server queries come last, because the server may hang and logs a refused login. A
+/// container has no journal, and a sidecar has no server to query.
 pub(super) const COLLECT_COMMANDS: [CollectCommand; 18] = [
     row("journal.log", OutputKind::ServerJournal, "journalctl --no-pager -o short-iso --since=@{since}"),
     row("kernel.log", OutputKind::Journal, "journalctl --no-pager -o short-iso --since=@{since} _TRANSPORT=kernel"),

@@ -7,19 +7,23 @@ use std::io;
 pub enum CollectError {
     #[error("cannot list the pods: {0}")]
     ListPods(ToolError),
-    /// A requested StatefulSet has no pods, or none was requested and there is not exactly one candidate. `available`
-    /// lists the StatefulSets that have pods in the namespace.
+    /// A requested StatefulSet does not exist, or none was requested and there is not exactly one candidate.
+    /// `available` lists the StatefulSets in the namespace.
     #[error(
-        "specify the cluster's StatefulSet, or another namespace with -n; this namespace has pods from: {}",
+        "specify the cluster's StatefulSet, or another namespace with -n; this namespace has these StatefulSets: {}",
         join_or_none(available)
     )]
     StatefulSetNotIdentified { available: Vec<String> },
+    #[error("the StatefulSet has no pods, and no volume claims of earlier pods could be listed")]
+    NoPods,
     #[error("cannot list the containers: {0}")]
     ListContainers(ToolError),
-    #[error(transparent)]
+    #[error("cannot inspect the containers: {0}")]
     InspectContainers(ToolError),
     #[error("this Compose project has no database container; change to the project directory, or specify the services")]
     NoServerContainer,
+    #[error("invalid container name {0:?}")]
+    InvalidContainerName(String),
 }
 
 /// Why a run of `kubectl`, `docker` or `podman` gave no usable output.

@@ -7,12 +7,14 @@
 
 mod bundle;
 mod commands;
-pub mod compose;
+pub mod containers;
+mod description;
 mod error;
 mod node;
 pub mod pods;
 mod shell;
 pub mod ssh;
+mod stopped;
 mod window;
 
 pub use bundle::{CollectObserver, CollectOptions, NodeBundle};

@@ -20,6 +20,7 @@ use galera_rca_node::configuration::load::{
     FileAccessError, OPTION_FILES, OptionFileSource, load, redact_secrets, variables_without_secrets,
 };
 use galera_rca_node::configuration::option_file::parse_lines;
+use galera_rca_node::container::{Container, DEFAULT_DATADIRS};
 use galera_rca_node::kind::{InputKind, MAX_SMALL_FILE_BYTES, detect_kind};
 use galera_rca_node::layout;
 use galera_rca_node::status::parse_snapshots;
@@ -30,6 +31,7 @@ use super::commands::{COLLECT_COMMANDS, CollectCommand, OutputKind, STATUS_FILE}
 use super::shell::{MAX_OUTPUT_BYTES, RemoteOutput, RemoteShell, read_text};
 use super::window;
 use crate::probe::activation::{self, ActivationError, Endpoint};
+use crate::probe::container::client_argv;
 use crate::probe::journal::{SERVER_UNITS, journal_matches};
 use crate::probe::live::catalog;
 
@@ -40,9 +42,6 @@ const CATALOG_FILE: &str = "catalog.tsv";
 const CATALOG_QUERY_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(4);
 
 const BITNAMI_OPTION_FILE: &str = "/opt/bitnami/mariadb/conf/my.cnf";
-
-/// The server's default data directory, and the one in Bitnami images.
-pub(super) const DEFAULT_DATADIRS: [&str; 2] = ["/var/lib/mysql", "/bitnami/mariadb/data"];
 
 /// Limits how many files of one directory are considered.
 const MAX_LISTED_FILES: usize = 500;
@@ -56,20 +55,64 @@ const EXIT_COMMAND_NOT_FOUND: u8 = 127;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum ShellLocation {
     Host,
+    /// The server's own container.
     Container,
+    /// Another container of the server's pod, which may have the same volumes.
+    Sidecar,
+}
+
+/// The configuration of a server, and the locations of its files.
+pub(super) struct ServerFiles {
+    node: NodeConfig,
+    pub datadir: PathBuf,
+    /// The error log, if the server is configured to write one.
+    pub log: Option<PathBuf>,
+}
+
+impl ServerFiles {
+    /// Reads the option files from `source`. The options in the command of `container` override them.
+    pub(super) fn locate(
+        source: &impl OptionFileSource,
+        options: CollectOptions<'_>,
+        container: Option<&Container>,
+    ) -> Self {
+        let option_files = options.option_file.map_or_else(
+            || OPTION_FILES.iter().chain([&BITNAMI_OPTION_FILE]).map(Path::new).collect(),
+            |file| vec![file],
+        );
+        let node = NodeConfig::new(None, load(source, &option_files), None);
+        let option = |name| container.and_then(|container| container.option(name)).or(node.server.value(name));
+        let datadir = Path::new("/").join(option("datadir").unwrap_or(DEFAULT_DATADIRS[0]));
+        // `log_error` may be set in the option group of the startup script (`mysqld_safe`) instead of the server's.
+        let script_option = node.configuration.options.iter().rfind(|option| option.name == "log_error");
+        let configured = option("log_error").or(script_option.and_then(|option| option.value.as_deref()));
+        let log = configured.filter(|name| !name.is_empty()).map(|name| datadir.join(name));
+        Self { node, datadir, log }
+    }
+}
+
+/// The state files in a data directory.
+pub(super) const STATE_FILES: [&str; 2] = ["grastate.dat", "gvwstate.dat"];
+
+/// Returns an option file without its secrets, or `None` if the text is something else.
+pub(super) fn redacted_option_file(text: &str) -> Option<String> {
+    let is_option_file =
+        detect_kind(text.as_bytes()) == InputKind::Configuration || parse_lines(text.as_bytes()).is_empty();
+    is_option_file.then(|| redact_secrets(text))
 }
 
 /// Collects everything available into `bundle`. If the connection breaks, the files collected so far are kept.
 pub(super) fn collect_node(
     shell: RemoteShell<'_>,
     location: ShellLocation,
+    container: Option<&Container>,
     options: CollectOptions<'_>,
     bundle: &mut NodeBundle,
 ) {
-    let sudo_refusal = (location == ShellLocation::Container).then(String::new);
+    let sudo_refusal = (location != ShellLocation::Host).then(String::new);
     let mut collector =
         NodeCollector { shell, location, options, bundle, sudo_refusal, has_used_sudo: false, connection_error: None };
-    if let Err(error) = collector.collect_all() {
+    if let Err(error) = collector.collect_all(container) {
         collector.bundle.log_error.get_or_insert(error.to_string());
     }
 }
@@ -90,18 +133,15 @@ struct NodeCollector<'a> {
 }
 
 impl NodeCollector<'_> {
-    fn collect_all(&mut self) -> io::Result<()> {
-        let option_files = self.options.option_file.map_or_else(
-            || OPTION_FILES.iter().chain([&BITNAMI_OPTION_FILE]).map(Path::new).collect(),
-            |file| vec![file],
-        );
-        let node = NodeConfig::new(None, load(&RemoteOptionFiles(RefCell::new(&mut *self)), &option_files), None);
-        let datadir = Path::new("/").join(node.server.value("datadir").unwrap_or(DEFAULT_DATADIRS[0]));
+    fn collect_all(&mut self, container: Option<&Container>) -> io::Result<()> {
+        let options = self.options;
+        let ServerFiles { node, datadir, log } =
+            ServerFiles::locate(&RemoteOptionFiles(RefCell::new(&mut *self)), options, container);
         let host_identity =
             read_text(&self.run(&["cat", "/proc/sys/kernel/hostname", "/proc/sys/kernel/random/boot_id"])?.output);
         self.bundle.server_identity = format!("{host_identity}{}", datadir.display());
-        self.collect_logs(&node, &datadir)?;
-        for name in ["grastate.dat", "gvwstate.dat"] {
+        self.collect_logs(log.as_deref(), &datadir)?;
+        for name in STATE_FILES {
             self.collect_small_file(&datadir.join(name), InputKind::SavedState)?;
         }
         for tls_file in tls::settings::tls_settings(&node)
@@ -112,9 +152,11 @@ impl NodeCollector<'_> {
             self.collect_small_file(&datadir.join(tls_file.path), InputKind::Pem)?;
         }
         let location = self.location;
-        let mut commands = COLLECT_COMMANDS
-            .iter()
-            .filter(|command| location == ShellLocation::Host || command.kind == OutputKind::HostMetrics);
+        let mut commands = COLLECT_COMMANDS.iter().filter(|command| match command.kind {
+            OutputKind::Journal | OutputKind::ServerJournal => location == ShellLocation::Host,
+            OutputKind::HostMetrics => true,
+            OutputKind::Status | OutputKind::SecondStatus | OutputKind::Sessions => location != ShellLocation::Sidecar,
+        });
         let result = commands.try_for_each(|command| self.run_listed_command(command, &node, &datadir));
         let status = self.bundle.files.get(Path::new(STATUS_FILE)).map(read_text).unwrap_or_default();
         let result =
@@ -125,17 +167,13 @@ impl NodeCollector<'_> {
     }
 
     /// Collects the error log with its rotated files, and the SST backup logs.
-    fn collect_logs(&mut self, node: &NodeConfig, datadir: &Path) -> io::Result<()> {
-        // `log_error` may be set in the option group of the startup script (`mysqld_safe`) instead of the server's.
-        let script_option = node.configuration.options.iter().rfind(|option| option.name == "log_error");
-        let configured = node.server.value("log_error").or(script_option.and_then(|option| option.value.as_deref()));
-        let log = configured.filter(|name| !name.is_empty()).map(|name| datadir.join(name));
-        if let Some((dir, stem)) = log.as_ref().and_then(|log| log.parent().zip(log.file_stem()?.to_str())) {
+    fn collect_logs(&mut self, log: Option<&Path>, datadir: &Path) -> io::Result<()> {
+        if let Some((dir, stem)) = log.and_then(|log| log.parent().zip(log.file_stem()?.to_str())) {
             // `mysql-20261124.log` is a rotated file of `mysql.log`, but `mysql-bin.000001` and `mysql-slow.log` are
             // not.
             let is_rotation_suffix =
                 |rest: &str| [".log", ".err", "-20", ".20"].iter().any(|start| rest.starts_with(start));
-            let log_name = log.as_ref().and_then(|log| log.file_name()?.to_str()).unwrap_or(stem);
+            let log_name = log.and_then(|log| log.file_name()?.to_str()).unwrap_or(stem);
             self.collect_logs_in(dir, &|name| {
                 name.starts_with(log_name) || name.strip_prefix(stem).is_some_and(is_rotation_suffix)
             })?;
@@ -333,6 +371,9 @@ impl NodeCollector<'_> {
     /// Runs the client as the account that is more likely to be accepted, because the server logs each refused login,
     /// which would then be diagnosed. A user who needs `sudo` and has no `~/.my.cnf` rarely has a database account.
     fn run_client(&mut self, argv: &[&str], root_argv: &[&str]) -> io::Result<RemoteOutput> {
+        if self.location == ShellLocation::Container {
+            return self.send(&client_argv(argv.iter().skip(1).copied()));
+        }
         if self.has_used_sudo && self.run(&["ls", ".my.cnf"])?.status != 0 {
             let answer = self.send(&[&["sudo", "-n"], root_argv].concat())?;
             if !is_denied(&answer) && !is_refused_by_sudo(&answer) {
@@ -379,6 +420,10 @@ impl NodeCollector<'_> {
     /// Returns why a connection could start a stopped server. The server may stop at any time, so this check precedes
     /// every connection.
     fn reason_not_to_connect(&mut self, node: &NodeConfig) -> io::Result<Option<String>> {
+        // Nothing in a container starts a server on demand.
+        if self.location != ShellLocation::Host {
+            return Ok(None);
+        }
         let socket = node.server.value("socket").map(Path::new);
         let endpoint = socket.map_or(Endpoint::DefaultSocket, Endpoint::Socket);
         check_read_only(&activation::SHOW_SOCKET_UNITS).map_err(io::Error::other)?;
@@ -439,11 +484,8 @@ struct RemoteOptionFiles<'a, 'options>(RefCell<&'a mut NodeCollector<'options>>)
 impl OptionFileSource for RemoteOptionFiles<'_, '_> {
     fn read(&self, path: &Path) -> Result<Vec<u8>, FileAccessError> {
         let (mut collector, path) = (self.0.borrow_mut(), Path::new("/").join(path));
-        let is_option_file = |text: &String| {
-            detect_kind(text.as_bytes()) == InputKind::Configuration || parse_lines(text.as_bytes()).is_empty()
-        };
-        let text = collector.run_for_text(&["cat", &path.to_string_lossy()]).ok().flatten().filter(is_option_file);
-        let text = redact_secrets(&text.ok_or(FileAccessError::NotProvided)?);
+        let text = collector.run_for_text(&["cat", &path.to_string_lossy()]).ok().flatten();
+        let text = text.and_then(|text| redacted_option_file(&text)).ok_or(FileAccessError::NotProvided)?;
         collector.bundle.append_text(path, &text).map_err(|error| FileAccessError::Unreadable(error.to_string()))?;
         Ok(text.into_bytes())
     }
@@ -492,7 +534,7 @@ fn is_absent(answer: &RemoteOutput) -> bool {
 }
 
 /// Classifies a file as a server log or backup log by its content. Returns `None` if it is neither.
-fn detect_log_kind(mut file: &File) -> Option<layout::FileKind> {
+pub(super) fn detect_log_kind(mut file: &File) -> Option<layout::FileKind> {
     file.rewind().ok()?;
     let mut head = Vec::new();
     // Ignore read errors. Damage later in the file is reported during analysis.

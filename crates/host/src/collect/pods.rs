@@ -1,16 +1,22 @@
-//! Collects files from the pods of a StatefulSet, using the user's own `kubectl` with `get`, `logs` and `exec`.
+//! Selects the pods of a StatefulSet and collects their files, using the user's own `kubectl` with `get`, `logs` and
+//! `exec`.
 
 use std::collections::BTreeSet;
 use std::io;
 
+use galera_rca_diagnosis::check::gaps::POD_NOT_CREATED;
+use galera_rca_node::container::{Container, describe};
 use galera_rca_node::layout::is_safe_host_name;
 use galera_rca_node::pod::SERVER_CONTAINERS;
 use serde_json::{Value, json};
 
-use super::bundle::{CollectOptions, NodeBundle};
+use super::bundle::{CollectObserver, CollectOptions, NodeBundle};
+use super::containers::is_server_image;
+use super::description::{self, items, messages_without_secrets};
 use super::error::{CollectError, ToolError};
 use super::node::{ShellLocation, collect_node};
 use super::shell::{self, RemoteShell, StderrMode};
+use crate::probe::container::ContainerShell;
 
 /// The labels that identify server pods of mariadb-operator, Percona's operator and Bitnami's chart.
 const SERVER_POD_LABELS: [(&str, &str); 3] = [
@@ -27,155 +33,196 @@ const LOG_COLLECTOR_CONTAINER: &str = "logs";
 const MAX_REPLICAS: u64 = 64;
 
 /// The pods of one cluster, with the events of their namespace.
-pub struct ClusterPods<'a> {
+pub struct ClusterPods {
     /// The `kubectl` command, including the options that select the context and namespace.
-    kubectl: &'a [&'a str],
-    options: CollectOptions<'a>,
+    kubectl: Vec<String>,
     pods: Vec<Value>,
+    stateful_sets: Result<Value, ToolError>,
     events: Result<Value, ToolError>,
-    /// The names of the existing pods, and of those that the StatefulSet has yet to create.
+    /// The names of the existing pods, and of those that the StatefulSet has yet to create or has been scaled down from.
     pub names: Vec<String>,
 }
 
-impl<'a> ClusterPods<'a> {
-    /// Finds the pods of `stateful_sets`. If none is given, uses the single StatefulSet whose pods have a known server
-    /// label.
+impl ClusterPods {
+    /// Finds the pods of the StatefulSets named in `requested`. If none is given, uses the single StatefulSet whose pods
+    /// have a known server label, or else a database image.
     ///
     /// # Errors
-    /// Fails if the pods cannot be listed, a named StatefulSet has no pods, or there is not exactly one candidate.
-    pub fn find(
-        kubectl: &'a [&'a str],
-        stateful_sets: &[String],
-        options: CollectOptions<'a>,
-    ) -> Result<Self, CollectError> {
-        let get = |kind| shell::run_for_json(&[kubectl, &["get", kind, "-o", "json"]].concat(), options.observer);
+    /// Fails if the pods cannot be listed, a named StatefulSet does not exist, there is not exactly one candidate, or no
+    /// pod is known.
+    pub fn find(kubectl: &[&str], requested: &[String], observer: &dyn CollectObserver) -> Result<Self, CollectError> {
+        let get = |kind| shell::run_for_json(&[kubectl, &["get", kind, "-o", "json"]].concat(), observer);
         let pod_list = get("pods").map_err(CollectError::ListPods)?;
-        let has_server_label =
-            |pod: &Value| SERVER_POD_LABELS.iter().any(|(label, value)| pod["metadata"]["labels"][label] == *value);
-        let is_selected = |pod: &&Value| {
-            owning_stateful_set(pod).is_some_and(|set| {
-                if stateful_sets.is_empty() {
-                    has_server_label(pod)
-                } else {
-                    stateful_sets.iter().any(|requested| requested == set)
-                }
-            })
-        };
-        let pods: Vec<Value> = array_items(&pod_list["items"]).filter(is_selected).cloned().collect();
-        let matched_sets: BTreeSet<&str> = pods.iter().filter_map(owning_stateful_set).collect();
-        if matched_sets.len() != stateful_sets.len().max(1) {
-            let all_sets: BTreeSet<&str> = array_items(&pod_list["items"]).filter_map(owning_stateful_set).collect();
-            let available = all_sets.into_iter().map(str::to_owned).collect();
-            return Err(CollectError::StatefulSetNotIdentified { available });
-        }
-        let mut names: BTreeSet<String> = pods.iter().map(|pod| name_field(&pod["metadata"]).to_owned()).collect();
-        // Include pods that do not exist yet. A pod is not created until its predecessor is ready, but its volume may
-        // hold the newest data.
-        let set_list = get("statefulsets").unwrap_or_default();
-        for set in array_items(&set_list["items"]).filter(|set| matched_sets.contains(name_field(&set["metadata"]))) {
+        let stateful_sets = get("statefulsets");
+        let sets = || stateful_sets.iter().flat_map(|list| items(&list["items"]));
+        // An account may be allowed to list the pods, but not their StatefulSets.
+        let owned_pods = items(&pod_list["items"]).filter_map(|pod| Some((owning_stateful_set(pod)?, pod)));
+        let templates = sets().map(|set| (name_of(set), &set["spec"]["template"]));
+        let selected = select_stateful_sets(&Vec::from_iter(owned_pods.chain(templates)), requested)?;
+
+        let is_selected = |pod: &&Value| owning_stateful_set(pod).is_some_and(|set| selected.contains(set));
+        let pods: Vec<Value> = items(&pod_list["items"]).filter(is_selected).cloned().collect();
+        let mut names: BTreeSet<String> = pods.iter().map(|pod| name_of(pod).to_owned()).collect();
+        // Include pods that do not exist, because their volumes may hold the newest data.
+        for set in sets().filter(|set| selected.contains(name_of(set))) {
             let first = set["spec"]["ordinals"]["start"].as_u64().unwrap_or(0);
             let replicas = set["spec"]["replicas"].as_u64().unwrap_or(0).min(MAX_REPLICAS);
-            names.extend(
-                (first..first.saturating_add(replicas))
-                    .map(|ordinal| format!("{}-{ordinal}", name_field(&set["metadata"]))),
-            );
+            names.extend((first..first.saturating_add(replicas)).map(|ordinal| format!("{}-{ordinal}", name_of(set))));
+            // With more replicas, the other claims are left over from members that were removed on purpose.
+            if replicas < 2 {
+                let claims = get("persistentvolumeclaims").unwrap_or_default();
+                names.extend(items(&claims["items"]).filter_map(|claim| pod_of_claim(name_of(claim), set)));
+            }
         }
-        let names = names.into_iter().filter(|name| is_safe_host_name(name)).collect();
-        Ok(Self { kubectl, options, pods, events: get("events"), names })
+        let names = Vec::from_iter(names.into_iter().filter(|name| is_safe_host_name(name)));
+        if names.is_empty() {
+            return Err(CollectError::NoPods);
+        }
+        let kubectl = kubectl.iter().map(|word| (*word).to_owned()).collect();
+        Ok(Self { kubectl, pods, stateful_sets, events: get("events"), names })
     }
 
-    /// Collects a pod's description, events, container logs and server files. Anything unavailable is recorded as a gap
-    /// in the bundle.
+    /// Returns the way into the server's container of a pod.
+    pub fn shell(&self, pod_name: &str) -> ContainerShell {
+        self.shell_in(pod_name, self.pod(pod_name).map_or("", server_container))
+    }
+
+    /// Returns the description of a pod, or `None` if neither the pod nor its StatefulSet could be read.
+    pub fn describe(&self, pod_name: &str) -> Option<Container> {
+        let files = self.descriptions(pod_name).into_iter().map(|(name, description)| (name, description.to_string()));
+        describe(pod_name, &Vec::from_iter(files))
+    }
+
+    /// Collects a pod's description, events, container logs, server files and status. Anything unavailable is recorded
+    /// as a gap in the bundle.
     ///
     /// # Errors
     /// Fails if a temporary file cannot be written.
-    pub fn fetch(&self, pod_name: &str) -> io::Result<NodeBundle> {
-        let Some(pod) = self.pods.iter().find(|pod| name_field(&pod["metadata"]) == pod_name) else {
-            return NodeBundle::unreachable(pod_name, "the StatefulSet has not created this pod");
+    pub fn fetch(&self, pod_name: &str, options: CollectOptions<'_>) -> io::Result<NodeBundle> {
+        let pod = self.pod(pod_name);
+        let mut bundle =
+            if pod.is_some() { NodeBundle::new(pod_name) } else { NodeBundle::unreachable(pod_name, POD_NOT_CREATED)? };
+        for (file_name, description) in self.descriptions(pod_name) {
+            bundle.add_description(file_name, &description)?;
+        }
+        let container = self.describe(pod_name);
+        let namespace = container.as_ref().and_then(Container::pod).map(|pod| pod.namespace.as_str());
+        bundle.path_prefix =
+            format!("namespaces/{}/pods/", namespace.filter(|name| is_safe_host_name(name)).unwrap_or("default"));
+        let Some(pod) = pod else { return Ok(bundle) };
+        let errors = [&self.stateful_sets, &self.events].into_iter().filter_map(|list| list.as_ref().err());
+        bundle.gaps.extend(errors.map(ToolError::to_string));
+
+        let server = server_container(pod);
+        let statuses = || items(&pod["status"]["containerStatuses"]);
+        let mut collect_log = |file_name, flags: &[&str]| {
+            // All output that the kubelet retains is needed, because the startup lines identify the server.
+            let argv = self.command(&[&["logs", pod_name], flags].concat());
+            bundle.add_output(file_name, shell::run_to_file(&argv, StderrMode::Separate, options.observer));
         };
-        let mut bundle = NodeBundle::new(pod_name);
-        let namespace = pod["metadata"]["namespace"].as_str().filter(|name| is_safe_host_name(name));
-        bundle.path_prefix = format!("namespaces/{}/pods/", namespace.unwrap_or("default"));
-        bundle.add_description("pod.json", without_secrets(pod))?;
-        match &self.events {
-            Ok(event_list) => {
-                let pod_events: Vec<_> = array_items(&event_list["items"])
-                    .filter(|event| name_field(&event["involvedObject"]) == pod_name)
-                    .collect();
-                bundle.add_description("events.json", json!({"items": pod_events}))?;
-            }
-            Err(error) => bundle.gaps.push(error.to_string()),
+        collect_log("current.log", &["-c", server]);
+        if statuses().any(|status| status["name"] == server && status["lastState"]["terminated"].is_object()) {
+            collect_log("previous.log", &["-c", server, "--previous"]);
         }
-        let containers = || array_items(&pod["spec"]["containers"]).map(name_field);
-        let server =
-            containers().find(|name| SERVER_CONTAINERS.contains(name)).or(containers().next()).unwrap_or_default();
-        let statuses = || array_items(&pod["status"]["containerStatuses"]);
-        self.collect_logs(&mut bundle, "current.log", &["-c", server]);
-        if statuses().any(|status| name_field(status) == server && status["lastState"]["terminated"].is_object()) {
-            self.collect_logs(&mut bundle, "previous.log", &["-c", server, "--previous"]);
+        if items(&pod["spec"]["containers"]).any(|container| container["name"] == LOG_COLLECTOR_CONTAINER) {
+            collect_log("logs.log", &["-c", LOG_COLLECTOR_CONTAINER]);
         }
-        if containers().any(|name| name == LOG_COLLECTOR_CONTAINER) {
-            self.collect_logs(&mut bundle, "logs.log", &["-c", LOG_COLLECTOR_CONTAINER]);
-        }
+
         // Prefer the server container. While it is down, a sidecar may have the same volume mounted.
-        let running = statuses().filter(|status| status["state"]["running"].is_object()).map(name_field);
-        let shell_container = running
-            .min_by_key(|name| *name != server)
-            .ok_or_else(|| io::Error::other("none of the pod's containers is running"));
-        let open = |container| {
-            RemoteShell::open(
-                pod_name,
-                &[self.kubectl, &["exec", "-i", pod_name, "-c", container, "--", "sh"]].concat(),
-                self.options.observer,
-            )
-        };
-        match shell_container.and_then(open) {
-            Ok(shell) => collect_node(shell, ShellLocation::Container, self.options, &mut bundle),
-            Err(why) => bundle.gaps.push(format!("cannot read the state files and option files: {why}")),
+        let running = statuses().filter(|status| status["state"]["running"].is_object());
+        let mut candidates = Vec::from_iter(running.filter_map(|status| status["name"].as_str()));
+        candidates.sort_by_key(|name| *name != server);
+        let mut refusal =
+            (candidates.first() != Some(&server)).then(|| "the server's container is not running".to_owned());
+        for name in candidates {
+            match RemoteShell::open(pod_name, &self.shell_in(pod_name, name).argv(&["sh"]), options.observer) {
+                Ok(shell) => {
+                    let location = if name == server { ShellLocation::Container } else { ShellLocation::Sidecar };
+                    collect_node(shell, location, container.as_ref(), options, &mut bundle);
+                    return bundle.finish();
+                }
+                Err(error) => drop(refusal.get_or_insert(error.to_string())),
+            }
         }
+        bundle.gaps.extend(refusal.map(|why| format!("cannot read the state files and option files: {why}")));
         bundle.finish()
     }
 
-    /// Collects all output that the kubelet retains, normally 10 MiB, regardless of age. The startup lines are needed
-    /// to identify the server.
-    fn collect_logs(&self, bundle: &mut NodeBundle, file_name: &str, flags: &[&str]) {
-        let output = shell::run_to_file(
-            &[self.kubectl, &["logs", &bundle.name], flags].concat(),
-            StderrMode::Separate,
-            self.options.observer,
-        );
-        bundle.add_output(file_name, output);
+    fn pod(&self, name: &str) -> Option<&Value> {
+        self.pods.iter().find(|pod| name_of(pod) == name)
+    }
+
+    /// Returns the file names and contents that describe a pod, its StatefulSet and its events, without secrets.
+    fn descriptions(&self, pod_name: &str) -> Vec<(&'static str, Value)> {
+        let set_name = pod_name.rsplit_once('-').map_or(pod_name, |(set_name, _)| set_name);
+        let mut sets = self.stateful_sets.iter().flat_map(|list| items(&list["items"]));
+        let set = sets.find(|set| name_of(set) == set_name);
+        let mut files = Vec::from_iter(set.map(|set| ("statefulset.json", description::stateful_set(set))));
+        let Some(pod) = self.pod(pod_name) else { return files };
+        files.push(("pod.json", description::pod(pod)));
+        if let Ok(events) = &self.events {
+            // The events of earlier pods of this name outlive them.
+            let is_own = |event: &&Value| {
+                ["name", "uid"].iter().all(|field| event["involvedObject"][field] == pod["metadata"][field])
+            };
+            let own = items(&events["items"]).filter(is_own).map(messages_without_secrets);
+            files.push(("events.json", json!({"items": Vec::from_iter(own)})));
+        }
+        files
+    }
+
+    fn command<'a>(&'a self, arguments: &[&'a str]) -> Vec<&'a str> {
+        self.kubectl.iter().map(String::as_str).chain(arguments.iter().copied()).collect()
+    }
+
+    fn shell_in(&self, pod_name: &str, container: &str) -> ContainerShell {
+        ContainerShell::new(pod_name, &self.command(&["exec", "-i", pod_name, "-c", container, "--"]))
     }
 }
 
-fn array_items(value: &Value) -> impl Iterator<Item = &Value> {
-    value.as_array().into_iter().flatten()
+/// Returns the names of the StatefulSets to use. `pods` has the name of a StatefulSet with each pod and template.
+fn select_stateful_sets<'a>(
+    pods: &[(&'a str, &Value)],
+    requested: &[String],
+) -> Result<BTreeSet<&'a str>, CollectError> {
+    let sets_with = |is_wanted: &dyn Fn(&str, &Value) -> bool| {
+        BTreeSet::from_iter(pods.iter().filter(|(set, pod)| is_wanted(set, pod)).map(|(set, _)| *set))
+    };
+    let mut selected = sets_with(&|set, pod| match requested {
+        [] => SERVER_POD_LABELS.iter().any(|(label, value)| pod["metadata"]["labels"][label] == *value),
+        _ => requested.iter().any(|name| name == set),
+    });
+    if selected.is_empty() && requested.is_empty() {
+        selected = sets_with(&|_, pod| {
+            items(&pod["spec"]["containers"]).any(|container| is_server_image(&container["image"]))
+        });
+    }
+    if selected.len() == requested.len().max(1) {
+        return Ok(selected);
+    }
+    Err(CollectError::StatefulSetNotIdentified {
+        available: sets_with(&|_, _| true).into_iter().map(str::to_owned).collect(),
+    })
 }
 
-fn name_field(value: &Value) -> &str {
-    value["name"].as_str().unwrap_or_default()
+/// Returns the name of the pod for which `set` has created a claim, which is called `TEMPLATE-POD`.
+fn pod_of_claim(claim: &str, set: &Value) -> Option<String> {
+    items(&set["spec"]["volumeClaimTemplates"]).find_map(|template| {
+        let pod = claim.strip_prefix(name_of(template))?.strip_prefix('-')?;
+        let (set_name, ordinal) = pod.rsplit_once('-')?;
+        (set_name == name_of(set) && ordinal.parse::<u64>().is_ok()).then(|| pod.to_owned())
+    })
+}
+
+fn server_container(pod: &Value) -> &str {
+    let names = || items(&pod["spec"]["containers"]).filter_map(|container| container["name"].as_str());
+    names().find(|name| SERVER_CONTAINERS.contains(name)).or(names().next()).unwrap_or_default()
+}
+
+fn name_of(object: &Value) -> &str {
+    object["metadata"]["name"].as_str().unwrap_or_default()
 }
 
 fn owning_stateful_set(pod: &Value) -> Option<&str> {
-    array_items(&pod["metadata"]["ownerReferences"]).find(|owner| owner["kind"] == "StatefulSet").map(name_field)
-}
-
-/// Copies only the safe fields of a pod. Environment variables, annotations, and container and probe commands may
-/// contain passwords.
-fn without_secrets(pod: &Value) -> Value {
-    let sanitize_container = |spec: &Value| {
-        let mut sanitized = json!({"name": spec["name"], "image": spec["image"], "resources": spec["resources"]});
-        for probe in ["startupProbe", "livenessProbe", "readinessProbe"] {
-            let numeric_settings = spec[probe].as_object().into_iter().flatten().filter(|(_, value)| value.is_number());
-            numeric_settings.for_each(|(key, value)| sanitized[probe][key] = value.clone());
-        }
-        sanitized
-    };
-    let metadata = &pod["metadata"];
-    json!({
-        "kind": "Pod",
-        "metadata": {"name": metadata["name"], "namespace": metadata["namespace"], "labels": metadata["labels"]},
-        "spec": {"containers": array_items(&pod["spec"]["containers"]).map(sanitize_container).collect::<Vec<_>>()},
-        "status": pod["status"],
-    })
+    items(&pod["metadata"]["ownerReferences"]).find(|owner| owner["kind"] == "StatefulSet")?["name"].as_str()
 }

@@ -45,7 +45,7 @@ impl SshTarget {
         argv.extend(["--", &self.host, "sh"]);
         let mut bundle = NodeBundle::new(&self.host);
         match RemoteShell::open(&self.host, &argv, options.observer) {
-            Ok(shell) => collect_node(shell, ShellLocation::Host, options, &mut bundle),
+            Ok(shell) => collect_node(shell, ShellLocation::Host, None, options, &mut bundle),
             Err(error) => return NodeBundle::unreachable(&self.host, &error.to_string()),
         }
         bundle.finish()

@@ -10,6 +10,7 @@ mod certificates;
 pub(crate) mod claims;
 pub mod client;
 mod clock;
+pub mod container;
 pub mod context;
 pub mod file;
 pub mod handshake;

@@ -15,6 +15,7 @@ use galera_rca_diagnosis::diagnose::quote::single_quote;
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::access::SystemUser;
+use super::container::is_container_tool;
 use super::trust::{TrustError, ensure_trusted};
 
 /// A command that prints more than this is killed, and its output is truncated.
@@ -231,7 +232,8 @@ fn spawn_pipeline(
         let spawn_error = |error: io::Error| ProgramError::Spawn { name: name.clone(), error };
         let path = find_trusted(name)?;
         let stderr = writer.try_clone().map_err(spawn_error)?;
-        let mut command = noninteractive_command(&path);
+        // The environment selects the engine or the cluster, and holds the credentials for it.
+        let mut command = if is_container_tool(name) { Command::new(&path) } else { noninteractive_command(&path) };
         if let Some(user) = &spec.user {
             // Setting the user ID also drops the caller's supplementary groups.
             command

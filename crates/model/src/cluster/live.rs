@@ -5,6 +5,7 @@
 //! the logs, unless it is a snapshot that contradicts them and may be older; see [`StatusReport::is_newer`]. The
 //! evidence that loses is kept in [`LiveEvidence::conflict`], so that reports can show it.
 
+use galera_rca_node::container::{Container, ContainerState};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -37,8 +38,10 @@ pub struct Citation {
 pub enum LiveFact {
     /// The server answered a status query.
     Status(StatusReport),
-    /// The host has no server process, or the server's container is not running.
+    /// The host has no server process.
     NotRunning,
+    /// The description of the server's container or pod, taken just before its log was read.
+    Container(Box<Container>),
     /// The state of the server's systemd unit. A server can also be started without its unit, so this does not show
     /// whether the server is running.
     Unit(UnitState),
@@ -93,6 +96,7 @@ pub struct LiveEvidence<'a> {
     /// The state of the unit, and the observation that contains it.
     pub unit: Option<(&'a UnitState, &'a LiveObservation)>,
     pub probe: Option<ProcessProbe>,
+    pub container: Option<&'a Container>,
 }
 
 /// A status snapshot and a log that disagree on whether a node serves clients.
@@ -115,7 +119,10 @@ impl LiveEvidence<'_> {
 
     /// Returns whether the node's server was seen not to be running.
     pub fn is_not_running(&self) -> bool {
-        self.present.is_some_and(|observation| matches!(observation.fact, LiveFact::NotRunning))
+        match self.present.map(|observation| &observation.fact) {
+            Some(LiveFact::Container(container)) => container.is_stopped(),
+            fact => matches!(fact, Some(LiveFact::NotRunning)),
+        }
     }
 }
 
@@ -157,13 +164,24 @@ impl<'a> ClusterModel<'a> {
             let key = key.unwrap_or((ClusterId::MAIN, self.display_name(ClusterId::MAIN, name)));
             let mut node = match self.nodes.remove(&key) {
                 Some(node) => node,
-                None if matches!(observation.fact, LiveFact::Status(_)) => NodeHistory::new(key.0, key.1, None),
+                None if matches!(observation.fact, LiveFact::Status(_) | LiveFact::Container(_)) => {
+                    NodeHistory::new(key.0, key.1, None)
+                }
                 // A host without a log or a server may be a proxy or a client.
                 None => continue,
             };
             match &observation.fact {
                 LiveFact::Status(status) => self.observe_status(&mut node, observation, status),
                 LiveFact::NotRunning => self.observe_absence(&mut node, observation),
+                LiveFact::Container(container) => {
+                    node.live.container = Some(container);
+                    if container.is_stopped() {
+                        self.observe_absence(&mut node, observation);
+                    } else if container.state == ContainerState::Running {
+                        // A container ends with its server, and its output has every line.
+                        node.live.probe = Some(ProcessProbe::WritesLog);
+                    }
+                }
                 LiveFact::Unit(unit) => node.live.unit = Some((unit, observation)),
                 LiveFact::Probe(probe) => node.live.probe = Some(*probe),
             }

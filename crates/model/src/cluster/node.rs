@@ -99,7 +99,8 @@ impl<'a> NodeHistory<'a> {
     /// Returns the state at the end of the evidence. Unlike [`Self::current`], it covers a node that only a status
     /// snapshot shows.
     pub fn present_state(&self) -> Option<OperationalState> {
-        self.current().map(|current| current.state).or(self.live.status().map(|status| status.state))
+        let absence = self.live.is_not_running().then_some(OperationalState::Down);
+        self.current().map(|current| current.state).or(self.live.status().map(|status| status.state)).or(absence)
     }
 
     /// Returns the last known state.

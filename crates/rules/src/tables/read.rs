@@ -62,13 +62,14 @@ macro_rules! table {
 }
 
 /// The configuration checks, in one file per topic.
-pub(crate) static CONFIG_CHECKS: [TableFile<ConfigChecksFile>; 9] = [
+pub(crate) static CONFIG_CHECKS: [TableFile<ConfigChecksFile>; 10] = [
     table!("tables/checks/server.toml"),
     table!("tables/checks/address.toml"),
     table!("tables/checks/provider.toml"),
     table!("tables/checks/tls.toml"),
     table!("tables/checks/transfer.toml"),
     table!("tables/checks/cluster.toml"),
+    table!("tables/checks/container.toml"),
     table!("tables/checks/status.toml"),
     table!("tables/checks/certificates.toml"),
     table!("tables/checks/upgrade.toml"),

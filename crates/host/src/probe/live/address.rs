@@ -13,6 +13,7 @@ use galera_rca_node::layout::is_safe_host_name;
 use super::queries::with_timeout;
 use crate::probe::access::SystemUser;
 use crate::probe::client;
+use crate::probe::container::{ContainerShell, client_argv};
 use crate::probe::local_node::{LocalNode, is_local_host};
 use crate::probe::peer::parse_cluster_address;
 use crate::probe::program::{self, CommandSpec};
@@ -32,6 +33,8 @@ pub enum ServerAddress {
     Socket(PathBuf),
     /// A host name or IP address, with an optional port.
     Tcp(String, Option<u16>),
+    /// The server in a container or pod, which is queried with the client in that container.
+    Container(ContainerShell),
 }
 
 /// Settings for connecting to the servers.
@@ -71,6 +74,7 @@ impl ServerAddress {
         let setting = |name| node.setting(name);
         match self {
             Self::ClientDefault => true,
+            Self::Container(_) => false,
             Self::Socket(path) => node.socket().is_some_and(|socket| is_same_socket(&socket, path)),
             Self::Tcp(host, port) => {
                 let node_port = setting("port").and_then(|port| port.parse().ok()).unwrap_or(DEFAULT_PORT);
@@ -88,6 +92,7 @@ impl fmt::Display for ServerAddress {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::ClientDefault => write!(out, "localhost"),
+            Self::Container(shell) => write!(out, "{}", shell.name),
             Self::Socket(path) => write!(out, "{}", path.display()),
             Self::Tcp(host, None | Some(DEFAULT_PORT)) => write!(out, "{host}"),
             Self::Tcp(host, Some(port)) if host.contains(':') => write!(out, "[{host}]:{port}"),
@@ -137,6 +142,7 @@ impl ConnectOptions {
             attempts.push(self.client_command(target_options, is_trusted, None));
         }
         let target_options = match address {
+            ServerAddress::Container(shell) => return vec![self.container_command(shell, &[])],
             ServerAddress::ClientDefault => Vec::new(),
             ServerAddress::Socket(path) => socket_options(Some(path)),
             ServerAddress::Tcp(host, port) => tcp_options(host, *port),
@@ -153,6 +159,9 @@ impl ConnectOptions {
         let port =
             setting("extra_port").and_then(|port| port.parse().ok()).filter(|port| *port != 0).or(self.extra_port)?;
         let host = match address {
+            ServerAddress::Container(shell) => {
+                return Some(self.container_command(shell, &tcp_options("127.0.0.1", Some(port))));
+            }
             ServerAddress::Tcp(host, _) => host,
             _ => setting("bind_address").filter(|address| is_local_host(address)).unwrap_or("127.0.0.1"),
         };
@@ -169,10 +178,19 @@ impl ConnectOptions {
         let mut argv =
             vec![client.to_owned(), client::defaults_option(self.option_file.as_deref().filter(|_| use_option_file))];
         argv.extend(self.user.as_deref().map(client::user_option));
-        argv.extend(target_options.into_iter().chain(BATCH_OPTIONS.split(' ').map(str::to_owned)));
-        // This overrides any `init-command` in the option file.
-        argv.push(format!("--init-command={}", with_timeout("SELECT 1", self.timeout)));
+        argv.extend(target_options.into_iter().chain(self.session_options()));
         CommandSpec { stages: vec![argv], user }
+    }
+
+    fn container_command(&self, shell: &ContainerShell, target_options: &[String]) -> CommandSpec {
+        let options = Vec::from_iter(target_options.iter().cloned().chain(self.session_options()));
+        CommandSpec::from_argv(&shell.argv(&client_argv(options.iter().map(String::as_str))))
+    }
+
+    fn session_options(&self) -> impl Iterator<Item = String> {
+        // This overrides any `init-command` in the option file.
+        let init_command = format!("--init-command={}", with_timeout("SELECT 1", self.timeout));
+        BATCH_OPTIONS.split(' ').map(str::to_owned).chain([init_command])
     }
 }
 

@@ -12,6 +12,7 @@ mod reader;
 mod row_queries;
 
 use std::thread;
+use std::time::Duration;
 
 pub use address::{ConnectOptions, ServerAddress};
 use galera_rca_diagnosis::check::node_files::StatusInput;
@@ -24,6 +25,7 @@ pub use reader::{CatalogText, ClusterReader};
 
 use super::activation::{self, ActivationError};
 use super::client::is_access_denied;
+use super::container::{EXEC_TIME_LIMIT, is_container_tool};
 use super::program::{CommandSpec, InteractiveProcess, ProgramError};
 
 /// Limits the number of discovered members. No real cluster is larger, so a longer member list is not trusted.
@@ -200,15 +202,15 @@ impl PolledServer {
     }
 
     fn query(&mut self, mut client: InteractiveProcess, options: &ConnectOptions, is_new: bool) {
-        let mut counters = match run_statements(&mut client, COUNTER_QUERIES, options) {
+        let mut counters = match run_statements(&mut client, COUNTER_QUERIES, options.timeout) {
             Ok(counters) => counters,
             Err(error) => return self.record_failure(&error),
         };
-        let tables = run_statements(&mut client, LOCK_QUERIES, options);
+        let tables = run_statements(&mut client, LOCK_QUERIES, options.timeout);
         self.client = tables.is_ok().then_some(client);
         self.tables = tables.unwrap_or_else(|error| error.to_string());
         self.snapshot = parse_snapshots(&counters).pop().unwrap_or_default();
-        if is_new {
+        if is_new && !matches!(self.address, ServerAddress::Container(_)) {
             self.pid = host_metrics::find_server_pid(&self.snapshot);
         }
         counters.extend(self.pid.map(|pid| host_metrics::collect(pid, &self.snapshot, options.timeout)));
@@ -255,7 +257,10 @@ fn log_in(command: &CommandSpec, options: &ConnectOptions) -> Result<Result<Clie
         return Ok(Err(QueryError::Activation(error)));
     }
     let mut client = InteractiveProcess::start(command)?;
-    let response = run_statements(&mut client, PRIVILEGE_CHECK, options);
+    // Entering a container takes time, which must not be taken for a server that hangs.
+    let enters_container = command.stages.iter().flatten().next().is_some_and(|program| is_container_tool(program));
+    let timeout = options.timeout + if enters_container { EXEC_TIME_LIMIT } else { Duration::ZERO };
+    let response = run_statements(&mut client, PRIVILEGE_CHECK, timeout);
     Ok(response.map(|output| ClientLogin { client, has_process_privilege: !is_access_denied(&output) }))
 }
 
@@ -268,12 +273,11 @@ fn is_disconnected(output: &str) -> bool {
 fn run_statements(
     client: &mut InteractiveProcess,
     statements: &[&str],
-    options: &ConnectOptions,
+    timeout: Duration,
 ) -> Result<String, QueryError> {
-    let response =
-        client.request(&build_script(statements, options.timeout), options.timeout, MAX_SMALL_FILE_BYTES, |tail| {
-            tail.ends_with(END_MARKER) || is_disconnected(tail)
-        });
+    let response = client.request(&build_script(statements, timeout), timeout, MAX_SMALL_FILE_BYTES, |tail| {
+        tail.ends_with(END_MARKER) || is_disconnected(tail)
+    });
     if let Some(complete) = response.output.strip_suffix(END_MARKER) {
         return Ok(format!("{complete}\n"));
     }

@@ -1,0 +1,212 @@
+//! Checks the descriptions of containers and pods: why a server's container does not run, and which settings will turn
+//! the next restart into an outage.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use galera_rca_log::parse::event::Event;
+use galera_rca_model::cluster::{ClusterModel, NodeHistory};
+use galera_rca_model::facts::LogFact;
+use galera_rca_model::log::Log;
+use galera_rca_model::state::OperationalState;
+use galera_rca_node::container::command::recovers_position;
+use galera_rca_node::container::{
+    Container, ContainerState, DescriptionLine, Mount, MountSource, OperatorKind, STOP_IMAGE,
+};
+
+use super::{CheckFinding, NodeConfig};
+use crate::diagnose::platform_detection::detect_platform;
+use crate::diagnose::title::format_name_list;
+
+/// The reasons for waiting that only say that the server has exited, or is about to start.
+const ROUTINE_REASONS: [&str; 4] = ["CrashLoopBackOff", "restarting", "ContainerCreating", "PodInitializing"];
+
+/// A node and its container.
+#[derive(Clone, Copy)]
+struct Member<'a> {
+    node: &'a NodeHistory<'a>,
+    container: &'a Container,
+    log: Option<&'a Log>,
+}
+
+fn members<'a>(model: &'a ClusterModel<'a>) -> Vec<Member<'a>> {
+    let member =
+        |node: &'a NodeHistory<'a>| Some(Member { node, container: node.live.container?, log: model.log_of(node) });
+    model.nodes().filter_map(member).collect()
+}
+
+/// Creates one finding about all `members` that `evidence` has a line for. Returns `None` if there are none.
+fn finding_for<'a>(
+    check_id: &'static str,
+    members: &[Member<'a>],
+    evidence: impl Fn(Member<'a>) -> Option<&'a DescriptionLine>,
+) -> Option<CheckFinding> {
+    let mut finding = CheckFinding::for_nodes(check_id, &[]);
+    let mut names = Vec::new();
+    for member in members {
+        if let Some(line) = evidence(*member) {
+            names.push(member.node.name);
+            finding = finding.with_evidence(&line.input, line.line, &line.text);
+        }
+    }
+    finding.node = names.iter().copied().collect();
+    finding.platform = members.iter().find_map(|member| member.log).map(detect_platform).unwrap_or_default();
+    (!names.is_empty()).then(|| finding.with_text("nodes", format_name_list(&names)))
+}
+
+/// Returns the reasons why containers do not run that no log shows.
+pub(super) fn failures(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
+    let members = members(model);
+    let mut findings = Vec::new();
+    for member in &members {
+        let finding = container_failure(*member, model.is_failing(member.node));
+        findings.extend(finding.map(|finding| CheckFinding { prevents_start: true, ..finding }));
+    }
+    findings.extend(missing_pods(&members));
+    findings
+}
+
+fn container_failure(member: Member<'_>, is_failing: bool) -> Option<CheckFinding> {
+    let container = member.container;
+    let finding = |check_id| {
+        let finding = finding_for(check_id, &[member], |member| Some(&member.container.state_line))?;
+        Some(finding.with_text("image", container.image.as_deref().unwrap_or("of the server")))
+    };
+    match &container.state {
+        _ if container.image.as_deref() == Some(STOP_IMAGE) => None,
+        ContainerState::Paused => finding("container-paused"),
+        ContainerState::Waiting { reason, message } if !ROUTINE_REASONS.contains(&reason.as_str()) => {
+            let check_id = if reason.contains("Image") { "container-image-missing" } else { "container-cannot-start" };
+            let detail = message.as_ref().map_or_else(|| reason.clone(), |message| format!("{reason}: {message}"));
+            Some(finding(check_id)?.with_text("reason", detail.trim_end_matches('.')))
+        }
+        _ if is_failing && container.last_exit.as_ref()?.is_oom_kill => {
+            let limit = container.memory_limit.as_ref()?;
+            let limit = limit.parse::<u64>().map_or_else(|_| limit.clone(), |bytes| format!("{} MiB", bytes >> 20));
+            Some(
+                finding("container-out-of-memory")?
+                    .with_text("limit", limit)
+                    .with_text("restarts", container.restart_count),
+            )
+        }
+        _ => None,
+    }
+}
+
+/// Reports the pods that their StatefulSet has not created, together with the pod that it is waiting for.
+fn missing_pods(members: &[Member<'_>]) -> Option<CheckFinding> {
+    let is_missing = |member: &Member<'_>| member.container.state == ContainerState::NotCreated;
+    let missing = Vec::from_iter(members.iter().copied().filter(is_missing));
+    let set = missing.first()?.container.pod()?.stateful_set.as_ref()?;
+    let is_wanted = |member: &Member<'_>| {
+        let ordinal = member.container.name.rsplit('-').next().and_then(|ordinal| ordinal.parse::<u64>().ok());
+        let end = set.replicas.map(|replicas| set.first_ordinal.saturating_add(replicas));
+        ordinal.zip(end).is_none_or(|(ordinal, end)| (set.first_ordinal..end).contains(&ordinal))
+    };
+    let is_unready =
+        |member: &Member<'_>| !is_missing(member) && member.container.pod().is_some_and(|pod| !pod.is_ready);
+    let is_scaled_down = !missing.iter().any(is_wanted);
+    let blocker = members.iter().copied().find(is_unready).filter(|_| !set.is_parallel && !is_scaled_down);
+    let is_any_serving = members.iter().any(|member| member.is_in_service());
+    let is_deadlock = !is_any_serving && blocker.is_some_and(Member::waits_for_peers);
+    let check_id = match (is_scaled_down, is_deadlock) {
+        (true, _) => "stateful-set-scaled-down",
+        (false, true) => "pods-wait-for-each-other",
+        (false, false) => "pod-not-created",
+    };
+    let involved = Vec::from_iter(blocker.into_iter().chain(missing.iter().copied()));
+    let mut finding = finding_for(check_id, &involved, |member| Some(&member.container.state_line))?;
+    finding.prevents_start = is_deadlock;
+    if let Some(blocker) = blocker {
+        finding = finding.with_text("blocker", blocker.node.name);
+    }
+    let names = Vec::from_iter(missing.iter().map(|member| member.node.name));
+    let finding = finding.with_text("replicas", set.replicas.unwrap_or_default());
+    Some(finding.with_text("set", &set.name).with_text("missing", format_name_list(&names)))
+}
+
+/// Returns the risks in the commands, mounts and probes. `configurations` supply the data directories.
+pub(super) fn risks(model: &ClusterModel<'_>, configurations: &[NodeConfig]) -> Vec<CheckFinding> {
+    let members = members(model);
+    let mut findings = shared_volumes(&members, configurations);
+    findings.extend(finding_for("container-bootstrap-flag", &members, |member| {
+        let in_template = || member.container.pod()?.stateful_set.as_ref()?.template_bootstrap_flag.as_ref();
+        member.container.bootstrap_flag.as_ref().or_else(in_template)
+    }));
+    findings.extend(finding_for("container-probe-port-only", &members, |member| {
+        member.container.readiness_probe.as_ref().filter(|probe| probe.only_opens_port).map(|probe| &probe.line)
+    }));
+    // All nodes are started alike, so one log that shows the entrypoint also stands for the nodes without a log.
+    let logs = Vec::from_iter(members.iter().filter_map(|member| member.log));
+    let has_official_entrypoint = logs.iter().any(|log| log.facts.get(LogFact::EntrypointLines).is_some());
+    if has_official_entrypoint && logs.iter().all(|log| log.facts.get(LogFact::MysqlLines).is_none()) {
+        findings.extend(finding_for("container-no-position-recovery", &members, |member| {
+            member.container.command_line.as_ref().filter(|_| !member.may_recover_position())
+        }));
+    }
+    findings
+}
+
+/// Reports each volume that holds the data directory of several nodes. The nodes that are out of service are at fault,
+/// because the server that was there first keeps running.
+fn shared_volumes(members: &[Member<'_>], configurations: &[NodeConfig]) -> Vec<CheckFinding> {
+    let mut users: BTreeMap<_, Vec<(Member<'_>, &Mount)>> = BTreeMap::new();
+    for member in members {
+        let options = configurations.iter().find(|configuration| configuration.name == member.node.name);
+        let datadir = member.container.option("datadir").or_else(|| options?.server.value("datadir"));
+        let Some(mount) = member.container.data_mount(datadir) else { continue };
+        let name = match &mount.source {
+            MountSource::Volume(name) | MountSource::Claim(name) => name,
+            // Pods with the same host path are on different hosts.
+            MountSource::HostPath(path) if member.container.pod().is_none() => path,
+            _ => continue,
+        };
+        // Each engine has volumes of its own, and is collected into an archive of its own.
+        let archive = Path::new(&mount.line.input).ancestors().nth(2);
+        let subdirectory = datadir.and_then(|datadir| Path::new(datadir).strip_prefix(&mount.destination).ok());
+        // A `subPathExpr` gives each pod its own directory.
+        if !mount.sub_path.as_ref().is_some_and(|path| path.contains("$(")) {
+            let key = (archive, name, &mount.sub_path, subdirectory.unwrap_or(Path::new("")));
+            users.entry(key).or_default().push((*member, mount));
+        }
+    }
+    let mut findings = Vec::new();
+    for ((_, volume, ..), users) in users.into_iter().filter(|(_, users)| users.len() > 1) {
+        let sharing = Vec::from_iter(users.iter().map(|(member, _)| *member));
+        let mount_of = |member: Member<'_>| users.iter().find(|(user, _)| user.node.name == member.node.name);
+        let Some(mut finding) =
+            finding_for("container-shared-volume", &sharing, |member| Some(&mount_of(member)?.1.line))
+        else {
+            continue;
+        };
+        if !sharing.iter().all(|member| member.is_in_service()) {
+            finding.node =
+                sharing.iter().filter(|member| !member.is_in_service()).map(|member| member.node.name).collect();
+        }
+        findings.push(finding.with_text("volume", volume));
+    }
+    findings
+}
+
+impl Member<'_> {
+    fn is_in_service(self) -> bool {
+        self.node.present_state().is_some_and(OperationalState::is_available)
+    }
+
+    /// Returns whether the last start of the server began to connect, and has not reached a primary component.
+    fn waits_for_peers(self) -> bool {
+        let Some(log) = self.log else { return false };
+        log.last_process().is_some_and(|process| process.availability.awaits_first_primary)
+            && log.last_process_events().any(|timed| matches!(timed.event, Event::Connecting { .. }))
+    }
+
+    /// Returns whether the command, an operator, an init container or the log shows a step that may recover the position.
+    fn may_recover_position(self) -> bool {
+        let Container { entrypoint, args, .. } = self.container;
+        let is_prepared = self.container.pod().is_some_and(|pod| {
+            pod.operator.as_ref().map_or(pod.has_init_containers, |operator| operator.kind != OperatorKind::Bitnami)
+        });
+        let has_recovered = self.log.is_some_and(|log| !log.event_log.of_kinds(&["recovered-position"]).is_empty());
+        is_prepared || has_recovered || entrypoint.iter().chain(args).any(|word| recovers_position(word))
+    }
+}

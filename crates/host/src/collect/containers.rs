@@ -1,0 +1,151 @@
+//! Selects the containers of a cluster by their Compose project or their names, and collects their files, using `docker`
+//! or `podman`.
+
+use std::io;
+
+use galera_rca_node::container::{Container, ContainerState, describe};
+use galera_rca_node::layout::{is_safe_host_name, mentions_database};
+use serde_json::Value;
+
+use super::bundle::{CollectObserver, CollectOptions, NodeBundle};
+use super::description::{self, items, name_of_container};
+use super::error::{CollectError, ToolError};
+use super::node::{ShellLocation, collect_node};
+use super::shell::{self, RemoteShell, StderrMode};
+use super::stopped::copy_files;
+use crate::probe::container::ContainerShell;
+
+const DESCRIPTION_FILE: &str = "container.json";
+
+/// An image whose name contains one of these words is not a server, even if the name also mentions the database.
+const NON_SERVER_IMAGE_WORDS: [&str; 4] = ["exporter", "maxscale", "proxy", "backup"];
+
+/// A container of Docker or Podman that runs a database server.
+pub struct SelectedContainer {
+    /// The container CLI to run: `docker` or `podman`.
+    engine: String,
+    name: String,
+    /// The output of `inspect`.
+    inspected: Result<Value, ToolError>,
+}
+
+/// Returns whether the name of an image suggests a database server.
+pub(super) fn is_server_image(image: &Value) -> bool {
+    let image = image.as_str().unwrap_or_default();
+    mentions_database(image.as_bytes()) && !NON_SERVER_IMAGE_WORDS.iter().any(|word| image.contains(word))
+}
+
+/// Selects the running and stopped containers of `services` in the Compose project of the working directory. If
+/// `services` is empty, selects the containers with a database image.
+///
+/// # Errors
+/// Fails if the containers cannot be listed or none is selected.
+pub fn of_compose_project(
+    engine: &str,
+    services: &[String],
+    observer: &dyn CollectObserver,
+) -> Result<Vec<SelectedContainer>, CollectError> {
+    let list_ids = |flags: &[&str]| {
+        shell::run_to_file(&[&[engine, "compose", "ps", "-q"], flags].concat(), StderrMode::Separate, observer)
+    };
+    // podman-compose always lists stopped containers too, and rejects `-a`.
+    let ids = list_ids(&["-a"]).or_else(|error| list_ids(&[]).map_err(|_| CollectError::ListContainers(error)))?;
+    let ids = shell::read_text(&ids);
+    let ids: Vec<&str> = ids.lines().filter(|id| is_safe_host_name(id)).collect();
+    if ids.is_empty() {
+        return Err(CollectError::NoServerContainer);
+    }
+    let inspected = shell::run_for_json(&[&[engine, "inspect"], &ids[..]].concat(), observer)
+        .map_err(CollectError::InspectContainers)?;
+    let mut selected = Vec::new();
+    for container in items(&inspected) {
+        let (name, config) = (name_of_container(container), &container["Config"]);
+        let is_requested = services.iter().any(|service| config["Labels"]["com.docker.compose.service"] == *service);
+        // `compose run` creates such a container, for example to recover a position.
+        let is_finished_run =
+            config["Labels"]["com.docker.compose.oneoff"] == "True" && container["State"]["Running"] != true;
+        let is_server = is_requested || (services.is_empty() && is_server_image(&config["Image"]));
+        if is_server && !is_finished_run && is_safe_host_name(name) {
+            let inspected = Ok(container.clone());
+            selected.push(SelectedContainer { engine: engine.to_owned(), name: name.to_owned(), inspected });
+        }
+    }
+    if selected.is_empty() { Err(CollectError::NoServerContainer) } else { Ok(selected) }
+}
+
+/// Selects the containers with these names. One that cannot be inspected is kept, and is reported as not reached.
+///
+/// # Errors
+/// Fails if a name is invalid, or if no container can be inspected.
+pub fn by_name(
+    engine: &str,
+    names: &[String],
+    observer: &dyn CollectObserver,
+) -> Result<Vec<SelectedContainer>, CollectError> {
+    let mut selected = Vec::new();
+    for name in names {
+        if !is_safe_host_name(name) {
+            return Err(CollectError::InvalidContainerName(name.clone()));
+        }
+        let inspected =
+            shell::run_for_json(&[engine, "container", "inspect", name], observer).map(|list| list[0].clone());
+        selected.push(SelectedContainer { engine: engine.to_owned(), name: name.clone(), inspected });
+    }
+    if selected.iter().all(|container| container.inspected.is_err())
+        && let Some(SelectedContainer { inspected: Err(error), .. }) = selected.pop()
+    {
+        return Err(CollectError::InspectContainers(error));
+    }
+    Ok(selected)
+}
+
+impl SelectedContainer {
+    /// Returns the way into the container.
+    pub fn shell(&self) -> ContainerShell {
+        ContainerShell::new(&self.name, &[&self.engine, "exec", "-i", &self.name])
+    }
+
+    /// Returns the description of the container, or `None` if it could not be inspected.
+    pub fn describe(&self) -> Option<Container> {
+        let text = description::engine_container(self.inspected.as_ref().ok()?, &self.engine).to_string();
+        describe(&self.name, &[(DESCRIPTION_FILE, text)])
+    }
+
+    /// Collects the container's description, output, server files and status. Anything unavailable is recorded as a gap
+    /// in the bundle.
+    ///
+    /// # Errors
+    /// Fails if a temporary file cannot be written.
+    pub fn fetch(&self, options: CollectOptions<'_>) -> io::Result<NodeBundle> {
+        let Self { engine, name, inspected } = self;
+        let inspected = match inspected {
+            Ok(inspected) => inspected,
+            Err(error) => return NodeBundle::unreachable(name, &error.to_string()),
+        };
+        let container = self.describe().unwrap_or_else(|| Container { name: name.clone(), ..Container::default() });
+        let mut bundle = NodeBundle::new(name);
+        bundle.path_prefix = "containers/".to_owned();
+        bundle.add_description(DESCRIPTION_FILE, &description::engine_container(inspected, engine))?;
+        // A server that fails early does not log its name, which its peers know it by.
+        let host_name = inspected["Config"]["Hostname"].as_str();
+        let is_generated = |host_name: &&str| inspected["Id"].as_str().is_some_and(|id| id.starts_with(host_name));
+        if let Some(node_name) = container.option("wsrep_node_name").or(host_name.filter(|name| !is_generated(name))) {
+            bundle.append_text("hostname", &format!("{node_name}\n"))?;
+        }
+        let since = format!("--since={}", options.since.timestamp());
+        bundle.add_output(
+            "current.log",
+            shell::run_to_file(&[engine, "logs", &since, name], StderrMode::Merged, options.observer),
+        );
+        let open = || RemoteShell::open(name, &self.shell().argv(&["sh"]), options.observer);
+        match (container.state == ContainerState::Running).then(open) {
+            Some(Ok(shell)) => collect_node(shell, ShellLocation::Container, Some(&container), options, &mut bundle),
+            refused => {
+                let error = refused.and_then(Result::err);
+                bundle.gaps.extend(error.map(|error| format!("cannot query the server's status: {error}")));
+                copy_files(engine, &container, options, &mut bundle)?;
+            }
+        }
+        bundle.finish()
+    }
+}

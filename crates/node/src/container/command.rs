@@ -1,0 +1,82 @@
+//! Reads the command of a container or probe, and removes its secrets.
+//!
+//! A password can be anywhere in a shell script or a positional argument. Only options and known words are therefore
+//! kept, and of a script only the words that the checks search for.
+
+use crate::configuration::load::before_secret;
+
+/// Stands for text that was removed.
+const MASK: &str = "***";
+
+const BOOTSTRAP_FLAG: &str = "--wsrep-new-cluster";
+
+/// Words that show that a script recovers the position before it starts the server.
+const RECOVERY_WORDS: [&str; 3] = ["galera-recovery", "wsrep-recover", "wsrep-start-position"];
+
+/// Words that show that a script only opens a TCP connection.
+const PORT_TEST_WORDS: [&str; 2] = ["nc -z", "/dev/tcp/"];
+
+/// Positional arguments that are not secret.
+const PLAIN_WORDS: [&str; 9] =
+    ["mariadbd", "mysqld", "mysqld_safe", "mariadbd-safe", "sh", "bash", "ping", "nc", "status"];
+
+/// Returns a command without passwords. Each word keeps its position.
+pub fn without_secrets(words: &[&str]) -> Vec<String> {
+    let mut kept = Vec::new();
+    for (index, word) in words.iter().enumerate() {
+        let previous = index.checked_sub(1).map(|previous| words[previous]);
+        let is_secret_value = previous.is_some_and(|option| {
+            option == "-p" || (option.starts_with("--") && !option.contains('=') && before_secret(option).is_some())
+        });
+        let is_program = previous.is_none_or(|previous| previous == "CMD") && !word.contains('=');
+        kept.push(match word.split_once('=') {
+            _ if is_secret_value => MASK.to_owned(),
+            Some((name, _)) if word.starts_with("--") && before_secret(word).is_some() => format!("{name}={MASK}"),
+            _ if word.starts_with("--") => (*word).to_owned(),
+            _ if word.contains(char::is_whitespace) => summarize_script(word),
+            // The value of a short option, as in `-pPASSWORD`, follows its letter.
+            _ if word.starts_with('-') && word.len() > 2 => word.chars().take(2).chain(MASK.chars()).collect(),
+            _ if word.starts_with('-') || is_program || word.ends_with(".sh") || PLAIN_WORDS.contains(word) => {
+                (*word).to_owned()
+            }
+            _ => MASK.to_owned(),
+        });
+    }
+    kept
+}
+
+/// Reduces a shell script to the words that the checks search for. A script that decides whether to bootstrap does not
+/// count as having the flag.
+fn summarize_script(script: &str) -> String {
+    let script = script.replace('_', "-");
+    let is_conditional = script.split_whitespace().any(|word| ["if", "case", "&&", "||"].contains(&word));
+    let flag = Some(BOOTSTRAP_FLAG).filter(|_| !is_conditional);
+    let found = RECOVERY_WORDS.into_iter().chain(PORT_TEST_WORDS).chain(flag).filter(|word| script.contains(word));
+    Vec::from_iter([MASK].into_iter().chain(found)).join(" ")
+}
+
+/// Returns the value if `word` sets the server option `name`, which is written with underscores.
+pub(super) fn option_value<'a>(word: &'a str, name: &str) -> Option<&'a str> {
+    let (option, value) = word.strip_prefix("--")?.split_once('=')?;
+    (option.replace('-', "_") == name).then_some(value)
+}
+
+/// Returns whether a word of a command makes the server bootstrap a new cluster.
+pub fn is_bootstrap_flag(word: &str) -> bool {
+    word.replace('_', "-").split(' ').any(|part| {
+        let value = part.strip_prefix(BOOTSTRAP_FLAG).map(str::to_ascii_lowercase);
+        matches!(value.as_deref(), Some("" | "=1" | "=on" | "=true"))
+    })
+}
+
+/// Returns whether a word of a command recovers the position or passes one to the server.
+pub fn recovers_position(word: &str) -> bool {
+    let word = word.replace('_', "-");
+    RECOVERY_WORDS.iter().any(|known| word.contains(known))
+}
+
+/// Returns whether the command of a probe only opens a TCP connection.
+pub(super) fn only_opens_port(words: &[String]) -> bool {
+    let command = words.join(" ");
+    PORT_TEST_WORDS.iter().any(|known| command.contains(known))
+}
