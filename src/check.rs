@@ -75,7 +75,7 @@ pub(crate) struct CheckArgs {
     pub server_version: Option<Series>,
     /// Check an upgrade to SERIES, such as 11.8.
     ///
-    /// Reports what would fail, change or become inconsistent during a rolling upgrade to this MariaDB release series.
+    /// Reports what would fail, change or become inconsistent during a rolling upgrade to this release series.
     #[arg(long, value_name = "SERIES", value_parser = galera_rca_diagnosis::check::upgrade::target_release)]
     pub upgrade_to: Option<&'static Release>,
     /// Downtime that the gcache must cover, such as 4h.

@@ -107,7 +107,7 @@ fn logs_or_variables_alone_give_partial_results_and_request_option_files() {
         );
     }
     let unknown = sandbox.run(&["check", "--upgrade-to=13.0"]);
-    assert!(unknown.code == 2 && unknown.stderr.contains("10.11 and 11.8"), "{}", unknown.stderr);
+    assert!(unknown.code == 2 && unknown.stderr.contains("10.11, 11.4, 11.8 and 12.3"), "{}", unknown.stderr);
 }
 
 #[test]

@@ -11,7 +11,7 @@ use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::version::{ParseSeriesError, Series};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::log::Log;
-use galera_rca_node::configuration::table::{option_tables, tables_for};
+use galera_rca_node::configuration::table::{is_mariadb, option_tables, tables_for};
 use galera_rca_node::status::StatusSnapshot;
 use galera_rca_rules::pattern::FieldFilter;
 use galera_rca_rules::tables::{Release, UpgradeObstacle, releases, variable_notes};
@@ -47,7 +47,7 @@ pub fn target_release(text: &str) -> Result<&'static Release, TargetReleaseError
     let series: Series = text.parse()?;
     let mut supported = Vec::new();
     for release in releases() {
-        if release.tried_from.is_empty() {
+        if release.newest_origin().is_none() {
             continue;
         }
         if release.series == series {
@@ -68,7 +68,7 @@ pub fn findings(
 ) -> (Vec<CheckFinding>, Vec<MissingEvidence>) {
     let (mut merged, mut missing): (Vec<CheckFinding>, _) = (Vec::new(), Vec::new());
     for (name, member) in collect_candidates(nodes, logs, snapshots) {
-        let Some(from) = member.series.or(to.tried_from.iter().copied().max()) else { continue };
+        let Some(from) = member.series.or(to.newest_origin()) else { continue };
         missing.extend(member.missing_evidence(name, from, to));
         for finding in member.findings(name, from, to.series) {
             match merged
@@ -137,11 +137,13 @@ impl UpgradeCandidate<'_> {
                 findings.push(problem.clone());
             }
         }
-        for release in releases().into_iter().filter(|release| release.series <= to) {
-            let relevant_changes = release
-                .changes
-                .iter()
-                .filter(|obstacle| from < release.series && obstacle.to.is_none_or(|min_target| min_target <= to));
+        let is_passed = |series: Series| from < series && series <= to && is_mariadb(series) == is_mariadb(to);
+        for release in releases().into_iter().filter(|release| is_passed(release.series)) {
+            let relevant_changes = release.changes.iter().filter(|obstacle| {
+                let is_from_affected =
+                    obstacle.from_before.map_or(is_mariadb(from) == is_mariadb(to), |limit| from < limit);
+                is_from_affected && obstacle.to.is_none_or(|min_target| min_target <= to)
+            });
             for obstacle in relevant_changes.filter(|obstacle| self.is_affected_by(obstacle, &old, &new)) {
                 findings.push(
                     finding(&obstacle.check)
@@ -150,7 +152,8 @@ impl UpgradeCandidate<'_> {
             }
         }
         let is_removed = |name: &str| {
-            !tables_for(Some(to)).iter().any(|table| table.options().any(|spec| spec.name == name))
+            is_mariadb(to)
+                && !tables_for(Some(to)).iter().any(|table| table.options().any(|spec| spec.name == name))
                 && was_an_option(name)
         };
         let lost =
@@ -178,6 +181,7 @@ impl UpgradeCandidate<'_> {
     }
 
     fn missing_evidence(&self, name: &str, from: Series, to: &Release) -> impl Iterator<Item = MissingEvidence> {
+        let source = if to.tried_from.is_empty() { "; its changes were read in the release notes" } else { "" };
         let caveats = [
             (
                 self.config.is_none(),
@@ -193,7 +197,7 @@ impl UpgradeCandidate<'_> {
             (
                 from != to.series && !to.tried_from.contains(&from),
                 format!("a test upgrade of a copy of {name}"),
-                format!("the upgrade from {from} to {} has not been tested", to.series),
+                format!("the upgrade from {from} to {} has not been tested{source}", to.series),
             ),
         ];
         caveats

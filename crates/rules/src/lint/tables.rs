@@ -148,7 +148,7 @@ fn check_procedures(output: &mut FileDiagnostics, procedures: &[Procedure], name
 }
 
 fn check_release(output: &mut FileDiagnostics, release: &Release, names: &KnownNames<'_>) {
-    if release.tried_from.iter().any(|from| *from >= release.series) {
+    if release.newest_origin() >= Some(release.series) {
         output.report("tried_from", "", "an upgrade must start from an older series");
     }
     for (index, change) in release.changes.iter().enumerate() {

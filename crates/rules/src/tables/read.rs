@@ -99,12 +99,15 @@ pub(crate) static KUBERNETES: TableFile<PlatformTable> = table!("tables/platform
 pub(crate) static PROGRAMS: TableFile<ProgramNames> = table!("tables/platforms/programs.toml");
 
 /// One file per server release series.
-pub(crate) static RELEASES: [TableFile<Release>; 5] = [
+pub(crate) static RELEASES: [TableFile<Release>; 8] = [
     table!("releases/10.10.toml"),
     table!("releases/10.11.toml"),
     table!("releases/10.8.toml"),
+    table!("releases/11.4.toml"),
     table!("releases/11.5.toml"),
     table!("releases/11.8.toml"),
+    table!("releases/12.3.toml"),
+    table!("releases/9.7.toml"),
 ];
 
 /// The content of a file of configuration checks.
