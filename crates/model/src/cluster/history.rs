@@ -4,9 +4,9 @@
 //! `pc.bootstrap`, IST and SST, and compares it with the data of the main primary component. Diagnoses, `bootstrap` and
 //! the recovery planner all use this result. See `docs/internals/data-history.md` for the method.
 
+mod comparison;
 mod data;
 mod replay;
-mod standing;
 mod views;
 
 use std::cmp::Reverse;
