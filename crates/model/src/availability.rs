@@ -5,7 +5,7 @@
 //! retained. [`crate::cluster`] combines the results of all processes and logs.
 
 use galera_rca_log::parse::event::{Event, Gtid};
-use galera_rca_log::parse::vocabulary::{MemberState, ScriptStep, TransferKind, TransferRole, ViewStatus};
+use galera_rca_log::parse::vocabulary::{ComponentStatus, MemberState, ScriptStep, TransferKind, TransferRole, ViewStatus};
 
 use super::process::LinePosition;
 use super::state::OperationalState;
@@ -121,12 +121,12 @@ impl Availability {
             Event::TransferRequired { .. } => (OperationalState::Joining, "State transfer required"),
             Event::Shift { from, to, .. } | Event::Restored { from, to, .. } => return state_after_shift(from, to),
             // A node that stays Synced logs no state, so a rotated log shows it only in the quorum results.
-            Event::Quorum { joined, total, conf_id: 0.., .. }
+            Event::Quorum { joined, total, component: ComponentStatus::Primary, .. }
                 if joined == total && matches!(before, None | Some(OperationalState::Running)) =>
             {
                 (OperationalState::Synced, "member of a primary component without joiners")
             }
-            Event::Quorum { conf_id: 0.., .. } if before.is_none() => {
+            Event::Quorum { component: ComponentStatus::Primary, .. } if before.is_none() => {
                 (OperationalState::Running, "member of a primary component")
             }
             Event::GcommView { status: ViewStatus::Primary, .. } if before.is_none() => {

@@ -6,7 +6,7 @@
 
 use compact_str::CompactString;
 use galera_rca_log::parse::event::{Event, GaleraId, ViewMember};
-use galera_rca_log::parse::vocabulary::ViewStatus;
+use galera_rca_log::parse::vocabulary::{ComponentStatus, ViewStatus};
 
 use super::copy_on_write::PagedQueue;
 use super::identity::id::{is_known_name, is_nil_uuid, is_same_id};
@@ -165,7 +165,7 @@ impl Membership {
             }
             // After a short partition, a node returns to SYNCED without any message to the group.
             Event::Restored { .. } => self.sync_count += 1,
-            Event::Quorum { joined, total, conf_id: 0.., .. } => {
+            Event::Quorum { joined, total, component: ComponentStatus::Primary, .. } => {
                 if let Some(view) = self.unfinished_view() {
                     view.joiners = Some(total.saturating_sub(*joined));
                 }

@@ -4,7 +4,7 @@
 //! the logs of one node, oldest first, because a node that bootstrapped a second cluster has logs in both clusters.
 
 use galera_rca_log::parse::event::{Event, GaleraId, Gtid};
-use galera_rca_log::parse::vocabulary::{MemberState, ProcessEnding, ViewStatus};
+use galera_rca_log::parse::vocabulary::{ComponentStatus, MemberState, ProcessEnding, ViewStatus};
 
 use super::{Basis, ClusterModel, Moment};
 use crate::identity::id::is_nil_uuid;
@@ -127,7 +127,7 @@ impl ClusterModel<'_> {
             let view_line = (record.position.file, record.position.line);
             let following = events.iter().skip_while(|(_, timed)| (timed.file, timed.line) != view_line).nth(1);
             if let Some((_, timed)) = following
-                && let Event::Quorum { conf_id: 0.., act_id: Some(seqno @ 0..), .. } = &timed.event
+                && let Event::Quorum { component: ComponentStatus::Primary, act_id: Some(seqno @ 0..), .. } = &timed.event
             {
                 return Some(*seqno);
             }
