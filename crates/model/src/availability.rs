@@ -38,6 +38,8 @@ pub struct Availability {
     /// The line at which Percona's SST script began to post-process the received data, if the state has not changed
     /// since.
     pub post_processing: Option<LinePosition>,
+    /// The process is an arbitrator.
+    pub(crate) is_arbitrator: bool,
     sst_detector: SstDetector,
 }
 
@@ -119,6 +121,12 @@ impl Availability {
                 (OperationalState::Joining, "server started")
             }
             Event::TransferRequired { .. } => (OperationalState::Joining, "State transfer required"),
+            // An arbitrator needs no data, and counts for quorum at once. After pc.recovery it never becomes SYNCED.
+            Event::Shift { to: MemberState::Primary | MemberState::Joiner | MemberState::Joined, .. }
+                if self.is_arbitrator =>
+            {
+                (OperationalState::Running, "member of a primary component")
+            }
             Event::Shift { from, to, .. } | Event::Restored { from, to, .. } => return state_after_shift(from, to),
             // A node that stays Synced logs no state, so a rotated log shows it only in the quorum results.
             Event::Quorum { joined, total, component: ComponentStatus::Primary, .. }

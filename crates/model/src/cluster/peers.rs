@@ -152,8 +152,8 @@ fn apply_presence(node: &mut NodeHistory<'_>, observation: &Observation<'_>) {
     let (state, reason) = match observation.report {
         Report::Synced => (OperationalState::Synced, "synced with group"),
         Report::Joining => (OperationalState::Joining, "requested a state transfer"),
-        _ if before.is_none() => (OperationalState::Running, "member of a primary view"),
         _ if before.is_some_and(OperationalState::is_available) => return,
+        _ if before.is_none() || node.is_arbitrator => (OperationalState::Running, "member of a primary view"),
         _ => (OperationalState::Joining, "member of a primary view with joiners"),
     };
     // The request shows that this member was the joiner of the view before it.

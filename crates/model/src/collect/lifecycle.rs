@@ -71,6 +71,9 @@ pub(crate) fn restart_arbitrator(log: &mut Log) {
     if log.processes.last().is_some_and(|process| !process.is_running()) {
         add_process(log, ServerProcess::before_log());
     }
+    if let Some(process) = log.processes.last_mut() {
+        process.availability.is_arbitrator = true;
+    }
 }
 
 fn add_process(log: &mut Log, process: ServerProcess) {
