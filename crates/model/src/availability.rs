@@ -5,7 +5,9 @@
 //! retained. [`crate::cluster`] combines the results of all processes and logs.
 
 use galera_rca_log::parse::event::{Event, Gtid};
-use galera_rca_log::parse::vocabulary::{ComponentStatus, MemberState, ScriptStep, TransferKind, TransferRole, ViewStatus};
+use galera_rca_log::parse::vocabulary::{
+    ComponentStatus, MemberState, ScriptStep, TransferKind, TransferRole, ViewStatus,
+};
 
 use super::process::LinePosition;
 use super::state::OperationalState;

@@ -104,15 +104,7 @@ fn derive_events(model: &ClusterModel<'_>, cluster: ClusterId, history: &DataHis
 
 /// Returns whether a server has been waiting for a primary component for longer than a healthy start does.
 fn is_stuck_waiting(log: &Log) -> bool {
-    let Some(process) = log.processes.last().filter(|process| process.is_running()) else { return false };
-    let started = process.started.and_then(|start| log.cluster_time(start.time));
-    let Some((started, end)) = started.zip(log.end_time()) else { return false };
-    let has_view = log
-        .membership
-        .views()
-        .next_back()
-        .is_some_and(|(record, _)| log.cluster_time(record.position.time) >= Some(started));
-    process.availability.awaits_first_primary && has_view && end - started > EvsTimeouts::of(log).inactive * 2
+    log.primary_component_wait() > Some(EvsTimeouts::of(log).inactive * 2)
 }
 
 /// Returns the first quorum result with the all-zero UUID in the latest run of such results in a log.

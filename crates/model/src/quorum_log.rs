@@ -125,6 +125,8 @@ pub(crate) struct RefusalRecord {
     pub wanted: CompactString,
     pub first: CitedLine,
     pub last: EvidenceLine,
+    /// A donor was selected after the last refusal.
+    pub was_granted: bool,
     /// The members of the primary view at the last request.
     pub members: Vec<SegmentMember>,
     /// The members that were not Synced at the last request, as far as this log shows.
@@ -343,6 +345,9 @@ impl QuorumLog {
                 self.activities.remove(name);
             }
             Event::TransferRequested { joiner, donor, .. } => {
+                if let Some(index) = self.latest_refusal(joiner) {
+                    self.refusals[index].was_granted = true;
+                }
                 self.set_activity(joiner, MemberActivity::Joining);
                 if !self.activities.contains_key(donor) {
                     self.set_activity(donor, MemberActivity::Donating);
@@ -362,11 +367,15 @@ impl QuorumLog {
         }
     }
 
+    fn latest_refusal(&self, joiner: &str) -> Option<usize> {
+        (0..self.refusals.len()).rfind(|&index| self.refusals[index].joiner == joiner)
+    }
+
     fn add_refusal(&mut self, joiner: &CompactString, wanted: &CompactString, source: EventSource<'_>) {
         let members = self.current_primary().map(|view| view.members.clone()).unwrap_or_default();
         let activities = self.activities.clone();
-        let latest = (0..self.refusals.len()).rfind(|&index| self.refusals[index].joiner == *joiner);
-        if let Some(index) = latest
+        if let Some(index) = self.latest_refusal(joiner)
+            && !self.refusals[index].was_granted
             && source.follows_within(self.refusals[index].last.position, SAME_REQUEST_WINDOW)
         {
             let record = &mut self.refusals[index];
@@ -379,6 +388,7 @@ impl QuorumLog {
             wanted,
             first: source.cite(),
             last: source.line(),
+            was_granted: false,
             members,
             activities,
         });

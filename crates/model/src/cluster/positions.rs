@@ -127,7 +127,8 @@ impl ClusterModel<'_> {
             let view_line = (record.position.file, record.position.line);
             let following = events.iter().skip_while(|(_, timed)| (timed.file, timed.line) != view_line).nth(1);
             if let Some((_, timed)) = following
-                && let Event::Quorum { component: ComponentStatus::Primary, act_id: Some(seqno @ 0..), .. } = &timed.event
+                && let Event::Quorum { component: ComponentStatus::Primary, act_id: Some(seqno @ 0..), .. } =
+                    &timed.event
             {
                 return Some(*seqno);
             }

@@ -1,4 +1,4 @@
-//! Answers what a waiting node waits for: the members of its saved view, or a donor.
+//! Answers what a waiting node waits for: a primary component, the members of its saved view, or a donor.
 //!
 //! `pc.recovery` restores a primary component only when every member of the saved view is present
 //! (`gcomm/src/pc_proto.cpp`). A joiner is given no donor from another segment as long as its own segment has a member
@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use chrono::{NaiveDateTime, TimeDelta};
+use galera_rca_log::parse::event::Event;
 
 use super::thresholds::{CLOCK_SKEW, SAME_REQUEST_WINDOW};
 use super::{ClusterModel, Moment, NodeHistory, Span};
@@ -87,7 +88,50 @@ impl<'a> DonorWait<'a> {
     }
 }
 
+impl Log {
+    /// Returns how long the last server process had been trying to connect to a primary component when the log ends, or
+    /// `None` if it has reached one or has stopped. Only this log counts, because a copy that is older than the other
+    /// logs ends early.
+    pub(crate) fn primary_component_wait(&self) -> Option<TimeDelta> {
+        let process = self.last_process()?;
+        if !process.availability.awaits_first_primary || process.has_ended() || process.stopping {
+            return None;
+        }
+        let connecting = self.last_process_events().find(|timed| matches!(timed.event, Event::Connecting { .. }))?;
+        Some(self.end_time()? - self.cluster_time(connecting.time)?)
+    }
+}
+
 impl<'a> ClusterModel<'a> {
+    /// Returns how long a joiner has been refused a donor in its present state, or `None` if its latest request was not
+    /// refused.
+    pub(super) fn current_donor_wait(&self, node: &NodeHistory<'_>) -> Option<TimeDelta> {
+        let since = node.current().and_then(|current| current.start.at);
+        let is_node = |name: &str| name == node.name || self.log_of(node).is_some_and(|log| log.belongs_to(name));
+        let wait_in = |log: &Log| {
+            let record = log.quorum.refusals.iter().rfind(|record| is_node(&record.joiner))?;
+            let first = log.cluster_time(record.first.line.position.time).max(since)?;
+            let last = log.cluster_time(record.last.position.time)?;
+            (!record.was_granted && last >= first).then(|| last - first)
+        };
+        self.logs.iter().filter(|log| log.cluster == node.cluster).filter_map(wait_in).max()
+    }
+
+    /// Returns whether all candidates for the joiner's donor were desynced at its last refusal, and still are in the
+    /// snapshots that were taken after the logs. Unlike a transfer to another joiner, that does not end by itself.
+    pub(super) fn are_donors_still_desynced(&self, node: &NodeHistory<'_>) -> bool {
+        let waits = self.donor_waits();
+        let Some(wait) = waits.iter().rfind(|wait| wait.cluster == node.cluster && wait.joiner == node.name) else {
+            return false;
+        };
+        let is_still_desynced = |(name, activity): &(&str, Option<MemberActivity>)| {
+            let status = self.node(node.cluster, name).and_then(|candidate| candidate.live.status());
+            *activity == Some(MemberActivity::Desynced)
+                && status.is_some_and(|status| status.follows_logs && status.state == OperationalState::Donor)
+        };
+        !wait.candidates.is_empty() && wait.candidates.iter().all(is_still_desynced)
+    }
+
     /// Returns the nodes that are waiting for `pc.recovery` when their logs end, if the logs show the saved view.
     pub fn recovery_waits(&self) -> Vec<RecoveryWait<'a>> {
         let mut waits = Vec::new();
