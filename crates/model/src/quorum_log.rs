@@ -66,6 +66,10 @@ pub(crate) struct LossRecord {
 pub(crate) struct ViewChange {
     /// When the node first suspected each member.
     pub suspicions: Vec<(GaleraId, Option<Timestamp>)>,
+    /// The peers whose connection timed out.
+    pub silent_peers: Vec<GaleraId>,
+    /// Those of them that connected again after they had been suspected.
+    pub returned_peers: Vec<GaleraId>,
     /// The members did not agree on the view within `evs.install_timeout`.
     pub has_timed_out: bool,
     /// A change of `pc.weight` was delivered during the view change, which makes the component non-primary.
@@ -212,8 +216,12 @@ impl QuorumLog {
             Event::ProviderOptions { options } => self.add_options(options, source.position, false),
             Event::NoPrimaryPeers if self.stage == Stage::Unknown => self.stage = Stage::Outside,
             Event::ConnectionEstablished { peer, .. } if self.stage == Stage::Unknown => {
-                if self.newcomers.len() < MAX_MEMBERS {
-                    self.newcomers.push(*peer);
+                add_id(&mut self.newcomers, peer);
+            }
+            Event::ConnectionEstablished { peer, .. } => {
+                let ViewChange { suspicions, silent_peers, returned_peers, .. } = &mut self.view_change;
+                if contains_id(silent_peers, peer) && suspicions.iter().any(|(id, _)| is_same_id(id, peer)) {
+                    add_id(returned_peers, peer);
                 }
             }
             Event::Suspect { peer } => {
@@ -234,7 +242,8 @@ impl QuorumLog {
                 self.recovery =
                     Some(RecoveryRecord { start, saved, present: Vec::new(), timeout: None, was_refused: false });
             }
-            Event::PeerTimeout { .. } => {
+            Event::PeerTimeout { peer, .. } => {
+                add_id(&mut self.view_change.silent_peers, peer);
                 if let Some(recovery) = &mut self.recovery {
                     recovery.timeout = Some(source.line());
                 }
@@ -276,7 +285,7 @@ impl QuorumLog {
             Stage::Primary => self.last_primary.clone(),
             // The view lists every member of the primary view before it, and has the same sequence number.
             Stage::Unknown if !partitioned.is_empty() => {
-                let is_old = |member: &&ViewMember| !self.newcomers.iter().any(|id| is_same_id(id, &member.uuid));
+                let is_old = |member: &&ViewMember| !contains_id(&self.newcomers, &member.uuid);
                 let members = segment_members(members.iter().filter(is_old).chain(left).chain(partitioned));
                 Some(PrimaryView { sequence: *sequence, members, position: None })
             }
@@ -393,6 +402,17 @@ impl QuorumLog {
             activities,
         });
         self.refusals.keep_last(MAX_RECORDS);
+    }
+}
+
+/// Returns whether one of `ids` identifies the same server process as `id`.
+pub(crate) fn contains_id(ids: &[GaleraId], id: &GaleraId) -> bool {
+    ids.iter().any(|other| is_same_id(other, id))
+}
+
+fn add_id(ids: &mut Vec<GaleraId>, id: &GaleraId) {
+    if ids.len() < MAX_MEMBERS && !contains_id(ids, id) {
+        ids.push(*id);
     }
 }
 

@@ -19,7 +19,7 @@ use crate::ids::{ClusterId, LogId, logs_with_ids};
 use crate::layout::{Layout, Voter, is_majority};
 use crate::log::Log;
 use crate::membership::DepartureKind;
-use crate::quorum_log::{CitedLine, LossRecord, QuorumOptions, SegmentMember};
+use crate::quorum_log::{CitedLine, LossRecord, QuorumOptions, SegmentMember, ViewChange, contains_id};
 use crate::state::OperationalState;
 
 /// The end of a primary view in which at least one component was left without quorum.
@@ -108,6 +108,8 @@ pub enum Disagreement<'a> {
     },
     /// `pc.weight` was changed during the view change.
     WeightChange,
+    /// The link to these nodes failed and returned during the view change, which restarts it each time.
+    FlappingLink(Vec<&'a str>),
     /// The install timer expired, and the logs show no reason.
     Unexplained,
 }
@@ -239,12 +241,12 @@ impl<'a> ClusterModel<'a> {
         };
         let mut members: Vec<Member<'a>> = first.primary.members.iter().map(|seat| change.member(seat)).collect();
         members.sort_by_key(|member| member.voter.name);
-        let disagreement = change.find_disagreement(&members);
-        assign_components(&mut members, &records, disagreement.is_some());
+        let (disagreement, majority) = change.find_disagreement(&members).unzip();
+        assign_components(&mut members, &records, majority.as_deref());
 
         let mut observations = Vec::new();
         for logged @ (_, record) in &records {
-            let in_view = || members.iter().filter(|member| contains(&record.component, &member.id));
+            let in_view = || members.iter().filter(|member| contains_id(&record.component, &member.id));
             let Some(Fate::NonPrimary(component)) = in_view().map(|member| member.fate).min() else { continue };
             let newcomers = record.component.len().saturating_sub(in_view().count());
             observations.push(LossObservation { moment: moment(logged), view: &record.view, component, newcomers });
@@ -323,7 +325,7 @@ impl<'a> ViewEnd<'_, 'a> {
     }
 
     fn fate(&self, name: &'a str, id: &GaleraId) -> Fate {
-        if self.records.iter().any(|(_, record)| contains(&record.left, id)) {
+        if self.records.iter().any(|(_, record)| contains_id(&record.left, id)) {
             return Fate::LeftGracefully;
         }
         if self.has_stayed_primary(id) {
@@ -344,7 +346,7 @@ impl<'a> ViewEnd<'_, 'a> {
                         && record.primary.members.iter().any(|member| is_same_id(&member.id, &representative))
                 });
                 let is_continued = before.is_primary && after.is_primary && earlier.process == later.process;
-                is_continued && is_ended_view && contains(&after.members, id)
+                is_continued && is_ended_view && contains_id(&after.members, id)
             })
         })
     }
@@ -381,29 +383,52 @@ impl<'a> ViewEnd<'_, 'a> {
         })
     }
 
-    /// Returns why the members that could reach each other did not keep quorum, if they had a majority.
-    fn find_disagreement(&self, members: &[Member<'a>]) -> Option<Disagreement<'a>> {
+    /// Returns why the members that could reach each other did not keep quorum, and who they are, if they had a majority.
+    fn find_disagreement(&self, members: &[Member<'a>]) -> Option<(Disagreement<'a>, Vec<GaleraId>)> {
         if members.iter().any(|member| member.fate == Fate::StayedPrimary) {
             return None;
         }
-        let regrouped =
-            |record: &'a LossRecord| members.iter().filter(|member| contains(&record.regrouped, &member.id));
-        let weight = |record: &'a LossRecord| regrouped(record).map(|member| member.voter.weight()).sum();
-        let largest = self.records.iter().map(|(_, record)| *record).max_by_key(|record| -> u32 { weight(record) })?;
-        if !is_majority(weight(largest), counted_weight(members)) {
+        let groups = self.records.iter().map(|(_, record)| (*record, self.connected_members(record, members)));
+        let weight = |group: &[&Member<'a>]| -> u32 { group.iter().map(|member| member.voter.weight()).sum() };
+        let (record, majority) =
+            groups.max_by_key(|(record, group)| (weight(group), record.view_change.returned_peers.len()))?;
+        if !is_majority(weight(&majority), counted_weight(members)) {
             return None;
         }
+        let ids = majority.iter().map(|member| member.id).collect();
         if self.records.iter().any(|(_, record)| record.view_change.has_weight_change) {
-            return Some(Disagreement::WeightChange);
+            return Some((Disagreement::WeightChange, ids));
         }
         if !self.records.iter().any(|(_, record)| record.view_change.has_timed_out) {
             return None;
         }
-        let names: Vec<&'a str> = regrouped(largest).map(|member| member.voter.name).collect();
+        let names: Vec<&'a str> = majority.iter().map(|member| member.voter.name).collect();
         let suspect = self.mixed_timeout("evs.suspect_timeout", &names, |options| options.suspect_timeout.as_deref());
         let inactive =
             || self.mixed_timeout("evs.inactive_timeout", &names, |options| options.inactive_timeout.as_deref());
-        Some(suspect.or_else(inactive).unwrap_or(Disagreement::Unexplained))
+        let returned: Vec<&'a str> =
+            record.view_change.returned_peers.iter().map(|id| self.model.member_name(self.log, id)).collect();
+        let flapping = (!returned.is_empty()).then_some(Disagreement::FlappingLink(returned));
+        Some((suspect.or_else(inactive).or(flapping).unwrap_or(Disagreement::Unexplained), ids))
+    }
+
+    /// Returns the members that the node of `record` could reach when it lost quorum.
+    ///
+    /// They usually form a non-primary view soon afterward. While the link to another node is flapping, they may not get
+    /// that far, so the members that also lost quorum count if their connections did not time out.
+    fn connected_members<'v>(&self, record: &LossRecord, members: &'v [Member<'a>]) -> Vec<&'v Member<'a>> {
+        let ViewChange { silent_peers, returned_peers, has_timed_out, .. } = &record.view_change;
+        let is_flapping = *has_timed_out && !returned_peers.is_empty();
+        let has_lost_quorum = |member: &Member<'a>| {
+            self.records.iter().any(|(log, _)| self.model.logs[*log].name() == member.voter.name)
+        };
+        let is_connected = |member: &&Member<'a>| {
+            if is_flapping && contains_id(silent_peers, &member.id) {
+                return false;
+            }
+            contains_id(&record.regrouped, &member.id) || (is_flapping && has_lost_quorum(member))
+        };
+        members.iter().filter(is_connected).collect()
     }
 
     /// Compares one timeout among the members that logged it. Returns `None` if they all have the same duration.
@@ -460,21 +485,21 @@ impl<'a> ViewEnd<'_, 'a> {
 }
 
 /// Sets the fate of the members that remained in a non-primary component, and numbers the components by descending
-/// weight. With `has_regrouped`, the components are those that formed after the members had disagreed.
-fn assign_components(members: &mut [Member<'_>], records: &[LoggedLoss<'_>], has_regrouped: bool) {
-    let mut components: Vec<&[GaleraId]> = Vec::new();
+/// weight. `majority` lists the members that were connected but disagreed. They count as one component.
+fn assign_components(members: &mut [Member<'_>], records: &[LoggedLoss<'_>], majority: Option<&[GaleraId]>) {
+    let mut components = Vec::from_iter(majority);
     for (_, record) in records {
-        components.push(if has_regrouped { &record.regrouped } else { &record.component });
+        components.push(if majority.is_some() { &record.regrouped } else { &record.component });
     }
     components.sort_by_cached_key(|component| {
-        let present = || members.iter().filter(|member| contains(component, &member.id));
+        let present = || members.iter().filter(|member| contains_id(component, &member.id));
         let weight: u32 = present().map(|member| member.voter.weight()).sum();
         (Reverse(weight), Reverse(present().count()), present().map(|member| member.voter.name.to_owned()).min())
     });
     let mut index = 0;
     for component in components {
         let mut is_used = false;
-        for member in members.iter_mut().filter(|member| contains(component, &member.id)) {
+        for member in members.iter_mut().filter(|member| contains_id(component, &member.id)) {
             if !matches!(member.fate, Fate::NonPrimary(_)) {
                 (member.fate, is_used) = (Fate::NonPrimary(index), true);
             }
@@ -485,8 +510,4 @@ fn assign_components(members: &mut [Member<'_>], records: &[LoggedLoss<'_>], has
 
 fn counted_weight(members: &[Member<'_>]) -> u32 {
     members.iter().filter(|member| member.fate != Fate::LeftGracefully).map(|member| member.voter.weight()).sum()
-}
-
-fn contains(ids: &[GaleraId], id: &GaleraId) -> bool {
-    ids.iter().any(|other| is_same_id(other, id))
 }

@@ -71,6 +71,11 @@ fn describe_kind(loss: &QuorumLoss<'_>) -> Option<String> {
         LossKind::Disagreement(Disagreement::WeightChange) => {
             "pc.weight was changed during the view change.".to_owned()
         }
+        LossKind::Disagreement(Disagreement::FlappingLink(names)) => format!(
+            "The network link to {} was flapping: it failed and returned during the view change, until the install \
+             timer expired.",
+            format_name_list(names)
+        ),
         LossKind::Disagreement(Disagreement::Unexplained) => {
             "The install timer expired, as it does if evs timeouts differ at run time or packets are lost.".to_owned()
         }
