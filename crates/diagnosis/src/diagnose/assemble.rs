@@ -199,7 +199,12 @@ impl<'a> FindingBuilder<'a> {
         };
         let mut nodes_out = scope.nodes_out(model);
         nodes_out.extend(self.waiting_joiners(&group.recent, scope.cluster));
+        let is_stopped = |node: &&NodeHistory<'_>| node.present_state() == Some(OperationalState::Stopped);
+        let is_on_stopped_nodes = rule.resolved_by == Some(ResolvedBy::Reconnect)
+            && !scope.at_fault.is_empty()
+            && scope.at_fault.iter().all(is_stopped);
         let scope = Scope {
+            is_on_stopped_nodes,
             incident: group.incident,
             nodes_out: nodes_out.into_iter().map(|node| sanitize(node.name)).collect(),
             resolved_by: Some(rule.resolved_by.unwrap_or_default()),

@@ -46,6 +46,23 @@ impl<'a> Causality<'a> {
             && (self.concerns_same_nodes(cause, effect) || self.concerns_same_write_set(cause, effect))
             && !self.is_earlier_fault(cause, effect)
             && !self.is_earlier_loss_of_member(cause, effect)
+            && !self.has_ended_before_death(cause, effect)
+    }
+
+    /// Returns whether `cause` is a server's silent death, and `effect` is a failure of other nodes whose last line was
+    /// logged while that server was still running.
+    fn has_ended_before_death(&self, cause: RuleMatchId, effect: RuleMatchId) -> bool {
+        let (logs, rule_match) = (self.model.logs(), &self.rule_matches[cause]);
+        if self.table.event_signatures("process-ended").all(|signature| signature.match_id != rule_match.rule) {
+            return false;
+        }
+        let log = &logs[rule_match.log];
+        let last_output = rule_match.burst(logs).and_then(|burst| log.process(burst.process)?.last_output());
+        let alive_at = last_output.and_then(|line| log.cluster_time(line.position.time));
+        let ended = self.last_line(effect).and_then(|line| line.at);
+        let is_earlier = alive_at.zip(ended).is_some_and(|(alive_at, ended)| alive_at - ended > CLOCK_SKEW);
+        let is_about_others = self.blamed[effect].names.as_ref().is_some_and(|names| !names.contains(log.name()));
+        is_earlier && is_about_others && self.rule(effect).is_some_and(|rule| rule.severity >= Severity::Error)
     }
 
     /// Returns whether `cause` is a loss of contact, and `effect` is the failure of a member that was already out of

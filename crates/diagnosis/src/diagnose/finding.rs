@@ -87,6 +87,8 @@ pub(crate) struct Scope<'a> {
     pub resolved_by: Option<ResolvedBy>,
     /// The lines are errors that a start, transfer or backup in progress is retrying.
     pub is_retried: bool,
+    /// The fault is a loss of contact, and its nodes have since been shut down cleanly.
+    pub is_on_stopped_nodes: bool,
     /// The fault keeps a stopped cluster from forming a primary component.
     pub prevents_bootstrap: bool,
     /// The ids of the rules from other sources whose findings this one confirms or causes.

@@ -129,6 +129,7 @@ fn merge_event<'a>(event: Vec<NodeFinding<'a>>, answers: &Rc<QuorumAnswers<'a>>)
         text.lines.extend(other.lines);
         scope.nodes_out.extend(other.scope.nodes_out);
         scope.is_retried &= other.scope.is_retried;
+        scope.is_on_stopped_nodes &= other.scope.is_on_stopped_nodes;
         merge_into(&mut observed, other.observed);
     }
     let (source, role) = (Source::Log, Some(rule.role));

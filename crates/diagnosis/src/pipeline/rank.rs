@@ -25,6 +25,8 @@ pub(super) struct RankKey {
     /// Another open fault of the same incident began long after the last line of this one.
     is_superseded: bool,
     role: RoleOrder,
+    /// The fault cut off single members, which were then shut down. Repairing it would not bring them back.
+    is_on_stopped_nodes: bool,
     is_unconfirmed: bool,
     severity: Reverse<Severity>,
     startup: Reverse<Option<StartupOutcome>>,
@@ -99,6 +101,7 @@ impl RankKey {
             (self.newer_incidents != next.newer_incidents, "a newer incident precedes an older one"),
             (self.is_superseded != next.is_superseded, "a much later fault of the same incident comes first"),
             (self.role != next.role, "a cause precedes a symptom, and both precede checks and unexplained effects"),
+            (self.is_on_stopped_nodes != next.is_on_stopped_nodes, "a fault on a node that was then shut down comes later"),
             (self.is_unconfirmed != next.is_unconfirmed, "a diagnosis that a check has confirmed comes first"),
             (self.severity != next.severity, "the higher severity comes first"),
             (self.startup != next.startup, "the worse effect on startup comes first"),
@@ -176,6 +179,7 @@ fn rank_key(
         newer_incidents: newer_incidents.len(),
         is_superseded,
         role,
+        is_on_stopped_nodes: root.scope.is_on_stopped_nodes && effect == Some(Effect::MemberOut),
         is_unconfirmed: !fault.has_check_result(CheckResult::Confirmed),
         severity: Reverse(root.severity),
         startup: Reverse(check.and_then(|check| check.startup)),
