@@ -6,10 +6,10 @@
 
 use galera_rca_log::parse::line_prefix::{Producer, parse_line_prefix};
 
-use super::{ClusterModel, NodeHistory};
+use super::{ClusterModel, Moment, NodeHistory};
 use crate::ids::{ClusterId, LogId};
 use crate::log::Log;
-use crate::process::EvidenceLine;
+use crate::process::{EvidenceLine, LinePosition};
 
 /// The name under which `garbd` joins unless it is given `--name` (`garb/garb_config.cpp`).
 pub const DEFAULT_NAME: &str = "garb";
@@ -67,6 +67,22 @@ impl<'a> ClusterModel<'a> {
     /// Returns whether the member with this display name or `wsrep_node_name` is an arbitrator.
     pub fn is_arbitrator(&self, cluster: ClusterId, name: &str) -> bool {
         self.node(cluster, name).map_or_else(|| is_arbitrator(name, None), |node| node.is_arbitrator)
+    }
+
+    /// Returns the names of the peers in the last view up to `line`, if that server process has one and they are all
+    /// arbitrators. Otherwise the result is empty.
+    pub fn only_arbitrators_reached(&self, line: Moment) -> Vec<&'a str> {
+        let log = &self.logs[line.log];
+        let precedes = |position: LinePosition| Moment::new(self.logs, line.log, position).is_above(line);
+        let start = log.processes.iter().filter_map(|process| process.started).rfind(|start| precedes(*start));
+        let Some((record, view)) = log.membership.views().rfind(|(record, _)| precedes(record.position)) else {
+            return Vec::new();
+        };
+        let is_same_process =
+            start.is_none_or(|start| (start.file, start.line) < (record.position.file, record.position.line));
+        let mut peers: Vec<&'a str> = view.members.iter().map(|id| self.member_name(log, id)).collect();
+        peers.retain(|name| *name != log.name());
+        if is_same_process && peers.iter().all(|name| self.is_arbitrator(log.cluster, name)) { peers } else { Vec::new() }
     }
 
     /// Returns the arbitrators that are the only member of their primary component when their logs end.

@@ -23,6 +23,9 @@ const LOSS_TAGS: [&str; 2] = ["non-primary", "quorum-lost"];
 /// Tags of the rules that report a wait for `pc.recovery`.
 const RECOVERY_TAGS: [&str; 1] = ["waits-for-saved-view"];
 
+/// Tags of the rules that report a start whose peers are not in a primary component.
+const START_TAGS: [&str; 1] = ["waits-for-primary"];
+
 /// Tags of the rules that report a joiner without a donor.
 const DONOR_TAGS: [&str; 1] = ["no-donor"];
 
@@ -89,7 +92,9 @@ impl<'a> QuorumAnswers<'a> {
         let refused = tagged(&DONOR_TAGS);
         let is_refused = |wait: &&DonorWait<'_>| refused.iter().any(|span| overlaps(*span, wait.span));
         let donor = self.donor_waits.iter().rfind(is_refused).and_then(sentences::donor_wait);
-        for sentence in recovery.iter().chain(&donor) {
+        let reached = tagged(&START_TAGS).last().map(|span| self.model.only_arbitrators_reached(span.last));
+        let arbitrators = reached.filter(|names| !names.is_empty()).map(|names| sentences::only_arbitrators(&names));
+        for sentence in recovery.iter().chain(&donor).chain(&arbitrators) {
             append(diagnosis, sentence);
         }
     }

@@ -167,6 +167,12 @@ pub(super) fn recovery_wait(wait: &RecoveryWait<'_>) -> String {
     sanitize(&format!("The saved view still needs {}.", clauses.join(", and ")))
 }
 
+/// Says that a starting node has reached no data node. `names` are the arbitrators that it has reached.
+pub(super) fn only_arbitrators(names: &[&str]) -> String {
+    let names = list_members(names.iter().map(|name| (*name, true)));
+    sanitize(&format!("It reached only {names}, and an arbitrator has no data to start a cluster with."))
+}
+
 /// Says why no donor is chosen. Returns `None` if the logs show nothing about the candidates.
 pub(super) fn donor_wait(wait: &DonorWait<'_>) -> Option<String> {
     let mut clauses = Vec::new();
