@@ -107,6 +107,14 @@ fn is_stuck_waiting(log: &Log) -> bool {
     log.primary_component_wait() > Some(EvsTimeouts::of(log).inactive * 2)
 }
 
+impl ClusterModel<'_> {
+    /// Returns whether the log of a data node has a primary view with the all-zero state UUID.
+    pub fn has_view_without_position(&self) -> bool {
+        let mut logs = self.nodes().filter(|node| !node.is_arbitrator).filter_map(|node| node.log);
+        logs.any(|log| first_view_without_position(self, log).is_some())
+    }
+}
+
 /// Returns the first quorum result with the all-zero UUID in the latest run of such results in a log.
 fn first_view_without_position(model: &ClusterModel<'_>, log: LogId) -> Option<Moment> {
     let (mut first, mut was_nil) = (None, false);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use galera_rca_document::Effect;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_node::configuration::ServerSetting;
 use galera_rca_node::configuration::load::FileLine;
@@ -29,6 +30,8 @@ pub struct CheckFinding {
     pub respelling: Option<(String, String)>,
     /// The effect on the node's startup, if it differs from that of the check.
     pub startup: Option<StartupOutcome>,
+    /// What the problem does to the cluster, if the check itself shows that.
+    pub effect: Option<Effect>,
     /// Where the commands of the check run. The default is a host with systemd.
     pub platform: Platform,
     /// Whether the problem is left out of the patch although its check is usually fixed there.

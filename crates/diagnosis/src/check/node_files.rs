@@ -149,6 +149,10 @@ impl NodeFiles {
         findings.extend(container::risks(model, nodes));
         let stopped = if snapshots.is_empty() { Vec::new() } else { self.stopped_positions(model) };
         let mut observed = status::findings(snapshots, &stopped);
+        // Logs that show this UUID also show whether the nodes have received an SST since, which a snapshot does not.
+        if !model.has_view_without_position() {
+            observed.extend(status::cluster::check_nil_state_uuid(snapshots));
+        }
 
         let missing = &mut document.missing_evidence;
         missing.extend(nodes.iter().flat_map(missing_includes));

@@ -37,6 +37,7 @@ impl CheckFinding {
             observed,
             scope: Scope {
                 nodes_out,
+                effect: self.effect,
                 explains: &check.explains,
                 is_root_cause: check.is_root_cause,
                 is_state: check.is_symptom,

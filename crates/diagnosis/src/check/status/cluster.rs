@@ -1,8 +1,10 @@
 //! Compares the status snapshots of several nodes: whether they form one cluster with one history, and whether nodes
 //! outside it can rejoin by IST.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use galera_rca_document::Effect;
+use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::status::StatusSnapshot;
 use galera_rca_rules::schema::CaptureType;
 
@@ -60,6 +62,22 @@ fn values_differ<'a>(nodes: &[&'a StatusSnapshot], name: &str) -> bool {
 fn check_same_history(members: &[&StatusSnapshot]) -> Option<CheckFinding> {
     let name = "wsrep_cluster_state_uuid";
     values_differ(members, name).then(|| joint_finding("status-two-clusters", members, name))
+}
+
+/// Reports members of a primary component with the all-zero state UUID, which they formed without comparing positions.
+pub(crate) fn check_nil_state_uuid(snapshots: &[StatusSnapshot]) -> Option<CheckFinding> {
+    let name = "wsrep_cluster_state_uuid";
+    let with_uuid = snapshots.iter().filter(|snapshot| snapshot.text(name).is_some());
+    let latest: BTreeMap<&str, &StatusSnapshot> = with_uuid.map(|snapshot| (snapshot.node.as_str(), snapshot)).collect();
+    let is_affected = |snapshot: &&StatusSnapshot| {
+        let is_alone = snapshot.number("wsrep_cluster_size").is_some_and(|size| size < 2.0);
+        is_primary(snapshot) && !is_alone && snapshot.text(name) == Some(NIL_STATE_UUID)
+    };
+    let members: Vec<&StatusSnapshot> = latest.into_values().filter(is_affected).collect();
+    (!members.is_empty()).then(|| CheckFinding {
+        effect: Some(Effect::DataAtRisk),
+        ..joint_finding("status-cluster-without-history", &members, name)
+    })
 }
 
 /// Reports members of one history with different view numbers (`wsrep_cluster_conf_id`). Numbers of different histories
