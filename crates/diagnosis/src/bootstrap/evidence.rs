@@ -167,7 +167,15 @@ pub fn gather_evidence(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>) -
         nodes.push(node);
     }
     let no_logs = Vec::new();
-    let saved: Vec<SavedPosition> = inputs.state_files.iter().map(NodeStateFile::saved_position).collect();
+    let mut saved: Vec<SavedPosition> = inputs.state_files.iter().map(NodeStateFile::saved_position).collect();
+    // The output of a position recovery may not be among the logs that the history attributes to its node.
+    for node in &nodes {
+        let Some(position) = &node.position else { continue };
+        let last_log = by_name.get(&node.name).and_then(|own_logs| own_logs.last());
+        let name = last_log.map_or(node.name.as_str(), |&id| logs[id].name());
+        let gtid = Gtid { uuid: position.uuid.as_str().into(), seqno: position.seqno };
+        saved.push(SavedPosition { node: name.to_owned(), gtid });
+    }
     let histories = model.data_histories(&saved);
     let mut candidates = Vec::new();
     for node in &nodes {

@@ -11,8 +11,8 @@ use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::ViewStatus;
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_model::cluster::history::{NodeData, Reason};
-use galera_rca_model::cluster::lineage::{DataLineage, PrimarySpan, diverging_spans};
+use galera_rca_model::cluster::history::{Fork, NodeData, Reason};
+use galera_rca_model::cluster::lineage::DataLineage;
 use galera_rca_model::cluster::sightings::PeerSighting;
 use galera_rca_model::ids::LogId;
 use galera_rca_model::log::Log;
@@ -33,16 +33,6 @@ struct Divergence<'a> {
     to: Option<NaiveDateTime>,
 }
 
-impl Divergence<'_> {
-    /// Extends the range by the part of `span` that begins at `since`.
-    fn add_span(&mut self, span: &PrimarySpan<'_>, since: NaiveDateTime) {
-        let from = since.clamp(span.from, span.to.max(span.from));
-        self.from = self.from.map_or(Some(from), |known| Some(known.min(from)));
-        self.to = self.to.max(Some(span.to));
-        self.last_seqno = self.last_seqno.max(span.last_seqno);
-    }
-}
-
 /// A node together with its logs, oldest first.
 pub(crate) struct CandidateLogs<'a> {
     pub node: &'a BootstrapCandidate,
@@ -58,21 +48,21 @@ pub(crate) fn split_sides(
     model: &ClusterModel<'_>,
     excluded: &[String],
 ) -> Vec<SplitSide> {
-    let lineages: Vec<Vec<DataLineage<'_>>> = candidates.iter().map(|candidate| lineages(candidate, model)).collect();
     let mut divergences = BTreeMap::new();
-    for (index, candidate) in candidates.iter().enumerate() {
-        for (other, others) in candidates.iter().zip(&lineages).skip(index + 1) {
-            let pairs = lineages[index].iter().flat_map(|own| others.iter().map(move |others| (own, others)));
-            for (left, right) in pairs.flat_map(|(own, others)| diverging_spans(own, others)) {
-                record_overlap(&mut divergences, [(&candidate.node.name, left), (&other.node.name, right)]);
-            }
+    for candidate in candidates {
+        for fork in candidate.data.iter().flat_map(|data| &data.forks) {
+            let Some(peer) = candidates.iter().find(|other| other.data.is_some_and(|data| data.name == fork.peer)) else {
+                continue;
+            };
+            record_fork(&mut divergences, model, (candidate, peer), fork);
+            record_fork(&mut divergences, model, (peer, candidate), fork);
         }
     }
-    let last_sst: BTreeMap<&str, Option<NaiveDateTime>> = candidates
-        .iter()
-        .zip(&lineages)
-        .map(|(candidate, own)| (candidate.node.name.as_str(), own.iter().filter_map(|lineage| lineage.last_sst).max()))
-        .collect();
+    let mut last_sst: BTreeMap<&str, Option<NaiveDateTime>> = BTreeMap::new();
+    for candidate in candidates {
+        let lineages = model.current_lineages(candidate.logs);
+        last_sst.insert(&candidate.node.name, lineages.iter().filter_map(|lineage| lineage.last_sst).max());
+    }
     for candidate in candidates {
         let name = candidate.node.name.as_str();
         for conflict in history_conflicts(candidate, model).into_iter().filter(|conflict| last_sst[name] <= conflict.at)
@@ -80,17 +70,6 @@ pub(crate) fn split_sides(
             for other in conflict.other_side(name, &last_sst, excluded) {
                 record_conflict(&mut divergences, (name, conflict.own_seqno), other, conflict.at);
                 record_conflict(&mut divergences, (other, conflict.group_seqno), name, conflict.at);
-            }
-        }
-    }
-    // A node also has diverged data if its donor had, which its own views do not show.
-    for (candidate, data) in candidates.iter().filter_map(|candidate| Some((candidate, candidate.data?))) {
-        for (other, other_data) in candidates.iter().filter_map(|other| Some((other, other.data?))) {
-            let (name, peer) = (candidate.node.name.as_str(), other.node.name.as_str());
-            let is_known = divergences.get(name).is_some_and(|known| known.diverged_from.contains(peer));
-            if data.diverged_from.contains(&other_data.name) && !is_known {
-                record_conflict(&mut divergences, (name, data.exact_seqno()), peer, None);
-                record_conflict(&mut divergences, (peer, other_data.exact_seqno()), name, None);
             }
         }
     }
@@ -144,7 +123,7 @@ pub(crate) fn suspected_split_refusals(
                 let is_same_history = span.state_uuid.is_some_and(|uuid| uuid == *position.uuid);
                 if Some(span.from) >= last_seen
                     && is_same_history
-                    && let Some((after, _)) = span.written_range()
+                    && let Some(after) = span.seqno_before_writes()
                 {
                     continuations.push((after, log.name()));
                 }
@@ -156,7 +135,9 @@ pub(crate) fn suspected_split_refusals(
             let mut first_seqnos = lineage.spans.iter().filter_map(|span| span.first_seqno);
             lineage.last_sst.is_some() || first_seqnos.any(|first| first <= after)
         };
-        if position.seqno > after && !lineages(candidate, model).iter().any(explains_position) {
+        let is_explained = candidate.data.is_none_or(|data| !data.is_unexplained)
+            && model.current_lineages(candidate.logs).iter().any(explains_position);
+        if position.seqno > after && !is_explained {
             refusals.push(Refusal::new(
                 format!(
                     "{name} is at seqno {}, but {peer} continued without it from {after}, so the cluster may have \
@@ -191,17 +172,26 @@ pub(crate) fn lost_vote_refusal(candidate: &CandidateLogs<'_>) -> Option<Refusal
     ))
 }
 
-/// Records that two nodes were in separate primary components during the given spans.
-fn record_overlap<'a>(divergences: &mut BTreeMap<&'a str, Divergence<'a>>, pair: [(&'a String, &PrimarySpan<'_>); 2]) {
-    let [(_, left), (_, right)] = pair;
-    let since = left.from.max(right.from);
-    let after = left.first_seqno.into_iter().chain(right.first_seqno).min();
-    for ((name, span), (peer, _)) in [(pair[0], pair[1]), (pair[1], pair[0])] {
-        let divergence = divergences.entry(name).or_default();
-        divergence.diverged_from.insert(peer);
-        divergence.add_span(span, since);
-        divergence.last_common_seqno = divergence.last_common_seqno.into_iter().chain(after).min();
-    }
+/// Records that the data of `candidate` diverged from that of `peer` at `fork`.
+fn record_fork<'a>(
+    divergences: &mut BTreeMap<&'a str, Divergence<'a>>,
+    model: &ClusterModel<'_>,
+    (candidate, peer): (&CandidateLogs<'a>, &CandidateLogs<'a>),
+    fork: &Fork,
+) {
+    let divergence = divergences.entry(&candidate.node.name).or_default();
+    divergence.diverged_from.insert(&peer.node.name);
+    divergence.last_common_seqno = divergence.last_common_seqno.into_iter().chain([fork.common_seqno]).min();
+    let logged = || Some(candidate.data?.position.as_ref()?.seqno);
+    let last_seqno = candidate.node.position.as_ref().map(|position| position.seqno).or_else(logged);
+    divergence.last_seqno = divergence.last_seqno.max(last_seqno);
+
+    let lineages = model.current_lineages(candidate.logs);
+    let to = lineages.iter().filter_map(|lineage| Some(lineage.spans.last()?.to)).max();
+    // A node that had stopped before the other side began has no period in which both ran.
+    let from = fork.line.and_then(|line| line.at).filter(|from| Some(*from) <= to);
+    divergence.from = divergence.from.into_iter().chain(from).min();
+    divergence.to = divergence.to.max(to);
 }
 
 /// Records that the history of `name`, which reached seqno `until`, conflicted with that of `peer` at time `at`.
@@ -215,15 +205,6 @@ fn record_conflict<'a>(
     divergence.diverged_from.insert(peer);
     divergence.last_seqno = divergence.last_seqno.max(until);
     divergence.to = divergence.to.max(at);
-}
-
-/// Returns the lineages of the node's current data, ending at its proven position.
-fn lineages<'a>(candidate: &CandidateLogs<'_>, model: &ClusterModel<'a>) -> Vec<DataLineage<'a>> {
-    let mut lineages = model.current_lineages(candidate.logs);
-    if let Some(position) = &candidate.node.position {
-        lineages.iter_mut().for_each(|lineage| lineage.set_position(&position.uuid, position.seqno));
-    }
-    lineages
 }
 
 /// A log message which shows that a node encountered a history that differs from its own.

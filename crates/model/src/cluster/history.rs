@@ -61,16 +61,29 @@ pub struct NodeData {
     pub position: Option<Gtid>,
     /// Whether the seqno is exact. It is only a lower bound for a server that runs or was killed.
     pub is_exact: bool,
+    /// The position cannot result from the views in the node's log, so the log is incomplete.
+    pub is_unexplained: bool,
     /// The last line that shows the position.
     pub line: Option<Moment>,
     /// Whether the node is in the running main component and has its state.
     pub is_member: bool,
     pub standing: Standing,
-    /// The nodes whose data is known to have other transactions under the same state UUID. Listed only if the standing
-    /// is [`Standing::Unique`].
-    pub diverged_from: Vec<String>,
+    /// The nodes whose data has diverged from this node's under the same state UUID. Listed only if the standing is
+    /// [`Standing::Unique`].
+    pub forks: Vec<Fork>,
     /// The seqno of a write-set that the node applied and the winners of a vote did not, unless an SST has followed.
     pub outvoted_at: Option<i64>,
+}
+
+/// The point after which two nodes have different write-sets under the same seqnos.
+#[derive(Clone, Debug)]
+pub struct Fork {
+    /// The other node.
+    pub peer: String,
+    /// The last seqno that both have in common.
+    pub common_seqno: i64,
+    /// The start of the later of their two primary components, if a log shows it.
+    pub line: Option<Moment>,
 }
 
 /// How the data of a node relates to that of the main primary component.
@@ -438,16 +451,17 @@ impl Replay<'_, '_> {
             let is_in_main = main_view.is_some_and(|view| self.is_in(index, view)) && node.has_state;
             let is_in_main_side = history.sides.first().is_some_and(|side| side.contains(&node.name));
             let standing = self.compare(index, &main);
-            let others = if matches!(standing, Standing::Unique(_)) { &self.nodes[..] } else { &[] };
-            let diverged_from = others.iter().filter(|other| self.have_diverged(&node.data, &other.data));
+            let others = if matches!(standing, Standing::Unique(_)) { 0..self.nodes.len() } else { 0..0 };
+            let forks = others.filter_map(|other| self.find_fork(index, other, main_view)).collect();
             history.nodes.push(NodeData {
                 name: node.name.clone(),
                 position: node.data.position(),
                 is_exact: node.data.is_exact(),
+                is_unexplained: node.is_unexplained,
                 line: node.line,
                 is_member: is_running && (is_in_main || is_in_main_side),
                 standing,
-                diverged_from: diverged_from.map(|other| other.name.clone()).collect(),
+                forks,
                 outvoted_at: node.outvoted_at,
             });
         }

@@ -1,11 +1,10 @@
-//! Detects split brain: primary components of one cluster with no common member, which either ran at the same time or
-//! continued from the same seqno one after the other. In both cases the data diverges.
+//! Finds the primary components of one cluster that ran at the same time without a common member (split brain).
 //!
 //! No log line reports this while it lasts, because each side considers itself healthy. Only when the two meet does one
 //! abort (`gcomm/src/pc_proto.cpp`, "conflicting prims"; `gcs/src/gcs_group.cpp`, "Reversing history").
 //!
-//! This is the only implementation of that check: `analyze` reports the results of [`find_split_brains`], and
-//! `bootstrap` recommends no node while [`diverging_spans`] finds any.
+//! This module looks only at times and members. [`super::history`] alone decides whether the data of two nodes has
+//! diverged.
 
 use std::collections::BTreeMap;
 
@@ -251,33 +250,8 @@ fn cluster_name_line(log: &Log, since: NaiveDateTime) -> Option<EvidenceLine> {
     Some(name_fact.or_else(|| log.identity.cluster_names().next())?.first_line.clone())
 }
 
-/// Returns the pairs of spans in which the current data of two nodes diverged, either concurrently or by using the same
-/// seqnos.
-pub fn diverging_spans<'l>(
-    first: &'l DataLineage<'_>,
-    second: &'l DataLineage<'_>,
-) -> Vec<(&'l PrimarySpan<'l>, &'l PrimarySpan<'l>)> {
-    let pairs = first.spans.iter().flat_map(|left| second.spans.iter().map(move |right| (left, right)));
-    pairs.filter(|(left, right)| ran_concurrently(left, right) || have_conflicting_seqnos(left, right)).collect()
-}
-
-/// Returns whether two components of the same history, with no common member, used the same seqno, and at least one of
-/// them for a write-set.
-fn have_conflicting_seqnos(left: &PrimarySpan<'_>, right: &PrimarySpan<'_>) -> bool {
-    let intersect = |first: Option<(i64, i64)>, second: Option<(i64, i64)>| {
-        first.zip(second).is_some_and(|(first, second)| first.0.max(second.0) < first.1.min(second.1))
-    };
-    (intersect(left.written_range(), right.seqno_range()) || intersect(left.seqno_range(), right.written_range()))
-        && left.state_uuid == right.state_uuid
-        && have_disjoint_members(left, right)
-}
-
 fn first_seen_at(log: &Log, fact: &IdentityFact) -> Option<NaiveDateTime> {
     fact.first_seen_at(&log.clock)
-}
-
-fn ran_concurrently(left: &PrimarySpan<'_>, right: &PrimarySpan<'_>) -> bool {
-    overlap(left, right) >= MIN_SPLIT_OVERLAP && have_disjoint_members(left, right)
 }
 
 fn overlap(left: &PrimarySpan<'_>, right: &PrimarySpan<'_>) -> TimeDelta {
@@ -290,16 +264,9 @@ fn have_disjoint_members(left: &PrimarySpan<'_>, right: &PrimarySpan<'_>) -> boo
 }
 
 impl PrimarySpan<'_> {
-    /// Returns the seqnos received in this component as `(exclusive start, inclusive end)`, if they are known.
-    fn seqno_range(&self) -> Option<(i64, i64)> {
-        self.first_seqno.zip(self.last_seqno)
-    }
-
-    /// Returns the seqnos of the write-sets as `(exclusive start, inclusive end)`, if they are known. The seqno of the
-    /// initial view change is excluded.
-    pub fn written_range(&self) -> Option<(i64, i64)> {
-        let (first, last) = self.seqno_range()?;
-        Some((first.saturating_add(i64::from(self.view_takes_seqno)), last))
+    /// Returns the seqno before the first write-set of this component, if it is known.
+    pub fn seqno_before_writes(&self) -> Option<i64> {
+        Some(self.first_seqno?.saturating_add(i64::from(self.view_takes_seqno)))
     }
 
     fn extend_to_seqno(&mut self, seqno: i64) {
@@ -401,7 +368,7 @@ impl<'a> DataLineage<'a> {
 
     /// Records that the node's data ends exactly at `seqno` in the history `state_uuid`; later write-sets were lost in
     /// a crash or never applied. A negative seqno is ignored.
-    pub fn set_position(&mut self, state_uuid: &str, seqno: i64) {
+    fn set_position(&mut self, state_uuid: &str, seqno: i64) {
         if seqno < 0 {
             return;
         }

@@ -2,7 +2,7 @@
 
 use super::data::{Data, Difference, SeqnoRange};
 use super::replay::{Branch, NodeState, Replay};
-use super::{Divergence, Formation, Reason, Standing, Writes};
+use super::{Divergence, Fork, Formation, Reason, Standing, Writes};
 
 impl Replay<'_, '_> {
     /// Returns how the data of the node with this index relates to `other`.
@@ -61,14 +61,30 @@ impl Replay<'_, '_> {
         Standing::Unique(Divergence { skips_writes, ..self.describe_fork(node, other, ranges) })
     }
 
-    /// Returns whether each of two nodes is known to have seqnos that the other lacks, and some of these are write-sets.
-    pub(super) fn have_diverged(&self, first: &Data, second: &Data) -> bool {
-        let [own, theirs] = [(first, second), (second, first)].map(|(data, other)| {
-            let mut ranges = data.missing_from(other).ranges;
-            ranges.retain(|range| range.is_proven && other.has_uuid(range.uuid));
-            ranges
-        });
-        !own.is_empty() && !theirs.is_empty() && self.count_writes(&[own, theirs].concat()) != Writes::None
+    /// Returns where the data of the nodes with these indexes diverged: each is known to have seqnos that the other lacks,
+    /// and some of their seqnos are, or may be, write-sets. A node that is still in `main_view` may have any later seqno.
+    pub(super) fn find_fork(&self, first: usize, second: usize, main_view: Option<usize>) -> Option<Fork> {
+        let mut unique = Vec::new();
+        for (index, other) in [(first, second), (second, first)] {
+            let other = &self.nodes[other].data;
+            let mut ranges = self.nodes[index].data.missing_from(other).ranges;
+            ranges.retain(|range| other.has_uuid(range.uuid));
+            let is_member = main_view.is_some_and(|view| self.is_in(index, view));
+            if !ranges.iter().any(|range| range.is_proven || is_member) {
+                return None;
+            }
+            unique.push(ranges);
+        }
+        let ranges = unique.concat();
+        if self.count_writes(&ranges) == Writes::None {
+            return None;
+        }
+        let later_branch = unique.iter().filter_map(|ranges| Some(ranges.first()?.branch)).max()?;
+        Some(Fork {
+            peer: self.nodes[second].name.clone(),
+            common_seqno: ranges.iter().map(|range| range.after).min()?,
+            line: self.branches[later_branch].point.as_ref().map(|point| point.line),
+        })
     }
 
     /// Describes data that entered the branch with this index under the all-zero UUID.
