@@ -51,7 +51,8 @@ pub(crate) fn split_sides(
     let mut divergences = BTreeMap::new();
     for candidate in candidates {
         for fork in candidate.data.iter().flat_map(|data| &data.forks) {
-            let Some(peer) = candidates.iter().find(|other| other.data.is_some_and(|data| data.name == fork.peer)) else {
+            let Some(peer) = candidates.iter().find(|other| other.data.is_some_and(|data| data.name == fork.peer))
+            else {
                 continue;
             };
             record_fork(&mut divergences, model, (candidate, peer), fork);

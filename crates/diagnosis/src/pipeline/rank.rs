@@ -101,7 +101,10 @@ impl RankKey {
             (self.newer_incidents != next.newer_incidents, "a newer incident precedes an older one"),
             (self.is_superseded != next.is_superseded, "a much later fault of the same incident comes first"),
             (self.role != next.role, "a cause precedes a symptom, and both precede checks and unexplained effects"),
-            (self.is_on_stopped_nodes != next.is_on_stopped_nodes, "a fault on a node that was then shut down comes later"),
+            (
+                self.is_on_stopped_nodes != next.is_on_stopped_nodes,
+                "a fault on a node that was then shut down comes later",
+            ),
             (self.is_unconfirmed != next.is_unconfirmed, "a diagnosis that a check has confirmed comes first"),
             (self.severity != next.severity, "the higher severity comes first"),
             (self.startup != next.startup, "the worse effect on startup comes first"),

@@ -82,7 +82,11 @@ impl<'a> ClusterModel<'a> {
             start.is_none_or(|start| (start.file, start.line) < (record.position.file, record.position.line));
         let mut peers: Vec<&'a str> = view.members.iter().map(|id| self.member_name(log, id)).collect();
         peers.retain(|name| *name != log.name());
-        if is_same_process && peers.iter().all(|name| self.is_arbitrator(log.cluster, name)) { peers } else { Vec::new() }
+        if is_same_process && peers.iter().all(|name| self.is_arbitrator(log.cluster, name)) {
+            peers
+        } else {
+            Vec::new()
+        }
     }
 
     /// Returns the arbitrators that are the only member of their primary component when their logs end.

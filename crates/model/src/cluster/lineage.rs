@@ -13,7 +13,7 @@ use galera_rca_log::parse::event::{Event, GaleraId, Gtid, ViewMember};
 use galera_rca_log::parse::vocabulary::ViewStatus;
 
 use super::ClusterModel;
-use super::thresholds::{CLOCK_SKEW, MIN_SPLIT_OVERLAP};
+use super::thresholds::{CLOCK_SKEW, MAX_CONNECT_TIME, MIN_SPLIT_OVERLAP};
 use crate::availability::SstDetector;
 use crate::event_log::TimedEvent;
 use crate::hash::HashMap;
@@ -32,7 +32,7 @@ pub(crate) struct SplitBrain {
     pub peer: String,
     /// How long both components are known to have been primary at once.
     pub seconds: i64,
-    /// The line in which the node of the later component logs the cluster name.
+    /// The line at which the node of the later component started or entered it.
     pub proof: EvidenceLine,
 }
 
@@ -239,15 +239,24 @@ fn overlapping_pairs<'l>(
 
 fn describe_split(logs: &[&Log], left: LogSpan<'_>, right: LogSpan<'_>) -> Option<SplitBrain> {
     let (older, younger) = if left.1.from <= right.1.from { (left, right) } else { (right, left) };
-    let (peer, proof) = (logs[older.0].name().to_owned(), cluster_name_line(logs[younger.0], younger.1.from)?);
+    let (peer, proof) = (logs[older.0].name().to_owned(), formation_line(logs[younger.0], younger.1)?);
     Some(SplitBrain { log: younger.0, peer, seconds: overlap(left.1, right.1).num_seconds(), proof })
 }
 
-/// Returns the last line up to `since` in which the node logs a cluster name, or else the first such line.
-fn cluster_name_line(log: &Log, since: NaiveDateTime) -> Option<EvidenceLine> {
+/// Returns the line to cite for a component that the node entered with `span`. After a start, that is the line with the
+/// cluster name. For a server that was already running, it is the line with the new component.
+fn formation_line(log: &Log, span: &PrimarySpan<'_>) -> Option<EvidenceLine> {
+    let since = span.from;
     let name_fact =
         log.identity.cluster_names().filter(|fact| first_seen_at(log, fact).is_some_and(|from| from <= since)).last();
-    Some(name_fact.or_else(|| log.identity.cluster_names().next())?.first_line.clone())
+    let name_fact = name_fact.or_else(|| log.identity.cluster_names().next())?;
+    let is_start =
+        !span.continues_previous && first_seen_at(log, name_fact).is_none_or(|at| since - at <= MAX_CONNECT_TIME);
+    let is_component = |line: &&EvidenceLine| {
+        log.cluster_time(line.position.time).is_some_and(|at| since <= at && at - since <= CLOCK_SKEW)
+    };
+    let component = log.history_lines.iter().map(|kept| &kept.line).find(is_component);
+    Some(component.filter(|_| !is_start).unwrap_or(&name_fact.first_line).clone())
 }
 
 fn first_seen_at(log: &Log, fact: &IdentityFact) -> Option<NaiveDateTime> {

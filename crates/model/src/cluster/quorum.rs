@@ -419,9 +419,8 @@ impl<'a> ViewEnd<'_, 'a> {
     fn connected_members<'v>(&self, record: &LossRecord, members: &'v [Member<'a>]) -> Vec<&'v Member<'a>> {
         let ViewChange { silent_peers, returned_peers, has_timed_out, .. } = &record.view_change;
         let is_flapping = *has_timed_out && !returned_peers.is_empty();
-        let has_lost_quorum = |member: &Member<'a>| {
-            self.records.iter().any(|(log, _)| self.model.logs[*log].name() == member.voter.name)
-        };
+        let has_lost_quorum =
+            |member: &Member<'a>| self.records.iter().any(|(log, _)| self.model.logs[*log].name() == member.voter.name);
         let is_connected = |member: &&Member<'a>| {
             if is_flapping && contains_id(silent_peers, &member.id) {
                 return false;

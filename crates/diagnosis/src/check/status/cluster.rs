@@ -68,7 +68,8 @@ fn check_same_history(members: &[&StatusSnapshot]) -> Option<CheckFinding> {
 pub(crate) fn check_nil_state_uuid(snapshots: &[StatusSnapshot]) -> Option<CheckFinding> {
     let name = "wsrep_cluster_state_uuid";
     let with_uuid = snapshots.iter().filter(|snapshot| snapshot.text(name).is_some());
-    let latest: BTreeMap<&str, &StatusSnapshot> = with_uuid.map(|snapshot| (snapshot.node.as_str(), snapshot)).collect();
+    let latest: BTreeMap<&str, &StatusSnapshot> =
+        with_uuid.map(|snapshot| (snapshot.node.as_str(), snapshot)).collect();
     let is_affected = |snapshot: &&StatusSnapshot| {
         let is_alone = snapshot.number("wsrep_cluster_size").is_some_and(|size| size < 2.0);
         is_primary(snapshot) && !is_alone && snapshot.text(name) == Some(NIL_STATE_UUID)
