@@ -131,6 +131,66 @@ fn time_zones_are_no_fault_and_are_shown_as_one() {
     assert!(status.contains("17:53:") && !status.contains(" 11:5") && !status.contains(" 16:5"), "{screen}");
 }
 
+#[test]
+fn flapping_link_is_named_when_it_splits_the_majority() {
+    let document = analyze("flapping-link-splits-the-majority");
+    assert_contains(document["diagnoses"][0]["cause"].as_str().expect("a text"), &["link to db5 was flapping"]);
+    assert!(!document["diagnoses"].to_string().contains("quorum-lost-even-split"));
+}
+
+#[test]
+fn restarted_node_that_meets_survivors_waits_for_the_other_members() {
+    assert_cause("one-of-three-lost-members-is-back", "primary-recovery-incomplete", &["db2 and db3, which are down"]);
+}
+
+#[test]
+fn death_does_not_explain_an_earlier_partition() {
+    let document = assert_cause("node-killed-after-another-was-isolated", "node-died-silently", &["on db5 died"]);
+    assert!(!document["diagnoses"][0]["cause"].to_string().contains("had weight"));
+}
+
+#[test]
+fn arbitrator_is_in_service_without_becoming_synced() {
+    let document = analyze("arbitrator-stays-in-state-primary");
+    assert_eq!(document["verdict"], "warning", "{}", document["diagnoses"][0]["cause"]);
+}
+
+#[test]
+fn start_that_reaches_only_the_arbitrator_needs_a_bootstrap() {
+    assert_cause("start-finds-only-the-arbitrator", "nobody-bootstrapped", &["reached only garb (arbitrator)"]);
+}
+
+#[test]
+fn split_brain_of_running_servers_begins_with_the_partition() {
+    let document = analyze("split-brain-repaired-by-an-sst");
+    let diagnoses = document["diagnoses"].as_array().expect("an array");
+    let split = diagnoses.iter().find(|diagnosis| diagnosis["rule"] == "two-primary-components");
+    assert_eq!(split.expect("a split brain")["first_seen"], "2026-12-26T19:53:26");
+}
+
+#[test]
+fn primary_quorum_result_after_recovery_shows_a_member() {
+    let result = "Quorum results:\n\tversion    = 6,\n\tcomponent  = PRIMARY,\n\tconf_id    = CONF,\n\tmembers    = 2/2 \
+                  (joined/total),\n\tact_id     = 182,\n\tlast_appl. = -1,\n\tprotocols  = 5/11/4 (gcs/repl/appl),\n\t\
+                  vote policy= 0,\n\tgroup UUID = dbd5b705-015d-11f2-a065-2f345006c8ae";
+    let now = |conf_id| analyze_logs(&[("db1", line(1, &result.replace("CONF", conf_id)))])["now"][0]["state"].clone();
+    assert!(now("-1").is_string() && now("-1") == now("4"), "{}", now("-1"));
+}
+
+#[test]
+fn all_zero_state_uuid_in_a_snapshot_puts_data_at_risk() {
+    let sandbox = Sandbox::new();
+    let status = "wsrep_cluster_size\t3\nwsrep_cluster_state_uuid\t00000000-0000-0000-0000-000000000000\n\
+                  wsrep_cluster_status\tPrimary\nwsrep_local_state_comment\tSynced\nwsrep_ready\tON\n";
+    let path = sandbox.write("db1.status", status).display().to_string();
+    let document = sandbox.run(&["analyze", "--format=json", &path]).json();
+    let first = &document["diagnoses"][0];
+    assert_eq!(
+        [&document["verdict"], &first["rule"], &first["effect"]],
+        ["failure", "status-cluster-without-history", "data-at-risk"]
+    );
+}
+
 /// Returns the short ID of the node with this number.
 fn id(node: u32) -> String {
     format!("{node}{node}{node}{node}{node}{node}{node}{node}-aaaa")
