@@ -1,12 +1,12 @@
-//! Tests the recovery plans in a closed loop, on Debian hosts with a real systemd.
+//! Tests the recovery plans in a closed loop, on Debian hosts with a real systemd, on Docker Compose and on Kubernetes.
 //!
-//! Each scenario in `recovery/scenarios.toml` injects a fault. The test then runs `collect` and `runbook` on a
+//! Each scenario in the `scenarios.toml` of a [`Site`] injects a fault. The test then runs `collect` and `runbook` on a
 //! workstation, and executes the printed steps as an ordinary user with `sudo`. The cluster counts as repaired if all
 //! nodes are synced and have every acknowledged write. Where a plan ends with a decision, the scenario supplies the
 //! answer. Scenarios share a cluster, whose journals keep the earlier
 //! incidents; it is replaced only after a failure.
 //!
-//! Transcripts and the table of results are written to `target/tmp/recovery-RELEASE`. Set `GALERA_RCA_SCENARIOS` to a
+//! Transcripts and the table of results are written to `target/tmp/recovery-SITE`. Set `GALERA_RCA_SCENARIOS` to a
 //! comma-separated list to run only those scenarios in the long tests, and `GALERA_RCA_CLUSTERS` to the number of
 //! clusters that run at once.
 
@@ -20,7 +20,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 use std::{env, thread};
 
-use galera_rca_diagnosis::plan::{Action, Plan, Postcondition, Step};
+use galera_rca_diagnosis::plan::{Action, NodeRole, Plan, Postcondition, Step};
 use regex::Regex;
 use serde::Deserialize;
 
@@ -69,23 +69,70 @@ struct Provision {
     run: String,
 }
 
-fn scenarios() -> Vec<Scenario> {
-    let text = fs::read_to_string(repo_root().join("tests/live/recovery/scenarios.toml")).expect("the scenarios");
-    toml::from_str::<ScenarioFile>(&text).expect("valid scenarios").scenario
+/// Where the servers run.
+#[derive(Clone, Copy)]
+enum Site {
+    /// Hosts with this Debian release.
+    Hosts(&'static str),
+    /// `compose` or `kubernetes`.
+    Containers(&'static str),
+}
+
+impl Site {
+    fn name(self) -> &'static str {
+        let (Self::Hosts(name) | Self::Containers(name)) = self;
+        name
+    }
+
+    /// Returns the path of the file with the site's shell functions. Its scenarios are next to it.
+    fn library(self) -> PathBuf {
+        repo_root().join("tests/live/recovery").join(match self {
+            Self::Hosts(_) => "hosts.sh".to_owned(),
+            Self::Containers(platform) => format!("{platform}/lab.sh"),
+        })
+    }
+
+    fn scenarios(self) -> Vec<Scenario> {
+        let text = fs::read_to_string(self.library().with_file_name("scenarios.toml")).expect("the scenarios");
+        toml::from_str::<ScenarioFile>(&text).expect("valid scenarios").scenario
+    }
+
+    /// Returns the paths of the Debian root and of the platform's programs. Those for containers are installed if they
+    /// are missing.
+    fn prepare(self) -> (String, String) {
+        let install = |script: &str, argument: &str| {
+            let output = Command::new(repo_root().join(script)).arg(argument).stderr(Stdio::inherit()).output();
+            let output = output.expect("the script starts");
+            assert!(output.status.success(), "`{script} {argument}` failed");
+            String::from_utf8_lossy(&output.stdout).trim().to_owned()
+        };
+        match self {
+            Self::Hosts(release) => {
+                require_programs(&["systemd-nspawn", "openssl", "ssh-keygen"]);
+                let root = PathBuf::from(env::var_os("GALERA_RCA_ROOTS").unwrap_or("/var/cache/galera-rca".into()))
+                    .join(format!("systemd-{release}"));
+                assert!(root.join("ready").exists(), "run `scripts/systemd-root {release}` first");
+                (root.to_string_lossy().into_owned(), String::new())
+            }
+            Self::Containers(platform) => {
+                let tools = install("scripts/container-tools", platform);
+                (install("scripts/systemd-root", "bookworm"), tools)
+            }
+        }
+    }
 }
 
 /// The namespaces that contain the hosts. They end when this value is dropped, or when the test process dies.
 struct Lab {
+    site: Site,
     unshare: Child,
     init: String,
     cgroup: String,
 }
 
 impl Lab {
-    fn create(release: &str) -> Self {
-        let root = PathBuf::from(env::var_os("GALERA_RCA_ROOTS").unwrap_or("/var/cache/galera-rca".into()))
-            .join(format!("systemd-{release}"));
-        assert!(root.join("ready").exists(), "run `scripts/systemd-root {release}` first");
+    fn create(site: Site) -> Self {
+        let (root, tools) = site.prepare();
         // The shell reaps orphans while `cat` waits for the test to close its input.
         let unshare = Command::new("unshare")
             .args(["--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-c", "cat; exit"])
@@ -95,7 +142,7 @@ impl Lab {
         let own_groups = fs::read_to_string("/proc/self/cgroup").expect("the cgroups");
         let own_group = own_groups.lines().find_map(|line| line.strip_prefix("0::")).expect("a unified cgroup");
         let cgroup = format!("{own_group}/galera-rca-test-{}", unshare.id());
-        let mut lab = Self { unshare, init: String::new(), cgroup };
+        let mut lab = Self { site, unshare, init: String::new(), cgroup };
         let deadline = Instant::now() + Duration::from_secs(60);
         while lab.init.is_empty() {
             assert!(Instant::now() < deadline, "the namespaces were not created");
@@ -103,19 +150,19 @@ impl Lab {
             let found = Command::new("pgrep").args(["-x", "bash", "-P", &lab.unshare.id().to_string()]).output();
             lab.init = String::from_utf8_lossy(&found.expect("pgrep starts").stdout).trim().to_owned();
         }
-        let arguments = [&root.to_string_lossy(), env!("CARGO_BIN_EXE_galera-rca"), lab.cgroup.as_str()];
+        let arguments = [&root, env!("CARGO_BIN_EXE_galera-rca"), &lab.cgroup, &tools];
         if let Err(output) = lab.run(r#"create_cluster "$@""#, &arguments) {
             panic!("the cluster did not start: {output}");
         }
         lab
     }
 
-    /// Runs Bash with the functions of `hosts.sh`. Returns its output and error messages, as an error if it fails.
+    /// Runs Bash with the functions of the site. Returns its output and error messages, as an error if it fails.
     fn run(&self, script: &str, arguments: &[&str]) -> Result<String, String> {
         let output = Command::new("nsenter")
             .args(["--mount", "--net", "--pid", "--target", &self.init, "bash", "-ec"])
             .arg(format!("exec 2>&1; source \"$0\"; {script}"))
-            .arg(repo_root().join("tests/live/recovery/hosts.sh"))
+            .arg(self.site.library())
             .args(arguments)
             .stdin(Stdio::null())
             .output()
@@ -137,10 +184,11 @@ impl Lab {
 
 impl Drop for Lab {
     fn drop(&mut self) {
+        let _ = self.run("if declare -F remove_cluster; then remove_cluster; fi", &[]);
         drop(self.unshare.stdin.take());
         let _ = self.unshare.wait();
         let remove = r#"find "$(findmnt -nt cgroup2 -o TARGET | head -n 1)$0" -depth -type d -delete"#;
-        let _ = Command::new("sh").args(["-c", remove, &self.cgroup]).status();
+        let _ = Command::new("sh").args(["-c", remove, &self.cgroup]).stderr(Stdio::null()).status();
     }
 }
 
@@ -161,6 +209,8 @@ struct Operator<'a> {
     provided: BTreeSet<(usize, &'a str)>,
     /// The answer that has been given to a decision, or nothing.
     options: &'a str,
+    /// The `collect` and `runbook` commands that the last plan printed, if they pass on recovered positions.
+    next_commands: Option<[String; 2]>,
     rounds: usize,
     steps: usize,
     commands: usize,
@@ -186,9 +236,8 @@ impl<'a> Operator<'a> {
                 self.answer(decision)?;
                 continue;
             }
-            let hosts =
-                ["db1", "db2", "db3"].into_iter().filter(|host| !self.scenario.lost.iter().any(|lost| lost == host));
-            return self.lab.run("nodes=$*; check_cluster", &hosts.collect::<Vec<_>>()).map(drop);
+            let lost: Vec<&str> = self.scenario.lost.iter().map(String::as_str).collect();
+            return self.lab.run("for lost; do nodes=${nodes/$lost}; done; check_cluster", &lost).map(drop);
         }
         Err("the plans keep asking for evidence".to_owned())
     }
@@ -205,12 +254,19 @@ impl<'a> Operator<'a> {
 
     /// Collects the evidence, saves it next to the transcript, and returns the plan.
     fn plan(&mut self) -> Result<Option<Plan>, String> {
-        let report = self.lab.run_as_admin("desk", "galera-rca collect db1 db2 db3 -o cluster.tar.gz 2>/dev/null");
+        let [collect, runbook] = match &self.next_commands {
+            Some(commands) => commands.clone(),
+            None => {
+                [self.lab.run("echo $collect -o cluster.tar.gz", &[])?, "galera-rca runbook cluster.tar.gz".to_owned()]
+            }
+        };
+        let report = self.lab.run_as_admin("desk", &format!("{collect} 2>/dev/null"));
         self.note(&report.unwrap_or_else(|output| output));
         let copy = self.directory.join(format!("{}-{}.tar.gz", self.scenario.name, self.rounds));
-        self.lab.run(r#"cp $lab/desk/root/home/admin/cluster.tar.gz "$1""#, &[&copy.to_string_lossy()])?;
-        let command = format!("galera-rca runbook --format json {} cluster.tar.gz 2>/dev/null", self.options);
-        let json = self.lab.run_as_admin("desk", &command)?;
+        let archive = collect.rsplit(' ').next().unwrap_or_default();
+        self.lab.run(r#"cp "$desk/$1" "$2""#, &[archive, &copy.to_string_lossy()])?;
+        let options = if runbook.contains(self.options) { "" } else { self.options };
+        let json = self.lab.run_as_admin("desk", &format!("{runbook} --format json {options} 2>/dev/null"))?;
         let plans: Vec<Plan> = serde_json::from_str(&json).map_err(|error| format!("{error}: {json}"))?;
         Ok(plans.into_iter().next())
     }
@@ -219,8 +275,9 @@ impl<'a> Operator<'a> {
         for step in steps {
             self.steps += 1;
             self.note(&format!("\n== {:?} on {}: {}", step.action, step.on, step.text));
-            // The next round runs the same two commands.
             if step.action == Action::Collect {
+                let commands = <[String; 2]>::try_from(step.run.clone()).ok();
+                self.next_commands = commands.filter(|[_, runbook]| runbook.contains(" --node "));
                 return Ok(Progress::PlanAgain);
             }
             let Err(problem) = self.execute(step) else { continue };
@@ -235,7 +292,8 @@ impl<'a> Operator<'a> {
 
     fn execute(&mut self, step: &Step) -> Result<(), String> {
         self.provide(step)?;
-        for host in &step.nodes {
+        let runs_once = step.role == NodeRole::Operator;
+        for host in step.nodes.iter().take(if runs_once { 1 } else { usize::MAX }) {
             for command in &step.run {
                 self.commands += 1;
                 let result = self.lab.run_as_admin(host, command);
@@ -290,6 +348,7 @@ fn run_scenario(lab: &Lab, scenario: &Scenario, directory: &Path) -> (String, Re
         transcript: File::create(directory.join(format!("{}.txt", scenario.name))).expect("a file"),
         provided: BTreeSet::new(),
         options: "",
+        next_commands: None,
         rounds: 0,
         steps: 0,
         commands: 0,
@@ -300,7 +359,7 @@ fn run_scenario(lab: &Lab, scenario: &Scenario, directory: &Path) -> (String, Re
     let counts = [operator.rounds, operator.steps, operator.commands, operator.broken_checks];
     let counts = counts.map(|count| count.to_string()).join(" | ");
     operator.note(&format!("\n{result:?}\n\nAfterward:"));
-    operator.rounds = 0;
+    (operator.rounds, operator.next_commands) = (0, None);
     if scenario.lost.is_empty() {
         operator.options = "";
     }
@@ -312,10 +371,9 @@ fn run_scenario(lab: &Lab, scenario: &Scenario, directory: &Path) -> (String, Re
 
 /// Runs the scenarios on `clusters` clusters at once, and fails if any is not repaired. Returns the clusters for further
 /// tests.
-fn run_scenarios(release: &str, scenarios: &[Scenario], clusters: usize) -> Vec<Lab> {
+fn run_scenarios(site: Site, scenarios: &[Scenario], clusters: usize) -> Vec<Lab> {
     require_root();
-    require_programs(&["systemd-nspawn", "openssl", "ssh-keygen"]);
-    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("recovery-{release}"));
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("recovery-{}", site.name()));
     fs::create_dir_all(&directory).expect("a directory");
     let table = File::create(directory.join("results.md")).expect("a file");
     let header = "| scenario | result | plans | steps | commands | broken checks | steps left | seconds |";
@@ -324,7 +382,7 @@ fn run_scenarios(release: &str, scenarios: &[Scenario], clusters: usize) -> Vec<
     let work = || {
         let mut lab = None;
         while let Some(scenario) = scenarios.get(next.fetch_add(1, Ordering::Relaxed)) {
-            let current = lab.take().unwrap_or_else(|| Lab::create(release));
+            let current = lab.take().unwrap_or_else(|| Lab::create(site));
             let (row, result) = run_scenario(&current, scenario, &directory);
             (&table).write_all(row.as_bytes()).expect("written");
             match result {
@@ -343,22 +401,33 @@ fn run_scenarios(release: &str, scenarios: &[Scenario], clusters: usize) -> Vec<
     labs
 }
 
-fn cluster_count() -> usize {
-    env::var("GALERA_RCA_CLUSTERS").map_or(CLUSTERS, |count| count.parse().expect("a number of clusters"))
-}
-
-fn selected_scenarios() -> Vec<Scenario> {
+/// Runs the scenarios that the environment selects, by default on `clusters` clusters.
+fn run_selected_scenarios(site: Site, clusters: usize) {
+    let clusters =
+        env::var("GALERA_RCA_CLUSTERS").map_or(clusters, |count| count.parse().expect("a number of clusters"));
     let selection = env::var("GALERA_RCA_SCENARIOS").ok();
     let is_selected = |name: &str| selection.as_ref().is_none_or(|names| names.split(',').any(|wanted| wanted == name));
-    scenarios().into_iter().filter(|scenario| is_selected(&scenario.name)).collect()
+    let scenarios: Vec<Scenario> =
+        site.scenarios().into_iter().filter(|scenario| is_selected(&scenario.name)).collect();
+    run_scenarios(site, &scenarios, clusters);
+}
+
+/// Runs the scenarios that are marked for CI, and returns their cluster.
+fn run_ci_scenarios(site: Site) -> Lab {
+    let scenarios: Vec<Scenario> = site.scenarios().into_iter().filter(|scenario| scenario.in_ci).collect();
+    run_scenarios(site, &scenarios, 1).pop().expect("a cluster")
 }
 
 #[test]
 #[ignore = "needs root and systemd-nspawn"]
 fn printed_steps_repair_the_cluster() {
-    let scenarios: Vec<Scenario> = scenarios().into_iter().filter(|scenario| scenario.in_ci).collect();
-    let lab = run_scenarios("bookworm", &scenarios, 1).pop().expect("a cluster");
-    commands_without_arguments_read_the_journal(&lab);
+    commands_without_arguments_read_the_journal(&run_ci_scenarios(Site::Hosts("bookworm")));
+}
+
+#[test]
+#[ignore = "needs root, and installs Podman and Docker Compose"]
+fn printed_steps_repair_a_compose_project() {
+    run_ci_scenarios(Site::Containers("compose"));
 }
 
 /// Runs the packaged `follow` service, `runbook` and `bootstrap` on a host whose server logs only to the journal.
@@ -383,11 +452,23 @@ fn commands_without_arguments_read_the_journal(lab: &Lab) {
 #[test]
 #[ignore = "needs root and systemd-nspawn, and takes half an hour"]
 fn long_running_all_scenarios_on_debian_12() {
-    run_scenarios("bookworm", &selected_scenarios(), cluster_count());
+    run_selected_scenarios(Site::Hosts("bookworm"), CLUSTERS);
 }
 
 #[test]
 #[ignore = "needs root and systemd-nspawn, and takes half an hour"]
 fn long_running_all_scenarios_on_debian_13() {
-    run_scenarios("trixie", &selected_scenarios(), cluster_count());
+    run_selected_scenarios(Site::Hosts("trixie"), CLUSTERS);
+}
+
+#[test]
+#[ignore = "needs root, installs Podman and Docker Compose, and takes half an hour"]
+fn long_running_all_scenarios_on_compose() {
+    run_selected_scenarios(Site::Containers("compose"), 1);
+}
+
+#[test]
+#[ignore = "needs root, installs Kubernetes, and takes an hour"]
+fn long_running_all_scenarios_on_kubernetes() {
+    run_selected_scenarios(Site::Containers("kubernetes"), 1);
 }

@@ -40,6 +40,7 @@ pub(crate) const SCRIPTS: &[(&str, &str, &str)] = &[
     ("wasm", "scripts/wasm", "Run Cargo for the WebAssembly target"),
     ("debian-root", "scripts/debian-root", "Unpack a Debian suite's server for the live tests"),
     ("systemd-root", "scripts/systemd-root", "Build a bootable root for the live tests (as root)"),
+    ("container-tools", "scripts/container-tools", "Install Compose or Kubernetes for the live tests (as root)"),
     // Generators
     ("command-reference", "scripts/command-reference", "Generate docs/reference/commands.md"),
     ("picture-answer", "scripts/first-answer", "Render the screenshot of the first screen"),

@@ -5,7 +5,9 @@
 # so all hosts and files disappear when the first process of the namespaces exits.
 
 lab=/run/lab
+desk=$lab/desk/root/home/admin
 nodes='db1 db2 db3'
+collect="galera-rca collect $nodes"
 tls='socket.ssl_ca=/etc/mysql/tls/ca.pem;socket.ssl_cert=/etc/mysql/tls/cert.pem;socket.ssl_key=/etc/mysql/tls/key.pem'
 
 address() { if [ "$1" = desk ]; then echo 192.0.2.9; else echo "192.0.2.1${1#db}"; fi; }

@@ -1,0 +1,106 @@
+# shellcheck shell=bash
+# Shell functions for the recovery tests on Docker Compose: the real Docker CLI and Compose, with Podman as the engine.
+#
+# They run inside private mount, network and PID namespaces, and store everything in a tmpfs. The engine needs neither a
+# registry nor control groups, so containers have no memory limits.
+
+source "$(dirname "${BASH_SOURCE[0]}")/../containers.sh"
+nodes='db1 db2 db3'
+collect='galera-rca collect --compose'
+export DOCKER_HOST=unix://$lab/engine.sock CONTAINERS_CONF=$lab/containers.conf CONTAINERS_STORAGE_CONF=$lab/storage.conf
+
+on_machine() { "$@"; }
+compose() { docker compose --progress quiet --project-directory $desk "$@"; }
+in_node() { docker exec "shop-$1-1" "${@:2}"; }
+inspect() { docker inspect -f "{{$2}}" "shop-$1-1"; }
+volume() { echo "$lab/storage/volumes/shop_$1/_data"; }
+has_exited() { [ "$(inspect "$1" .State.Status)" = exited ]; }
+has_logged() { docker logs "shop-$1-1" 2>&1 | grep -q "$2"; }
+
+stop() { docker stop -t 300 "shop-$1-1"; }
+start() { docker start "shop-$1-1"; }
+recreate() { stop "$1"; compose up -d --no-deps "$1"; }
+need_sst() { stop "$1"; rm "$(volume "$1")/grastate.dat"; }
+await_exit() { retry 240 has_exited "$1"; }
+
+# crash NODE...: kills the containers at once.
+crash() {
+    local node processes=()
+    for node; do processes+=("$(inspect "$node" .State.Pid)"); done
+    kill -KILL "${processes[@]}"
+    for node; do await_exit "$node"; done
+}
+
+# configure NODE [LINE]: replaces the additional option in the node's mounted option file.
+configure() { printf '[mariadbd]\n%s\n' "${2:-}" >"$desk/$1/local.cnf"; }
+
+# set_command NODE [ARGUMENT]: replaces the additional argument of the service in the Compose file.
+set_command() { sed -i "s/\(--wsrep-node-name=$1\)[^]]*/\1${2:+, $2}/" $desk/compose.yaml; }
+
+start_engine() {
+    mount -t tmpfs tmpfs /dev/shm
+    # crun refuses a hybrid hierarchy of control groups, even if it uses none.
+    mount -t tmpfs tmpfs /sys/fs/cgroup
+    # Podman keeps caches here, whatever its storage is.
+    mkdir -p /var/lib/containers
+    mount -t tmpfs tmpfs /var/lib/containers
+    cat >"$CONTAINERS_CONF" <<END
+[containers]
+cgroups = "disabled"
+log_driver = "k8s-file"
+default_sysctls = []
+default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
+[network]
+network_backend = "netavark"
+network_config_dir = "$lab/networks"
+[engine]
+cgroup_manager = "cgroupfs"
+events_logger = "file"
+lock_type = "file"
+runtime = "crun"
+image_copy_tmp_dir = "$lab"
+END
+    printf '[storage]\ndriver = "overlay"\ngraphroot = "%s"\nrunroot = "%s"\n' $lab/storage $lab/run >"$CONTAINERS_STORAGE_CONF"
+    mkdir -p $desk/.docker/cli-plugins
+    [ ! -e $lab/tools/bin/docker-compose ] || ln -s $lab/tools/bin/docker-compose $desk/.docker/cli-plugins
+    image_archive "$1" >$lab/image.tar
+    podman import -q -c 'ENTRYPOINT ["docker-entrypoint.sh"]' -c 'CMD ["mariadbd"]' -c 'VOLUME /var/lib/mysql' \
+        -c "ENV PATH=$image_path" $lab/image.tar lab.test/mariadb:1
+    rm $lab/image.tar
+    setsid podman system service -t 0 "$DOCKER_HOST" </dev/null >$lab/engine.log 2>&1 &
+    retry 120 docker version >/dev/null 2>&1
+}
+
+start_galera() {
+    local node
+    {
+        printf 'name: shop\nvolumes: {db1: {}, db2: {}, db3: {}}\nservices:\n'
+        for node in $nodes; do
+            mkdir -p "$desk/$node"
+            galera_options db1,db2,db3 >"$desk/$node/galera.cnf"
+            configure "$node"
+            cat <<END
+  $node:
+    image: lab.test/mariadb:1
+    command: [--wsrep-node-name=$node]
+    environment: {MARIADB_ROOT_PASSWORD: $password}
+    volumes: ["$node:/var/lib/mysql", "./$node:/etc/mysql/conf.d:ro"]
+END
+        done
+    } >$desk/compose.yaml
+    set_command db1 --wsrep-new-cluster
+    compose up -d db1
+    retry 400 is_synced db1
+    create_schema db1
+    for node in db2 db3; do compose up -d $node; retry 400 is_synced $node; done
+    set_command db1
+    recreate db1
+    check_cluster
+}
+
+# create_cluster ROOT PROGRAM CGROUP TOOLS: starts the engine and a cluster of three nodes.
+create_cluster() {
+    create_desk "$2" "$4"
+    start_engine "$1"
+    start_galera
+}

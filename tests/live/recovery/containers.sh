@@ -1,0 +1,124 @@
+# shellcheck shell=bash
+# What the recovery tests on Compose and on Kubernetes share: the image, the workstation and the test data.
+#
+# The library of each platform defines $nodes and in_node.
+
+recovery=$(realpath "$(dirname "${BASH_SOURCE[0]}")")
+lab=/run/lab
+desk=$lab/desk
+password=secret
+image_path=/usr/local/bin:/usr/sbin:/usr/bin
+export PATH=$lab/bin:$lab/tools/bin:$PATH HOME=$desk
+
+# retry SECONDS COMMAND...: repeats a command until it succeeds.
+retry() {
+    local deadline=$((SECONDS + $1))
+    until "${@:2}"; do
+        [ "$SECONDS" -lt "$deadline" ] || { echo "timed out: ${*:2}" >&2; return 1; }
+        sleep 2
+    done
+}
+
+# at_desk COMMAND: runs a printed command on the workstation. A command that asks for a terminal gets one.
+at_desk() {
+    local shell=(bash -c)
+    [[ $1 != *' -it '* ]] || shell=(python3 "$recovery/type_password.py" "$password")
+    (cd $desk && on_machine timeout 400 "${shell[@]}" "$1" </dev/null)
+}
+
+# as_admin NODE COMMAND: the commands for all nodes are run on the workstation.
+as_admin() { at_desk "$2"; }
+
+sql() { in_node "$1" timeout 60 mariadb -uroot -p$password -Ne "$2"; }
+has_status() { sql "$1" "SHOW STATUS LIKE '$2'" 2>/dev/null | grep -qP "\t$3\$"; }
+is_synced() { has_status "$1" wsrep_local_state_comment Synced; }
+is_whole() { is_synced "$1" && has_status "$1" wsrep_cluster_size "$(wc -w <<<"$nodes")"; }
+
+# write NODE [ID [VERSION]]: writes a row, and records it if the server acknowledges the commit.
+write() {
+    local id=${2:-$(date +%s%N)} version=${3:-1}
+    sql "$1" "INSERT INTO shop.orders VALUES ($id, $version) ON DUPLICATE KEY UPDATE version = $version" || return
+    sed -i "/^$id\t/d" $lab/acknowledged
+    printf '%s\t%s\n' "$id" "$version" >>$lab/acknowledged
+}
+
+write_everywhere() {
+    local node
+    for node in $nodes; do write "$node" 2>/dev/null || true; done
+}
+
+# lose_vote WRITER LOSER: removes a row on one node only, and then changes it.
+lose_vote() {
+    local id=$RANDOM
+    write "$1" $id
+    sql "$2" "SET wsrep_sync_wait = 1; SELECT 1 FROM shop.orders; SET wsrep_on = OFF; DELETE FROM shop.orders WHERE id = $id"
+    write "$1" $id 2
+    retry 180 has_status "$2" wsrep_local_state_comment Inconsistent
+}
+
+# fall_behind NODE: keeps a node from applying the writes that follow, as a backup lock does.
+fall_behind() {
+    in_node "$1" mariadb -uroot -p$password -e 'FLUSH TABLES WITH READ LOCK; DO SLEEP(600)' >/dev/null 2>&1 &
+    retry 120 has_status "$1" wsrep_local_state_comment Donor/Desynced
+}
+
+# Fails unless all nodes are synced in one cluster, accept writes, and have every acknowledged write.
+check_cluster() {
+    local node
+    for node in $nodes; do retry 240 is_whole "$node" && write "$node" || return; done
+    for node in $nodes; do
+        sql "$node" 'SET wsrep_sync_wait = 1; SELECT id, version FROM shop.orders' >$lab/rows
+        if grep -vxFf $lab/rows $lab/acknowledged; then echo "$node has lost these writes"; return 1; fi
+    done
+}
+
+create_schema() { sql "$1" 'CREATE DATABASE shop; CREATE TABLE shop.orders (id BIGINT PRIMARY KEY, version INT)'; }
+
+# apply_saved_rows FILE NODE: applies the rows of a dump to the cluster, as a person would after reviewing them.
+apply_saved_rows() {
+    sql "$2" "USE shop; $(sed -n 's/^INSERT INTO .orders./INSERT IGNORE INTO orders/p' "$1")"
+}
+
+# galera_options PEERS: prints the option file of the cluster.
+galera_options() {
+    cat <<END
+[mariadbd]
+wsrep_on = ON
+wsrep_provider = /usr/lib/galera/libgalera_smm.so
+wsrep_provider_options = "gcache.size=16M"
+wsrep_cluster_name = shop
+wsrep_cluster_address = gcomm://$1
+wsrep_sst_method = mariabackup
+wsrep_sst_auth = root:$password
+binlog_format = ROW
+bind_address = 0.0.0.0
+innodb_autoinc_lock_mode = 2
+innodb_buffer_pool_size = 32M
+innodb_log_file_size = 16M
+innodb_use_native_aio = 0
+END
+}
+
+# image_archive ROOT: writes the files of the server's image as a tar archive.
+image_archive() {
+    local image=$lab/image/root
+    mkdir -p $lab/image/{upper,work,root}
+    mount -t overlay overlay -o "lowerdir=$1,upperdir=$lab/image/upper,workdir=$lab/image/work" $image
+    rm -rf $image/etc/mysql/{mariadb.conf.d,conf.d}/*
+    cp "$recovery/image/mariadb.cnf" $image/etc/mysql
+    install "$recovery/image/docker-entrypoint.sh" $image/usr/local/bin
+    local unused=(root 'var/lib/mysql/*' var/lib/{apt,dpkg} var/{cache,log} usr/share/{doc,locale,man,perl} usr/lib/systemd
+        'usr/lib/*/gconv' 'usr/lib/*/perl' 'usr/lib/*/systemd' 'usr/bin/aria_*' 'usr/bin/myisam*' 'dev/*')
+    tar -C $image --numeric-owner "${unused[@]/#/--exclude=./}" -c .
+    umount $image
+}
+
+# create_desk PROGRAM TOOLS
+create_desk() {
+    mount -t tmpfs tmpfs /run
+    mkdir -p $lab/bin $desk
+    install "$1" $lab/bin/galera-rca
+    ln -s "$2" $lab/tools
+    : >$lab/acknowledged
+    ip link set lo up
+}
