@@ -10,7 +10,8 @@ use std::time::SystemTime;
 
 use anyhow::{Result, bail};
 use chrono::Local;
-use clap::Args;
+use clap::{Args, ValueEnum};
+use galera_rca_diagnosis::diagnose::platform_detection::{PlatformChoice, choose_platform};
 use galera_rca_diagnosis::pipeline::{AnalysisOptions, Detail};
 use galera_rca_document::Document;
 use galera_rca_document::recovery::OperatorChoices;
@@ -48,6 +49,12 @@ pub struct InputArgs {
     pub nodes: Vec<(String, PathBuf)>,
     #[command(flatten)]
     pub export_split: ExportSplitArgs,
+    /// Print commands for this platform.
+    ///
+    /// By default, the platform is inferred from the logs. A container or pod that 'galera-rca collect' has described
+    /// keeps its own platform.
+    #[arg(long, value_enum, value_name = "NAME", help_heading = help::INPUT)]
+    pub platform: Option<PlatformArg>,
     /// Year to assume for timestamps without one.
     ///
     /// Traditional syslog timestamps have no year. The default is the current year.
@@ -59,6 +66,28 @@ pub struct InputArgs {
     /// The default is one per CPU, up to 4.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=64), help_heading = help::INPUT)]
     pub threads: Option<u8>,
+}
+
+/// The values of `--platform`.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub enum PlatformArg {
+    Systemd,
+    Pacemaker,
+    Docker,
+    Podman,
+    Kubernetes,
+}
+
+impl From<PlatformArg> for PlatformChoice {
+    fn from(platform: PlatformArg) -> Self {
+        match platform {
+            PlatformArg::Systemd => Self::Systemd,
+            PlatformArg::Pacemaker => Self::Pacemaker,
+            PlatformArg::Docker => Self::Docker,
+            PlatformArg::Podman => Self::Podman,
+            PlatformArg::Kubernetes => Self::Kubernetes,
+        }
+    }
 }
 
 /// The options that select the logs, the rules and the diagnoses to show.
@@ -320,6 +349,9 @@ impl AnalysisArgs {
     }
 
     fn add_options_and_probes(&self, scanned: &mut ScannedInputs, started: SystemTime) {
+        if let Some(platform) = self.logs.platform {
+            choose_platform(&mut scanned.logs, &scanned.node_files, platform.into());
+        }
         scanned.node_files.observations.extend(liveness::probe_servers(&scanned.logs, started));
         scanned.options = AnalysisOptions {
             min_severity: Some(self.min_severity.into()),

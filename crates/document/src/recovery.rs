@@ -137,6 +137,12 @@ pub struct HostFacts {
     pub runs_standalone: bool,
     /// Whether its systemd unit is stopped, with no restart pending.
     pub is_unit_inactive: bool,
+    /// The proven position of the stopped server, as `UUID:SEQNO`.
+    pub position: Option<String>,
+    /// The path of the provider library.
+    pub provider: Option<String>,
+    /// Whether its last start was a bootstrap, or was refused as one.
+    pub has_tried_bootstrap: bool,
     /// Whether the evidence proves that the server has stopped, and at which position.
     pub has_final_position: bool,
     /// Whether its data is at a lower position than its log shows it had reached.

@@ -74,6 +74,8 @@ keyword_enum! {
         MysqlLines,
         /// Present if the log has lines of a container's entrypoint.
         EntrypointLines,
+        /// Present if the log has lines of Pacemaker or its resource agent.
+        PacemakerLines,
         /// The container that `kubectl logs` selected by default.
         KubectlContainer,
     }
@@ -122,6 +124,8 @@ const PROVIDER_OPTION_FACTS: &[(&str, LogFact)] = &[
 /// Facts that are set to `yes` if a marker occurs in the first lines of a file, as `(marker, fact)`.
 const MARKER_FACTS: &[(&str, LogFact)] = &[
     ("] [MY-0", LogFact::MysqlLines),
+    (" galera(", LogFact::PacemakerLines),
+    (" pacemaker-", LogFact::PacemakerLines),
     ("] [Entrypoint]", LogFact::EntrypointLines),
     (" INFO  ==> ", LogFact::EntrypointLines),
 ];

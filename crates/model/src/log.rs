@@ -119,6 +119,8 @@ pub struct Log {
     /// Number of dropped processes whose start line was in the log.
     pub dropped_starts: usize,
     pub facts: LogFacts,
+    /// How the server is run, if more than this log shows it: its container, the logs of other nodes, or the user.
+    pub platform: Option<galera_rca_rules::command::platform::Platform>,
     /// The first line of the latest primary view.
     pub last_primary_view: Option<super::process::EvidenceLine>,
     /// The latest lines about saved positions, primary components and SSTs, oldest first.

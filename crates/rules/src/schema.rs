@@ -589,12 +589,23 @@ pub struct Remedy {
     /// Commands that carry out the step as root on a systemd host. They are printed in a recovery plan, and never run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub run: Vec<String>,
+    /// Limits the step to servers that run directly on a host, or to those in a container or pod.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub only: Option<Deployment>,
+}
+
+/// Where a server runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Deployment {
+    Host,
+    Container,
 }
 
 impl Remedy {
     /// Creates a fix for the node at fault.
     pub fn fix(step: String, risk: Risk) -> Self {
-        Self { step, on: None, risk, kind: RemedyKind::Fix, then: None, online: false, run: Vec::new() }
+        Self { step, on: None, risk, kind: RemedyKind::Fix, then: None, online: false, run: Vec::new(), only: None }
     }
 
     /// Returns the text of the step, followed by the sentence for `then`. Placeholders are not filled in.

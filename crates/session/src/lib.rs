@@ -226,6 +226,7 @@ impl<'a> Session<'a> {
         }
         ScannedInputs::new(collectors, settings.window, node_files, texts, problems)
             .with_discovered(discovered)
+            .with_platforms(&scanner.table)
             .with_saved_positions(&scanner.table)
     }
 

@@ -12,6 +12,7 @@ use galera_rca_diagnosis::bootstrap::evidence::{self, FileId, NodeStateFile, gat
 use galera_rca_diagnosis::bootstrap::excluded::excluded_nodes;
 use galera_rca_diagnosis::check::NodeConfig;
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles};
+use galera_rca_diagnosis::diagnose::platform_detection::assign_platforms;
 use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
 use galera_rca_diagnosis::pipeline::{self, AnalysisInputs, AnalysisOptions, Detail, NodeEvidence, ReadSummary};
 use galera_rca_diagnosis::plan::facts::FactSources;
@@ -128,6 +129,12 @@ impl ScannedInputs {
         }
         self.node_files.add_pods_without_description();
         Self { discovered, ..self }
+    }
+
+    /// Records in each log what the containers and the other logs show about its platform.
+    pub(super) fn with_platforms(mut self, table: &RuleTable) -> Self {
+        assign_platforms(&mut self.logs, &self.node_files, table);
+        self
     }
 
     /// Derives the events about lost and diverged data again, now that the state files are known.
@@ -341,6 +348,7 @@ impl ScannedInputs {
             cluster_size: size.max(self.node_files.saved_view_size),
             excluded_nodes: without,
             file_ids: files,
+            node_files: Some(&self.node_files),
         };
         let mut evidence = gather_evidence(model, &inputs);
         assume(&mut evidence);

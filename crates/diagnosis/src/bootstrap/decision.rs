@@ -225,7 +225,7 @@ fn node_refusals(node: &BootstrapCandidate, is_likely_best: bool) -> Vec<Refusal
         ),
         None => format!("the position of {name} is unknown"),
     };
-    let run = shell.commands_to_file(Operation::RecoverPositionToFile, RECOVERY_FILE_SUFFIX).concat();
+    let run = shell.commands_to_file(Operation::RecoverPositionToFile, RECOVERY_FILE_SUFFIX).join("; ");
     let file = shell.file_name(RECOVERY_FILE_SUFFIX);
     refusals.push(Refusal::with_command(
         doubt,

@@ -18,13 +18,16 @@ use galera_rca_model::cluster::thresholds::STALE_LOG_MARGIN;
 use galera_rca_model::ids::{LogId, logs_with_ids};
 use galera_rca_model::log::Log;
 use galera_rca_node::state_file::{NIL_STATE_UUID, SavedState};
+use galera_rca_rules::command::platform::Platform;
 
 use super::candidate::{candidate_from_logs, proven_position};
 use super::split_brain::{
     CandidateLogs, lost_vote_refusal, split_sides, suspected_split_refusals, unverified_data_refusal,
 };
 use super::{BootstrapCandidate, BootstrapEvidence, DuplicateInput, ProvenPosition, Refusal};
+use crate::check::node_files::NodeFiles;
 use crate::diagnose::history::node_name;
+use crate::diagnose::platform_detection::{detect_platform, platform_of_container};
 
 /// Device and inode number of a file. Two paths with the same ID are the same file.
 pub type FileId = (u64, u64);
@@ -39,6 +42,8 @@ pub struct BootstrapInputs<'a> {
     pub excluded_nodes: &'a [String],
     /// The file ID of each input, keyed by its path as given.
     pub file_ids: BTreeMap<String, FileId>,
+    /// The files that describe the nodes' containers.
+    pub node_files: Option<&'a NodeFiles>,
 }
 
 /// The `grastate.dat` of one node.
@@ -88,6 +93,11 @@ struct NodeEvidence {
     shutdown_position: Option<ProvenPosition>,
     /// Time of the last log line by the clock of the node's own host.
     end_local_time: Option<NaiveDateTime>,
+    /// When the last server process started, by the same clock, if it has never been in a primary component. It has not
+    /// changed the data since then.
+    waiting_since: Option<NaiveDateTime>,
+    /// Whether the platform says that the container is not running. Its state is newer than its log.
+    has_stopped_container: bool,
 }
 
 /// Builds the evidence about all nodes from the model and the inputs, leaving out excluded nodes and duplicate inputs.
@@ -128,6 +138,23 @@ pub fn gather_evidence(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>) -
             invalidate_if_stale(&mut state, sighting, own_logs, logs);
         }
         states.insert(name.clone(), state);
+    }
+
+    if let Some(files) = inputs.node_files {
+        let inferred = logs.first().map(|log| detect_platform(log).without_target()).unwrap_or_default();
+        for (node, container) in
+            files.containers().filter(|(node, _)| !is_excluded(node) && !arbitrators.contains(*node))
+        {
+            let name = printable(node.as_bytes());
+            let state = states.entry(name.clone()).or_insert_with(|| state_from_sighting(last_sightings.get(&name)));
+            state.node.name = name;
+            state.node.platform =
+                platform_of_container(container, files.containers().map(|(_, other)| other), &inferred);
+            if container.is_stopped() {
+                state.node.stopped.get_or_insert_with(|| "its container is not running".to_owned());
+                (state.has_stopped_container, state.may_be_running) = (true, false);
+            }
+        }
     }
 
     let state_files =
@@ -227,7 +254,11 @@ fn state_from_logs(model: &ClusterModel<'_>, own_logs: &[LogId]) -> NodeEvidence
     let position = model.final_position(own_logs);
     let node = candidate_from_logs(model, own_logs, &position);
     let end_times = own_logs.iter().filter_map(|&id| model.logs()[id].last_time);
+    let last_process = own_logs.last().and_then(|&id| model.logs()[id].last_process());
+    let waiting = last_process.filter(|process| process.is_running() && process.availability.awaits_first_primary);
     NodeEvidence {
+        waiting_since: waiting.and_then(|process| Some(process.started.as_ref()?.time?.utc_or_local())),
+        has_stopped_container: false,
         may_be_running: node.stopped.is_none(),
         shut_down_cleanly: position.left_cleanly,
         has_failed_start: position.has_failed_start,
@@ -300,7 +331,7 @@ fn remove_duplicate_sources(
     copies: &mut Vec<DuplicateInput>,
 ) {
     let has_log = |source: &PositionSource| states.contains_key(&source.node.name);
-    // A node with its own log certainly exists, so its sources take precedence.
+    // A node with its own log or container certainly exists, so its sources take precedence.
     sources.sort_by_key(|source| !has_log(source));
     let mut distinct: Vec<PositionSource> = Vec::new();
     for source in std::mem::take(sources) {
@@ -369,6 +400,9 @@ fn merge_source(state: &mut NodeEvidence, source: PositionSource) {
     let PositionSource { node: source_node, path, recovered_at: at, saved_uuid, .. } = source;
     let node = &mut state.node;
     node.name = source_node.name;
+    if !node.has_log && node.platform == Platform::default() {
+        node.platform = source_node.platform;
+    }
     node.datadir = node.datadir.take().or(source_node.datadir);
     node.state_dir = node.state_dir.take().or(source_node.state_dir);
     let Some(position) = source_node.position else {
@@ -385,14 +419,17 @@ fn merge_source(state: &mut NodeEvidence, source: PositionSource) {
         state.shutdown_position = None;
         // The log does not explain the contents of the file, so the server may have been started again.
         if is_newly_marked || (state.shut_down_cleanly && !is_from_failed_start) {
-            node.stopped = None;
-            state.may_be_running = true;
+            if state.has_stopped_container {
+                node.position = None;
+            } else {
+                (node.stopped, state.may_be_running) = (None, true);
+            }
         }
         return;
     };
     let reached = node.at_least;
     let is_later = match (at, state.end_local_time) {
-        (Some(at), Some(ends)) => at >= ends,
+        (Some(at), Some(ends)) => at >= ends || state.waiting_since.is_some_and(|start| at > start),
         _ if position.seqno < 0 => !state.may_be_running,
         // A clean shutdown saves the seqno that was reached, and a restart begins with it, so an equal seqno is not
         // stale.

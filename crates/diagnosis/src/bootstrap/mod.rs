@@ -119,8 +119,15 @@ impl BootstrapCandidate {
             platform: self.platform.clone(),
             datadir: self.datadir.as_deref().and_then(usable_directory),
             state_dir: self.state_dir.as_deref().and_then(usable_directory),
+            position: self.final_position(),
             ..HostFacts::default()
         }
+    }
+
+    /// Returns the position as `UUID:SEQNO`, if it is proven that the server has stopped there.
+    pub(crate) fn final_position(&self) -> Option<String> {
+        let position = self.position.as_ref().filter(|_| self.stopped.is_some() && self.contradiction.is_none())?;
+        Some(format!("{}:{}", position.uuid, position.seqno))
     }
 
     /// Builds a candidate from the `grastate.dat` at `path`.

@@ -236,8 +236,13 @@ impl NodeFiles {
     /// Returns refusals that apply whatever the logs and state files show: the log of a node outside `excluded` was not
     /// collected, or a primary component is still running.
     pub fn bootstrap_refusals(&self, excluded: &[String]) -> impl Iterator<Item = Refusal> {
-        let uncollected =
-            self.gaps.iter().filter(|gap| gap.finding().is_some() && !excluded.contains(&gap.node)).map(|gap| {
+        // A pod that does not exist has no log. The decision asks for the position of its volume instead.
+        let is_stopped = |name: &str| self.containers().any(|(node, container)| node == name && container.is_stopped());
+        let uncollected = self
+            .gaps
+            .iter()
+            .filter(move |gap| gap.finding().is_some() && !excluded.contains(&gap.node) && !is_stopped(&gap.node))
+            .map(|gap| {
                 Refusal::new(
                     format!("the log of {} was not collected, so the node may be running or have more data", gap.node),
                     "its log and its grastate.dat",

@@ -192,7 +192,9 @@ pub(crate) fn build_alternative(definition: &schema::Alternative, values: &dyn P
 
 /// Builds the confirming commands of a rule or a configuration check.
 pub(crate) fn build_checks(definitions: &[schema::Verify], values: &dyn Placeholders) -> Vec<DiagnosisCheck> {
-    definitions.iter().map(|definition| build_check(definition, values)).collect()
+    let platform = values.platform();
+    let checks = definitions.iter().map(|definition| build_check(definition, values));
+    checks.filter(|check| !platform.is_foreign(&check.run)).collect()
 }
 
 fn build_check(definition: &schema::Verify, values: &dyn Placeholders) -> DiagnosisCheck {

@@ -42,6 +42,8 @@ pub(crate) fn build_diagnosis(
         risk: definition.risk,
         paste: String::new(),
     };
+    let platform = values.platform();
+    let deployment = if platform.is_host() { schema::Deployment::Host } else { schema::Deployment::Container };
     Diagnosis {
         rank: 0,
         rank_reason: String::new(),
@@ -58,13 +60,19 @@ pub(crate) fn build_diagnosis(
         cause: values.render_text(template.cause),
         why: values.render_text(template.why),
         impact: values.render_text(template.impact),
-        alternatives: template.alternatives.iter().map(|definition| build_alternative(definition, values)).collect(),
+        alternatives: template
+            .alternatives
+            .iter()
+            .map(|definition| build_alternative(definition, values))
+            .filter(|alternative| !platform.is_foreign(&alternative.check))
+            .collect(),
         verify: build_checks(template.verify, values),
         settled: Vec::new(),
-        platform: values.platform(),
+        platform,
         remedy: template
             .remedy
             .iter()
+            .filter(|definition| definition.only.is_none_or(|only| only == deployment))
             .map(to_remedy)
             .map(|step| adapt_remedy(step, || values.server_versions()))
             .collect(),

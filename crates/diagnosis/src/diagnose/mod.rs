@@ -21,7 +21,7 @@ mod interval_index;
 pub(crate) mod missing;
 pub(crate) mod node_state;
 pub(crate) mod operations;
-pub(crate) mod platform_detection;
+pub mod platform_detection;
 mod progress;
 mod provider_plugin;
 pub(crate) mod quorum;

@@ -5,6 +5,8 @@
 
 use galera_rca_document::command::CommandValues;
 use galera_rca_document::recovery::HostFacts;
+use galera_rca_node::container::DEFAULT_DATADIRS;
+use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_rules::schema::CaptureType;
 use galera_rca_rules::tables::platform::Operation;
 
@@ -84,10 +86,14 @@ impl Shell {
         format!("{name}-{suffix}").trim_start_matches('-').to_owned()
     }
 
-    /// Inserts `values` and the node's directories. An unknown data directory is asked from the server, where the
-    /// platform has a command for that.
+    /// Inserts `values` and what is known about the node. An unknown data directory is asked from the server on a host,
+    /// and is the default one in a container.
     fn fill(&self, template: &str, mut values: CommandValues) -> FilledCommand {
-        let mut template = template.to_owned();
+        let mut template = template.replace("{archive}", &self.file_name("saved"));
+        // This is the server's own value for an unknown position.
+        let position = self.host.position.clone().unwrap_or_else(|| format!("{NIL_STATE_UUID}:-1"));
+        values.insert("position".to_owned(), (position, CaptureType::Host));
+        values.extend(self.host.provider.clone().map(|path| ("provider".to_owned(), (path, CaptureType::Path))));
         match self.host.state_dir.as_ref().or(self.host.datadir.as_ref()) {
             Some(directory) => {
                 values.insert("state_file".to_owned(), (format!("{directory}/grastate.dat"), CaptureType::Path));
@@ -98,6 +104,9 @@ impl Shell {
             values.insert("datadir".to_owned(), (datadir.clone(), CaptureType::Path));
         } else if let Some(query) = self.host.platform.templates(Operation::PrintDatadir, "").pop() {
             template = template.replace("{datadir}", &format!("\"$({query})\""));
+        } else {
+            let datadir = self.host.state_dir.as_deref().unwrap_or(DEFAULT_DATADIRS[0]);
+            values.insert("datadir".to_owned(), (datadir.to_owned(), CaptureType::Path));
         }
         fill_with(&template, &values)
     }

@@ -1,52 +1,216 @@
-//! Detects whether a server runs under systemd, Docker or Kubernetes, from the format, path and content of its log.
-//! Commands are adapted to the result.
+//! Determines whether a server runs under systemd, Docker or Kubernetes, and what manages it. The description of its
+//! container decides, or else the user, or else the format, path and content of its log. Commands are adapted to the
+//! result.
 
 use galera_rca_log::format::LogFormat;
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::log::{Log, LogFileStats};
+use galera_rca_node::container::{Container, Engine, MountSource, OperatorKind, Runtime};
 use galera_rca_node::layout;
 use galera_rca_node::pod::SERVER_CONTAINERS;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
+use galera_rca_rules::table::RuleTable;
+use galera_rca_rules::tables::platform::Manager;
+
+use crate::check::node_files::NodeFiles;
+
+/// The platform that the user has named.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PlatformChoice {
+    Systemd,
+    Pacemaker,
+    Docker,
+    Podman,
+    Kubernetes,
+}
+
+/// Records in each log what the other inputs show about its platform.
+pub fn assign_platforms(logs: &mut [Log], files: &NodeFiles, table: &RuleTable) {
+    let is_agent_rule = |id| table.rule(id).is_some_and(|compiled| compiled.rule.id.starts_with("pacemaker-"));
+    let has_pacemaker = logs.iter().any(|log| {
+        log.facts.get(LogFact::PacemakerLines).is_some()
+            || log.bursts.keys().chain(log.count_only_hits.keys()).any(|id| is_agent_rule(*id))
+    });
+    for log in logs {
+        let container = files.containers().find(|(node, _)| *node == log.name());
+        if let Some((_, container)) = container {
+            let cluster = files.containers().map(|(_, other)| other);
+            log.platform = Some(platform_of_container(container, cluster, &infer_platform(log, None)));
+        } else if has_pacemaker && infer_platform(log, None).is_host() {
+            log.platform = Some(chosen_platform(log, PlatformChoice::Pacemaker));
+        }
+    }
+}
+
+/// Gives the platform that the user has named to all logs whose container was not collected.
+pub fn choose_platform(logs: &mut [Log], files: &NodeFiles, choice: PlatformChoice) {
+    for log in logs.iter_mut().filter(|log| files.containers().all(|(node, _)| node != log.name())) {
+        log.platform = Some(chosen_platform(log, choice));
+    }
+}
 
 /// Returns the platform of a log's server. The default is a host with systemd.
 pub(crate) fn detect_platform(log: &Log) -> Platform {
+    log.platform.clone().unwrap_or_else(|| infer_platform(log, None))
+}
+
+/// Returns the platform of one of the `cluster`'s containers. `inferred` says which server runs in it.
+pub(crate) fn platform_of_container<'a>(
+    container: &Container,
+    cluster: impl Iterator<Item = &'a Container>,
+    inferred: &Platform,
+) -> Platform {
+    let safe = |name: &String| is_safe_name(name).then(|| name.clone());
+    // Archives of older releases have only the state of a container.
+    let is_described = !container.mounts.is_empty() || !container.args.is_empty();
+    let source = |container: &Container| container.data_mount(None).map(|mount| mount.source.clone());
+    let users = cluster.filter(|other| source(other) == source(container)).count();
+    let common = Platform {
+        target: safe(&container.name),
+        has_own_volume: source(container).is_some() && users == 1,
+        has_bootstrap_flag: is_described.then_some(container.bootstrap_flag.is_some()),
+        is_mysql: inferred.is_mysql,
+        is_arbitrator: inferred.is_arbitrator,
+        ..Platform::default()
+    };
+    match &container.runtime {
+        Runtime::Engine(engine) => Platform {
+            supervisor: Supervisor::Docker,
+            manager: inferred.manager.filter(|manager| *manager == Manager::BitnamiImage),
+            is_podman: engine.engine == Engine::Podman,
+            compose_service: engine.compose.as_ref().and_then(|compose| safe(&compose.service)),
+            is_outside_compose: is_described && engine.compose.is_none(),
+            ..common
+        },
+        Runtime::Kubernetes(pod) => {
+            let mut claims = Vec::new();
+            for mount in &container.mounts {
+                if let MountSource::Claim(claim) = &mount.source {
+                    claims.extend(safe(claim).filter(|claim| !claims.contains(claim)));
+                }
+            }
+            let set = pod.stateful_set.as_ref();
+            let is_in_template = set.is_some_and(|set| set.template_bootstrap_flag.is_some());
+            Platform {
+                supervisor: Supervisor::Kubernetes,
+                manager: pod.operator.as_ref().map(|operator| match operator.kind {
+                    OperatorKind::MariadbOperator => Manager::MariadbOperator,
+                    OperatorKind::Percona => Manager::PerconaOperator,
+                    OperatorKind::Bitnami => Manager::BitnamiChart,
+                }),
+                resource: pod.operator.as_ref().and_then(|operator| safe(&operator.resource)),
+                namespace: safe(&pod.namespace),
+                container: safe(&pod.container),
+                claims: is_described.then_some(claims),
+                updates_on_delete: set.is_some_and(|set| set.updates_on_delete),
+                has_bootstrap_flag: common.has_bootstrap_flag.map(|is_in_pod| is_in_pod || is_in_template),
+                ..common
+            }
+        }
+    }
+}
+
+fn chosen_platform(log: &Log, choice: PlatformChoice) -> Platform {
+    let supervisor = match choice {
+        PlatformChoice::Systemd | PlatformChoice::Pacemaker => Supervisor::Systemd,
+        PlatformChoice::Docker | PlatformChoice::Podman => Supervisor::Docker,
+        PlatformChoice::Kubernetes => Supervisor::Kubernetes,
+    };
+    let platform = infer_platform(log, Some(supervisor));
+    let manager = if choice == PlatformChoice::Pacemaker { Some(Manager::Pacemaker) } else { platform.manager };
+    Platform { is_assumed: false, manager, is_podman: choice == PlatformChoice::Podman, ..platform }
+}
+
+/// Returns the platform as one log shows it. `supervisor` replaces the one that the log suggests.
+fn infer_platform(log: &Log, supervisor: Option<Supervisor>) -> Platform {
     let is_mysql = match log.facts.get(LogFact::ServerVersion) {
         Some(version) => {
             !version.contains("MariaDB") && ["5.", "8.", "9."].iter().any(|series| version.starts_with(series))
         }
         None => log.facts.get(LogFact::MysqlLines).is_some(),
     };
-    let host_platform = Platform { is_mysql, is_arbitrator: log.is_arbitrator(), ..Platform::default() };
+    let common = Platform { is_assumed: true, is_mysql, is_arbitrator: log.is_arbitrator(), ..Platform::default() };
     // A log may include system logs of the host, so prefer the last file of the server itself.
     let files = log.merged_files();
     let Some(file) = files.iter().rfind(|file| !file.is_optional || file.prefixed_lines > 0).or(files.last()) else {
-        return host_platform;
+        return common;
     };
-    match detect_runner(log, file) {
-        Supervisor::Systemd => Platform { logs_to_journal: file.format.starts_with("journald"), ..host_platform },
-        runner @ Supervisor::Docker => {
-            Platform { supervisor: runner, target: container_argument(file), ..host_platform }
+    let is_bitnami = log.facts.get(LogFact::StateDir).is_some_and(|directory| directory.starts_with("/bitnami/"));
+    match supervisor.unwrap_or_else(|| detect_runner(log, file)) {
+        Supervisor::Systemd => {
+            let logs_to_journal = file.format.starts_with("journald");
+            Platform { logs_to_journal, is_assumed: !logs_to_journal && !log.is_collected, ..common }
         }
-        runner @ Supervisor::Kubernetes => {
+        supervisor @ Supervisor::Docker => Platform {
+            supervisor,
+            manager: is_bitnami.then_some(Manager::BitnamiImage),
+            target: container_argument(file),
+            ..common
+        },
+        supervisor @ Supervisor::Kubernetes => {
             let container = file
                 .container
                 .clone()
                 .or_else(|| log.facts.get(LogFact::KubectlContainer).map(str::to_owned))
                 .filter(|name| is_safe_name(name) && SERVER_CONTAINERS.contains(&name.as_str()));
-            Platform { supervisor: runner, target: pod_argument(log, file), container, ..host_platform }
+            let namespace = pod_from_path(file).map(|(namespace, _)| namespace).or_else(|| namespace_of_peers(log));
+            let platform = Platform {
+                supervisor,
+                target: pod_name(log, file),
+                namespace: namespace.map(str::to_owned),
+                container,
+                ..common
+            };
+            let (manager, resource) =
+                if is_bitnami { (Some(Manager::BitnamiChart), None) } else { infer_operator(log, &platform) };
+            Platform { manager, resource, ..platform }
         }
     }
+}
+
+/// Recognizes an operator by the names that it gives to the cluster and its pods. Also returns its custom resource.
+fn infer_operator(log: &Log, platform: &Platform) -> (Option<Manager>, Option<String>) {
+    let set = platform.stateful_set().map(|(set, _)| set);
+    if log.facts.get(LogFact::ClusterName) == Some("mariadb-operator") {
+        return (Some(Manager::MariadbOperator), set.map(str::to_owned));
+    }
+    let resource = set.and_then(|set| set.strip_suffix("-pxc")).map(str::to_owned);
+    let is_percona = resource.is_some() || platform.container.as_deref() == Some("pxc");
+    (is_percona.then_some(Manager::PerconaOperator), resource)
+}
+
+/// Iterates over the labels of each host name in `wsrep_cluster_address`.
+fn peer_labels(log: &Log) -> impl Iterator<Item = Vec<&str>> {
+    log.facts.get(LogFact::ClusterAddress).unwrap_or_default().split(',').map(|peer| peer.split(['.', ':']).collect())
+}
+
+/// Returns the namespace in a peer name such as `db-1.db.prod.svc.cluster.local`, if all such names agree.
+fn namespace_of_peers(log: &Log) -> Option<&str> {
+    let mut namespaces =
+        peer_labels(log).filter_map(|labels| Some(labels.windows(2).find(|pair| pair[1] == "svc")?[0]));
+    let first = namespaces.next().filter(|name| is_safe_name(name))?;
+    namespaces.all(|other| other == first).then_some(first)
 }
 
 fn detect_runner(log: &Log, file: &LogFileStats) -> Supervisor {
     let has_format = |formats: &[LogFormat]| formats.iter().any(|transport| transport.name() == file.format);
     let has_service = log.facts.get(LogFact::ClusterAddress).is_some_and(|peers| peers.contains(".svc"));
-    let is_in_container = file.container.is_some()
+    let is_first_process = log.processes.iter().any(|process| process.pid == Some(1));
+    // A pod is reached as POD.SERVICE, and the service is usually named after the StatefulSet.
+    let has_pod_as_peer = peer_labels(log).any(|labels| match labels[..] {
+        [pod, service, ..] => {
+            is_stateful_set_pod(pod) && pod.rsplit_once('-').is_some_and(|(set, _)| service.starts_with(set))
+        }
+        _ => false,
+    });
+    let is_in_container = is_first_process
+        || file.container.is_some()
         || layout::container_from_path(&file.path).is_some()
         || has_format(&[LogFormat::DockerJson, LogFormat::ContainerPrefix])
         || log.facts.get(LogFact::EntrypointLines).is_some();
     if file.is_from_pod
         || has_service
+        || (is_first_process && has_pod_as_peer)
         || log.facts.get(LogFact::KubectlContainer).is_some()
         || (has_format(&[LogFormat::OperatorJson]) && is_stateful_set_pod(log.name()))
         || has_format(&[LogFormat::Cri, LogFormat::FluentBit])
@@ -60,10 +224,9 @@ fn detect_runner(log: &Log, file: &LogFileStats) -> Supervisor {
     }
 }
 
-/// Returns the `kubectl` arguments that select the pod, including the namespace if it is known.
-fn pod_argument(log: &Log, file: &LogFileStats) -> Option<String> {
-    if let Some((namespace, pod)) = pod_from_path(file) {
-        return Some(format!("{pod} -n {namespace}"));
+fn pod_name(log: &Log, file: &LogFileStats) -> Option<String> {
+    if let Some((_, pod)) = pod_from_path(file) {
+        return Some(pod.to_owned());
     }
     let labeled_pod = file.host.as_deref().filter(|name| file.is_from_pod && is_safe_name(name));
     labeled_pod

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use galera_rca_document::recovery::{Divergence, EvidenceGap, HostFacts, OperatorChoices, RecoveryFacts, UniqueData};
+use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::version::Version;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_model::cluster::history::{DataHistory, SavedPosition};
@@ -18,6 +19,7 @@ use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
 
 use super::divergence::unique_data;
 use super::unlogged::{ClusterEvidence, is_contained, is_serving, was_last_member};
+use crate::bootstrap::BootstrapCandidate;
 use crate::bootstrap::decision::BootstrapDecision;
 use crate::check::NodeConfig;
 use crate::check::gaps::UNREACHABLE_PREFIX;
@@ -58,6 +60,10 @@ pub fn gather(model: &ClusterModel<'_>, sources: &FactSources<'_>, choices: &Ope
         }
     }
     let unreached = sources.files.gaps.iter().filter(|gap| gap.text.starts_with(UNREACHABLE_PREFIX));
+    // The volume of a stopped container can be reached.
+    let is_stopped =
+        |name: &str| sources.files.containers().any(|(node, container)| node == name && container.is_stopped());
+    let unreached = unreached.filter(|gap| !is_stopped(&gap.node));
     facts.unreachable_hosts = unreached.map(|gap| sanitize(&gap.node)).collect();
 
     let clusters = clusters(model, choices);
@@ -238,6 +244,9 @@ fn host_facts(
         was_last_member: was_last_member(model, history, sources.files),
         runs_standalone: history.present_state() == Some(OperationalState::Standalone),
         is_unit_inactive: history.live.unit.is_some_and(|(unit, _)| !unit.is_active),
+        position: candidate.and_then(BootstrapCandidate::final_position),
+        provider: log.facts.get(LogFact::Provider).and_then(usable_directory),
+        has_tried_bootstrap: has_tried_bootstrap(log),
         has_final_position: stopped
             .is_some_and(|candidate| candidate.position.is_some() && candidate.contradiction.is_none()),
         has_older_data_than_log: stopped.is_some_and(|candidate| {
@@ -251,6 +260,18 @@ fn host_facts(
         started_with_position: waits_for_saved_view && model.final_position(&[id]).stored.is_some(),
         node,
     }
+}
+
+/// Returns whether the last start in a log was a bootstrap, or was refused as one.
+fn has_tried_bootstrap(log: &Log) -> bool {
+    let last_error = log.last_process().and_then(|process| process.first_error.as_ref());
+    let last_connection = log.event_log.events.iter().rev().find_map(|timed| match timed.event {
+        Event::Bootstrapping { .. } => Some(true),
+        Event::Connecting { .. } => Some(false),
+        _ => None,
+    });
+    last_connection == Some(true)
+        || last_error.is_some_and(|line| String::from_utf8_lossy(&line.text).contains("may not be safe to bootstrap"))
 }
 
 /// Returns the last snapshot of a node that shows its Galera status.

@@ -78,7 +78,11 @@ fn from_plan(step: &Step, planned: &[Step]) -> FirstFix {
     // A command is shown only if it is safe without the steps before it.
     let stands_alone = step.risk != Risk::DataLoss
         && step.action != Action::Bootstrap
-        && earlier.all(|other| !other.action.is_change() && other.postcondition.is_none());
+        && earlier.all(|other| {
+            let is_precaution =
+                other.postcondition.is_some() || (other.action == Action::Protect && !other.run.is_empty());
+            !other.action.is_change() && !is_precaution
+        });
     let has_more = planned.iter().any(|other| other.action.is_change() && !std::ptr::eq(other, step));
     let mut fix = describe(step, stands_alone);
     if (has_more || !stands_alone) && planned.len() > 1 {

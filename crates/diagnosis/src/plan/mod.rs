@@ -45,6 +45,9 @@ pub struct Plan {
     pub title: String,
     /// The state of the nodes on which the plan is based.
     pub situation: String,
+    /// Says which platform the commands assume, if only the logs suggest it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub assumption: Option<String>,
     /// The missing evidence that keeps the plan from reaching a repaired cluster. Empty if the plan is complete.
     pub obstacles: Vec<String>,
     /// The steps, in the order in which they must be done.

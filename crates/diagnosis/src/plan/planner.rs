@@ -1,5 +1,7 @@
 //! Decides which steps a cluster needs, and in which order.
 
+mod platform;
+
 use galera_rca_document::DiagnosisCheck;
 use galera_rca_document::recovery::{Divergence, UniqueData};
 use galera_rca_rules::schema::{RemedyKind, Risk};
@@ -48,12 +50,15 @@ pub fn unchecked_plan(state: &ClusterState) -> Option<Plan> {
     planner.isolate();
     planner.save_running_nodes();
     planner.confirm();
+    planner.prepare_containers();
     planner.fix();
     if planner.restore_primary_component() && planner.rejoin() {
         planner.start_arbitrators();
         planner.apply_pending_changes();
+        planner.allow_rollouts();
         planner.verify();
     }
+    planner.respect_manager();
     let headline = state.faults.first();
     let title = match planner.situation {
         Situation::Running | Situation::PresumedRunning => "Rejoin the nodes that are not in the cluster",
@@ -64,6 +69,7 @@ pub fn unchecked_plan(state: &ClusterState) -> Option<Plan> {
         diagnosis: headline.map(|fault| fault.rank),
         title: headline.map_or(title, |fault| &fault.title).to_owned(),
         situation: describe_nodes(&state.nodes),
+        assumption: planner.steps.platform().assumption(),
         obstacles: planner.obstacles,
         steps: planner.planned,
         prevention: state.prevention.clone(),
@@ -242,6 +248,7 @@ struct Planner<'a> {
 impl Planner<'_> {
     /// Appends a step unless it is already planned, and records its effect on the nodes.
     fn push(&mut self, step: Step) {
+        let step = self.with_changes_applied(step);
         for node in self.nodes.iter_mut().chain(&mut self.arbitrators).filter(|node| step.nodes.contains(&node.name)) {
             match step.action {
                 Action::Stop => node.condition = Condition::Down,
@@ -306,10 +313,12 @@ impl Planner<'_> {
         for node in self.select(|node| node.unique.is_some() && node.condition == Condition::Joining) {
             self.push(steps.stop_starting(&node, RunbookStage::Isolate, " at once, before an SST replaces its data"));
         }
+        // Pods are then stopped all at once, or not at all.
+        let is_left_to_platform = self.stops_all_pods() || self.is_left_to_manager();
         let is_looping = |node: &Node| {
             let has_given_up =
                 node.condition == Condition::Down && node.host.as_ref().is_some_and(|host| host.is_unit_inactive);
-            node.is_failing_to_start && !node.condition.is_member() && !has_given_up
+            node.is_failing_to_start && !node.condition.is_member() && !has_given_up && !is_left_to_platform
         };
         let looping: Vec<Node> = self.select(|node| is_looping(node) && !self.has_planned(Action::Stop, node));
         for node in looping {
@@ -341,6 +350,9 @@ impl Planner<'_> {
             for node in self.sides_to_save() {
                 if node.condition != Condition::Down && !node.condition.accepts_connections() {
                     self.push(steps.stop(&node, RunbookStage::Isolate, ", so that its files can be copied"));
+                }
+                if node.condition == Condition::Down && !steps.platform().is_host() {
+                    self.ensure_stopped(&node, RunbookStage::Isolate);
                 }
                 self.push(steps.save_for_comparison(&node));
             }
@@ -566,6 +578,7 @@ impl Planner<'_> {
     fn restore_primary_component(&mut self) -> bool {
         match self.situation {
             Situation::Running | Situation::PresumedRunning => true,
+            _ if self.is_left_to_manager() => self.defer_to_manager(),
             Situation::QuorumLost | Situation::Recovering => self.restore_quorum(),
             Situation::HostsMissing => {
                 let hosts = names(&self.select(|node| node.is_host_unreachable));
@@ -654,7 +667,8 @@ impl Planner<'_> {
         } else {
             let mut fallback = Vec::new();
             let reason = ", unless a node has become Primary";
-            for node in &self.nodes {
+            fallback.extend(steps.stop_cluster(RunbookStage::Rejoin, reason));
+            for node in if fallback.is_empty() { &self.nodes[..] } else { &[] } {
                 let is_starting = is_recovering
                     || missing.iter().any(|other| other.name == node.name && other.condition != Condition::Detached);
                 let stop = if is_starting { Steps::stop_starting } else { Steps::stop };
@@ -681,9 +695,14 @@ impl Planner<'_> {
         let (state, steps) = (self.state, self.steps);
         let name = state.choices.keep.as_ref().or(state.bootstrap.as_ref());
         let chosen = self.nodes.iter().find(|node| Some(&node.name) == name).cloned();
+        if self.has_pods_without_claims() {
+            self.obstacles.push("The data of the pods is not on volume claims.".to_owned());
+            self.push(Steps::protect_ephemeral_data());
+            return false;
+        }
         let running = self.select(|node| node.condition != Condition::Down);
         // Somebody may have restored the cluster since the evidence was gathered.
-        if chosen.is_some() {
+        if (chosen.is_some() || !steps.platform().is_host()) && !self.stops_all_pods() {
             let role = if running.is_empty() { NodeRole::Every } else { NodeRole::Joiner };
             for node in self.select(|node| node.condition == Condition::Down) {
                 self.push(steps.check_stopped(&node, role));
@@ -712,6 +731,7 @@ impl Planner<'_> {
             self.push(steps.mark_safe(&chosen));
         }
         self.push(steps.bootstrap(&chosen));
+        self.end_bootstrap(&chosen);
         true
     }
 
@@ -736,10 +756,15 @@ impl Planner<'_> {
             return false;
         }
         // The log of a node that has none among the inputs may already show its position.
-        for node in unproven.iter().filter(|node| node.host.is_some()) {
-            self.push(steps.recover_position(node));
+        let mut in_files = Vec::new();
+        for node in unproven {
+            if node.host.is_some() || self.state.platforms.contains_key(&node.name) {
+                self.push(steps.recover_position(&node));
+                // `collect` finds the result on a host, but not that of a temporary container.
+                in_files.extend((!steps.shell(&node.name).is_host()).then_some(node));
+            }
         }
-        self.push(steps.collect());
+        self.push(steps.collect_with(&in_files));
         false
     }
 
@@ -769,24 +794,18 @@ impl Planner<'_> {
             let member = Vec::from_iter(self.donors().into_iter().take(1));
             self.push(fix.on(NodeRole::Member, &member));
         }
-        self.rejoin_trusted_nodes();
+        self.remove_sst_pid_files();
         let untrusted = self.select(|node| !is_trusted(node));
-        for node in &untrusted {
-            if !self.has_planned(Action::Stop, node) {
-                self.push(steps.check_stopped(node, NodeRole::Joiner));
-            }
+        if steps.has_stateful_set() {
+            // A StatefulSet creates its pods in its own order, so all volumes must be ready before the first start.
+            self.move_data_aside(&untrusted);
+            self.start_pods();
+        } else {
+            self.rejoin_trusted_nodes();
+            self.move_data_aside(&untrusted);
         }
-        for node in &untrusted {
-            steps.check_space(node, RunbookStage::Rejoin).into_iter().for_each(|step| self.push(step));
-        }
-        untrusted.iter().for_each(|node| self.push(steps.move_data_aside(node)));
-        for fix in std::mem::take(&mut self.fixes_after_saving) {
-            self.push(fix);
-        }
-        for node in &untrusted {
-            let has_unknown_nodes = self.nodes.iter().any(|node| node.condition == Condition::Unknown);
-            let donors = if has_unknown_nodes { Vec::new() } else { self.donors() };
-            self.push(steps.start(node, Some(&donors)));
+        for node in self.select(|node| !is_trusted(node)) {
+            self.push(steps.start(&node, Some(&self.known_donors())));
         }
         for node in untrusted.iter().filter(|node| node.unique.is_some()) {
             self.push(steps.merge(node));
@@ -794,8 +813,28 @@ impl Planner<'_> {
         true
     }
 
-    fn rejoin_trusted_nodes(&mut self) {
+    /// Returns the donors, or none if a node in an unknown state may be one too.
+    fn known_donors(&self) -> Vec<String> {
+        let has_unknown_nodes = self.nodes.iter().any(|node| node.condition == Condition::Unknown);
+        if has_unknown_nodes { Vec::new() } else { self.donors() }
+    }
+
+    /// Saves and empties the data directories of stopped nodes, and then makes the fixes that had to wait for that.
+    fn move_data_aside(&mut self, nodes: &[Node]) {
         let steps = self.steps;
+        for node in nodes {
+            self.ensure_stopped(node, RunbookStage::Rejoin);
+        }
+        for node in nodes {
+            steps.check_space(node, RunbookStage::Rejoin).into_iter().for_each(|step| self.push(step));
+        }
+        nodes.iter().for_each(|node| self.push(steps.move_data_aside(node)));
+        for fix in std::mem::take(&mut self.fixes_after_saving) {
+            self.push(fix);
+        }
+    }
+
+    fn rejoin_trusted_nodes(&mut self) {
         let mut joiners = self.select(|node| must_rejoin(node) && is_trusted(node));
         // Nodes that are already joining come first, and those whose start may fail again come last.
         joiners.sort_by_key(|node| {
@@ -805,14 +844,20 @@ impl Planner<'_> {
                 node.is_host_unreachable,
             )
         });
+        self.rejoin_in_order(&joiners);
+    }
+
+    fn rejoin_in_order(&mut self, joiners: &[Node]) {
+        let steps = self.steps;
         if joiners.iter().any(|node| node.is_failing_to_start && node.has_unfinished_transfer) {
             for member in self.select(|node| node.condition == Condition::Member && is_trusted(node)) {
                 // `push` would treat the wait as a rejoin, and forget that the member needs a restart.
                 append(&mut self.planned, steps.wait_for_donor(&member));
             }
         }
-        for node in &joiners {
+        for node in joiners {
             let step = match node.condition {
+                _ if !is_trusted(node) => steps.start(node, Some(&self.known_donors())),
                 Condition::Joining if node.needs_restart => steps
                     .wait(node, WAIT_FOR_JOIN)
                     .or_else("If the server has exited, or its transfer has failed:", vec![steps.restart(node)]),
@@ -859,6 +904,9 @@ impl Planner<'_> {
         for node in self.select(|node| node.has_pending_change && node.condition.is_member()) {
             let has_other_member =
                 self.nodes.iter().any(|other| other.name != node.name && other.condition == Condition::Member);
+            if has_other_member {
+                self.remove_bootstrap_flag(&node, RunbookStage::Rejoin);
+            }
             self.push(if has_other_member { steps.restart(&node) } else { Steps::restart_later(&node) });
         }
     }

@@ -21,7 +21,8 @@ impl Shell {
         let own = state.nodes.iter().chain(&state.arbitrators).find(|node| node.name == name);
         let mut host = own.and_then(|node| node.host.clone()).unwrap_or_else(|| {
             let model = state.nodes.iter().find_map(|node| node.host.as_ref());
-            let platform = model.map(|host| host.platform.without_target()).unwrap_or_default();
+            let platform = state.platforms.get(name).cloned();
+            let platform = platform.or_else(|| Some(model?.platform.without_target())).unwrap_or_default();
             HostFacts { node: name.to_owned(), platform, may_have_provider_plugin: true, ..HostFacts::default() }
         });
         host.platform.is_arbitrator |= state.arbitrators.iter().any(|node| node.name == name);
@@ -35,8 +36,17 @@ impl Shell {
         self.host.platform.is_host()
     }
 
-    pub(super) fn is_bitnami(&self) -> bool {
-        !self.is_host() && self.host.state_dir.as_deref().is_some_and(|directory| directory.starts_with("/bitnami/"))
+    pub(super) fn supports(&self, operation: Operation) -> bool {
+        self.host.platform.supports(operation)
+    }
+
+    /// Returns whether a start of the container may be a bootstrap. If its command is unknown, its last start decides,
+    /// unless a manager made that one.
+    pub(super) fn may_have_bootstrap_flag(&self) -> bool {
+        let platform = &self.host.platform;
+        !self.is_host()
+            && platform.manager.is_none()
+            && platform.has_bootstrap_flag.unwrap_or(self.host.has_tried_bootstrap)
     }
 
     pub(super) fn is_synced(&self) -> Postcondition {
@@ -45,10 +55,12 @@ impl Shell {
     }
 
     pub(super) fn is_stopped(&self) -> Option<Postcondition> {
+        let running_states =
+            if self.is_host() { ["active", "activating", "deactivating"] } else { ["running", "restarting", "paused"] };
         Some(Postcondition {
             run: self.commands(Operation::IsActive).pop()?,
             expected_words: Vec::new(),
-            forbidden_words: ["active", "activating", "deactivating"].map(str::to_owned).into(),
+            forbidden_words: running_states.map(str::to_owned).into(),
         })
     }
 

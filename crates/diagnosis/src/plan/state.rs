@@ -1,5 +1,7 @@
 //! The input of the planner, and its derivation from a document. No other part of the planner reads a document.
 
+use std::collections::BTreeMap;
+
 use chrono::NaiveDateTime;
 use galera_rca_document::command::CommandValues;
 use galera_rca_document::history::NodeHistory;
@@ -8,10 +10,12 @@ use galera_rca_document::recovery::{Divergence, EvidenceGap, FollowUpDetail, Hos
 use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, RemedyStep, Source};
 use galera_rca_log::parse::vocabulary::TransferOutcome;
 use galera_rca_model::state::OperationalState;
+use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk, Role, RunOn, Severity, StepTarget};
 use galera_rca_rules::tables::procedures;
 
 use super::NodeRole;
+use crate::diagnose::platform_detection::platform_of_container;
 
 /// Everything that the planner knows about the cluster.
 #[derive(Clone, Debug, Default)]
@@ -20,6 +24,8 @@ pub struct ClusterState {
     pub nodes: Vec<Node>,
     /// The members without data.
     pub arbitrators: Vec<Node>,
+    /// The platforms of the nodes whose containers were collected.
+    pub platforms: BTreeMap<String, Platform>,
     /// The open faults, most important first.
     pub faults: Vec<Fault>,
     /// The node that is safe to bootstrap according to the positions of all nodes, once they are all stopped.
@@ -152,6 +158,12 @@ impl ClusterState {
             is_comparison: document.comparison.is_some(),
             ..Self::default()
         };
+        let inferred = facts.hosts.first().map(|host| host.platform.without_target()).unwrap_or_default();
+        for (name, container) in &facts.containers {
+            state
+                .platforms
+                .insert(name.clone(), platform_of_container(container, facts.containers.values(), &inferred));
+        }
         let failures = open_diagnoses(document, Severity::Error);
         for status in &document.now {
             if facts.choices.without.contains(&status.node) || facts.non_members.contains(&status.node) {

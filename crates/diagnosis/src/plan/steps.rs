@@ -1,5 +1,7 @@
 //! Builds the individual steps of a plan, with their wording. The planner decides which are needed, and in which order.
 
+mod platform;
+
 use galera_rca_document::DiagnosisCheck;
 use galera_rca_document::recovery::{Divergence, EvidenceGap};
 use galera_rca_rules::schema::{CaptureType, Risk};
@@ -11,7 +13,7 @@ use super::state::{ClusterState, Condition, Node, Remedy};
 use super::{Action, Branch, NodeRole, Postcondition, Precondition, Step};
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::diagnose::operations::Shell;
-use crate::diagnose::quote::{node_argument, shell_word};
+use crate::diagnose::quote::node_argument;
 use crate::diagnose::title::format_name_list;
 
 /// The end of the name of the file into which a node is dumped for a comparison.
@@ -258,10 +260,11 @@ impl<'a> Steps<'a> {
             let text = "Dump all databases, to save this node's version and compare it.".to_owned();
             return self.dump_step(node, text, commands).or_else(outcome, Vec::new());
         }
-        let text = format!(
-            "Copy the data directory, and dump the copy, to save this node's version and compare it.{}",
-            describe_other_directories(&shell)
-        );
+        let text = match shell.supports(Operation::DumpCopy) {
+            true => "Copy the data directory, and dump the copy, to save this node's version and compare it.",
+            false => "Copy the data directory, to save this node's version.",
+        };
+        let text = format!("{text}{}", describe_other_directories(&shell));
         let mut commands = shell.commands(Operation::CopyData);
         // A server on the copy would open the original files in the other directories.
         if shell.host.other_directories.is_empty() {
@@ -283,7 +286,10 @@ impl<'a> Steps<'a> {
 
     /// Shows how the dumps of [`Self::save_for_comparison`] differ. Returns `None` for fewer than two nodes.
     pub(super) fn compare_dumps(self, nodes: &[Node]) -> Option<Step> {
-        let files: Vec<String> = nodes.iter().map(|node| self.shell(&node.name).file_name(DUMP_SUFFIX)).collect();
+        let has_dump =
+            |node: &&Node| node.condition.accepts_connections() || self.shell(&node.name).supports(Operation::DumpCopy);
+        let files: Vec<String> =
+            nodes.iter().filter(has_dump).map(|node| self.shell(&node.name).file_name(DUMP_SUFFIX)).collect();
         let (first, others) = files.split_first().filter(|(_, others)| !others.is_empty())?;
         let text = "Copy the dumps to one host, and find the rows that exist on only one side. The mysql.wsrep_% tables \
                     always differ.";
@@ -307,6 +313,9 @@ impl<'a> Steps<'a> {
         let run = shell.commands(Operation::StopWithTimeout);
         if run.is_empty() {
             return stop;
+        }
+        if !shell.supports(Operation::Kill) {
+            return Step { run, ..stop };
         }
         let text = "Kill the server. It has accepted no writes since it started, so no data is lost.".to_owned();
         let kill = Step { text, run: shell.commands(Operation::Kill), branches: Vec::new(), ..stop.clone() };
@@ -596,6 +605,11 @@ impl<'a> Steps<'a> {
     }
 
     pub(super) fn collect(self) -> Step {
+        self.collect_with(&[])
+    }
+
+    /// Collects new evidence. The next plan also reads the files into which the positions of `recovered` were written.
+    pub(super) fn collect_with(self, recovered: &[Node]) -> Step {
         let ClusterState { nodes, choices, .. } = self.state;
         if self.state.is_comparison {
             return Step::new(Rejoin, Action::Collect, "Run `galera-rca compare` again for the remaining steps.");
@@ -607,6 +621,7 @@ impl<'a> Steps<'a> {
         // A log need not name every member, and collecting only from the known nodes could lead to this plan again.
         let may_lack_nodes = match choices.size {
             Some(size) => known.len() < size,
+            None if !self.state.platforms.is_empty() => false,
             None => known.len() == 1 || nodes.iter().any(|node| node.host.is_none() && !node.is_host_unreachable),
         };
         if may_lack_nodes && !known.is_empty() {
@@ -615,14 +630,23 @@ impl<'a> Steps<'a> {
         let keep = choices.keep.iter().map(|node| format!(" --keep {}", node_argument(node)));
         let without = choices.without.iter().map(|node| format!(" --without {}", node_argument(node)));
         let options: String = keep.chain(without).chain(choices.size.map(|size| format!(" --size {size}"))).collect();
-        // `collect` can be given only the names of hosts.
-        let host = |node: &Node| shell_word(&node.name, CaptureType::Host).filter(|_| self.shell(&node.name).is_host());
-        let commands = match nodes.iter().map(host).collect::<Option<Vec<String>>>() {
-            Some(hosts) if !hosts.is_empty() => vec![
-                format!("galera-rca collect {} -o cluster.tar.gz", hosts.join(" ")),
-                format!("galera-rca runbook{options} cluster.tar.gz"),
+        let mut files = String::new();
+        for node in recovered {
+            let (name, file) = (node_argument(&node.name), self.shell(&node.name).file_name(RECOVERY_FILE_SUFFIX));
+            files = format!("{files} --node {name}={file}");
+        }
+        // The first archive may have the only copy of the logs of deleted pods.
+        let archive = if recovered.is_empty() { "cluster.tar.gz" } else { "stopped.tar.gz" };
+        let commands = match self.collect_arguments() {
+            Some(selection) => vec![
+                format!("galera-rca collect {selection} -o {archive}"),
+                format!("galera-rca runbook{options} {archive}{files}"),
             ],
-            _ => Vec::new(),
+            None if files.is_empty() => Vec::new(),
+            None => {
+                text = format!("{text} Add these options for the recovered positions: `{}`.", files.trim_start());
+                Vec::new()
+            }
         };
         Step::new(Rejoin, Action::Collect, text).running(commands, Risk::None)
     }
@@ -651,11 +675,8 @@ impl<'a> Steps<'a> {
         let text = format!("Bootstrap the cluster from this node. {reason}.");
         let step = Step::new(Rejoin, Action::Bootstrap, text.clone()).on_node(NodeRole::MostAdvanced, node);
         let mut step = step.performing(&shell, Operation::Bootstrap, Risk::Restart);
-        if shell.is_bitnami() {
-            step.text = format!(
-                "{text} Start it once with MARIADB_GALERA_CLUSTER_BOOTSTRAP=yes (Helm: galera.bootstrap.forceBootstrap \
-                 and galera.bootstrap.bootstrapFromNode), and remove that setting afterward."
-            );
+        if let Some(end) = self.end_bootstrap(node) {
+            step = step.or_else("If the bootstrap fails, undo it:", vec![end, self.collect()]);
         }
         step.summarized(text).requiring(Precondition::AllStopped).until_synced(&shell)
     }
@@ -711,15 +732,19 @@ impl<'a> Steps<'a> {
             }
             None => "Keep that backup until the cluster is verified.".to_owned(),
         };
+        let backup = if shell.is_host() { "a backup directory" } else { "a backup" };
         let text = format!(
-            "Move the contents of the data directory to a backup directory, to force an SST. {warning} Put back any TLS \
+            "Move the contents of the data directory to {backup}, to force an SST. {warning} Put back any TLS \
              or key files afterward.{}",
             describe_other_directories(&shell)
         );
         let step = Step::new(Rejoin, Action::MoveDataAside, text).on_node(role_of(node), node);
         let mut step = step.performing(&shell, Operation::MoveDataAside, Risk::DataLoss);
         // With its old state file, the server would claim the position of the data that it no longer has.
-        if shell.host.state_dir.is_some() && shell.host.state_dir != shell.host.datadir {
+        if shell.host.state_dir.is_some()
+            && shell.host.state_dir != shell.host.datadir
+            && (shell.is_host() || shell.host.datadir.is_some())
+        {
             step.run.extend(shell.commands(Operation::RemoveStateFile));
         }
         if node.unique.is_some() {

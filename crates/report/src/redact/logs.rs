@@ -80,6 +80,14 @@ impl Redactor {
         for host in hosts.chain(addresses).chain(log.advertised_hosts.keys().map(String::as_str)) {
             self.add(NameKind::Host, host.as_bytes());
         }
+        // The names that the platform uses appear in the commands of a plan.
+        if let Some(platform) = &log.platform {
+            let names = [&platform.target, &platform.namespace, &platform.resource, &platform.compose_service];
+            let names = names.into_iter().flatten().chain(platform.claims.iter().flatten()).map(String::as_str);
+            for name in names.chain(platform.stateful_set().map(|(set, _)| set)).filter(|name| !is_generic_name(name)) {
+                self.add(NameKind::Host, name.as_bytes());
+            }
+        }
         for file in &log.files {
             if let Some(host) = &file.host {
                 self.add(NameKind::Host, host.as_bytes());

@@ -21,7 +21,7 @@ pub fn write_page(out: &mut dyn Write, plan: Option<&Plan>) -> io::Result<()> {
 /// Writes the plan without its title.
 pub(crate) fn write_plan(out: &mut dyn Write, plan: &Plan) -> io::Result<()> {
     writeln!(out, "{}", escape_untrusted(&plan.situation))?;
-    for obstacle in &plan.obstacles {
+    for obstacle in plan.assumption.iter().chain(&plan.obstacles) {
         writeln!(out, "\n{}", escape_untrusted(obstacle))?;
     }
     let mut stage = None;

@@ -20,6 +20,9 @@ pub fn write_plan(out: &mut dyn Write, plan: Option<&Plan>, options: TextOptions
     let Some(plan) = plan else { return page.write_headline(style, "RUNBOOK", NOTHING_TO_REPAIR) };
     page.write_headline(style, "RUNBOOK", &printable(plan.title.as_bytes()))?;
     write_text(&mut page, "STATUS", &plan.situation)?;
+    if let Some(assumption) = &plan.assumption {
+        write_text(&mut page, "NOTE", assumption)?;
+    }
     for (index, obstacle) in plan.obstacles.iter().enumerate() {
         write_text(&mut page, if index == 0 { "MISSING" } else { "" }, obstacle)?;
     }

@@ -411,6 +411,11 @@ impl<'a> SummaryScreen<'a> {
             }
         }
         self.layout.add_text("NOTE", summary::short_log_note(document).unwrap_or_default(), &[(High, usize::MAX)]);
+        // Most logs are from hosts, so only the recovery plan mentions that assumption.
+        let platform = document.diagnoses.first().filter(|_| has_headline).map(|diagnosis| &diagnosis.platform);
+        if let Some(note) = platform.filter(|platform| !platform.is_host()).and_then(|platform| platform.assumption()) {
+            self.layout.add_text("NOTE", &note, &[(High, 2)]);
+        }
         if let Some(comparison) = document.comparison.as_ref().filter(|_| !has_headline) {
             self.layout.add_text("SCOPE", &comparison.summary(), &[(Highest, usize::MAX)]);
         }

@@ -3,14 +3,15 @@
 //! The commands themselves are in `rules/tables/platforms`. This module works only on templates, before any untrusted
 //! log text is inserted into them.
 
-use crate::tables::platform::{Operation, PlatformTable};
-use crate::tables::read::{DOCKER, KUBERNETES, PROGRAMS, SYSTEMD};
+use crate::tables::platform::{Manager, ManagerTable, Operation, OperationSpec, PlatformTable};
+use crate::tables::read::{DOCKER, KUBERNETES, MANAGERS, PROGRAMS, SYSTEMD};
 
 /// The system that starts and supervises the server.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Supervisor {
     #[default]
     Systemd,
+    /// Docker or Podman.
     Docker,
     Kubernetes,
 }
@@ -26,15 +27,34 @@ impl Supervisor {
     }
 }
 
-/// How a server is deployed, and whether it is MariaDB, MySQL or an arbitrator.
+/// How a server is deployed, and whether it is MariaDB, MySQL or an arbitrator. All names are safe to use in a shell,
+/// also inside quotes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Platform {
     pub supervisor: Supervisor,
-    /// The arguments that identify the pod to `kubectl` or the container to `docker`, safe to use in a shell. `None` if
-    /// unknown.
+    /// Whether only the logs suggest the supervisor.
+    pub is_assumed: bool,
+    pub manager: Option<Manager>,
+    /// The name of the pod, or the argument that identifies the container to its engine. `None` if unknown.
     pub target: Option<String>,
-    /// The server's container in a pod that may have several, safe to use in a shell.
+    /// The namespace of the pod.
+    pub namespace: Option<String>,
+    /// The server's container in a pod that may have several.
     pub container: Option<String>,
+    /// The pod's volume claims. `None` if unknown.
+    pub claims: Option<Vec<String>>,
+    /// The name of an operator's custom resource.
+    pub resource: Option<String>,
+    /// Whether a change to the template of the StatefulSet is known to restart no pod.
+    pub updates_on_delete: bool,
+    pub is_podman: bool,
+    pub compose_service: Option<String>,
+    /// Whether the container is known to have been created without Compose.
+    pub is_outside_compose: bool,
+    /// Whether the container is known to be the only one that uses its data volume.
+    pub has_own_volume: bool,
+    /// Whether the command of the container, or its template, has `--wsrep-new-cluster`. `None` if unknown.
+    pub has_bootstrap_flag: Option<bool>,
     /// True for MySQL and Percona XtraDB Cluster.
     pub is_mysql: bool,
     /// True for `garbd`.
@@ -117,11 +137,13 @@ const HOST_QUERIES: &[HostQuery] = &[
     query("systemctl is-active", Operation::ServiceStatus),
     query("systemctl status", Operation::ServiceStatus),
     query("systemctl", Operation::ServiceSettings),
-    query("docker inspect {node}", Operation::ServiceSettings),
+    query("docker inspect", Operation::ServiceSettings),
     query("docker logs", Operation::LastLogLines),
     query("galera_recovery", Operation::LoggedPosition),
+    query("kubectl logs", Operation::LastLogLines),
+    query("kubectl get pods -o", Operation::ListInstances),
     query("docker ps", Operation::ListInstances),
-    query("kubectl describe pod |", Operation::ServiceSettings),
+    query("kubectl describe pod ", Operation::ServiceSettings),
     query("nft ", Operation::ListFirewall),
     query("iptables ", Operation::ListFirewall),
 ];
@@ -142,17 +164,57 @@ impl Platform {
         self.supervisor == Supervisor::Systemd
     }
 
+    /// Returns the table of the operator or cluster manager, if there is one.
+    pub fn manager_table(&self) -> Option<&'static ManagerTable> {
+        MANAGERS.expect_valid().get(&self.manager?)
+    }
+
+    /// Returns whether the platform has commands or a note for an operation.
+    pub fn supports(&self, operation: Operation) -> bool {
+        self.operation(operation).is_some()
+    }
+
+    /// Returns the name of the StatefulSet and the number of the pod in it, if the target is such a pod.
+    pub fn stateful_set(&self) -> Option<(&str, u8)> {
+        let pod = self.target.as_deref().filter(|_| self.supervisor == Supervisor::Kubernetes)?;
+        let (name, ordinal) = pod.rsplit_once('-')?;
+        Some((name, ordinal.parse().ok()?))
+    }
+
+    /// Returns the sentence that says which platform the commands assume, unless it is known.
+    pub fn assumption(&self) -> Option<String> {
+        let name = match self.supervisor {
+            Supervisor::Systemd => "hosts with systemd",
+            Supervisor::Docker => "Docker",
+            Supervisor::Kubernetes => "Kubernetes",
+        };
+        self.is_assumed.then(|| format!("The commands assume {name}. If that is wrong, use --platform."))
+    }
+
+    /// Returns whether a check is meant for another platform, such as `kubectl` for a Docker container.
+    pub fn is_foreign(&self, template: &str) -> bool {
+        match self.supervisor {
+            Supervisor::Systemd => false,
+            Supervisor::Docker => program(template) == "kubectl",
+            Supervisor::Kubernetes => program(template) == "docker",
+        }
+    }
+
     /// Returns the command templates for an operation, or none if the platform has no command for it. `command` is the
     /// template that replaces `{command}`, and must not contain untrusted text.
     pub fn templates(&self, operation: Operation, command: &str) -> Vec<String> {
-        let Some(spec) = self.supervisor.table().operations.get(&operation) else { return Vec::new() };
-        spec.run.iter().map(|template| self.insert_names(template).replace("{command}", command)).collect()
+        let templates = self.operation(operation).into_iter().flat_map(|spec| &spec.run);
+        templates.map(|template| self.insert_names(template).replace("{command}", command)).collect()
     }
 
     /// Returns what a person must know about an operation on this platform. May be empty.
     pub fn note(&self, operation: Operation) -> String {
-        let spec = self.supervisor.table().operations.get(&operation);
-        spec.map(|spec| self.insert_names(&spec.note)).unwrap_or_default()
+        self.operation(operation).map(|spec| self.insert_names(&spec.note)).unwrap_or_default()
+    }
+
+    fn operation(&self, operation: Operation) -> Option<&'static OperationSpec> {
+        let own = self.manager_table().and_then(|manager| manager.operations.get(&operation));
+        own.or_else(|| self.supervisor.table().operations.get(&operation))
     }
 
     /// Adapts the template of a check, which is written for MariaDB on a host, so that an operator can run it from
@@ -224,7 +286,15 @@ impl Platform {
     /// known.
     #[must_use]
     pub fn without_target(&self) -> Self {
-        Self { target: None, is_arbitrator: false, ..self.clone() }
+        Self {
+            target: None,
+            claims: None,
+            compose_service: None,
+            has_own_volume: false,
+            has_bootstrap_flag: None,
+            is_arbitrator: false,
+            ..self.clone()
+        }
     }
 
     /// Returns this platform's replacement for a check that queries the host, or `None` if it has none.
@@ -243,17 +313,59 @@ impl Platform {
         })
     }
 
-    /// Inserts the names of the programs and of the container or pod into a text from the platform table.
+    /// Inserts the fragments, and the names of the programs and of the container or pod, into a text from a table.
     fn insert_names(&self, text: &str) -> String {
-        let programs = PROGRAMS.expect_valid();
-        let server = if self.is_mysql { &programs.mysql } else { &programs.mariadb };
         let mut text = text.to_owned();
-        for (name, word) in programs.arbitrator.iter().filter(|_| self.is_arbitrator).chain(server) {
-            text = text.replace(&format!("{{{name}}}"), word);
+        if !text.contains('{') {
+            return text;
         }
-        let in_container = self.container.as_ref().map(|name| format!(" -c {name}")).unwrap_or_default();
-        let target = self.target.as_ref().unwrap_or(&self.supervisor.table().target);
-        text.replace("{in_container}", &in_container).replace("{target}", target)
+        let mut insert = |name: &str, value: &str| text = text.replace(&format!("{{{name}}}"), value);
+        // A known service takes precedence over the fragment that looks it up.
+        if let Some(service) = &self.compose_service {
+            insert("compose_service", service);
+        }
+        let (programs, table) = (PROGRAMS.expect_valid(), self.supervisor.table());
+        // A fragment may contain others.
+        for (name, fragment) in table.fragments.iter().chain(&table.fragments).chain(&programs.fragments) {
+            insert(name, fragment);
+        }
+        let server = if self.is_mysql { &programs.mysql } else { &programs.mariadb };
+        for (name, word) in programs.arbitrator.iter().filter(|_| self.is_arbitrator).chain(server) {
+            insert(name, word);
+        }
+        let option = |flag, value: &Option<String>| value.iter().map(|name| format!(" {flag} {name}")).collect();
+        let (in_namespace, in_container): (String, String) =
+            (option("-n", &self.namespace), option("-c", &self.container));
+        let name = self.target.as_ref().unwrap_or(&table.target);
+        insert("target", &format!("{name}{in_namespace}"));
+        insert("name", name);
+        insert("in_namespace", &in_namespace);
+        insert("in_container", &in_container);
+        insert("engine", if self.is_podman { "podman" } else { "docker" });
+        // A wrong guess makes the command fail without changing anything.
+        insert("server_container", self.container.as_deref().unwrap_or(if self.is_mysql { "pxc" } else { "mariadb" }));
+        insert("claim_volumes", &self.claim_volumes(name));
+        if let Some((set, ordinal)) = self.stateful_set() {
+            insert("stateful_set", set);
+            insert("ordinal", &ordinal.to_string());
+        }
+        if let Some(resource) = &self.resource {
+            insert("resource", resource);
+        }
+        text
+    }
+
+    /// Returns the entries of `spec.volumes` that a StatefulSet generates for the pod, as JSON. Unknown claims are
+    /// assumed to have the most common name.
+    fn claim_volumes(&self, pod: &str) -> String {
+        let suffix = format!("-{pod}");
+        let mut volumes = Vec::new();
+        for claim in self.claims.clone().unwrap_or_else(|| vec![format!("storage{suffix}")]) {
+            if let Some(name) = claim.strip_suffix(&suffix) {
+                volumes.push(format!(r#"{{"name":"{name}","persistentVolumeClaim":{{"claimName":"{claim}"}}}}"#));
+            }
+        }
+        volumes.join(",")
     }
 }
 

@@ -15,8 +15,8 @@ use crate::nearest::hint;
 use crate::read::LoadedRule;
 use crate::schema::Risk;
 use crate::tables::read::{
-    CONFIG_CHECKS, DOCKER, EVENTS, KUBERNETES, PROCEDURES, PROGRAMS, PROVIDER_OPTIONS, RELEASES, STALLS, SYSTEMD,
-    TableFile, VARIABLES,
+    CONFIG_CHECKS, DOCKER, EVENTS, KUBERNETES, MANAGERS, PROCEDURES, PROGRAMS, PROVIDER_OPTIONS, RELEASES, STALLS,
+    SYSTEMD, TableFile, VARIABLES,
 };
 use crate::tables::stall::StallRuleSet;
 use crate::tables::{ConfigCheck, EventDescription, Procedure, ProviderOptionSpec, Release, RunbookStage};
@@ -54,6 +54,7 @@ pub fn lint_tables(rules: &[LoadedRule]) -> Vec<LintDiagnostic> {
     diagnostics.extend(lint_file(&PROVIDER_OPTIONS, check_provider_options));
     diagnostics.extend(lint_file(&VARIABLES, |_, _| {}));
     diagnostics.extend(lint_file(&PROGRAMS, |_, _| {}));
+    diagnostics.extend(lint_file(&MANAGERS, |_, _| {}));
     for file in [&SYSTEMD, &DOCKER, &KUBERNETES] {
         diagnostics.extend(lint_file(file, |_, _| {}));
     }

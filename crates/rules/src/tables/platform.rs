@@ -18,6 +18,8 @@ pub enum Operation {
     Sql,
     /// Prints one word for the state of the service, as `systemctl is-active` does.
     IsActive,
+    /// Prints `True` if the pod exists and is ready.
+    IsReady,
     /// Shows whether the server runs, and how it last ended.
     ServiceStatus,
     /// Shows whether a server process exists.
@@ -47,8 +49,36 @@ pub enum Operation {
     Kill,
     Restart,
     Unmask,
-    /// Starts the server as a new primary component.
+    /// Makes the next start of a stopped container use its changed definition. The old log is saved in `{file}`.
+    ApplyChanges,
+    /// The same for a container that Compose does not manage.
+    ApplyChangesByHand,
+    /// Stops the servers of all pods, whose names are `{command}`.
+    StopCluster,
+    /// Creates the `{replicas}` pods from `{first_ordinal}` onward, after [`Self::StopCluster`].
+    StartCluster,
+    /// Waits until a pod that [`Self::StartCluster`] creates is ready.
+    AwaitStart,
+    /// Starts the server as a new primary component, at `{position}`.
     Bootstrap,
+    /// Undoes what would make the next start a bootstrap too.
+    EndBootstrap,
+    /// Removes `--wsrep-new-cluster` from the definition of a container.
+    RemoveBootstrapFlag,
+    /// Lets changes to the template restart pods again, after a bootstrap or [`Self::RemoveBootstrapFlag`].
+    AllowRollouts,
+    /// Keeps a manager from starting and stopping servers.
+    Suspend,
+    /// Undoes [`Self::Suspend`].
+    Resume,
+    /// Shows the positions of the pods `{command}` in the way that their manager documents.
+    ShowPositions,
+    /// The manager's own way to bootstrap a pod.
+    RecoverCluster,
+    /// Prints the number of containers that use the volume of `{datadir}`.
+    CheckOwnVolume,
+    /// Removes the file that an interrupted SST script leaves in `{datadir}`.
+    RemoveSstPidFile,
     /// Sets `safe_to_bootstrap: 1` in `{state_file}`.
     MarkSafe,
     /// Renames `{state_file}`, so that the next start receives an SST.
@@ -59,11 +89,11 @@ pub enum Operation {
     RecoverPositionToFile,
     /// Prints `enough` if there is space for a second copy of `{datadir}`.
     CheckSpace,
-    /// Empties `{datadir}` into a new directory whose name ends in `saved-XXXX`.
+    /// Empties `{datadir}` into a new directory, or into a new archive whose name begins with `{archive}`.
     MoveDataAside,
-    /// Prints `saved` if `{datadir}` is empty and the newest saved directory contains a database.
+    /// Prints `saved` if the newest such backup contains a database.
     CheckSavedData,
-    /// Copies `{datadir}` into a new directory whose name ends in `saved-XXXX`, and compares the copy.
+    /// Copies `{datadir}` into such a backup.
     CopyData,
     /// Dumps the latest copy of `{datadir}` into `{file}`, with the options `{command}`.
     DumpCopy,
@@ -83,6 +113,35 @@ pub struct PlatformTable {
     /// Whether every start first recovers the position of the data. pc.recovery is safe only if it does.
     #[serde(default)]
     pub recovers_position: bool,
+    /// Parts of commands that the operations share, by the placeholder that stands for them.
+    #[serde(default, rename = "fragment")]
+    pub fragments: BTreeMap<String, String>,
+    #[serde(rename = "operation")]
+    pub operations: BTreeMap<Operation, OperationSpec>,
+}
+
+/// Software that starts and stops the servers of a cluster by rules of its own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Manager {
+    MariadbOperator,
+    PerconaOperator,
+    BitnamiChart,
+    /// Bitnami's image outside Kubernetes.
+    BitnamiImage,
+    Pacemaker,
+}
+
+/// How a plan works with a [`Manager`].
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ManagerTable {
+    /// What a person must know before any step.
+    pub notice: String,
+    /// Whether it also acts on a loss of quorum, and not only when all servers are down.
+    #[serde(default)]
+    pub restores_quorum: bool,
+    /// The operations that replace or add to those of the platform.
     #[serde(rename = "operation")]
     pub operations: BTreeMap<Operation, OperationSpec>,
 }
@@ -107,4 +166,7 @@ pub(crate) struct ProgramNames {
     pub mysql: BTreeMap<String, String>,
     /// The names that differ for `garbd`.
     pub arbitrator: BTreeMap<String, String>,
+    /// Parts of commands that several platforms share.
+    #[serde(rename = "fragment")]
+    pub fragments: BTreeMap<String, String>,
 }

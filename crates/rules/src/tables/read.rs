@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 
 use super::descriptions::{ConfigCheck, EventDescription, GlossaryEntry};
 use super::option::ProviderOptionSpec;
-use super::platform::{PlatformTable, ProgramNames};
+use super::platform::{Manager, ManagerTable, PlatformTable, ProgramNames};
 use super::release::Release;
 use super::stall::StallRuleSet;
 use super::step::Procedure;
@@ -95,6 +95,8 @@ pub(crate) static SYSTEMD: TableFile<PlatformTable> = table!("tables/platforms/s
 pub(crate) static DOCKER: TableFile<PlatformTable> = table!("tables/platforms/docker.toml");
 /// The commands for a Kubernetes pod.
 pub(crate) static KUBERNETES: TableFile<PlatformTable> = table!("tables/platforms/kubernetes.toml");
+/// The procedures of operators and cluster managers.
+pub(crate) static MANAGERS: TableFile<BTreeMap<Manager, ManagerTable>> = table!("tables/platforms/managers.toml");
 /// The program names that the platform tables refer to.
 pub(crate) static PROGRAMS: TableFile<ProgramNames> = table!("tables/platforms/programs.toml");
 
@@ -133,7 +135,8 @@ pub(crate) struct GlossaryFile {
 
 /// Returns the TOML text of the tables from which reports take sentences and commands.
 pub fn advice_sources() -> impl Iterator<Item = &'static str> {
-    let others = [PROCEDURES.text(), SYSTEMD.text(), DOCKER.text(), KUBERNETES.text(), PROGRAMS.text()];
+    let others =
+        [PROCEDURES.text(), SYSTEMD.text(), DOCKER.text(), KUBERNETES.text(), MANAGERS.text(), PROGRAMS.text()];
     CONFIG_CHECKS.iter().map(TableFile::text).chain(STALLS.iter().map(TableFile::text)).chain(others)
 }
 
