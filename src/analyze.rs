@@ -3,6 +3,7 @@
 use anyhow::Result;
 use clap::Args;
 
+use super::incidents::IncidentArgs;
 use super::logs::{Analysis, AnalysisArgs};
 use super::options::{DetailArgs, FailOnArgs, OutputArgs, OutputFormat};
 use super::secrets::{self, RedactionArgs};
@@ -27,6 +28,8 @@ pub(crate) struct AnalyzeArgs {
     #[command(flatten)]
     pub analysis: AnalysisArgs,
     #[command(flatten)]
+    pub incident: IncidentArgs,
+    #[command(flatten)]
     pub exit_policy: FailOnArgs,
     #[command(flatten)]
     pub output: OutputArgs,
@@ -41,7 +44,7 @@ pub(crate) struct AnalyzeArgs {
 /// # Errors
 /// The options or rules are invalid, a secret would survive redaction, or the output cannot be written.
 pub(crate) fn run(options: &AnalyzeArgs) -> Result<u8> {
-    let analyses = options.analysis.analyze_each_cluster()?;
+    let analyses = options.incident.restrict(&options.analysis).analyze_each_cluster()?;
     let mut secrets =
         options.redaction.is_requested().then(|| secrets::build_redactor(&analyses, &options.redaction)).transpose()?;
     let mut output = Vec::new();

@@ -23,6 +23,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 
 use super::analyze::{self, AnalyzeArgs};
 use super::containers::{ContainerArgs, SELECTING_OPTIONS, Selection};
+use super::incidents::IncidentArgs;
 use super::logs::{AnalysisArgs, InputArgs};
 use super::options::{DetailArgs, ExportSplitArgs, FailOnArgs, IgnoreArgs, OutputArgs, RuleDirArgs};
 use super::output::{FileVisibility, OutputFile};
@@ -117,7 +118,14 @@ pub(crate) fn run(options: CollectArgs) -> Result<u8> {
     let CollectArgs { exit_policy, report_output: output, detail, ignore, .. } = options;
     let logs = InputArgs { inputs: vec![path], ..InputArgs::default() };
     let analysis = AnalysisArgs { ignore, ..logs.into_analysis_args() };
-    analyze::run(&AnalyzeArgs { analysis, exit_policy, output, detail, redaction: RedactionArgs::default() })
+    analyze::run(&AnalyzeArgs {
+        incident: IncidentArgs::default(),
+        analysis,
+        exit_policy,
+        output,
+        detail,
+        redaction: RedactionArgs::default(),
+    })
 }
 
 /// Fetches the files of all nodes, over ssh, kubectl or compose.

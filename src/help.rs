@@ -24,7 +24,19 @@ pub(crate) const GLOBAL: &str = "Global options";
 const GROUPS: [(&str, &[&str]); 5] = [
     (
         "Diagnose",
-        &["analyze", "collect", "open", "timeline", "whois", "explain", "stall", "compare", "check", "verify"],
+        &[
+            "analyze",
+            "collect",
+            "open",
+            "incidents",
+            "timeline",
+            "whois",
+            "explain",
+            "stall",
+            "compare",
+            "check",
+            "verify",
+        ],
     ),
     ("Recover", &["bootstrap", "runbook"]),
     ("Monitor", &["follow"]),
@@ -33,10 +45,11 @@ const GROUPS: [(&str, &[&str]); 5] = [
 ];
 
 /// The options that `-h` lists, for each command that has too many for one screen.
-const COMMON_OPTIONS: [(&str, &str); 13] = [
-    ("analyze", "node since until ignore format json full brief fail-on redact"),
+const COMMON_OPTIONS: [(&str, &str); 14] = [
+    ("analyze", "node since until incident format json full brief fail-on redact"),
     ("collect", "since output yes compose kubernetes namespace json redact"),
-    ("timeline", "node since until only kind all format json redact"),
+    ("incidents", "node since until ignore format json redact"),
+    ("timeline", "node since until incident only kind all format json redact"),
     ("whois", "node format json"),
     ("stall", "watch save user socket defaults-file interval timeout json full"),
     ("compare", "rows show-values keep user socket defaults-file json full redact"),
@@ -45,8 +58,8 @@ const COMMON_OPTIONS: [(&str, &str); 13] = [
     ("bootstrap", "size without node format json"),
     ("runbook", "node keep without list format json redact"),
     ("follow", "from exit-on timeout state on-diagnosis metrics live alertmanager webhook ignore json"),
-    ("report", "output bundle with-logs node since until ignore redact redact-map"),
-    ("open", "node since until ignore color"),
+    ("report", "output bundle with-logs node since until incident redact redact-map"),
+    ("open", "node since until incident ignore color"),
 ];
 
 /// The width of a standard terminal, which `-h` must fit.

@@ -13,6 +13,7 @@ mod containers;
 mod explain;
 mod follow;
 mod help;
+mod incidents;
 mod local_log;
 mod logging;
 mod logs;
@@ -85,6 +86,11 @@ enum CliCommand {
     /// Shows the same diagnoses as 'galera-rca analyze', and lets you jump from each one to its evidence in the logs of
     /// all nodes. The viewer never runs the commands that it shows.
     Open(open::OpenArgs),
+    /// List the incidents, with their duration and cause.
+    ///
+    /// Prints the availability of the cluster and of each node, and then each incident with its start, duration, impact
+    /// on clients, effect on the data and root cause. To write up one of them, use 'galera-rca report --incident'.
+    Incidents(incidents::IncidentsArgs),
     /// List the events of all nodes in time order.
     ///
     /// Shows starts, stops, state changes, membership changes and state transfers, with one column per node. Times are
@@ -217,6 +223,7 @@ fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Some(CliCommand::Analyze(options)) => analyze::run(&options),
         Some(CliCommand::Collect(options)) => collect::run(options),
         Some(CliCommand::Open(options)) => open::run(&options),
+        Some(CliCommand::Incidents(options)) => incidents::run(&options),
         Some(CliCommand::Timeline(options)) => timeline::run(&options),
         Some(CliCommand::Whois(options)) => whois::run(&options),
         Some(CliCommand::Follow(options)) => follow::run(&options),

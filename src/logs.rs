@@ -119,6 +119,9 @@ pub struct AnalysisArgs {
     /// NODE may be lost.
     #[arg(long, value_name = "NODE", help_heading = help::FILTER)]
     pub without: Vec<String>,
+    /// The number that `--incident` gives, for the commands that have this option.
+    #[arg(skip)]
+    pub selected_incident: Option<usize>,
 }
 
 /// The error when there is neither an input argument nor a pipe. The caller responds by printing the help.
@@ -208,6 +211,7 @@ impl InputArgs {
     /// Returns options that analyze these inputs with the default rules, no time window and no severity filter.
     pub fn into_analysis_args(self) -> AnalysisArgs {
         AnalysisArgs {
+            selected_incident: None,
             logs: self,
             since: None,
             until: None,
@@ -275,6 +279,7 @@ impl AnalysisArgs {
         let (document, result) =
             scanned.analyze(&table, &LocalHost, Detail::Full, |document, model| query(&scanned, document, model));
         let analysis = Analysis { document, scanned };
+        analysis.ensure_incident_exists()?;
         analysis.print_notes();
         Ok((analysis, result))
     }
@@ -292,6 +297,9 @@ impl AnalysisArgs {
 
     /// Like [`Self::analyze`], but returns a separate analysis for each cluster if an input has lines of several.
     pub fn analyze_each_cluster(&self) -> Result<Vec<Analysis>> {
+        if self.selected_incident.is_some() {
+            return Ok(vec![self.analyze()?]);
+        }
         let started = SystemTime::now();
         let (mut first, table) = self.scan_inputs(event_log::DIAGNOSIS_LIMITS, InputArgs::or_local_log)?;
         let others = first.split_off_other_clusters();
@@ -326,7 +334,8 @@ impl AnalysisArgs {
         let settings = SessionSettings {
             decode_options: self.logs.export_split.decode_options(self.logs.year),
             window: self.time_window()?,
-            limits,
+            // The numbers are those of `incidents` only if as much of the history is kept.
+            limits: if self.selected_incident.is_some() { event_log::INCIDENT_LIMITS } else { limits },
         };
         let mut session = Session::with_settings(scanner, settings);
         session.node_files.stalls = options::load_custom_stall_rules(&self.rules)?;
@@ -356,6 +365,7 @@ impl AnalysisArgs {
         scanned.options = AnalysisOptions {
             min_severity: Some(self.min_severity.into()),
             without: self.without.clone(),
+            incident: self.selected_incident,
             ..self.ignore.to_options()
         };
     }
@@ -380,6 +390,17 @@ impl AnalysisArgs {
 }
 
 impl Analysis {
+    /// Fails if `--incident` names an incident that the logs do not have.
+    pub(crate) fn ensure_incident_exists(&self) -> Result<()> {
+        let Some(number) = self.scanned.options.incident.filter(|_| self.document.selected_incident.is_none()) else {
+            return Ok(());
+        };
+        match self.document.incidents.len() {
+            0 => bail!("--incident {number}: the logs show no incident"),
+            last => bail!("--incident {number}: the last incident is number {last}; galera-rca incidents lists them"),
+        }
+    }
+
     /// Warns if no line falls within the time window, or if diagnoses were ignored.
     fn print_notes(&self) {
         if self.scanned.is_outside_window && !self.document.coverage.has_server_data {

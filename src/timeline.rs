@@ -12,6 +12,7 @@ use galera_rca_report::timeline::{RowKind, Timeline, build_timeline, print};
 use strum::VariantNames;
 
 use super::help;
+use super::incidents::IncidentArgs;
 use super::logs::{Analysis, AnalysisArgs, InputArgs};
 use super::options::{FormatArgs, RowsFormat};
 use super::secrets::{RedactionArgs, build_redactor};
@@ -32,6 +33,8 @@ Examples:
 pub(crate) struct TimelineArgs {
     #[command(flatten)]
     pub analysis: AnalysisArgs,
+    #[command(flatten)]
+    pub incident: IncidentArgs,
     /// Show only this node (repeatable).
     #[arg(long, value_name = "NODE", help_heading = help::FILTER)]
     pub only: Vec<String>,
@@ -54,9 +57,11 @@ pub(crate) struct TimelineArgs {
 
 /// Analyzes the logs, keeping as many events as a timeline needs, and builds the timeline of the nodes in `--only`.
 pub(crate) fn analyze(options: &TimelineArgs) -> Result<(Analysis, Timeline)> {
-    options.analysis.analyze_and_query(event_log::TIMELINE_LIMITS, InputArgs::or_local_log, |_, document, model| {
-        build_timeline(model, document, &options.only)
-    })
+    options.incident.restrict(&options.analysis).analyze_and_query(
+        event_log::TIMELINE_LIMITS,
+        InputArgs::or_local_log,
+        |_, document, model| build_timeline(model, document, &options.only),
+    )
 }
 
 /// Removes the rows that `--kind` does not select.

@@ -25,12 +25,15 @@ pub fn run(options: &OpenArgs) -> Result<u8> {
     );
     let scanner = Scanner::new(options::load_rule_table(&options.analysis.rules)?)?;
     let watcher = ChangeWatcher::new(Vec::new());
-    let mut live = LiveAnalysis::open(&scanner, &options.analysis, &watcher.waker())?;
+    let analysis_options = options.incident.restrict(&options.analysis);
+    let mut live = LiveAnalysis::open(&scanner, &analysis_options, &watcher.waker())?;
     while live.is_waiting_for_pipe() {
         watcher.wait(POLL_INTERVAL);
         live.read_new_lines();
     }
-    let Analysis { document, scanned } = live.analyze();
+    let analysis = live.analyze();
+    analysis.ensure_incident_exists()?;
+    let Analysis { document, scanned } = analysis;
     for problem in &scanned.problems {
         terminal::print_message(&problem.text);
     }

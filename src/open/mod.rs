@@ -8,6 +8,7 @@ pub mod screen;
 use clap::Args;
 pub use event_loop::run;
 
+use crate::incidents::IncidentArgs;
 use crate::logs::AnalysisArgs;
 use crate::terminal::ColorMode;
 
@@ -39,6 +40,8 @@ Examples:
 pub struct OpenArgs {
     #[command(flatten)]
     pub analysis: AnalysisArgs,
+    #[command(flatten)]
+    pub incident: IncidentArgs,
     /// When to use color.
     ///
     /// With 'auto', color is used unless NO_COLOR is set.

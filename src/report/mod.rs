@@ -17,6 +17,7 @@ use galera_rca_report::file_format::ReportFormat;
 use galera_rca_report::redact::Redactor;
 use galera_rca_report::ticket::{Ticket, gather};
 
+use super::incidents::IncidentArgs;
 use super::logs::{Analysis, AnalysisArgs};
 use super::options::{FailOn, FailOnArgs};
 use super::output::{FileVisibility, OutputFile, write_atomically};
@@ -58,6 +59,8 @@ pub(crate) struct ReportArgs {
     #[command(flatten)]
     pub analysis: AnalysisArgs,
     #[command(flatten)]
+    pub incident: IncidentArgs,
+    #[command(flatten)]
     pub redaction: RedactionArgs,
 }
 
@@ -75,7 +78,7 @@ pub(crate) fn run(options: &ReportArgs) -> Result<u8> {
         used_paths.push(file);
     }
     let needs_second_pass = options.analysis.has_time_window()? && !options.analysis.logs.has_stream();
-    let analysis = options.analysis.analyze()?;
+    let analysis = options.incident.restrict(&options.analysis).analyze()?;
     let status = options
         .fail_on
         .map_or(analysis.exit_status(false), |fail_on| FailOnArgs { fail_on }.exit_status(&analysis.document));

@@ -413,8 +413,7 @@ fn a_configuration_explains_a_log() {
     let line = diagnosis.evidence.iter().find(|line| line.input == option_file).expect("the line of the file");
     assert_eq!(line.role, EvidenceRole::Supports);
     assert!(diagnosis.remedy[0].paste.starts_with("wsrep_provider_options = "));
-    let roots: Vec<&str> =
-        document.incidents.iter().map(|incident| document.diagnoses[incident.root - 1].title.as_str()).collect();
+    let roots = document.incidents.iter().filter_map(|incident| Some(document.root_cause_of(incident)?.title.as_str()));
     assert!(document.incidents.iter().map(|incident| incident.title.as_str()).eq(roots), "ranks are right");
 }
 

@@ -63,6 +63,7 @@ fn assert_all_harmless(hidden: &str) {
         }
     };
     add(&["analyze"], &["text", "json", "ndjson", "markdown"], &logs);
+    add(&["incidents"], &["text", "json", "markdown", "csv"], &logs);
     add(&["timeline", "--all"], &["text", "json", "ndjson"], &logs);
     add(&["whois", &name], &["text", "json", "ndjson"], &logs);
     add(&["whois", &format!("x{name}")], &["text", "json"], &logs);

@@ -52,8 +52,9 @@ const LOGS: &str = "node1.log node2.log node3.log";
 const TITLE: &str = "not trust its CA";
 
 /// Each command with the arguments of its default baseline run. `{}` stands for [`LOGS`].
-const BASELINES: [(&str, &str); 19] = [
+const BASELINES: [(&str, &str); 20] = [
     ("analyze", "{}"),
+    ("incidents", "{}"),
     ("timeline", "{}"),
     ("whois", "127.0.1.1 {}"),
     ("follow", "- <short.log"),
@@ -127,6 +128,9 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("analyze, check, verify", "", "--without node3", Adds("exit 0")),
     ("report", "", "--without node3", Removes("FAILURE")),
     ("timeline", "", "--without node3", Unchanged),
+    ("incidents", "", "--without node3", Removes("cannot join:")),
+    ("incidents", "", "--format csv", Adds("number,kind")),
+    ("*", "", "--incident 9", Adds("the last incident is number 1")),
     ("stall", "", "--ignore stall-table-lock", Removes("stall-table-lock")),
     // The timeline wraps the title to the width of a node's column.
     ("timeline", "", "--min-severity critical", Removes("#1 node3 cannot")),
@@ -143,7 +147,7 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("follow", "- <export.csv", "--by tauri", Adds("'tauri'")),
     ("follow", "- <export.csv", "--cluster-by tauri", Adds("'tauri'")),
     ("*", "", "--year 2019", Unchanged),
-    ("analyze, timeline, check", "yearless.log", "--year 2019", DiffersOnlyIn(r"\b20\d\d\b")),
+    ("analyze, incidents, timeline, check", "yearless.log", "--year 2019", DiffersOnlyIn(r"\b20\d\d\b")),
     ("*", "", "--node tauri=node1.log", Adds("tauri")),
     ("report", "--redact=off -o out/page.md {}", "--node tauri=node1.log", Adds("tauri")),
     ("runbook", "", "--node tauri=node3.log", Adds("tauri")),
@@ -168,7 +172,7 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("report", "", "--until 2026-01-01", Adds("the logs have no lines in the time range")),
     ("runbook", "", "--keep node3", Adds("galera_new_cluster")),
     ("runbook", "", "--without node3", Adds("nothing that needs to be repaired")),
-    ("runbook, timeline", "", "--redact-uuids", Removes("node3")),
+    ("incidents, runbook, timeline", "", "--redact-uuids", Removes("node3")),
     ("report", "-o out/page.json {}", "--redact-uuids", Removes("-11f1-")),
     ("report", "--bundle out/all {}", "--output out/page.md", WritesFile("out/page.md", TITLE)),
     ("report", "", "--bundle out/all", WritesFile("out/all", "report.html")),

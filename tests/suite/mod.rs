@@ -34,6 +34,7 @@ mod hidden;
 mod history;
 mod hosts;
 mod identity;
+mod incidents;
 mod injection;
 mod matrix;
 mod membership_and_names;

@@ -270,7 +270,7 @@ fn oversized_report_is_trimmed_without_dead_links() {
         .iter_mut()
         .rev()
         .zip(1..)
-        .for_each(|(incident, rank)| (incident.root, incident.number) = (rank, rank));
+        .for_each(|(incident, rank)| (incident.root, incident.number) = (Some(rank), rank));
     document.inputs = vec![document.inputs[0].clone(); 2000];
     document.cluster.nodes = vec![document.cluster.nodes[0].clone(); 2000];
     document.now = vec![document.now[0].clone(); 2000];

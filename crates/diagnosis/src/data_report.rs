@@ -2,10 +2,13 @@
 
 use galera_rca_document::data::{DataPosition, DataReport, DataStatement};
 use galera_rca_document::history::LogPosition;
+use galera_rca_document::incident::Incident;
+use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_model::cluster::history::{
     BootstrapPoint, DataAnswer, DataHistory, Divergence, Doubt, Formation, Loss, LossCause, NodeData, Reason,
     SavedPosition, Writes,
 };
+use galera_rca_model::cluster::thresholds::CLOCK_SKEW;
 use galera_rca_model::cluster::{ClusterModel, Moment};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::ClusterId;
@@ -16,16 +19,30 @@ use crate::diagnose::title::format_name_list;
 /// Limits the losses that are listed. A long log can contain many SSTs, and the latest ones matter most.
 const MAX_LOSSES: usize = 10;
 
+/// The proof that an incident lost nothing.
+const NONE_LOST_IN_INCIDENT: &str =
+    "the positions of the nodes show that no transaction was discarded in this incident.";
+
 /// Returns the report for the cluster with the most urgent answer, or `None` if the evidence shows no position at all.
-pub(crate) fn data_report(model: &ClusterModel<'_>, saved: &[SavedPosition]) -> Option<DataReport> {
-    let (cluster, history) = model.data_histories(saved).into_iter().min_by_key(|(_, history)| {
+/// Also gives each of `incidents` its own answer.
+pub(crate) fn data_report(
+    model: &ClusterModel<'_>,
+    saved: &[SavedPosition],
+    incidents: &mut [Incident],
+) -> Option<DataReport> {
+    let histories = model.data_histories(saved);
+    for (cluster, history) in &histories {
+        let own = incidents.iter_mut().filter(|incident| incident.cluster == *cluster);
+        ReportWriter { model, cluster: *cluster, history }.answer_incidents(own);
+    }
+    let (cluster, history) = histories.into_iter().min_by_key(|(_, history)| {
         // Another cluster's "unknown" must not displace the answer for the main one.
         history.answer().min(DataAnswer::Unknown)
     })?;
     let writer = ReportWriter { model, cluster, history: &history };
     let positions: Vec<DataPosition> = history.nodes.iter().filter_map(|node| writer.position(node)).collect();
     let mut statements = writer.risks();
-    statements.extend(writer.losses());
+    statements.extend(writer.losses().into_iter().take(MAX_LOSSES));
     statements.sort_by_key(|statement| (!statement.is_current, statement.answer));
     if statements.is_empty() && positions.is_empty() {
         return None;
@@ -43,6 +60,39 @@ struct ReportWriter<'r> {
 }
 
 impl ReportWriter<'_> {
+    /// Gives each incident the most urgent statement that applies to it, and adds its bootstraps to its recovery. A loss
+    /// belongs to the incident in which the data was discarded, and a risk to every incident since the data diverged.
+    fn answer_incidents<'i>(&self, incidents: impl Iterator<Item = &'i mut Incident>) {
+        let (risks, losses) = (self.risks(), self.losses());
+        if self.history.nodes.iter().all(|node| node.position.is_none()) && risks.is_empty() && losses.is_empty() {
+            return;
+        }
+        let time_of = |line: &LogPosition| line.at.map(ReportTimestamp::instant);
+        // The position of a node that is stopped now has no bearing on an incident that is over.
+        let doubts_past = self.history.doubts.iter().any(|doubt| !matches!(doubt, Doubt::UnknownPosition(_)));
+        for incident in incidents {
+            let (from, to) = (incident.from.map(ReportTimestamp::instant), incident.to.map(ReportTimestamp::instant));
+            let is_not_later = |at| incident.is_open || at <= to.map(|end| end + CLOCK_SKEW);
+            let is_within = |at| from <= at && is_not_later(at);
+            let risks = risks.iter().filter(|risk| is_not_later(risk.evidence.first().and_then(time_of)));
+            let losses = losses.iter().filter(|loss| loss.evidence.last().is_some_and(|line| is_within(time_of(line))));
+            let is_in_doubt = doubts_past || (incident.is_open && !self.history.doubts.is_empty());
+            let statement = match risks.chain(losses).min_by_key(|statement| statement.answer) {
+                Some(statement) => statement.clone(),
+                None if is_in_doubt => self.unknown(),
+                None => self.statement(DataAnswer::NoneLost, &[], NONE_LOST_IN_INCIDENT, std::iter::empty(), false),
+            };
+            let points = self.history.bootstraps.iter().filter(|point| is_within(point.line.at));
+            let sentences = points.map(|point| sanitize(&format!("To restore service, {}.", describe_point(point))));
+            let sentences = Vec::from_iter(sentences);
+            let mut losses = self.history.losses.iter().filter(|loss| is_within(loss.line.at));
+            let has_split = losses.any(|loss| loss.divergence.reason == Reason::OtherComponent);
+            incident.split_brain |= has_split || (incident.is_open && !self.history.sides.is_empty());
+            incident.recovery.extend(sentences);
+            incident.data = Some(statement);
+        }
+    }
+
     /// Returns one statement for each group of nodes whose data is at risk for the same reason.
     fn risks(&self) -> Vec<DataStatement> {
         let mut groups: Vec<(DataAnswer, &Divergence, Vec<&NodeData>)> = Vec::new();
@@ -118,7 +168,7 @@ impl ReportWriter<'_> {
         }
     }
 
-    /// Returns the statements about the latest losses, newest first. Losses that are only possible are grouped by cause.
+    /// Returns the statements about the losses, newest first. Losses that are only possible are grouped by cause.
     fn losses(&self) -> Vec<DataStatement> {
         let mut groups: Vec<Vec<&Loss>> = Vec::new();
         for loss in &self.history.losses {
@@ -136,7 +186,7 @@ impl ReportWriter<'_> {
             }
         }
         let mut statements = Vec::new();
-        for group in groups.iter().rev().take(MAX_LOSSES) {
+        for group in groups.iter().rev() {
             let mut names: Vec<&str> = group.iter().map(|loss| loss.node.as_str()).collect();
             names.sort_unstable();
             let (first, last) = (group[0], group[group.len() - 1]);

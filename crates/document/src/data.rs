@@ -66,6 +66,13 @@ impl DataReport {
     }
 }
 
+impl From<DataStatement> for DataReport {
+    fn from(statement: DataStatement) -> Self {
+        let statement = DataStatement { is_current: true, ..statement };
+        Self { answer: statement.answer, statements: vec![statement], positions: Vec::new() }
+    }
+}
+
 impl DataStatement {
     /// Returns the text, followed by the locations of its evidence.
     pub fn with_evidence(&self) -> String {

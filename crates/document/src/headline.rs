@@ -10,6 +10,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
+use crate::incident::IncidentKind;
 use crate::node_status::{NodeStatus, join_as_prose};
 use crate::outcome::EmptyReason;
 use crate::startup::StartupForecast;
@@ -80,7 +81,7 @@ impl Headline {
     /// Chooses the headline of a ranked document whose verdict is set.
     ///
     /// The first of these that exists is taken: the worst startup forecast, a node state that is newer than all faults,
-    /// the first diagnosis unless it is only informational, the result of a comparison, a node state that no fault
+    /// the first diagnosis unless it is only informational, the selected incident, the result of a comparison, a node state that no fault
     /// explains, a server without Galera, and the reason why nothing was found.
     pub fn choose(document: &Document) -> Self {
         let plain = |label, text| Self { label, text, ..Self::default() };
@@ -101,7 +102,16 @@ impl Headline {
                 Some(note) => format!("{}; {note}", first.title),
                 None => first.title.clone(),
             };
+            let text = if document.leads_with_incidents() {
+                let count = document.incidents.len() - document.count_incidents(IncidentKind::Planned);
+                format!("{count} incidents, and no failure is open. The latest failure: {text}")
+            } else {
+                text
+            };
             return Self { diagnosis: Some(first.rank), next_check, ..plain(label, text) };
+        }
+        if let Some(incident) = document.selected_incident() {
+            return plain(if incident.is_open { label } else { VerdictLabel::Recovered }, incident.title.clone());
         }
         if let Some(comparison) = document.comparison.as_ref().filter(|_| document.ignored == 0) {
             return plain(label, comparison.headline());

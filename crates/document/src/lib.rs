@@ -23,6 +23,7 @@ pub mod data;
 pub mod headline;
 pub mod history;
 pub mod id;
+pub mod incident;
 pub mod node_names;
 pub mod node_status;
 pub mod outcome;
@@ -94,8 +95,14 @@ pub struct Document {
     pub missing_evidence: Vec<MissingEvidence>,
     /// Recognized harmless messages, with their counts.
     pub benign: Vec<BenignCount>,
-    /// The periods in which the cluster was not whole or logged faults, oldest first. Each has one root cause.
-    pub incidents: Vec<Incident>,
+    /// The periods in which the cluster was not whole or logged faults, oldest first.
+    pub incidents: Vec<incident::Incident>,
+    /// The number of the incident that `--incident` has restricted the document to. It is then the only one listed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub selected_incident: Option<usize>,
+    /// The availability and other totals over all incidents. Absent without timestamps, and with `--incident`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub totals: Option<incident::IncidentTotals>,
     /// The cluster history merged from all logs: server runs, views, state transfers and inconsistency votes.
     pub history: ClusterHistory,
     /// Which node to bootstrap the cluster from. Present only if state files were found next to the logs, in a
@@ -488,26 +495,6 @@ impl ConfidenceLevel {
     }
 }
 
-/// A period from an outage until the cluster was whole again, or a run of faults that caused no outage. No diagnosis
-/// belongs to more than one incident.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-pub struct Incident {
-    /// The position in chronological order, starting at 1.
-    pub number: usize,
-    /// The start, in cluster time. Absent if the lines have no timestamps.
-    pub from: Option<ReportTimestamp>,
-    pub to: Option<ReportTimestamp>,
-    /// The rank of the root cause diagnosis.
-    pub root: usize,
-    pub title: String,
-    /// The ranks of all diagnoses in the incident, root cause first.
-    pub diagnoses: Vec<usize>,
-    /// The nodes that logged any part of the incident.
-    pub nodes: Vec<String>,
-    /// The number of symptoms folded under the incident's causes.
-    pub symptoms: u64,
-}
-
 /// A log line that proves, supports or contradicts a diagnosis.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Evidence {
@@ -692,6 +679,8 @@ impl Document {
             missing_evidence: Vec::new(),
             benign: Vec::new(),
             incidents: Vec::new(),
+            selected_incident: None,
+            totals: None,
             history: ClusterHistory::default(),
             bootstrap: None,
             comparison: None,

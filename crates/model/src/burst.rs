@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use crate::cluster::thresholds::MAX_BURST_GAP_SECONDS;
+use crate::retention::RetentionFactor;
 use chrono::NaiveDateTime;
 use compact_str::CompactString;
 use galera_rca_log::parse::event::Event;
@@ -235,6 +236,8 @@ pub struct RetentionPolicy {
     pub keep_samples: bool,
     /// Keep captured values, so that the report can name them.
     pub keep_captures: bool,
+    /// Multiplies the number of bursts that are kept.
+    pub factor: RetentionFactor,
 }
 
 impl Bursts {
@@ -309,17 +312,18 @@ impl Bursts {
     /// Returns the slot for a new burst. If the list is full, the oldest burst other than the first is dropped.
     #[inline(always)]
     fn allocate_burst(&mut self) -> &mut Burst {
-        let index = if self.list.len() < MAX_BURSTS {
+        let max_bursts = self.policy.factor.times(MAX_BURSTS);
+        let index = if self.list.len() < max_bursts {
             if self.list.len() == self.list.capacity() {
-                // Never allocate more than `MAX_BURSTS` slots: spare capacity would add up over hundreds of match IDs.
-                self.list.reserve_exact(self.list.len().clamp(1, MAX_BURSTS - self.list.len()));
+                // Never allocate more than `max_bursts` slots: spare capacity would add up over hundreds of match IDs.
+                self.list.reserve_exact(self.list.len().clamp(1, max_bursts - self.list.len()));
             }
             self.list.push(Burst::default());
             self.list.len() - 1
         } else {
             let index = 1 + self.ring_start;
             self.dropped_hits += self.list[index].count;
-            self.ring_start = index % (MAX_BURSTS - 1);
+            self.ring_start = index % (max_bursts - 1);
             index
         };
         &mut self.list[index]

@@ -43,6 +43,7 @@ use super::process::{EvidenceLine, LinePosition, ServerProcess, SetupRun};
 use super::quorum_events::DerivedEvent;
 use super::quorum_log::EventSource;
 use super::template::template;
+use crate::retention::RetentionFactor;
 
 /// Maximum number of bytes kept of a matching line.
 const MAX_LINE_BYTES: usize = 2 << 10;
@@ -96,7 +97,7 @@ pub struct Collector<'a> {
     pub(crate) table: &'a RuleTable,
     window: TimeWindow,
     /// How many events the event log keeps.
-    pub event_limits: event_log::EventLimits,
+    event_limits: event_log::EventLimits,
     times: TimeTracker,
     votes: VoteTracker,
     vote_outcome: VoteOutcome,
@@ -131,6 +132,16 @@ impl<'a> Collector<'a> {
         }
     }
 
+    /// Sets how much of the log is kept. It must be called before the first line is collected.
+    pub fn set_limits(&mut self, limits: event_log::EventLimits) {
+        let (log, factor) = (&mut self.log, limits.retention);
+        (log.retention, log.membership.retention, log.quorum.retention) = (factor, factor, factor);
+        for facts in [&mut log.identity.names, &mut log.identity.peers, &mut log.identity.own_ids] {
+            facts.retention = factor;
+        }
+        self.event_limits = limits;
+    }
+
     /// Creates an empty collector with the same settings for another server that writes to the same files.
     pub fn sibling(&self, stem: String) -> Self {
         let empty_copy = |file: &LogFileStats| LogFileStats {
@@ -140,7 +151,9 @@ impl<'a> Collector<'a> {
             ..LogFileStats::default()
         };
         let log = Log { stem, files: self.log.files.iter().map(empty_copy).collect(), ..Log::default() };
-        Self { event_limits: self.event_limits, shares_files: true, ..Self::new(self.table, self.window, log) }
+        let mut sibling = Self { shares_files: true, ..Self::new(self.table, self.window, log) };
+        sibling.set_limits(self.event_limits);
+        sibling
     }
 
     /// Adds the next scanned block. `file` is the index of its file in the log. Kept events are moved out of `scanned`.
@@ -315,7 +328,7 @@ impl<'a> Collector<'a> {
                 self.log
                     .history_lines
                     .push(HistoryLine { process: process_index, line: EvidenceLine::new(position, text) });
-                self.log.history_lines.keep_last(MAX_HISTORY_LINES);
+                self.log.history_lines.keep_last(self.log.retention.times(MAX_HISTORY_LINES));
             }
             if let Some(inferred) = replica_fault.or(blocked_host) {
                 self.match_event(file, line, &inferred, time, text);
@@ -417,7 +430,8 @@ impl<'a> Collector<'a> {
         for signature in table.event_signatures(event.kind()).filter(|signature| event_matches(signature, event, None))
         {
             let match_id = signature.match_id;
-            let bursts = self.log.bursts.entry(match_id).or_insert_with(|| empty_bursts(table, match_id));
+            let bursts =
+                self.log.bursts.entry(match_id).or_insert_with(|| empty_bursts(table, match_id, self.log.retention));
             let hit = BorrowedHit { file, line: number, time, text: &line.text };
             bursts.add(*phase, hit, || CaptureSource::Ready(event_captures(signature, event)));
         }
@@ -468,7 +482,8 @@ impl<'a> Collector<'a> {
             return;
         }
         let hit = BorrowedHit { file, line, time, text: &text[..text.len().min(MAX_LINE_BYTES)] };
-        let bursts = self.log.bursts.entry(match_id).or_insert_with(|| empty_bursts(self.table, match_id));
+        let bursts =
+            self.log.bursts.entry(match_id).or_insert_with(|| empty_bursts(self.table, match_id, self.log.retention));
         bursts.add(phase, hit, captures);
         let is_cause = bursts.policy.is_cause;
         self.times.record_undated(&self.log, match_id, line, text, is_cause);
@@ -491,14 +506,17 @@ impl<'a> Collector<'a> {
 
 /// Creates an empty burst list whose retention policy follows from the rule of `match_id`.
 #[cold]
-pub(crate) fn empty_bursts(table: &RuleTable, match_id: MatchId) -> CopyOnWrite<Box<Bursts>> {
+pub(crate) fn empty_bursts(table: &RuleTable, match_id: MatchId, factor: RetentionFactor) -> CopyOnWrite<Box<Bursts>> {
     let policy = table.rule(match_id).map(|compiled| RetentionPolicy {
         is_cause: compiled.rule.role == Role::Cause,
         threshold: compiled.threshold,
         keep_samples: matches!(compiled.rule.role, Role::Cause | Role::Symptom),
         keep_captures: true,
+        factor,
     });
-    CopyOnWrite::Owned(Box::new(Bursts::new(policy.unwrap_or_default())))
+    CopyOnWrite::Owned(Box::new(Bursts::new(
+        policy.unwrap_or(RetentionPolicy { factor, ..RetentionPolicy::default() }),
+    )))
 }
 
 /// Extracts all deferred captures and orders the bursts. More blocks can be added afterward.

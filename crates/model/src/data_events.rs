@@ -213,7 +213,10 @@ fn add_burst(table: &RuleTable, log: &mut Log, at: Moment, event: &Event, number
     let Some(HistoryLine { process, line }) = lines.iter().rfind(is_up_to).or(lines.iter().next()) else { return };
     let (position, cluster_time) = (line.position, log.cluster_time(line.position.time));
     for signature in table.event_signatures(event.kind()).filter(|signature| event_matches(signature, event, None)) {
-        let bursts = log.bursts.entry(signature.match_id).or_insert_with(|| empty_bursts(table, signature.match_id));
+        let bursts = log
+            .bursts
+            .entry(signature.match_id)
+            .or_insert_with(|| empty_bursts(table, signature.match_id, log.retention));
         let is_repeat = bursts.list.last().is_some_and(|last| last.first.position() == (position.file, position.line));
         let hit = BorrowedHit { file: position.file, line: position.line, time: position.time, text: &line.text };
         let phase = Phase { process: *process, sync_count: number, loss_count: 0 };

@@ -16,6 +16,7 @@ use super::copy_on_write::{CopyOnWrite, PagedQueue};
 use super::hash::{HashSet, fingerprint};
 use super::process::LinePosition;
 use crate::cluster::thresholds::MAX_DEDUP_GAP_SECONDS;
+use crate::retention::RetentionFactor;
 
 /// How many of the latest events an [`EventLog`] keeps. Each event takes about 400 bytes.
 #[derive(Clone, Copy, Debug, Default)]
@@ -24,13 +25,21 @@ pub struct EventLimits {
     pub events: usize,
     /// Maximum number of events about connections between two nodes.
     pub connection_events: usize,
+    /// How much is kept of the log's other records.
+    pub retention: RetentionFactor,
 }
 
 /// Limits for the history shown with a diagnosis. They keep memory use below one megabyte per log.
-pub const DIAGNOSIS_LIMITS: EventLimits = EventLimits { events: 1_500, connection_events: 0 };
+pub const DIAGNOSIS_LIMITS: EventLimits =
+    EventLimits { events: 1_500, connection_events: 0, retention: RetentionFactor::NORMAL };
 
 /// Limits for the timeline, where the events are the main output.
-pub const TIMELINE_LIMITS: EventLimits = EventLimits { events: 20_000, connection_events: 5_000 };
+pub const TIMELINE_LIMITS: EventLimits =
+    EventLimits { events: 20_000, connection_events: 5_000, retention: RetentionFactor::NORMAL };
+
+/// Limits for a post-mortem, which may be about any of hundreds of incidents.
+pub const INCIDENT_LIMITS: EventLimits =
+    EventLimits { events: 50_000, connection_events: 5_000, retention: RetentionFactor::LONG_HISTORY };
 
 /// Number of the latest connection events that are searched for a duplicate.
 const MAX_DEDUP_LOOKBACK: usize = 32;
@@ -254,7 +263,7 @@ mod tests {
                 &mut event,
                 0,
                 LinePosition { file: 0, line: line as u64, time: None },
-                EventLimits { events: 5, connection_events: 2 },
+                EventLimits { events: 5, connection_events: 2, ..DIAGNOSIS_LIMITS },
             );
         }
         let connected = track.of_kinds(&["connected"]);

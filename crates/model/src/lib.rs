@@ -49,6 +49,7 @@ mod quorum_events;
 pub mod quorum_log;
 pub mod recent;
 pub mod resolve;
+pub mod retention;
 pub mod state;
 pub mod template;
 pub mod time_zone;

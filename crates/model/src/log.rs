@@ -25,6 +25,7 @@ use super::quorum_log::QuorumLog;
 use super::recent::RecentLines;
 use super::time_zone::ReportZone;
 use crate::ids::ClusterId;
+use crate::retention::RetentionFactor;
 
 /// Statistics and metadata of one file of a log, as listed under `inputs` in the report.
 #[derive(Clone, Debug, Default)]
@@ -104,7 +105,7 @@ pub struct Log {
     /// A generated name that distinguishes the node from others with the same name, or the name that its host gives to
     /// an unnamed node.
     pub label: Option<String>,
-    /// Index of the log's cluster. Cluster 0 has the most logs.
+    /// The cluster that the node belongs to.
     pub cluster: ClusterId,
     /// The server is an asynchronous source or replica next to the cluster. See [`Self::is_member`].
     pub is_outside_cluster: bool,
@@ -112,6 +113,8 @@ pub struct Log {
     pub cluster_label: Option<String>,
     pub files: Vec<LogFileStats>,
     pub bursts: HashMap<MatchId, CopyOnWrite<Box<Bursts>>>,
+    /// How many records of each kind are kept.
+    pub retention: RetentionFactor,
     /// The latest server processes, oldest first.
     pub processes: PagedQueue<ServerProcess>,
     /// Number of older processes that were dropped from `processes`.

@@ -11,6 +11,7 @@ use galera_rca_log::parse::vocabulary::{ComponentStatus, ViewStatus};
 use super::copy_on_write::PagedQueue;
 use super::identity::id::{is_known_name, is_nil_uuid, is_same_id};
 use super::process::{LinePosition, ServerProcess};
+use crate::retention::RetentionFactor;
 
 /// Number of the latest records kept per log.
 const MAX_RECORDS: usize = 1_000;
@@ -74,6 +75,7 @@ pub struct MembershipRecord {
 /// The latest membership changes of one log, and the links that are failing at its end.
 #[derive(Clone, Debug, Default)]
 pub struct Membership {
+    pub(crate) retention: RetentionFactor,
     /// The records in log order.
     pub records: PagedQueue<MembershipRecord>,
     /// Number of times that a member, including this node, has become Synced.
@@ -146,7 +148,7 @@ impl Membership {
             event => return self.observe_context(event),
         };
         self.records.push(MembershipRecord { position, process: process_index, change });
-        self.records.keep_last(MAX_RECORDS);
+        self.records.keep_last(self.retention.times(MAX_RECORDS));
     }
 
     /// Handles the events that qualify the previous or the next view.

@@ -16,6 +16,7 @@ use super::cluster::thresholds::{EvsTimeouts, SAME_REQUEST_WINDOW, SAME_VIEW_CHA
 use super::copy_on_write::PagedQueue;
 use super::identity::id::is_same_id;
 use super::process::{EvidenceLine, LinePosition, ServerProcess};
+use crate::retention::RetentionFactor;
 
 /// Number of the latest records of each kind that are kept per log.
 const MAX_RECORDS: usize = 100;
@@ -140,6 +141,7 @@ pub(crate) struct RefusalRecord {
 /// The records about quorum in one log, each kind in log order.
 #[derive(Clone, Debug, Default)]
 pub struct QuorumLog {
+    pub(crate) retention: RetentionFactor,
     pub(crate) losses: PagedQueue<LossRecord>,
     pub(crate) options: PagedQueue<QuorumOptions>,
     pub(crate) weight_changes: PagedQueue<WeightChange>,
@@ -235,7 +237,7 @@ impl QuorumLog {
             Event::WeightChanged { peer, weight, is_transitional } => {
                 let (member, weight, is_transitional) = (*peer, *weight, *is_transitional);
                 self.weight_changes.push(WeightChange { member, weight, position: source.position, is_transitional });
-                self.weight_changes.keep_last(MAX_RECORDS);
+                self.weight_changes.keep_last(self.retention.times(MAX_RECORDS));
             }
             Event::ViewRestored => {
                 let (start, saved) = (source.cite(), self.last_primary.clone());
@@ -313,7 +315,7 @@ impl QuorumLog {
             left: ids(left),
             view_change: std::mem::take(&mut self.view_change),
         });
-        self.losses.keep_last(MAX_RECORDS);
+        self.losses.keep_last(self.retention.times(MAX_RECORDS));
         self.stage = Stage::JustLost;
     }
 
@@ -340,7 +342,7 @@ impl QuorumLog {
             suspect_timeout: value("evs.suspect_timeout", "PT5S").map(CompactString::from),
             inactive_timeout: value("evs.inactive_timeout", "PT15S").map(CompactString::from),
         });
-        self.options.keep_last(MAX_RECORDS);
+        self.options.keep_last(self.retention.times(MAX_RECORDS));
     }
 
     /// Follows which members could be donors, and records the requests for which there is none.
@@ -401,7 +403,7 @@ impl QuorumLog {
             members,
             activities,
         });
-        self.refusals.keep_last(MAX_RECORDS);
+        self.refusals.keep_last(self.retention.times(MAX_RECORDS));
     }
 }
 

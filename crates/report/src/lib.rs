@@ -37,6 +37,7 @@ pub mod file_format;
 pub mod follow;
 mod highlight;
 pub mod html;
+pub mod incidents;
 pub mod json;
 pub mod labels;
 pub mod line_reader;

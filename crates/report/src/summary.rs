@@ -83,6 +83,12 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
     if is_cluster_shut_down(document) {
         return Some("All nodes were shut down cleanly.".to_owned());
     }
+    // Next to the diagnosis of a later or earlier incident, a past outage would seem to be its effect.
+    let shown = document.headline_diagnosis().and_then(|diagnosis| document.incident_of(diagnosis));
+    let with_outage = document.incidents.iter().rfind(|incident| !incident.cluster_outages.is_empty());
+    if to.is_some() && shown.zip(with_outage).is_some_and(|(shown, other)| shown.number != other.number) {
+        return None;
+    }
     let start = document.end_time().map_or_else(|| from.format_date_time(), |end| from.format_relative_to(end));
     let duration = format_duration(seconds.saturating_mul(1000));
     Some(match to {

@@ -48,7 +48,7 @@ impl TextOptions {
 /// Width of the label column.
 pub(crate) const LABEL_WIDTH: usize = 10;
 
-/// Maximum number of incidents, and of kinds of unexplained messages, that are listed.
+/// Maximum number of kinds of unexplained messages that are listed.
 const MAX_TABLE_ROWS: usize = 8;
 
 /// Maximum number of history events that are listed.
@@ -81,7 +81,7 @@ pub(crate) fn write_diagnosis(
     write_sections(out, &sections::build_for_diagnosis(document, diagnosis), options)
 }
 
-fn write_sections(out: &mut dyn Write, sections: &[Section<'_>], options: TextOptions) -> io::Result<()> {
+pub(crate) fn write_sections(out: &mut dyn Write, sections: &[Section<'_>], options: TextOptions) -> io::Result<()> {
     let page = TextWriter { out, options };
     let mut writer = SectionWriter { page, terms: TermExplainer::default(), unexplained_text: String::new() };
     let mut previous = None;
@@ -145,6 +145,7 @@ impl SectionWriter<'_> {
                 items.iter().try_for_each(|item| self.write_item(std::mem::take(&mut label), item))?;
                 self.explain_terms()
             }
+            Block::Table(table) if matches!(kind, SectionKind::Incidents) => self.write_incident_table(table),
             Block::Table(table) => self.write_table(table, kind),
             Block::Diff(lines) => lines.iter().try_for_each(|line| {
                 let style = match line.chars().next() {
@@ -184,20 +185,42 @@ impl SectionWriter<'_> {
         Ok(())
     }
 
-    /// Writes a table. Incidents and events are long sentences, so they are written next to the label column instead.
+    /// Writes all rows of the table of incidents. The root cause is a sentence, so it has lines of its own.
+    fn write_incident_table(&mut self, table: &Table<'_>) -> io::Result<()> {
+        let columns = table.header.len() - 1;
+        let mut grid = comfy_table::Table::new();
+        grid.load_style(presets::NOTHING);
+        grid.add_row(&table.header[..columns]);
+        grid.add_rows(table.rows.iter().map(|row| row[..columns].iter().map(|cell| printable(cell.0.as_bytes()))));
+        grid.column_iter_mut().for_each(|column| _ = column.set_padding((0, 2)));
+        let indent = grid.column_max_content_widths().first().map_or(0, |width| usize::from(*width)) + 2;
+        let mut lines = grid.lines();
+        self.page.write_blank_line()?;
+        let header = self.page.paint(Style::new().bold(), lines.next().unwrap_or_default().trim_end());
+        writeln!(self.page.out, "{header}")?;
+        for (line, row) in lines.zip(&table.rows) {
+            writeln!(self.page.out, "{}", line.trim_end())?;
+            for cause in wrap(&row[columns].0, self.page.options.width.saturating_sub(indent)) {
+                writeln!(self.page.out, "{:indent$}{cause}", "")?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes a table. Events are long sentences, so they are written next to the label column instead.
     fn write_table(&mut self, table: &Table<'_>, kind: SectionKind<'_>) -> io::Result<()> {
         let (rows, omitted) = table.limited_rows(match kind {
             SectionKind::Timeline => MAX_HISTORY_EVENTS,
-            SectionKind::Inputs => usize::MAX,
+            SectionKind::Inputs | SectionKind::WriteUp => usize::MAX,
             _ => MAX_TABLE_ROWS,
         });
         let mut grid = comfy_table::Table::new();
         let mut day = None;
         for row in rows {
             match (kind, row.as_slice()) {
-                (SectionKind::Incidents, [number, time, nodes, cause]) => {
-                    self.page.write_field(&format!("{}.", number.0), &format!("{}, {}", time.0, nodes.0))?;
-                    self.page.write_field("", &cause.0)?;
+                (SectionKind::WriteUp, [Cell(_, CellKind::Time(at)), event, source]) => {
+                    let time = at.map_or_else(|| "?".to_owned(), ReportTimestamp::format_time);
+                    self.page.write_field(&time, &format!("{} ({})", event.0, source.0))?;
                 }
                 (SectionKind::Timeline, [Cell(_, CellKind::Time(at)), event]) => {
                     if let Some(date) = at.map(ReportTimestamp::date).filter(|date| day.replace(*date) != Some(*date)) {

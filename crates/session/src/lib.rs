@@ -319,7 +319,7 @@ impl<'a> Session<'a> {
     fn add_log(&mut self, log: Log, source: &str) {
         let mut collector = Collector::new(&self.scanner.table, self.settings.window, log);
         collector.log.index.store.clone_from(&self.block_store);
-        collector.event_limits = self.settings.limits;
+        collector.set_limits(self.settings.limits);
         collector.log.recent.is_enabled = self.logs.len() < MAX_LOGS;
         self.logs.push(LogStream::new(self.scanner, collector, source, self.settings.decode_options.clone()));
     }

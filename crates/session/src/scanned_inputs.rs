@@ -247,7 +247,9 @@ impl ScannedInputs {
             // A patch must apply to the original files, but collected copies may lack their comments and passwords.
             document.corrections = Default::default();
         }
-        document.bootstrap = self.bootstrap_advice(&model, document.verdict);
+        if !document.describes_past() {
+            document.bootstrap = self.bootstrap_advice(&model, document.verdict);
+        }
         if detail == Detail::Full {
             document.recovery = self.recovery_facts(&model, &document, &inputs);
         }
@@ -308,7 +310,7 @@ impl ScannedInputs {
             configurations: inputs.configurations,
             saved_positions: inputs.saved_positions,
             decision: decision.as_ref(),
-            has_time_window: self.window.since.or(self.window.until).is_some(),
+            has_time_window: self.window.since.or(self.window.until).is_some() || self.options.incident.is_some(),
         };
         plan::facts::gather(model, &sources, choices)
     }

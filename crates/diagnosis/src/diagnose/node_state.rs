@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use chrono::NaiveDateTime;
 use galera_rca_document::MissingEvidence;
 use galera_rca_document::history::{LogPosition, QuotedLine};
 use galera_rca_document::node_status::{Liveness, NodeStatus, STATE_QUERY, ShutdownInitiator};
@@ -137,6 +138,19 @@ pub(crate) fn node_states(model: &ClusterModel<'_>, exits: &ExitsByNode<'_>) -> 
         .filter_map(|node| Some(status_without_log(model, node, node.current()?, &states)))
         .collect();
     states.extend(without_log);
+    states.sort_by(|left, right| left.node.cmp(&right.node));
+    states
+}
+
+/// Returns the state that each node had at a past cluster time, sorted by name.
+pub(crate) fn node_states_at(model: &ClusterModel<'_>, time: NaiveDateTime) -> Vec<NodeStatus> {
+    let mut states = Vec::new();
+    for node in model.nodes() {
+        let Some(interval) = node.interval_at(time) else { continue };
+        // The other members would have logged the loss of a node.
+        let alive = (!interval.state.has_ended()).then_some(Liveness::Peer);
+        states.push(NodeStatus { own_log: node.log.is_some(), alive, ..status_from_interval(model, node, interval) });
+    }
     states.sort_by(|left, right| left.node.cmp(&right.node));
     states
 }

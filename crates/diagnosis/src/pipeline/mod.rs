@@ -10,6 +10,7 @@
 
 mod effect;
 mod fold;
+mod incidents;
 mod nodes;
 mod rank;
 #[cfg(test)]
@@ -48,6 +49,8 @@ pub struct AnalysisOptions {
     pub min_severity: Option<Severity>,
     /// The members that were removed on purpose, so that their absence is no failure.
     pub without: Vec<String>,
+    /// The number of the only incident to report. If there is no such incident, all are reported.
+    pub incident: Option<usize>,
     /// The checks that `galera-rca verify` has run, with their answers, keyed by the id of their diagnosis.
     pub executed_checks: BTreeMap<String, Vec<DiagnosisCheck>>,
 }

@@ -7,7 +7,7 @@ use chrono::NaiveDateTime;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::{CheckResult, Effect, Source};
 use galera_rca_model::cluster::incidents::Incidents;
-use galera_rca_model::cluster::thresholds::INCIDENT_GAP;
+use galera_rca_model::cluster::thresholds::{CLOCK_SKEW, INCIDENT_GAP};
 use galera_rca_rules::schema::{Role, Severity};
 use galera_rca_rules::tables::{StartupOutcome, config_check};
 
@@ -27,6 +27,8 @@ pub(super) struct RankKey {
     role: RoleOrder,
     /// The fault cut off single members, which were then shut down. Repairing it would not bring them back.
     is_on_stopped_nodes: bool,
+    /// The fault is over, and another cause of its incident began earlier.
+    follows_first_cause: bool,
     is_unconfirmed: bool,
     severity: Reverse<Severity>,
     startup: Reverse<Option<StartupOutcome>>,
@@ -105,6 +107,10 @@ impl RankKey {
                 self.is_on_stopped_nodes != next.is_on_stopped_nodes,
                 "a fault on a node that was then shut down comes later",
             ),
+            (
+                self.follows_first_cause != next.follows_first_cause,
+                "an incident that is over is led by its first cause",
+            ),
             (self.is_unconfirmed != next.is_unconfirmed, "a diagnosis that a check has confirmed comes first"),
             (self.severity != next.severity, "the higher severity comes first"),
             (self.startup != next.startup, "the worse effect on startup comes first"),
@@ -153,16 +159,19 @@ fn rank_key(
 ) -> RankKey {
     let (root, urgency) = (&fault.root, Urgency::of(&fault.root));
     let incident_start = |finding: &Finding<'_>| incidents.get(finding.scope.incident?).from;
-    let (mut newer_incidents, mut is_superseded) = (BTreeSet::new(), false);
+    let (mut newer_incidents, mut is_superseded, mut follows_first_cause) = (BTreeSet::new(), false, false);
     // A finding without an incident applies now, so no incident is newer.
     if let Some(start) = incident_start(root) {
         for (other, _) in
             all.iter().filter(|(other, its_effect)| *its_effect == effect && Urgency::of(other) == urgency)
         {
             newer_incidents.extend(incident_start(other).filter(|other_start| *other_start > start));
-            if let Some(((_, end), (later, _))) = root.observed.latest.zip(other.observed.latest) {
+            if let Some(((began, end), (other_began, _))) = root.observed.latest.zip(other.observed.latest) {
                 let is_same_incident = other.scope.incident == root.scope.incident;
-                is_superseded |= root.is_open() && is_same_incident && later - end > INCIDENT_GAP;
+                is_superseded |= root.is_open() && is_same_incident && other_began - end > INCIDENT_GAP;
+                let is_cause = other.role == Some(Role::Cause) && !other.observed.follows_error;
+                follows_first_cause |=
+                    !root.is_open() && is_same_incident && is_cause && began - other_began > CLOCK_SKEW;
             }
         }
     }
@@ -183,6 +192,7 @@ fn rank_key(
         is_superseded,
         role,
         is_on_stopped_nodes: root.scope.is_on_stopped_nodes && effect == Some(Effect::MemberOut),
+        follows_first_cause,
         is_unconfirmed: !fault.has_check_result(CheckResult::Confirmed),
         severity: Reverse(root.severity),
         startup: Reverse(check.and_then(|check| check.startup)),

@@ -1,19 +1,22 @@
 //! Derives the verdict from the faults, and writes them into the document as ranked diagnoses and incidents.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use galera_rca_document::data::DataReport;
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
-    CheckResult, Diagnosis, Document, Evidence, EvidenceRole, FoldedSymptom, Incident, InputSummary, Source, Verdict,
+    CheckResult, Diagnosis, Document, Evidence, EvidenceRole, FoldedSymptom, InputSummary, Verdict,
 };
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_model::cluster::incidents::{IncidentId, Incidents};
+use galera_rca_model::cluster::incidents::IncidentId;
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
 
 use super::effect::ClusterEffects;
 use super::fold::Fault;
+use super::incidents::totals::totals;
+use super::incidents::{self, ListedIncident};
 use super::rank::rank;
 use super::{AnalysisInputs, AnalysisOptions, Detail};
 use crate::data_report::data_report;
@@ -22,6 +25,7 @@ use crate::diagnose::finding::Finding;
 use crate::diagnose::highlight::highlight_matches;
 use crate::diagnose::history::build_history;
 use crate::diagnose::history::transfer::collect_transfers;
+use crate::diagnose::node_state::node_states_at;
 use crate::diagnose::runnable::make_commands_runnable;
 
 /// Completes `document`, which describes the inputs and the nodes.
@@ -36,6 +40,13 @@ pub(super) fn write(
     // A forecast has only its worst reason, so the outcome without that reason is unknown.
     if document.startup.iter().any(|forecast| forecast.rule.as_deref().is_some_and(is_ignored)) {
         document.startup.clear();
+    }
+    let mut listed = incidents::list(effects, &faults);
+    if let Some(index) = listed.iter().position(|incident| Some(incident.number) == options.incident) {
+        let selected = listed.swap_remove(index);
+        faults.retain(|fault| fault.root.scope.incident == Some(selected.id));
+        restrict_to_incident(&mut document, &selected, effects.model);
+        listed = vec![selected];
     }
     for status in &mut document.now {
         status.excluded = options.without.contains(&status.node);
@@ -63,8 +74,28 @@ pub(super) fn write(
         let rank_reason = reasons.next().unwrap_or_else(|| "It is the only diagnosis.".to_owned());
         document.diagnoses.push(Diagnosis { rank, rank_reason, ..write_fault(fault) });
     }
-    document.incidents = write_incidents(ranks_by_incident, effects.incidents, &document.diagnoses);
+    let cluster_outages = incidents::cluster_outages(effects.model);
+    for incident in listed {
+        let ranks = ranks_by_incident.get(&incident.id).map_or(&[][..], Vec::as_slice);
+        let own = Vec::from_iter(ranks.iter().map(|rank| &document.diagnoses[rank - 1]));
+        document.incidents.push(incident.write(effects.model, &own, &cluster_outages));
+    }
+    if let Some(selected) = document.selected_incident() {
+        document.cluster_outage = selected.cluster_outages.last().copied();
+    }
     document
+}
+
+/// Removes what lies outside an incident. If it is over, the nodes get the states that they had at its end.
+fn restrict_to_incident(document: &mut Document, incident: &ListedIncident<'_>, model: &ClusterModel<'_>) {
+    document.selected_incident = Some(incident.number);
+    if let Some(end) = incident.to.filter(|_| !incident.is_open) {
+        document.now = node_states_at(model, end);
+    }
+    let is_within = |time: ReportTimestamp| {
+        incident.from <= Some(time.instant()) && (incident.is_open || Some(time.instant()) <= incident.to)
+    };
+    document.unexplained.retain(|message| message.time.is_some_and(is_within));
 }
 
 /// Writes the parts that only an analysis of logs has: commands that work as printed, the answers to checks, the
@@ -81,7 +112,18 @@ pub(super) fn write_details(
         return;
     }
     document.history = build_history(model);
-    document.data = data_report(model, inputs.saved_positions);
+    document.data = data_report(model, inputs.saved_positions, &mut document.incidents);
+    for incident in &mut document.incidents {
+        incidents::add_recovery(incident, &document.history.transfers);
+    }
+    match document.incidents.first().filter(|_| document.selected_incident.is_some()) {
+        Some(selected) if selected.is_open => document.history.restrict(selected.from, None),
+        Some(selected) => {
+            document.history.restrict(selected.from, selected.to);
+            document.data = selected.data.clone().map(DataReport::from);
+        }
+        None => document.totals = totals(table, model, document, inputs.read),
+    }
     answer_checks(&mut document.diagnoses, model.logs());
     highlight_matches(table, &mut document.diagnoses);
     for diagnosis in &mut document.diagnoses {
@@ -165,43 +207,4 @@ fn write_finding(finding: Finding<'_>) -> Diagnosis {
 fn add_supporting_lines(diagnosis: &mut Diagnosis, mut lines: Vec<Evidence>) {
     lines.retain(|line| !diagnosis.evidence.contains(line));
     diagnosis.evidence.extend(lines.into_iter().map(|line| Evidence { role: EvidenceRole::Supports, ..line }));
-}
-
-/// Lists the incidents that have a diagnosis, in the order of their start. The best rank in each is its root cause.
-fn write_incidents(
-    ranks_by_incident: BTreeMap<IncidentId, Vec<usize>>,
-    incidents: &Incidents<'_>,
-    diagnoses: &[Diagnosis],
-) -> Vec<Incident> {
-    let mut listed = Vec::new();
-    for (id, ranks) in ranks_by_incident {
-        let (incident, root) = (incidents.get(id), &diagnoses[ranks[0] - 1]);
-        let (mut from, mut to, mut nodes, mut symptoms) = (incident.from, incident.to, BTreeSet::new(), 0);
-        for diagnosis in ranks.iter().map(|rank| &diagnoses[rank - 1]) {
-            // A cause precedes its outage, and the lines of an open fault continue after the outage has begun.
-            if let Some((first, last)) = diagnosis.latest.filter(|_| diagnosis.severity >= Severity::Error) {
-                from = from.min(Some(first).max(diagnosis.began));
-                to = to.max(Some(last));
-            }
-            nodes.extend(diagnosis.observed_by.iter().chain(diagnosis.explains.iter().map(|symptom| &symptom.node)));
-            if diagnosis.source == Source::Log {
-                symptoms += diagnosis.explains.iter().map(|symptom| symptom.count).sum::<u64>();
-            }
-        }
-        listed.push(Incident {
-            number: 0,
-            from: from.map(ReportTimestamp::from),
-            to: to.map(ReportTimestamp::from),
-            root: root.rank,
-            title: root.title.clone(),
-            diagnoses: ranks,
-            nodes: nodes.into_iter().cloned().collect(),
-            symptoms,
-        });
-    }
-    listed.sort_by_key(|incident| (incident.from, incident.to, incident.root));
-    for (incident, number) in listed.iter_mut().zip(1..) {
-        incident.number = number;
-    }
-    listed
 }

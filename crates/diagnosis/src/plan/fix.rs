@@ -18,6 +18,9 @@ pub fn first_fix(document: &Document, headline: Option<&Diagnosis>) -> Option<Fi
     if let Some(resolved) = headline.filter(|diagnosis| diagnosis.is_resolved()) {
         return prevention(resolved);
     }
+    if document.describes_past() {
+        return headline.and_then(prevention);
+    }
     let state = ClusterState::from_document(document);
     let plan = plan(&state);
     let planned = plan.as_ref().map_or(&[][..], |plan| &plan.steps);

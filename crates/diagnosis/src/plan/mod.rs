@@ -32,8 +32,12 @@ pub use state::ClusterState;
 /// The transient systemd unit in which a plan recovers a node's position, so that the result is in the journal.
 pub const RECOVERY_UNIT: &str = "mariadb-recover.service";
 
-/// Plans the recovery of the cluster in `document`. Returns `None` if there is nothing to repair.
+/// Plans the recovery of the cluster in `document`. Returns `None` if there is nothing to repair, or if the
+/// document describes the past.
 pub fn plan_recovery(document: &Document) -> Option<Plan> {
+    if document.describes_past() {
+        return None;
+    }
     plan(&ClusterState::from_document(document))
 }
 

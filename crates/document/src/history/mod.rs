@@ -30,6 +30,28 @@ pub struct ClusterHistory {
     pub forgotten_events: u64,
 }
 
+impl ClusterHistory {
+    /// Removes what happened before `from` or after `to`, which are in cluster time. A node keeps the state and the
+    /// server process that it had at `from`.
+    pub fn restrict(&mut self, from: Option<ReportTimestamp>, to: Option<ReportTimestamp>) {
+        let is_not_later = |at: Option<ReportTimestamp>| to.is_none() || at <= to;
+        let is_within = |at: Option<ReportTimestamp>| from <= at && is_not_later(at);
+        self.views.retain(|view| is_within(view.at));
+        self.quorum_losses.retain(|loss| is_within(loss.at));
+        self.transfers.retain(|transfer| is_within(transfer.requested));
+        self.votes.retain(|vote| is_within(vote.at));
+        for node in &mut self.nodes {
+            let time_of = |line: &Option<LogPosition>| line.as_ref().and_then(|line| line.at);
+            node.lifetimes.retain(|run| {
+                is_not_later(time_of(&run.started)) && (run.ended.is_none() || time_of(&run.ended) >= from)
+            });
+            node.intervals.retain(|period| is_not_later(period.proof.place.at));
+            let earlier = node.intervals.partition_point(|period| period.proof.place.at < from);
+            node.intervals.drain(..earlier.saturating_sub(1));
+        }
+    }
+}
+
 /// The position of a line in a log, with its time.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct LogPosition {

@@ -4,6 +4,8 @@ use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
+use galera_rca_rules::schema::{Role, Severity};
+use galera_rca_rules::table::RuleTable;
 
 use super::ClusterModel;
 use crate::log::Log;
@@ -31,6 +33,24 @@ impl<'a> ClusterModel<'a> {
     /// Returns the gaps of each log, in the order of the logs.
     pub fn gaps(&self) -> Vec<LogGaps<'a>> {
         self.logs.iter().map(LogGaps::new).collect()
+    }
+
+    /// Returns the cluster time before which server processes or the lines of errors were discarded to limit memory use,
+    /// or `None` if all are retained.
+    pub fn forgotten_until(&self, table: &RuleTable) -> Option<NaiveDateTime> {
+        let mut until = None;
+        for log in self.logs {
+            let oldest_process = log.processes.first().filter(|_| log.dropped_processes > 0);
+            until = until.max(log.cluster_time(oldest_process.and_then(|process| process.started?.time)));
+            for (id, _) in log.bursts.iter().filter(|(_, bursts)| bursts.dropped_hits > 0) {
+                let rule = table.rule(*id).map(|compiled| &compiled.rule);
+                // The first burst is always kept, so the gap ends at the second.
+                if rule.is_some_and(|rule| rule.role == Role::Cause && rule.severity >= Severity::Error) {
+                    until = until.max(log.bursts_of(*id).get(1).and_then(|burst| burst.first.instant()));
+                }
+            }
+        }
+        until
     }
 }
 

@@ -79,6 +79,8 @@ pub struct ClusterOutage {
     pub start: Moment,
     /// When the first node returned to service, or `None` if none did.
     pub end: Option<Moment>,
+    /// Only a peer shows the return, so the node may have been back before `end`.
+    pub may_end_earlier: bool,
 }
 
 impl<'a> ClusterModel<'a> {
@@ -223,17 +225,28 @@ impl<'a> ClusterModel<'a> {
     /// Returns the latest period in which every data node of the cluster was out of service after one had served.
     /// Returns `None` if there is none, if the state of a node at that time is unknown, or if a clock was set back.
     pub fn last_cluster_outage(&self, cluster: ClusterId) -> Option<ClusterOutage> {
-        let nodes: Vec<_> = self.data_nodes_of(cluster).collect();
-        if nodes.iter().any(|node| node.has_clock_step()) {
-            return None;
-        }
+        self.cluster_outages(cluster).pop().filter(|outage| !outage.may_end_earlier)
+    }
+
+    /// Returns whether the evidence can show an outage of the whole cluster: every member has a history, and no clock
+    /// was set back.
+    pub fn shows_cluster_outages(&self, cluster: ClusterId) -> bool {
+        let logs = self.data_nodes_of(cluster).filter_map(|node| self.log_of(node));
+        let views = logs.flat_map(|log| log.membership.views()).filter(|(_, view)| view.is_primary);
+        let largest_view = views.map(|(_, view)| view.members.len()).max();
         // Without a history for every member, an unnamed one may have kept serving.
-        let logs = nodes.iter().filter_map(|node| self.log_of(node));
-        let view_sizes = logs
-            .flat_map(|log| log.membership.views())
-            .filter(|(_, view)| view.is_primary)
-            .map(|(_, view)| view.members.len());
-        view_sizes.max().filter(|size| *size <= self.nodes_of(cluster).count())?;
+        largest_view.is_some_and(|size| size <= self.nodes_of(cluster).count())
+            && !self.data_nodes_of(cluster).any(NodeHistory::has_clock_step)
+    }
+
+    /// Returns the periods in which every data node of the cluster is known to have been out of service after one had
+    /// served, oldest first.
+    pub fn cluster_outages(&self, cluster: ClusterId) -> Vec<ClusterOutage> {
+        let mut found: Vec<ClusterOutage> = Vec::new();
+        if !self.shows_cluster_outages(cluster) {
+            return found;
+        }
+        let nodes: Vec<_> = self.data_nodes_of(cluster).collect();
         let mut starts: Vec<&Outage> = nodes.iter().flat_map(|node| &node.outages).collect();
         starts.retain(|outage| outage.not_before.is_some());
         starts.sort_by_key(|outage| std::cmp::Reverse(outage.start.at));
@@ -251,13 +264,14 @@ impl<'a> ClusterModel<'a> {
                 let Some(outage) = outage.filter(is_proven) else { continue 'candidates };
                 ends.extend(outage.end.map(|end| (end, outage.end_process.is_some())));
             }
-            return match ends.into_iter().min_by_key(|(end, _)| end.at) {
-                // A peer shows only that the node was back by then, not when it returned.
-                Some((_, false)) => None,
-                end => Some(ClusterOutage { start: candidate.start, end: end.map(|(end, _)| end) }),
-            };
+            let end = ends.into_iter().min_by_key(|(end, _)| end.at);
+            let may_end_earlier = end.is_some_and(|(_, is_own_line)| !is_own_line);
+            found.push(ClusterOutage { start: candidate.start, end: end.map(|(end, _)| end), may_end_earlier });
         }
-        None
+        // Several nodes can leave in the same second.
+        found.dedup_by_key(|outage| outage.start.at);
+        found.reverse();
+        found
     }
 
     /// Records that the host or a message reported the end of a node's last server process at `line`, which must follow

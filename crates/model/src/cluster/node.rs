@@ -62,7 +62,6 @@ pub struct Outage {
 #[derive(Clone, Debug)]
 pub struct NodeHistory<'a> {
     pub name: &'a str,
-    /// Index of the node's cluster.
     pub cluster: ClusterId,
     /// The node's most recent server log, or `None` if only its peers' logs mention the node.
     pub log: Option<LogId>,
@@ -176,11 +175,28 @@ impl<'a> NodeHistory<'a> {
         }
     }
 
-    /// Returns whether the times of the states go backward, because a clock was set back.
-    pub(super) fn has_clock_step(&self) -> bool {
-        let times = || self.intervals.iter().filter_map(|interval| interval.start.at);
-        times().zip(times().skip(1)).any(|(earlier, later)| earlier - later > CLOCK_SKEW)
+    /// Returns the states during an outage of this node, followed by the one with which it ended.
+    pub fn intervals_of(&self, outage: &Outage) -> &[StateInterval] {
+        let first = self.intervals.iter().position(|interval| interval.start == outage.start);
+        let rest = &self.intervals[first.unwrap_or(self.intervals.len())..];
+        let end = rest.iter().position(|interval| interval.state.is_available());
+        &rest[..end.map_or(rest.len(), |end| end + 1)]
     }
+
+    /// Returns whether the times of the states go backward, because a clock was set back.
+    pub fn has_clock_step(&self) -> bool {
+        goes_backward(&self.intervals)
+    }
+
+    /// Returns whether a clock was set back during an outage of this node.
+    pub fn has_clock_step_in(&self, outage: &Outage) -> bool {
+        goes_backward(self.intervals_of(outage))
+    }
+}
+
+fn goes_backward(intervals: &[StateInterval]) -> bool {
+    let times = || intervals.iter().filter_map(|interval| interval.start.at);
+    times().zip(times().skip(1)).any(|(earlier, later)| earlier - later > CLOCK_SKEW)
 }
 
 impl StateInterval {

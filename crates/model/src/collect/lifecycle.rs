@@ -77,9 +77,10 @@ pub(crate) fn restart_arbitrator(log: &mut Log) {
 }
 
 fn add_process(log: &mut Log, process: ServerProcess) {
-    if log.processes.len() >= 2 * MAX_PROCESSES {
-        log.dropped_starts += log.processes.range(0..MAX_PROCESSES).filter(|process| process.start_seen).count();
-        log.dropped_processes += log.processes.keep_last(MAX_PROCESSES);
+    let limit = log.retention.times(MAX_PROCESSES);
+    if log.processes.len() >= 2 * limit {
+        log.dropped_starts += log.processes.range(0..limit).filter(|process| process.start_seen).count();
+        log.dropped_processes += log.processes.keep_last(limit);
     }
     log.processes.push(process);
 }

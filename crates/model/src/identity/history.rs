@@ -13,6 +13,7 @@ use crate::clock::ClockCorrection;
 use crate::copy_on_write::PagedQueue;
 use crate::hash::fingerprint;
 use crate::process::EvidenceLine;
+use crate::retention::RetentionFactor;
 
 /// Number of the latest facts kept per history. A limit is needed because a node gets a new UUID at every start.
 const MAX_FACTS: usize = 500;
@@ -54,6 +55,7 @@ pub(crate) struct FactFingerprints {
 /// The sequence of values that each key had.
 #[derive(Clone, Debug, Default)]
 pub struct FactHistory {
+    pub(crate) retention: RetentionFactor,
     /// Pairs of key and fact, oldest first.
     facts: PagedQueue<(CompactString, IdentityFact)>,
     /// A short hash of each fact's key. Scanning these is faster than maintaining a sorted structure.
@@ -79,7 +81,7 @@ impl FactHistory {
         self.fingerprints.push_back(FactFingerprints { value: fingerprint(&fact.value), id: fingerprint(id) });
         self.facts.push((key.into(), fact));
         self.key_hashes.push_back(fingerprint(key) as u16);
-        if self.facts.keep_last(MAX_FACTS) > 0 {
+        if self.facts.keep_last(self.retention.times(MAX_FACTS)) > 0 {
             self.key_hashes.pop_front();
             self.fingerprints.pop_front();
         }

@@ -6,6 +6,7 @@ use maud::{Markup, html};
 
 use super::anchors::Anchors;
 use super::evidence::render_evidence;
+use super::incidents::with_write_up;
 use super::limits::{MAX_TABLE_ROWS, effective_limit, limit_list, limit_text};
 use super::picture::time::to_millis;
 use super::runbook::render_plan;
@@ -35,7 +36,6 @@ impl HtmlWriter<'_> {
                 return html! { details { summary { (section.title) } (self.blocks(&section.blocks)) } };
             }
             SectionKind::Recovery => Some("recovery"),
-            SectionKind::Incidents => Some("incidents"),
             SectionKind::Nodes => Some("nodes"),
             SectionKind::Inputs => Some("logs"),
             _ => None,
@@ -59,14 +59,21 @@ impl HtmlWriter<'_> {
                     }
                     div.line { b { (sentence_case(&diagnosis_label(diagnosis, label))) } (self.blocks(facts)) }
                 }
-                @for incident in self.ticket.document.incidents.iter().filter(|incident| incident.root == diagnosis.rank) {
-                    @let id = format!("incident-{}", incident.number);
-                    a.incident id=(id) href={ "#" (id) } title="Link to this incident" { "Incident " (incident.number) }
+                @if let Some(incident) = self.ticket.document.incident_of(diagnosis) {
+                    @if let Some(link) = self.incident_link(incident.number) {
+                        a.incident href=(link) { "Incident " (incident.number) }
+                    }
                 }
                 @for block in fields.iter().filter(is_shown) { (self.block(block)) }
                 @if !is_full { p.hint { "See the JSON report for the symptoms, checks and fixes." } }
             }
         }
+    }
+
+    /// Returns the link to the write-up of an incident, or `None` if that is not on the page.
+    fn incident_link(&self, number: usize) -> Option<String> {
+        let shown = with_write_up(&self.ticket.document, self.shrink);
+        shown.iter().any(|incident| incident.number == number).then(|| format!("#incident-{number}"))
     }
 
     /// Renders the blocks of a section, as many as fit.
@@ -134,7 +141,9 @@ impl HtmlWriter<'_> {
                 CellKind::Count => td.count { (text) },
                 CellKind::Code => td { code { (text) } },
                 CellKind::Time(at) => td.time { span data-at=[to_millis(at)] { (text) } },
-                CellKind::Diagnosis(rank) => td { a href=(self.anchors.diagnosis_link(rank)) { (text) } },
+                CellKind::Incident(number) => td {
+                    @if let Some(link) = self.incident_link(number) { a href=(link) { (text) } } @else { (text) }
+                },
                 CellKind::Line(input, line) => td.place { span data-input=(input) data-line=(line) { (text) } },
             }
         }

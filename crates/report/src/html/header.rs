@@ -29,6 +29,9 @@ pub(super) fn render_header(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -
             h1 { (limit_text(&document.headline.text, writer.shrink)) }
             @for block in blocks { (writer.block(block)) }
             nav.parts aria-label="Report sections" {
+                @if sections.iter().any(|section| matches!(section.kind, SectionKind::Incidents)) {
+                    a href="#incidents" { "Incidents" }
+                }
                 a href="#timeline" { "Timeline" }
                 @for section in sections {
                     @match section.kind {

@@ -5,6 +5,7 @@ mod blocks;
 mod evidence;
 pub mod explain;
 mod header;
+mod incidents;
 pub mod labels;
 mod limits;
 pub(crate) mod picture;
@@ -88,12 +89,13 @@ fn render_body(ticket: &Ticket, sections: &[Section<'_>], shrink: usize) -> Mark
     }
 }
 
-/// Renders the timeline, which comes first because its picture gives an overview, and then the other sections.
+/// Renders the incidents and the timeline, which come first because they give an overview, and then the other sections.
 fn render_sections(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -> Markup {
     let (document, shrink) = (&writer.ticket.document, writer.shrink);
     let events = sections.iter().find(|section| matches!(section.kind, SectionKind::Timeline));
     let (diagnoses, omitted_note) = limits::limit_list(&document.diagnoses, limits::MAX_DIAGNOSES, shrink, "diagnoses");
     html! {
+        (incidents::render(writer, sections.iter().find(|section| matches!(section.kind, SectionKind::Incidents))))
         h2 #timeline { "Timeline" (document.time_zone_suffix()) }
         @if shrink >= MAX_SHRINK {
             p.hint { "The chart was omitted to limit the page size." }
@@ -114,7 +116,7 @@ fn render_sections(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -> Markup 
         @if !diagnoses.is_empty() { h2 #diagnoses { "Diagnoses" } }
         @for section in sections {
             @match section.kind {
-                SectionKind::Summary | SectionKind::Timeline => {}
+                SectionKind::Summary | SectionKind::Incidents | SectionKind::WriteUp | SectionKind::Timeline => {}
                 SectionKind::Diagnosis(diagnosis, _) if diagnosis.rank > diagnoses.len() => {
                     @if diagnosis.rank == diagnoses.len() + 1 { div #more-diagnoses { (omitted_note) } }
                 }

@@ -69,8 +69,10 @@ enhance(document);
 
 function openTarget() {
   const target = document.getElementById(location.hash.slice(1));
+  // The analyzer page inserts a report after the address has named an incident, and then :target does not apply.
+  document.querySelectorAll(".write-up").forEach((section) => section.classList.toggle("selected", section === target));
   for (let details = target?.closest("details"); details; details = details.parentElement.closest("details")) details.open = true;
-  target?.scrollIntoView({ block: target.matches("details") ? "start" : "center" });
+  target?.scrollIntoView({ block: target.matches("details, section") ? "start" : "center" });
 }
 addEventListener("hashchange", openTarget);
 if (location.hash) openTarget();

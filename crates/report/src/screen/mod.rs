@@ -11,6 +11,7 @@ use std::io::{self, Write};
 use anstyle::Style;
 use galera_rca_diagnosis::plan::first_fix;
 use galera_rca_document::data::{DataAnswer, DataReport};
+use galera_rca_document::incident::IncidentKind;
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::recovery::FirstFix;
 use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, EvidenceRole, UnexplainedSummary, Verdict};
@@ -18,10 +19,11 @@ use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::{Risk, Severity};
 use layout::LayoutPriority::{Always, High, Higher, Highest, Low, Lowest, Medium, VeryHigh};
-use layout::{ScreenLayout, wrap_truncated};
+use layout::{MAX_ROWS, ScreenLayout, wrap_truncated};
 use textwrap::core::display_width;
 
 use super::highlight::{HighlightedMessage, bold_marked_text};
+use super::incidents::wording;
 use super::runbook::print::describe_location;
 use super::summary;
 use super::terms::TermExplainer;
@@ -47,6 +49,10 @@ pub fn write(out: &mut dyn Write, document: &Document, options: TextOptions) -> 
     let mut screen = SummaryScreen { document, layout: ScreenLayout::new(options) };
     let first = document.headline_diagnosis();
     screen.add_headline();
+    if document.leads_with_incidents() {
+        screen.add_incident_list();
+        return screen.layout.into_lines().iter().try_for_each(|line| writeln!(out, "{line}"));
+    }
     match first {
         Some(first) => screen.add_diagnosis(first),
         None => screen.add_state_without_fault(),
@@ -114,6 +120,42 @@ impl<'a> SummaryScreen<'a> {
         if let Some(stall) = &diagnosis.stall {
             self.layout.add_text("AVOID", &stall.avoid, &[(Highest, usize::MAX)]);
         }
+    }
+
+    /// Adds the state of the nodes, the totals and as many of the latest incidents as fit, one in each row.
+    fn add_incident_list(&mut self) {
+        let document = self.document;
+        self.add_status();
+        for (label, sentences) in wording::totals(document).into_iter().filter(|(label, _)| *label != "NODES") {
+            self.layout.add_text(label, &sentences.join(" "), &[(Higher, 1), (High, 2)]);
+        }
+        let mut with_loss = Vec::new();
+        for incident in document.incidents.iter().filter(|incident| incident.data_answer() < DataAnswer::Unknown) {
+            with_loss.push(format!("{} in incident {}", wording::data(incident), incident.number));
+        }
+        if !with_loss.is_empty() {
+            self.layout.add_text(
+                "DATA",
+                &format!("Transactions: {}.", with_loss.join(", ")),
+                &[(Always, 1), (Higher, 2)],
+            );
+        }
+        let (mut rows, mut variants) = (Vec::new(), Vec::new());
+        let number_width = document.incidents.len().to_string().len();
+        for incident in
+            document.incidents.iter().rev().filter(|incident| incident.kind != IncidentKind::Planned).take(MAX_ROWS)
+        {
+            let start =
+                incident.from.map(|from| from.instant().format("%Y-%m-%d %H:%M").to_string()).unwrap_or_default();
+            let (duration, title) = (wording::duration(incident), wording::title(incident));
+            let row = format!("{:<number_width$}  {start}  {duration:9}  {title}", incident.number);
+            rows.extend(wrap_truncated(&row, self.layout.text_width(), 1));
+            variants.push((if rows.len() == 1 { Always } else { Medium }, rows.clone()));
+        }
+        self.layout.add_section("LATEST", variants);
+        self.add_input_problem();
+        let more = "Run galera-rca incidents for the complete list, or add --incident NUMBER for the details of one.";
+        self.layout.add_text("MORE", more, &[(Always, usize::MAX)]);
     }
 
     /// Adds the first sentence of each cause of a symptom that the logs do not rule out, as far as they fit.
@@ -195,6 +237,10 @@ impl<'a> SummaryScreen<'a> {
             }
         }
         self.add_restart_loop();
+        if let Some(incident) = self.document.selected_incident().filter(|incident| !incident.is_open) {
+            let note = format!("These are the states at the end of incident {}.", incident.number);
+            self.layout.add_text("STATUS", &note, &[(Always, usize::MAX)]);
+        }
         // After a clean shutdown of all nodes, the sentence would only repeat the rows above.
         let outage = summary::describe_outage(self.document).filter(|_| !summary::is_cluster_shut_down(self.document));
         self.layout.add_text("STATUS", &outage.unwrap_or_default(), &[(Highest, usize::MAX)]);
@@ -422,7 +468,11 @@ impl<'a> SummaryScreen<'a> {
         if !document.corrections.is_empty() {
             self.layout.add_text("NOTE", "Run galera-rca check --diff to get all changes as a patch.", &[(High, 2)]);
         }
-        if let Some(problem) = document.inputs.iter().flat_map(|input| &input.problems).next() {
+        self.add_input_problem();
+    }
+
+    fn add_input_problem(&mut self) {
+        if let Some(problem) = self.document.inputs.iter().flat_map(|input| &input.problems).next() {
             self.layout.add_text("NOTE", problem, &[(Always, 1), (Medium, 3)]);
         }
     }

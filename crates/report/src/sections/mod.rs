@@ -4,12 +4,14 @@
 //! long lists, but they add and omit no statement. All strings are plain, unescaped text.
 
 mod diagnosis;
+pub(crate) mod incidents;
 mod tables;
 
 use std::collections::BTreeSet;
 
 use galera_rca_diagnosis::plan::Plan;
 use galera_rca_document::headline::VerdictLabel;
+use galera_rca_document::incident::IncidentKind;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckOutcome, Diagnosis, Document, Evidence};
 use galera_rca_rules::schema::{Risk, Severity};
@@ -50,7 +52,10 @@ pub(crate) enum SectionKind<'a> {
     /// The node to bootstrap, or the scope and the complete result of a comparison.
     Advice,
     Corrections,
+    /// The totals and the table of all incidents.
     Incidents,
+    /// The draft of a post-mortem for one incident.
+    WriteUp,
     Timeline,
     Unexplained,
     Missing,
@@ -121,8 +126,8 @@ pub(crate) enum CellKind<'a> {
     Code,
     /// A time or period that starts at this cluster time.
     Time(Option<ReportTimestamp>),
-    /// The title of the diagnosis with this rank.
-    Diagnosis(usize),
+    /// The title of the incident with this number.
+    Incident(usize),
     /// The position of a log line: the input and the line number.
     Line(&'a str, u64),
 }
@@ -168,6 +173,9 @@ fn text_field<'a>(label: &str, text: Option<impl Into<String>>) -> Block<'a> {
 pub(crate) fn build<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Section<'a>> {
     let ticket = if let Detail::Standalone(ticket) = detail { Some(ticket) } else { None };
     let mut sections = vec![summary_section(document, ticket.is_some())];
+    let unplanned = document.incidents.len() - document.count_incidents(IncidentKind::Planned);
+    let mut list = (unplanned > usize::from(ticket.is_none())).then(|| incidents::list(document));
+    sections.extend(list.take_if(|_| document.leads_with_incidents()));
     sections.extend(diagnosis_sections(document, detail));
     for plan in ticket.iter().flat_map(|ticket| &ticket.runbooks) {
         sections.push(Section::new(SectionKind::Recovery, "Recovery steps", [Block::Plan(plan)]));
@@ -181,7 +189,11 @@ pub(crate) fn build<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Secti
         let title = format!("Configuration changes for {}", patch.node);
         sections.push(Section::new(SectionKind::Corrections, title, [Block::Diff(&patch.diff), field("APPLY", apply)]));
     }
-    sections.extend([tables::incidents(document), tables::timeline(document), tables::unexplained(document)]);
+    match document.selected_incident() {
+        Some(incident) => sections.push(incidents::write_up(document, incident)),
+        None => sections.extend(list),
+    }
+    sections.extend([tables::timeline(document), tables::unexplained(document)]);
     sections.push(missing_section(document));
     sections.extend(ticket.map(|_| tables::nodes(document)));
     sections.push(tables::inputs(document, ticket));
@@ -267,7 +279,7 @@ fn diagnosis_sections<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Sec
         let (facts, details) = (diagnosis::facts(diagnosis), diagnosis::details(diagnosis, detail));
         // Next to the state of a node, an informational diagnosis is not worth a page.
         let is_main = is_first && (document.headline.node.is_none() || diagnosis.severity > Severity::Info);
-        if !stands_alone && document.headline.diagnosis == Some(diagnosis.rank) {
+        if !stands_alone && document.headline.diagnosis == Some(diagnosis.rank) && !document.leads_with_incidents() {
             sections.push(Section::new(SectionKind::HeadlineDetails, "", details));
         } else if !stands_alone && !is_first && diagnosis.is_historical(first) {
             resolved.push(text_field(&format!("{}.", diagnosis.rank), Some(summary::summarize_resolved(diagnosis))));

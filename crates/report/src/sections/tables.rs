@@ -1,4 +1,4 @@
-//! Builds the sections that are tables: incidents, the timeline, unrecognized messages, nodes and inputs.
+//! Builds the sections that are tables: the timeline, unrecognized messages, nodes and inputs.
 
 use galera_rca_document::history::LogPosition;
 use galera_rca_document::printable::truncate_chars;
@@ -19,25 +19,6 @@ const MAX_SERVER_RUNS: usize = 20;
 
 /// A smaller offset between the clocks of two logs is only logging delay.
 const MIN_CLOCK_OFFSET_MS: i64 = 1_500;
-
-/// Returns the incidents with the newest first, or an empty section if there are fewer than two.
-pub(super) fn incidents(document: &Document) -> Section<'_> {
-    let mut table = new_table("incidents", &["number", "time", "nodes", "root cause"]);
-    for incident in document.incidents.iter().rev().filter(|_| document.incidents.len() > 1) {
-        let when = incident.from.map_or_else(|| "time unknown".to_owned(), |from| from.format_range(incident.to));
-        let more = incident.diagnoses.len().saturating_sub(1);
-        let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-        let cause = format!("{} (diagnosis {}{more})", incident.title, incident.root);
-        table.rows.push(vec![
-            count(incident.number),
-            Cell(when, CellKind::Time(incident.from)),
-            text(incident.nodes.join(", ")),
-            Cell(cause, CellKind::Diagnosis(incident.root)),
-        ]);
-    }
-    let title = format!("{} incidents{}", document.incidents.len(), document.time_zone_suffix());
-    Section::new(SectionKind::Incidents, title, [Block::Table(table)])
-}
 
 /// Returns the notable events of the history.
 pub(super) fn timeline(document: &Document) -> Section<'_> {
@@ -131,15 +112,15 @@ pub(super) fn appendix(document: &Document) -> [Section<'_>; 2] {
         .map(|(title, table)| Section::new(SectionKind::Appendix, title, [Block::Table(table)]))
 }
 
-fn new_table<'a>(noun: &'static str, header: &[&'static str]) -> Table<'a> {
+pub(super) fn new_table<'a>(noun: &'static str, header: &[&'static str]) -> Table<'a> {
     Table { noun, header: header.to_vec(), rows: Vec::new(), keeps_last_rows: false }
 }
 
-fn text<'a>(text: impl ToString) -> Cell<'a> {
+pub(super) fn text<'a>(text: impl ToString) -> Cell<'a> {
     Cell(text.to_string(), CellKind::Text)
 }
 
-fn count<'a>(count: impl ToString) -> Cell<'a> {
+pub(super) fn count<'a>(count: impl ToString) -> Cell<'a> {
     Cell(count.to_string(), CellKind::Count)
 }
 
@@ -147,7 +128,7 @@ fn code<'a>(text: &str) -> Cell<'a> {
     Cell(truncate_chars(text, MAX_MESSAGE_CHARS), CellKind::Code)
 }
 
-fn format_time(time: Option<ReportTimestamp>) -> String {
+pub(super) fn format_time(time: Option<ReportTimestamp>) -> String {
     time.map_or_else(|| "-".to_owned(), ReportTimestamp::format_date_time)
 }
 

@@ -5,6 +5,7 @@
 
 use std::io::{self, Write};
 
+use crate::incidents::write_post_mortem;
 use crate::markdown::{code_block, escape_untrusted, full_title, write_blocks, write_footer, write_section};
 use crate::sections::{self, Detail, Section, SectionKind};
 use crate::ticket::Ticket;
@@ -31,13 +32,19 @@ const DETAIL_LEVELS: [DetailLevel; 5] = [
 ];
 
 /// Writes the ticket at the highest level of detail that fits in [`MAX_TICKET_BYTES`], or at the lowest level if none
-/// does.
+/// does. A ticket that is restricted to one incident is written as the draft of a post-mortem.
 ///
 /// # Errors
 /// Returns an error if writing to `out` fails.
 pub fn write(out: &mut dyn Write, ticket: &Ticket) -> io::Result<()> {
-    let sections = sections::build(&ticket.document, Detail::Standalone(ticket));
     let mut rendered = Vec::new();
+    if let Some(incident) = ticket.document.selected_incident() {
+        write_post_mortem(&mut rendered, &ticket.document, incident)?;
+        write_redaction(&mut rendered, ticket)?;
+        write_footer(&mut rendered, &ticket.document)?;
+        return out.write_all(&rendered);
+    }
+    let sections = sections::build(&ticket.document, Detail::Standalone(ticket));
     for level in DETAIL_LEVELS {
         rendered.clear();
         write_page(&mut rendered, ticket, &sections, level)?;

@@ -75,7 +75,11 @@ pub fn build_timeline(model: &ClusterModel<'_>, document: &Document, selected_no
     let mut nodes: Vec<TimelineColumn> = selected_logs.iter().map(|log| column(log)).collect();
     nodes.dedup_by(|left, right| left.name == right.name);
     let forgotten = selected_logs.iter().map(|log| log.event_log.dropped).sum();
-    Timeline { schema: SCHEMA, nodes, rows: merge_logs(entries), forgotten }
+    let mut rows = merge_logs(entries);
+    if let Some(incident) = document.selected_incident() {
+        rows.retain(|row| incident.from <= row.at && (incident.is_open || row.at <= incident.to));
+    }
+    Timeline { schema: SCHEMA, nodes, rows, forgotten }
 }
 
 fn column(log: &Log) -> TimelineColumn {

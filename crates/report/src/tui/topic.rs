@@ -1,7 +1,8 @@
 //! Builds the topics in the viewer's list: the diagnoses, the unexplained messages and the current state of the nodes.
 
+use galera_rca_document::incident::Incident;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, Document, Evidence, EvidenceRole, Incident, UnexplainedSummary};
+use galera_rca_document::{Diagnosis, Document, Evidence, EvidenceRole, UnexplainedSummary};
 use galera_rca_rules::schema::Severity;
 
 use super::CitationIndex;
@@ -57,9 +58,8 @@ impl ListTopic {
 /// Builds the list, which is never empty. Diagnoses are grouped by incident, and incidents are ordered by their best
 /// rank, so the newest open incident comes first.
 pub(crate) fn build_topics(document: &Document) -> Vec<ListTopic> {
-    let incident =
-        |diagnosis: &Diagnosis| document.incidents.iter().find(|incident| incident.diagnoses.contains(&diagnosis.rank));
-    let mut diagnoses: Vec<_> = document.diagnoses.iter().map(|diagnosis| (diagnosis, incident(diagnosis))).collect();
+    let mut diagnoses: Vec<_> =
+        document.diagnoses.iter().map(|diagnosis| (diagnosis, document.incident_of(diagnosis))).collect();
     diagnoses.sort_by_key(|(diagnosis, incident)| {
         *incident.and_then(|incident| incident.diagnoses.iter().min()).unwrap_or(&diagnosis.rank)
     });
@@ -97,12 +97,19 @@ fn diagnosis_topic(document: &Document, diagnosis: &Diagnosis, incident: Option<
     ListTopic {
         key: format!("{} {} {:?}", diagnosis.rule, diagnosis.node, diagnosis.first_seen),
         heading: incident.map_or_else(
-            || if document.incidents.is_empty() { "Findings" } else { "Other findings" }.to_owned(),
+            || {
+                if document.incidents.iter().all(|incident| incident.diagnoses.is_empty()) {
+                    "Findings"
+                } else {
+                    "Other findings"
+                }
+                .to_owned()
+            },
             |incident| incident_heading(document, incident),
         ),
         title: diagnosis.title.clone(),
         rank: Some(diagnosis.rank),
-        root_rank: incident.map(|incident| incident.root),
+        root_rank: incident.and_then(|incident| incident.diagnoses.first().copied()),
         severity: (!diagnosis.is_resolved()).then_some(diagnosis.severity),
         facts: format!("{state} · {}{times}", summary::describe_confidence(diagnosis)),
         description: diagnosis.cause.clone(),

@@ -1,0 +1,190 @@
+//! Numbers the incidents of the model, and writes each with its duration and its outages.
+
+mod outline;
+pub(super) mod totals;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use chrono::NaiveDateTime;
+use galera_rca_document::incident::{Incident, IncidentKind, NodeOutage};
+use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_document::{ClusterOutage, Diagnosis, Source};
+use galera_rca_model::cluster::incidents::IncidentId;
+use galera_rca_model::cluster::thresholds::{CLOCK_SKEW, MAX_CONNECT_TIME};
+use galera_rca_model::cluster::{ClusterModel, NodeHistory, Outage};
+use galera_rca_model::ids::ClusterId;
+use galera_rca_rules::schema::Severity;
+pub(super) use outline::add_recovery;
+
+use super::effect::ClusterEffects;
+use super::fold::Fault;
+use crate::diagnose::history::sanitize;
+use crate::diagnose::title::format_name_list;
+
+/// The rules that show two primary components at the same time.
+const SPLIT_BRAIN_RULES: [&str; 2] = ["second-group-bootstrapped", "split-brain-ignored"];
+
+/// An incident of the model that reports list.
+pub(super) struct ListedIncident<'a> {
+    pub id: IncidentId,
+    /// The position in chronological order, starting at 1.
+    pub number: usize,
+    pub is_open: bool,
+    pub from: Option<NaiveDateTime>,
+    pub to: Option<NaiveDateTime>,
+    cluster: ClusterId,
+    /// The highest severity among its faults.
+    severity: Option<Severity>,
+    /// The outages in the order of their start.
+    outages: Vec<(&'a NodeHistory<'a>, &'a Outage)>,
+}
+
+/// Returns the incidents that have a fault, or in which a member of the main cluster left service, in the order of
+/// their start. The first start of a node is no incident by itself.
+pub(super) fn list<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>]) -> Vec<ListedIncident<'a>> {
+    let new = |id: IncidentId| {
+        let known = effects.incidents.get(id);
+        let (number, severity, outages) = Default::default();
+        let (from, to, is_open, cluster) = (known.from, known.to, known.is_open, known.cluster);
+        ListedIncident { id, number, is_open, from, to, cluster, severity, outages }
+    };
+    let mut by_id: BTreeMap<IncidentId, ListedIncident<'a>> = BTreeMap::new();
+    for node in effects.model.nodes() {
+        for outage in &node.outages {
+            let Some(id) = effects.incidents.of_outage(node, outage) else { continue };
+            by_id.entry(id).or_insert_with(|| new(id)).outages.push((node, outage));
+        }
+    }
+    for fault in faults.iter().filter(|fault| fault.root.severity >= Severity::Warning) {
+        let Some(id) = fault.root.scope.incident else { continue };
+        let (incident, root) = (by_id.entry(id).or_insert_with(|| new(id)), &fault.root);
+        incident.severity = incident.severity.max(Some(root.severity));
+        incident.is_open |= fault.effect.is_some();
+        // A cause precedes its outage, and the lines of an open fault continue after the outage has begun.
+        if let Some((first, last)) = root.observed.latest.filter(|_| root.severity >= Severity::Error) {
+            incident.from = incident.from.min(Some(first).max(root.observed.began));
+            incident.to = incident.to.max(Some(last));
+        }
+    }
+    let mut listed = Vec::from_iter(by_id.into_values());
+    listed.retain(|incident| incident.severity.is_some() || incident.has_reportable_outage(effects));
+    listed.sort_by_key(|incident| (incident.from, incident.to));
+    for (incident, number) in listed.iter_mut().zip(1..) {
+        incident.number = number;
+        incident.outages.sort_by_key(|(_, outage)| outage.start.at);
+    }
+    listed
+}
+
+impl ListedIncident<'_> {
+    /// Returns whether a member of the main cluster left service within the requested time range.
+    fn has_reportable_outage(&self, effects: &ClusterEffects<'_>) -> bool {
+        let is_too_early = !self.is_open && self.to.zip(effects.read.since).is_some_and(|(end, since)| end < since);
+        let is_too_late = self.from.zip(effects.read.until).is_some_and(|(start, until)| start > until);
+        let has_left_service = self.outages.iter().any(|(_, outage)| outage.not_before.is_some() || outage.has_failure);
+        self.cluster == ClusterId::MAIN && has_left_service && !is_too_early && !is_too_late
+    }
+
+    fn kind(&self) -> IncidentKind {
+        let has_failure = self.outages.iter().any(|(_, outage)| outage.has_failure);
+        if has_failure || self.severity >= Some(Severity::Error) {
+            IncidentKind::Failure
+        } else if self.outages.iter().any(|(_, outage)| outage.is_planned) {
+            IncidentKind::Planned
+        } else if self.severity.is_some() {
+            IncidentKind::Warning
+        } else {
+            // A server that starts without a logged shutdown has not stopped on request.
+            IncidentKind::Failure
+        }
+    }
+
+    /// Returns the duration until the recovery or `logs_end`, unless the times go backward within the incident.
+    fn seconds(&self, logs_end: Option<NaiveDateTime>) -> Option<i64> {
+        let (from, end) = (self.from?, if self.is_open { logs_end.max(self.to) } else { self.to }?);
+        let has_clock_step = self.outages.iter().any(|(node, outage)| node.has_clock_step_in(outage));
+        (!has_clock_step).then(|| (end - from).num_seconds().max(0))
+    }
+
+    /// Returns whether the incident lasts on, or may have begun well before any log showed it.
+    fn is_lower_bound(&self) -> bool {
+        let may_be_older = |(_, outage): &(_, &Outage)| match outage.not_before.zip(self.from) {
+            Some((earliest, from)) => from - earliest > MAX_CONNECT_TIME,
+            None => outage.has_failure,
+        };
+        self.is_open || self.outages.first().is_some_and(may_be_older)
+    }
+
+    /// Writes the incident. `diagnoses` are its own, in rank order. `cluster_outages` are all those of its cluster.
+    pub(super) fn write(
+        &self,
+        model: &ClusterModel<'_>,
+        diagnoses: &[&Diagnosis],
+        cluster_outages: &[ClusterOutage],
+    ) -> Incident {
+        let kind = self.kind();
+        // A warning during a planned restart is not its cause.
+        let root = diagnoses.first().filter(|_| kind != IncidentKind::Planned);
+        let mut outages = Vec::new();
+        for (node, outage) in &self.outages {
+            let (from, to) = (outage.start.at, outage.end.and_then(|end| end.at));
+            outages.push(NodeOutage { node: sanitize(node.name), from: from.map(Into::into), to: to.map(Into::into) });
+        }
+        let nodes: BTreeSet<&str> = outages.iter().map(|outage| outage.node.as_str()).collect();
+        let nodes = Vec::from_iter(nodes);
+        let is_own = |outage: &&ClusterOutage| {
+            let start = Some(outage.from.instant());
+            self.cluster == ClusterId::MAIN && self.outages.iter().any(|(_, own)| own.start.at == start)
+        };
+        let symptoms =
+            || diagnoses.iter().filter(|found| found.source == Source::Log).flat_map(|found| &found.explains);
+        let mut rules = diagnoses.iter().map(|found| &found.rule).chain(symptoms().map(|symptom| &symptom.rule));
+        Incident {
+            number: self.number,
+            kind,
+            is_open: self.is_open,
+            from: self.from.map(ReportTimestamp::from),
+            to: self.to.map(ReportTimestamp::from),
+            seconds: self.seconds(model.end_time()),
+            is_lower_bound: self.is_lower_bound(),
+            root: root.map(|root| root.rank),
+            title: root.map_or_else(|| self.title_without_cause(&nodes), |root| root.title.clone()),
+            diagnoses: diagnoses.iter().map(|diagnosis| diagnosis.rank).collect(),
+            nodes: nodes.into_iter().map(str::to_owned).collect(),
+            cluster_outages: cluster_outages.iter().filter(is_own).copied().collect(),
+            split_brain: rules.any(|rule| SPLIT_BRAIN_RULES.contains(&rule.as_str())),
+            data: None,
+            events: outline::key_events(model, &self.outages, diagnoses),
+            recovery: Vec::new(),
+            prevention: outline::prevention(diagnoses),
+            symptoms: symptoms().map(|symptom| symptom.count).sum(),
+            cluster: self.cluster,
+            outages,
+        }
+    }
+
+    fn title_without_cause(&self, nodes: &[&str]) -> String {
+        let names = format_name_list(nodes);
+        match self.kind() {
+            IncidentKind::Planned if self.is_open => format!("Planned shutdown of {names}"),
+            IncidentKind::Planned => format!("Planned restart of {names}"),
+            _ if self.severity.is_some() => "The cause is below --min-severity".to_owned(),
+            _ => format!("{names} left service, and no diagnosis explains why"),
+        }
+    }
+}
+
+/// Returns the periods in which no node of the main cluster served clients, in cluster time.
+pub(super) fn cluster_outages(model: &ClusterModel<'_>) -> Vec<ClusterOutage> {
+    let mut written = Vec::new();
+    for outage in model.cluster_outages(ClusterId::MAIN) {
+        let to = outage.end.and_then(|end| end.at);
+        let Some((from, end)) = outage.start.at.zip(to.or(model.end_time())) else { continue };
+        // A node may be back in the second in which the last one leaves, as in a rolling restart.
+        if to.is_none() || end - from >= CLOCK_SKEW {
+            let seconds = (end - from).num_seconds().max(0);
+            written.push(ClusterOutage { from: from.into(), to: to.map(Into::into), seconds });
+        }
+    }
+    written
+}

@@ -1,0 +1,143 @@
+//! Computes the totals over all incidents: availability, gaps in the evidence, SSTs and recurring causes.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use chrono::NaiveDateTime;
+use galera_rca_document::Document;
+use galera_rca_document::incident::{Availability, IncidentTotals, NodeAvailability, RecurringCause};
+use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_model::cluster::{ClusterModel, NodeHistory};
+use galera_rca_model::ids::ClusterId;
+use galera_rca_rules::table::RuleTable;
+
+use super::cluster_outages;
+use crate::diagnose::history::{node_name, sanitize};
+use crate::diagnose::title::format_name_list;
+use crate::pipeline::ReadSummary;
+
+/// A period in cluster time.
+#[derive(Clone, Copy)]
+struct Period {
+    from: NaiveDateTime,
+    to: NaiveDateTime,
+}
+
+/// Returns the totals of the main cluster within the requested time range, or `None` if its logs have no timestamps.
+pub(in crate::pipeline) fn totals(
+    table: &RuleTable,
+    model: &ClusterModel<'_>,
+    document: &Document,
+    read: ReadSummary,
+) -> Option<IncidentTotals> {
+    let logs = model.logs().iter().filter(|log| log.cluster == ClusterId::MAIN);
+    let start = logs.filter_map(|log| log.cluster_time(log.files.iter().find_map(|file| file.first_time))).min()?;
+    let end = model.end_time()?;
+    let covered = Period { from: start.max(read.since.unwrap_or(start)), to: end.min(read.until.unwrap_or(end)) };
+    if covered.to < covered.from {
+        return None;
+    }
+    let forgotten_until = model.forgotten_until(table);
+    let retained = Period { from: covered.from.max(forgotten_until.unwrap_or(start)), ..covered };
+    let (mut nodes, mut ssts) = (Vec::new(), 0);
+    for node in model.nodes_of(ClusterId::MAIN) {
+        ssts += node.ssts.iter().filter_map(|sst| sst.at).filter(|at| (covered.from..=covered.to).contains(at)).count();
+        let outages =
+            node.outages.iter().filter_map(|outage| Some((outage.start.at?, outage.end.and_then(|end| end.at))));
+        if let Some(availability) = first_service(node).and_then(|since| availability(retained, since, outages)) {
+            nodes.push(NodeAvailability { node: sanitize(node.name), availability });
+        }
+    }
+    Some(IncidentTotals {
+        from: covered.from.into(),
+        to: covered.to.into(),
+        cluster: cluster_availability(model, retained),
+        nodes,
+        gaps: describe_gaps(model, forgotten_until.filter(|until| *until > covered.from)),
+        ssts,
+        recurring: recurring_causes(document),
+    })
+}
+
+/// Returns when a node was first seen in service, or `None` if it never was or if its clock was set back.
+fn first_service(node: &NodeHistory<'_>) -> Option<NaiveDateTime> {
+    let first = node.intervals.iter().find(|interval| interval.state.is_available())?;
+    first.start.at.filter(|_| !node.has_clock_step())
+}
+
+fn cluster_availability(model: &ClusterModel<'_>, period: Period) -> Option<Availability> {
+    if !model.shows_cluster_outages(ClusterId::MAIN)
+        || model.data_nodes_of(ClusterId::MAIN).any(|node| node.log.is_none())
+    {
+        return None;
+    }
+    let since = model.data_nodes_of(ClusterId::MAIN).filter_map(first_service).min()?;
+    let outages = cluster_outages(model).into_iter();
+    availability(period, since, outages.map(|outage| (outage.from.instant(), outage.to.map(ReportTimestamp::instant))))
+}
+
+/// Adds up the parts of `outages` that lie in `period` and after `since`. An outage has its start and its end, if any.
+fn availability(
+    period: Period,
+    since: NaiveDateTime,
+    outages: impl Iterator<Item = (NaiveDateTime, Option<NaiveDateTime>)>,
+) -> Option<Availability> {
+    let from = period.from.max(since);
+    let mut result = Availability { covered_seconds: (period.to - from).num_seconds(), down_seconds: 0, outages: 0 };
+    for (start, end) in outages {
+        let (start, end) = (start.max(from), end.unwrap_or(period.to).min(period.to));
+        if start < end {
+            result.down_seconds += (end - start).num_seconds();
+            result.outages += 1;
+        }
+    }
+    (result.covered_seconds > 0).then_some(result)
+}
+
+fn describe_gaps(model: &ClusterModel<'_>, forgotten_until: Option<NaiveDateTime>) -> Vec<String> {
+    let format = |time: NaiveDateTime| ReportTimestamp::from(time).format_date_time();
+    let mut gaps = Vec::new();
+    if let Some(until) = forgotten_until {
+        gaps.push(format!(
+            "Incidents before {} may be missing or lack their cause, because older records were discarded to limit \
+             memory use. galera-rca incidents keeps about a thousand incidents.",
+            format(until)
+        ));
+    }
+    let without_log = model.data_nodes_of(ClusterId::MAIN).filter(|node| node.log.is_none());
+    let without_log = Vec::from_iter(without_log.map(|node| node.name));
+    if !without_log.is_empty() {
+        gaps.push(sanitize(&format!("There is no log of {}.", format_name_list(&without_log))));
+    }
+    for found in model.gaps().iter().filter(|found| found.log.cluster == ClusterId::MAIN) {
+        let name = node_name(found.log);
+        if let Some(start) = found.late_start {
+            gaps.push(format!("The log of {name} begins at {}, when its server was already running.", format(start)));
+        }
+        if let Some(end) = found.early_end {
+            gaps.push(format!("The log of {name} ends at {}, earlier than the others.", format(end)));
+        }
+        if !found.missing_rotations.is_empty() {
+            gaps.push(format!("A rotated file is missing from the log of {name}."));
+        }
+        if found.suppressed_lines > 0 {
+            gaps.push(format!("journald dropped {} lines from the log of {name}.", found.suppressed_lines));
+        }
+    }
+    gaps
+}
+
+fn recurring_causes(document: &Document) -> Vec<RecurringCause> {
+    let mut by_rule: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    for incident in &document.incidents {
+        if let Some(root) = document.root_cause_of(incident) {
+            by_rule.entry(&root.rule).or_default().push(incident.number);
+        }
+    }
+    let mut causes = Vec::new();
+    for (rule, incidents) in by_rule.into_iter().filter(|(_, incidents)| incidents.len() > 1) {
+        causes.push(RecurringCause { rule: rule.to_owned(), incidents });
+    }
+    causes.sort_by_key(|cause| Reverse(cause.incidents.len()));
+    causes
+}
