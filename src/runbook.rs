@@ -143,7 +143,12 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
 fn check_choices(choices: &OperatorChoices, document: &Document) -> Result<()> {
     let known: Vec<&str> = document.now.iter().map(|status| status.node.as_str()).collect();
     for name in choices.keep.iter().chain(&choices.without) {
-        ensure!(known.contains(&name.as_str()), "unknown node '{name}'; the logs show {}", known.join(", "));
+        let is_lost_host = choices.without.contains(name) && document.recovery.unreachable_hosts.contains(name);
+        ensure!(
+            is_lost_host || known.contains(&name.as_str()),
+            "unknown node '{name}'; the logs show {}",
+            known.join(", ")
+        );
     }
     if let Some(keep) = &choices.keep {
         let facts = &document.recovery;

@@ -98,6 +98,18 @@ fn a_node_that_left_after_an_apply_error_is_saved_without_the_lines_of_the_vote(
 }
 
 #[test]
+fn a_server_that_dropped_out_for_an_unlogged_reason_is_saved() {
+    let evidence = Evidence::of("history-forked-with-rotated-logs");
+    assert_data_is_kept(&evidence.plan(), "fra2");
+}
+
+#[test]
+fn a_plan_from_the_log_of_one_node_asks_whether_the_cluster_was_bootstrapped() {
+    let steps = Evidence::of("stale-node-was-bootstrapped").without("db1.node").without("db2.node").plan();
+    assert!(steps[0].text.contains("If it was bootstrapped after db3 left, do not continue"), "{steps:#?}");
+}
+
+#[test]
 fn a_standalone_server_is_not_restarted_into_an_unknown_cluster() {
     let evidence = Evidence::of("standalone-node-chosen-as-donor").without("db1.log").without("db2.log");
     assert_data_is_kept(&evidence.plan(), "db3");
@@ -138,6 +150,24 @@ fn a_kill_that_a_plan_asked_for_is_no_fault() {
     assert!(!rules.iter().any(|rule| *rule == "node-killed" || *rule == "service-process-killed"), "{rules:?}");
     let steps = runbook(case, &["--without=db3"]);
     assert!(nodes_of(&steps, Action::Stop).is_empty(), "the servers are stopped already: {:#?}", outline(&steps));
+}
+
+#[test]
+fn a_kill_that_systemd_answers_with_a_restart_is_a_fault() {
+    let sandbox = Sandbox::new();
+    let lines = [
+        "10:00:00+0000 db1 systemd[1]: mariadb.service: Sent signal SIGKILL to main process 44 (mariadbd) on client request.",
+        "10:00:00+0000 db1 systemd[1]: mariadb.service: Main process exited, code=killed, status=9/KILL",
+        "10:00:05+0000 db1 systemd[1]: Stopped mariadb.service - MariaDB 10.11.19 database server.",
+    ];
+    sandbox.write("db1.log", lines.map(|line| format!("2026-12-26T{line}\n")).concat());
+    assert_eq!(sandbox.run(&["--json", "db1.log"]).first_rule().as_deref(), Some("service-process-killed"));
+}
+
+#[test]
+fn an_unreachable_host_that_no_log_mentions_can_be_given_up() {
+    let steps = runbook("killed-as-the-plan-asked", &[]);
+    assert!(serde_json::to_string(&steps.last()).expect("JSON").contains("--without db3"), "{steps:#?}");
 }
 
 #[test]

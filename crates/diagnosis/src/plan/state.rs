@@ -177,6 +177,16 @@ impl ClusterState {
                 state.arbitrators.push(node);
             }
         }
+        // While the cluster is down, a host that no log mentions may have the newest data.
+        if !state.nodes.iter().any(|node| node.condition.is_member()) {
+            let is_unlisted = |name: &&String| {
+                !facts.choices.without.contains(name) && document.now.iter().all(|status| status.node != **name)
+            };
+            for name in facts.unreachable_hosts.iter().filter(is_unlisted) {
+                let (name, condition) = (name.clone(), Condition::Unreachable);
+                state.nodes.push(Node { name, condition, is_host_unreachable: true, ..Node::default() });
+            }
+        }
         if state.kept_node().is_none() {
             state.choices.keep = None;
         }
@@ -480,7 +490,10 @@ impl Node {
         let is_failing_to_start = match condition {
             // A live probe may fall into the pause before the first automatic restart. A start that is requested during
             // that attempt would only wait for it, and it has the old configuration.
-            Condition::Down => failed_starts >= 2 || (failed_starts == 1 && live_state.is_some() && is_at_fault),
+            Condition::Down => {
+                let may_restart = failed_starts == 1 || status.unit.as_ref().is_some_and(|unit| unit.is_active);
+                failed_starts >= 2 || (may_restart && live_state.is_some() && is_at_fault)
+            }
             // A joiner keeps asking for a donor until one is free.
             Condition::Joining => {
                 (has_failed_since_start && !lacks_donor) || (failed_starts >= 2 && causes().next().is_some())

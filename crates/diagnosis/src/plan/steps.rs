@@ -338,7 +338,17 @@ impl<'a> Steps<'a> {
 
     /// Checks that the cluster is running on `node`, or on any other member if none is known.
     pub(super) fn check_primary(self, node: Option<&Node>) -> Step {
-        let text = "Check that the cluster is running. The logs do not confirm this.";
+        let mut text = "Check that the cluster is running. The logs do not confirm this.".to_owned();
+        let is_unproven = |node: &&Node| {
+            let is_outside = !node.condition.is_member() && node.condition != Condition::Unknown;
+            is_outside && node.unique.is_none() && node.host.as_ref().is_some_and(|host| !host.is_data_in_cluster)
+        };
+        let unproven = Vec::from_iter(self.state.nodes.iter().filter(is_unproven).map(|node| &node.name));
+        if !unproven.is_empty() {
+            let names = list(&unproven);
+            text =
+                format!("{text} If it was bootstrapped after {names} left, do not continue: it may lack some writes.");
+        }
         let nodes = Vec::from_iter(node.map(|node| node.name.clone()));
         let shell = self.shell(nodes.first().map_or("", String::as_str));
         let step = Step::new(Confirm, Action::Inspect, text).on(NodeRole::Member, &nodes).until_synced(&shell);

@@ -5,6 +5,7 @@
 
 use galera_rca_document::recovery::Divergence;
 use galera_rca_model::cluster::history::{DataHistory, Standing};
+use galera_rca_model::cluster::thresholds::VOTE_TRIGGER_WINDOW;
 use galera_rca_model::cluster::votes::Ballot;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
@@ -45,7 +46,12 @@ impl ClusterEvidence<'_> {
                 && !is_contained(self.history, other.name)
                 && was_last_member(self.model, other, self.files)
         };
-        self.model.data_nodes_of(self.cluster).any(is_passed_over).then_some(Divergence::MayBeAhead)
+        if self.model.data_nodes_of(self.cluster).any(is_passed_over) {
+            return Some(Divergence::MayBeAhead);
+        }
+        // The usual reason for a running server to leave its cluster is that its data differs.
+        let is_running = node.log.is_some() || node.live.status().is_some();
+        (is_running && node.present_state() == Some(OperationalState::Disconnected)).then_some(Divergence::Unexplained)
     }
 
     /// Returns the outcome of a vote that the node lost according to its peers or its status, if it has not joined since.
@@ -56,9 +62,11 @@ impl ClusterEvidence<'_> {
         // The history covers the votes in a node's own log.
         let ballot = self.ballots.iter().rfind(is_loser).filter(|ballot| !ballot.expelled.contains(&node.name));
         if let Some(ballot) = ballot {
+            // A peer that is behind logs the loser's earlier states after the vote.
+            let settled_at = ballot.at.map(|at| at + VOTE_TRIGGER_WINDOW);
             let has_joined = node.intervals.iter().any(|interval| {
                 (interval.state.is_available() || interval.state == OperationalState::Joining)
-                    && interval.start.at > ballot.at
+                    && interval.start.at > settled_at
             });
             if !has_joined {
                 let is_disputed = ballot.is_tied() || ballot.has_success_won == Some(false);
