@@ -42,9 +42,10 @@ pub(crate) struct TimelineArgs {
     #[arg(long, value_name = "KIND", help_heading = help::FILTER)]
     #[arg(value_parser = PossibleValuesParser::new(RowKind::VARIANTS).try_map(|kind| kind.parse::<RowKind>()))]
     pub kind: Vec<RowKind>,
-    /// Also show connection events between nodes.
+    /// Show all events.
     ///
-    /// These events have the kind 'link'. Text output hides them by default.
+    /// By default, text output shows only the diagnoses and the events that change the availability of a node. With
+    /// --incident, it shows everything but the connection events between nodes, which have the kind 'link'.
     #[arg(long, help_heading = help::FILTER)]
     pub all: bool,
     #[command(flatten)]
@@ -83,12 +84,14 @@ pub(crate) fn run(options: &TimelineArgs) -> Result<u8> {
     let (analysis, mut history) = analyze(options)?;
     select_rows(options, &analysis, &mut history)?;
     let format = options.format.selected();
-    let mut hidden_links = 0;
+    let total_rows = history.rows.len();
     if format == RowsFormat::Text && options.kind.is_empty() && !options.all {
-        let total_rows = history.rows.len();
-        history.retain_rows(|row| row.kind != RowKind::Link);
-        hidden_links = total_rows - history.rows.len();
+        match analysis.document.selected_incident {
+            Some(_) => history.retain_rows(|row| row.kind != RowKind::Link),
+            None => history.retain_availability_changes(),
+        }
     }
+    let hidden_rows = total_rows - history.rows.len();
     let mut redactor = options
         .redaction
         .is_requested()
@@ -104,8 +107,8 @@ pub(crate) fn run(options: &TimelineArgs) -> Result<u8> {
         RowsFormat::Json => json::write(&mut output, &history)?,
         RowsFormat::Ndjson => json::write_json_lines(&mut output, &history.rows)?,
     }
-    if hidden_links > 0 {
-        writeln!(output, "Connection events not shown: {hidden_links}. Use --all or --kind link to show them.")?;
+    if hidden_rows > 0 {
+        writeln!(output, "Other events not shown: {hidden_rows}. Use --all, or a filter such as --kind link.")?;
     }
     if let Some(redactor) = &redactor {
         options.redaction.verify_and_write_map(&output, redactor)?;

@@ -142,7 +142,7 @@ impl Default for StatusBoard {
 
 impl StatusBoard {
     fn update(&mut self, states: &BTreeMap<String, FollowedNode>, open_alerts: &[Alert], options: TextOptions) {
-        for (name, state) in states {
+        for (name, state) in states.iter().filter(|(_, state)| state.own_log) {
             let bar = self.nodes.entry(name.clone()).or_insert_with(|| {
                 let style = ProgressStyle::with_template("{msg}").unwrap_or_else(|_| ProgressStyle::default_spinner());
                 self.bars.add(ProgressBar::no_length().with_style(style))

@@ -22,7 +22,7 @@ use galera_rca_rules::table::RuleTable;
 use galera_rca_session::{ScannedInputs, Session};
 
 use super::checkpoint::{FollowProgress, FollowState};
-use super::dispatcher::EventDispatcher;
+use super::dispatcher::{EventDispatcher, FollowFormat};
 use super::exit_condition::ExitCondition;
 use super::inputs::{FollowedLog, FollowedLogNotice};
 use crate::polling::{BackgroundPoller, save_timestamped_snapshots};
@@ -209,6 +209,15 @@ impl<'a> LogFollower<'a> {
                 .iter()
                 .map(|transition| FollowEvent::from_transition(transition, now)),
         );
+        if self.dispatcher.format == FollowFormat::Text && events.iter().any(|event| event.as_alert().is_some()) {
+            // A plan needs the complete analysis, which takes too long to repeat for every line.
+            let complete = inputs.document(table, inputs.host_env());
+            for event in &mut events {
+                if let FollowEvent::Opened(alert) | FollowEvent::Updated(alert) | FollowEvent::Resolved(alert) = event {
+                    alert.add_details(&complete);
+                }
+            }
+        }
         if self.open_stalls().iter().any(|stall| !previous_stalls.contains(stall)) {
             events.extend(self.save_snapshots());
         }

@@ -163,9 +163,15 @@ fn views_show_membership_changes_and_link_events_are_hidden() {
 }
 
 #[test]
+fn text_shows_only_changes_of_availability_by_default() {
+    let text = Sandbox::new().run_at_root(&["timeline", "--width", "200", "samples/kill9-one-restart"]).text();
+    assert!(text.contains("DIED") && text.contains("JOINED -> SYNCED") && !text.contains("provider 4."), "{text}");
+}
+
+#[test]
 fn arrows_run_from_donor_to_joiner_within_eighty_columns() {
     let paths = ["node1", "node2", "node3"].map(|node| format!("samples/sst-tls-donor-expired-cert/{node}.log"));
-    let mut arguments = vec!["timeline", "--width", "80"];
+    let mut arguments = vec!["timeline", "--all", "--width", "80"];
     arguments.extend(paths.iter().map(String::as_str));
     let text = Sandbox::new().run_at_root(&arguments).text();
     for line in [

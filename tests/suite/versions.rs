@@ -146,7 +146,7 @@ fn versions_are_reported() {
 fn donor_line_is_parsed_in_the_newer_wording() {
     let newer =
         |log: String| log.replace("Running: '", "Initiating SST/IST transfer on DONOR side (").replace("'\n", ")\n");
-    assert!(run_on_case(&["timeline"], "donor-role-long-over", newer).text().contains("as donor"));
+    assert!(run_on_case(&["timeline", "--all"], "donor-role-long-over", newer).text().contains("as donor"));
 }
 
 #[test]

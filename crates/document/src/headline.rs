@@ -270,6 +270,11 @@ fn describe_unexplained_state(document: &Document, node: &NodeStatus) -> String 
     let no_errors = if document.verdict == Verdict::Warning { "No new errors found" } else { "No errors found" };
     let (name, state) = (&node.node, node.describe(document.end_time()));
     match node.state {
+        OperationalState::Stopped
+            if document.now.len() > 1 && document.now.iter().all(|other| other.state == node.state) =>
+        {
+            format!("{no_errors}; all nodes were shut down cleanly")
+        }
         OperationalState::Stopped => format!("{no_errors}; {name} was {state}"),
         OperationalState::Unknown if let Some(lines) = node.suppressed_lines => {
             format!("The state of {name} is unknown because journald's rate limit suppressed {lines} log lines")
@@ -292,6 +297,10 @@ fn describe_unexplained_state(document: &Document, node: &NodeStatus) -> String 
 /// Returns the headline of a report that has no diagnosis to show.
 fn empty_report_headline(document: &Document) -> String {
     match document.empty_reason() {
+        EmptyReason::InsufficientInput if document.coverage.is_outside_window => {
+            let end = document.end_time().map(|end| format!("; they end at {}", end.format_date_time()));
+            format!("The logs have no lines in the selected time range{}", end.unwrap_or_default())
+        }
         EmptyReason::InsufficientInput if has_only_unproven_liveness(document) => no_problems_headline(document),
         EmptyReason::InsufficientInput if document.is_fully_read() => {
             "There is not enough data to assess the cluster".to_owned()

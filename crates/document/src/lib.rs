@@ -187,6 +187,8 @@ pub struct InputCoverage {
     pub has_server_data: bool,
     /// True if an input could not be read, or could be read only in part.
     pub is_incomplete: bool,
+    /// True if no log has a line in the requested time range.
+    pub is_outside_window: bool,
     /// True if too little is known about a running node to call it healthy.
     pub is_inconclusive: bool,
 }

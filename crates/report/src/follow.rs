@@ -8,12 +8,16 @@ use anstyle::{AnsiColor, Style};
 use galera_rca_diagnosis::follow::alerts::{Alert, Resolution};
 use galera_rca_diagnosis::follow::event::{AlertEvent, FollowEvent, FollowSummary};
 use galera_rca_diagnosis::follow::state::FollowedNode;
+use galera_rca_document::ConfidenceLevel;
+use galera_rca_document::headline::VerdictLabel;
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_model::state::OperationalState;
+use galera_rca_rules::schema::Severity;
 
 use super::html::labels::count_with_noun;
-use super::labels::{describe_unnamed_peer, severity_label, severity_name};
+use super::incidents::wording;
+use super::labels::{describe_unnamed_peer, severity_name};
 use super::text::{TextOptions, TextWriter, severity_style, wrap};
 
 /// Writes one event as terminal text.
@@ -32,7 +36,8 @@ pub fn write(out: &mut dyn Write, event: &FollowEvent, options: TextOptions) -> 
                 style,
                 &alert_heading(alert.at, "RESOLVED", alert),
                 &format!("{}: {prefix}{}", alert.title, alert.news),
-            )
+            )?;
+            alert.closed_incident.iter().try_for_each(|incident| page.write_field("INCIDENT", &wording::row(incident)))
         }
         FollowEvent::Gap(notice) => {
             let style = AnsiColor::Yellow.on_default().bold();
@@ -68,14 +73,10 @@ impl TextWriter<'_> {
         let (lines, open) = (count_with_noun(summary.lines as usize, "line"), summary.open.len());
         let text = format!("{lines} read, {gaps}, {open} {} open", if open == 1 { "diagnosis" } else { "diagnoses" });
         self.write_headline(Style::new().bold(), &format!("{}  END", summary.at.format_time()), &text)?;
-        for (name, state) in &summary.nodes {
-            let line = status_line(name, state, &summary.open, self.options);
-            writeln!(self.out, "{line}")?;
-        }
         self.write_field("STATUS", &super::summary::summarize_nodes(&summary.now, Some(summary.at)))?;
         for alert in &summary.open {
             let text = format!("#{} {}: {}", alert.number, alert.node, alert.title);
-            self.write_headline(severity_style(alert.severity), &severity_label(alert.severity), &text)?;
+            self.write_headline(severity_style(alert.severity), alert_label(alert.severity), &text)?;
         }
         Ok(())
     }
@@ -83,7 +84,7 @@ impl TextWriter<'_> {
     fn write_alert_opened(&mut self, alert: &AlertEvent) -> io::Result<()> {
         self.write_headline(
             severity_style(alert.severity),
-            &alert_heading(alert.at, &severity_label(alert.severity), alert),
+            &alert_heading(alert.at, alert_label(alert.severity), alert),
             &alert.title,
         )?;
         self.write_alert_details(alert)
@@ -91,33 +92,47 @@ impl TextWriter<'_> {
 
     fn write_alert_updated(&mut self, alert: &AlertEvent) -> io::Result<()> {
         self.write_headline(severity_style(alert.severity), &alert_heading(alert.at, "UPDATED", alert), &alert.title)?;
-        self.write_field("CHANGE", &alert.news)?;
         self.write_alert_details(alert)
     }
 
-    /// Writes an alert's cause, node and first line of evidence, then its first read-only check or, if it has none,
-    /// its first remedy.
+    /// Writes the parts of the first screen that describe an alert, under the same labels.
     fn write_alert_details(&mut self, alert: &AlertEvent) -> io::Result<()> {
+        self.write_field(
+            "",
+            &format!("{}, {} confidence", alert.rule, ConfidenceLevel::from_confidence(alert.confidence)),
+        )?;
+        self.write_field("CHANGE", &alert.news)?;
         self.write_field("CAUSE", &alert.cause)?;
-        let names = alert.node.to_string();
-        let node = if alert.node_known { names } else { describe_unnamed_peer(&names) };
-        self.write_field("NODE", &format!("{node}, confidence {:.0}%", alert.confidence * 100.0))?;
+        if !alert.node_known {
+            self.write_field("NODE", &describe_unnamed_peer(&alert.node.to_string()))?;
+        }
         if let Some(line) = alert.evidence.first() {
             self.write_field("EVIDENCE", &format!("{}:{}", line.input, line.line))?;
             self.write_evidence_message(line)?;
         }
-        if let Some(next) = alert.verify.iter().find(|check| check.safe) {
-            self.write_labeled_line("CHECK", &format!("On {}:", next.on))?;
-            let run = self.paint(AnsiColor::Cyan.on_default(), &next.run);
-            self.write_labeled_line("", &format!("  {run}"))?;
-        } else if let Some(remedy) = alert.remedy.first() {
-            self.write_field("FIX", &format!("{}{}", remedy.step, super::text::risk_suffix(remedy.risk)))?;
-            for line in remedy.paste.lines() {
-                self.write_labeled_line("", &format!("  {}", self.paint(AnsiColor::Cyan.on_default(), line)))?;
-            }
+        if let Some(check) = alert.verify.iter().find(|check| check.safe) {
+            self.write_field("CHECK", &format!("On {}:", check.on))?;
+            self.write_verbatim("", &check.run)?;
+            self.write_field("", &check.missing_values_note())?;
+            self.write_verbatim("", &check.lookup_command)?;
+            self.write_field("", &format!("{} {}", check.confirmation(), check.refutation()))?;
+        }
+        if let Some(fix) = &alert.fix {
+            self.write_field("FIX", &format!("{}{}", fix.text, super::text::risk_suffix(fix.risk)))?;
+            self.write_verbatim("", &fix.lines.join("\n"))?;
         }
         Ok(())
     }
+}
+
+/// Returns the word with which `analyze` reports an open diagnosis of this severity.
+fn alert_label(severity: Severity) -> &'static str {
+    let label = match severity {
+        Severity::Critical | Severity::Error => VerdictLabel::Failure,
+        Severity::Warning => VerdictLabel::Warning,
+        Severity::Info => VerdictLabel::Info,
+    };
+    label.as_str()
 }
 
 fn alert_heading(at: ReportTimestamp, label: &str, alert: &AlertEvent) -> String {

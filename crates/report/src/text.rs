@@ -272,7 +272,7 @@ impl TextWriter<'_> {
 
     /// Writes lines without wrapping them, so that they can be copied unchanged. They are indented unless they directly
     /// follow a label.
-    fn write_verbatim(&mut self, mut label: &str, lines: &str) -> io::Result<()> {
+    pub(super) fn write_verbatim(&mut self, mut label: &str, lines: &str) -> io::Result<()> {
         let indent = if label.is_empty() { "  " } else { "" };
         lines.lines().try_for_each(|line| {
             let line = self.paint(AnsiColor::Cyan.on_default(), line);

@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 
 use chrono::NaiveDateTime;
 use galera_rca_document::id::short_hash;
+use galera_rca_document::incident::Incident;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::node_status::NodeStatus;
+use galera_rca_document::recovery::FirstFix;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{DiagnosisCheck, Evidence, RemedyStep};
+use galera_rca_document::{DiagnosisCheck, Document, Evidence, RemedyStep};
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::Severity;
 use schemars::JsonSchema;
@@ -15,6 +17,7 @@ use serde::Serialize;
 
 use super::alerts::{Alert, AlertChange, AlertTransition, Resolution};
 use super::state::FollowedNode;
+use crate::plan::first_fix;
 
 /// The identifier and version of the event format.
 pub const SCHEMA: &str = "galera-rca/follow/1";
@@ -84,6 +87,26 @@ pub struct AlertEvent {
     pub evidence: Vec<Evidence>,
     pub verify: Vec<DiagnosisCheck>,
     pub remedy: Vec<RemedyStep>,
+    /// What the first screen shows as FIX. Only text output has it; see [`AlertEvent::add_details`].
+    #[serde(skip)]
+    pub fix: Option<FirstFix>,
+    /// The incident that has ended with this alert. Only text output has it.
+    #[serde(skip)]
+    pub closed_incident: Option<Incident>,
+}
+
+impl AlertEvent {
+    /// Adds what only a complete `document` knows: the first step of the plan or, once the root cause of an incident is
+    /// resolved, that incident.
+    pub fn add_details(&mut self, document: &Document) {
+        let Some(diagnosis) = document.diagnoses.iter().find(|found| found.id == self.diagnosis_id) else { return };
+        if self.resolution.is_none() {
+            self.fix = first_fix(document, Some(diagnosis));
+        } else {
+            let is_closed = |incident: &&Incident| !incident.is_open && incident.root == Some(diagnosis.rank);
+            self.closed_incident = document.incident_of(diagnosis).filter(is_closed).cloned();
+        }
+    }
 }
 
 /// A message about an input log.
@@ -160,6 +183,8 @@ impl FollowEvent {
                 .unwrap_or_default(),
             verify: diagnosis.map(|diagnosis| diagnosis.verify.clone()).unwrap_or_default(),
             remedy: diagnosis.map(|diagnosis| diagnosis.remedy.clone()).unwrap_or_default(),
+            fix: None,
+            closed_incident: None,
         });
         match transition.change {
             AlertChange::Opened => Self::Opened(payload),

@@ -118,8 +118,12 @@ pub fn analyze<'a>(table: &RuleTable, model: &mut ClusterModel<'a>, inputs: &Ana
     let has_server_data = summary::has_server_lines(logs) && !(read.is_outside_window && findings.is_empty());
     let mut document = summary::describe_logs(table, model);
     document.now = node_state::node_states(model, &exits);
-    document.coverage =
-        InputCoverage { has_server_data, is_incomplete: read.is_incomplete, ..InputCoverage::default() };
+    document.coverage = InputCoverage {
+        has_server_data,
+        is_incomplete: read.is_incomplete,
+        is_outside_window: read.is_outside_window,
+        ..InputCoverage::default()
+    };
     if let Some(until) = read.until {
         document.cluster_outage.take_if(|outage| outage.from.truncated_to_second() > until);
     }

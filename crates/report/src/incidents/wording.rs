@@ -3,6 +3,7 @@
 use galera_rca_document::Document;
 use galera_rca_document::data::DataAnswer;
 use galera_rca_document::incident::{Availability, Incident, IncidentKind, NodeOutage};
+use galera_rca_document::timestamp::ReportTimestamp;
 
 use crate::html::labels::count_with_noun;
 use crate::html::picture::time::format_duration;
@@ -108,6 +109,12 @@ pub(crate) fn title(incident: &Incident) -> String {
         IncidentKind::Warning => format!("[warning] {}", incident.title),
         IncidentKind::Failure | IncidentKind::Planned => incident.title.clone(),
     }
+}
+
+/// Returns the row of an incident as one line. It has no number, because `follow` may have seen only the end of the logs.
+pub(crate) fn row(incident: &Incident) -> String {
+    let start = incident.from.map_or_else(|| "time unknown".to_owned(), ReportTimestamp::format_date_time);
+    format!("{start}, {}, {}, data: {}. {}", duration(incident), impact(incident), data(incident), incident.title)
 }
 
 /// States when an incident began, how long it lasted and what caused it.

@@ -426,10 +426,9 @@ impl<'a> SummaryScreen<'a> {
 
     /// Formats the time, status and title of a diagnosis, as in `07:49:14 [resolved] TITLE`.
     fn summarize_diagnosis(&self, diagnosis: &Diagnosis) -> String {
-        let today = self.document.end_time().map(|ends| ends.date());
         let when = diagnosis
             .last_seen
-            .map(|at| if Some(at.date()) == today { at.format_time() } else { at.date().to_string() });
+            .map(|at| self.document.end_time().map_or_else(|| at.format_date_time(), |end| at.format_relative_to(end)));
         let status = match diagnosis.severity {
             _ if diagnosis.is_refuted() => "ruled out",
             Severity::Info => "info",

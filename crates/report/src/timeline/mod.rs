@@ -8,6 +8,8 @@ pub mod print;
 mod row;
 mod transfer;
 
+use std::collections::BTreeMap;
+
 use chrono::NaiveDateTime;
 use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
@@ -42,8 +44,21 @@ pub struct Timeline {
 }
 
 impl Timeline {
+    /// Keeps only the diagnoses, and the rows with which a node leaves service, returns to it, or changes its state in
+    /// between.
+    pub fn retain_availability_changes(&mut self) {
+        let mut states: BTreeMap<String, OperationalState> = BTreeMap::new();
+        self.retain_rows(|row| {
+            let Some(state) = row.state.filter(|_| row.kind != RowKind::Diagnosis) else {
+                return row.kind == RowKind::Diagnosis;
+            };
+            let previous = states.insert(row.node.clone(), state);
+            previous.is_none_or(|previous| previous != state && !(previous.is_available() && state.is_available()))
+        });
+    }
+
     /// Keeps only the rows for which `predicate` is true, and the columns that those rows involve.
-    pub fn retain_rows(&mut self, predicate: impl Fn(&TimelineRow) -> bool) {
+    pub fn retain_rows(&mut self, predicate: impl FnMut(&TimelineRow) -> bool) {
         self.rows.retain(predicate);
         let involves = |row: &TimelineRow, name: &str| {
             row.node == name || row.from.as_deref() == Some(name) || row.to.as_deref() == Some(name)
