@@ -50,7 +50,7 @@ jobs:
           scripts/reproducible --whole
       - name: The page for a browser
         if: matrix.target == 'x86_64-unknown-linux-gnu'
-        run: scripts/page target/dist/galera-rca.html
+        run: .ci/run page-build && cp target/galera-rca.html target/dist/
       - name: The source of the C library goes with the program that contains it
         if: matrix.target == 'x86_64-unknown-linux-gnu'
         run: |

@@ -28,7 +28,7 @@ jobs:
       - run: |
           rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
           sudo apt-get update -qq && sudo apt-get install -y -qq tidy
-      - run: scripts/page
+      - run: .ci/run page-build
       - run: scripts/site --base-url "$BASE_URL"
         env:
           BASE_URL: ${{ steps.pages.outputs.base_url }}
