@@ -158,7 +158,7 @@ fn a_kill_that_systemd_answers_with_a_restart_is_a_fault() {
     let lines = [
         "10:00:00+0000 db1 systemd[1]: mariadb.service: Sent signal SIGKILL to main process 44 (mariadbd) on client request.",
         "10:00:00+0000 db1 systemd[1]: mariadb.service: Main process exited, code=killed, status=9/KILL",
-        "10:00:05+0000 db1 systemd[1]: Stopped mariadb.service - MariaDB 10.11.19 database server.",
+        "10:00:05+0000 db1 systemd[1]: mariadb.service: Scheduled restart job, restart counter is at 1.",
     ];
     sandbox.write("db1.log", lines.map(|line| format!("2026-12-26T{line}\n")).concat());
     assert_eq!(sandbox.run(&["--json", "db1.log"]).first_rule().as_deref(), Some("service-process-killed"));
