@@ -222,7 +222,7 @@ fn pods_are_collected_as_a_plugin_of_kubectl() {
         let first = find_diagnosis(&ran, "oom-killed");
         // The kill is over, so the open warning about the missing pod precedes it.
         assert_eq!(json!([first["rank"], first["node"]]), json!([2, "node3"]), "{container}");
-        assert_eq!(find_diagnosis(&ran, "node-not-reached")["node"], "db-3");
+        assert_eq!(find_diagnosis(&ran, "pod-not-created")["title"], "The StatefulSet db has not created db-3");
         let archive = CollectedArchive::open(&sandbox.path("all.tar.gz"));
         for (pod, file, text) in [
             ("db-0", "grastate.dat", "seqno"),

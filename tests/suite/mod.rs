@@ -19,6 +19,7 @@ mod command_line;
 mod command_reference;
 mod commands;
 mod compare;
+mod container_faults;
 mod data_history;
 mod effects;
 mod engine;

@@ -130,3 +130,20 @@ fn runbook_lists_release_specific_steps_in_order() {
         ["character_set_collations", "arbitrators", "systemctl stop", "wsrep_on=OFF", "systemctl start", "no return"];
     assert!(order.map(|step| text.find(step).expect(step)).is_sorted(), "{text}");
 }
+
+#[test]
+fn releases_that_were_only_read_are_reported_as_not_tried() {
+    for (from, to, rule, is_expected) in [
+        ("11.8", "12.3", "upgrade-galera-package-separate", true),
+        ("10.11", "11.8", "upgrade-galera-package-separate", false),
+        ("8.0", "11.4", "upgrade-from-mysql-galera", true),
+        ("8.0", "11.4", "upgrade-percona-needs-intermediate", false),
+        ("10.11", "11.4", "upgrade-from-mysql-galera", false),
+        ("8.0", "9.7", "upgrade-percona-needs-intermediate", true),
+        ("8.4", "9.7", "upgrade-percona-needs-intermediate", false),
+    ] {
+        let document = check_upgrade(READY_OPTIONS, from, to);
+        assert_eq!(problem_rules(&document).contains(&rule), is_expected, "{from} to {to}: {rule}");
+        assert_eq!(document["missing_evidence"].to_string().contains("has not been tested"), to != "11.8");
+    }
+}

@@ -1,0 +1,226 @@
+//! Tests the diagnosis of containers and pods: real incidents of a Compose project and a StatefulSet, and `collect`,
+//! `stall` and `compare` with stub scripts for `docker` and `kubectl`.
+#![cfg(target_os = "linux")]
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+
+use serde_json::{Value, json};
+
+use crate::support::collected::CollectedArchive;
+use crate::support::{RunOutput, Sandbox, analyze_logs, run_command};
+
+const GRASTATE: &str = "# GALERA saved state\nuuid: ab4561a0-e7d9-11f1-b1f2-4f1a549f113b\nseqno: -1\n";
+const ENTRYPOINT: &str = "2026-12-26 08:00:00+00:00 [Note] [Entrypoint]: Entrypoint script for MariaDB Server started.\n";
+const START: &str = "[Note] Starting MariaDB 11.8.9-MariaDB source revision bf9193a9 as process 1";
+const SYNCED: &str = "[Note] WSREP: Shifting JOINED -> SYNCED (TO: 5)";
+
+/// Returns log lines from pairs of a time and a message.
+fn log(lines: &[(&str, &str)]) -> String {
+    lines.iter().map(|(time, message)| format!("2026-12-26 {time} 0 {message}\n")).collect()
+}
+
+fn analyze(archive: &str) -> RunOutput {
+    Sandbox::new().run_at_root(&["--json", &format!("tests/container-faults/{archive}")])
+}
+
+fn diagnoses(document: &Value) -> &[Value] {
+    document["diagnoses"].as_array().expect("a list")
+}
+
+fn find<'a>(document: &'a Value, rule: &str) -> Option<&'a Value> {
+    diagnoses(document).iter().find(|diagnosis| diagnosis["rule"] == rule)
+}
+
+/// Returns the rules of the open failures.
+fn failures(document: &Value) -> Vec<&str> {
+    let failures = diagnoses(document).iter().filter(|diagnosis| diagnosis["effect"].is_string());
+    failures.filter_map(|diagnosis| diagnosis["rule"].as_str()).collect()
+}
+
+#[test]
+fn the_cause_in_the_logs_of_containers_ranks_first() {
+    for (archive, rule, words) in [
+        ("bootstrap-flag-and-a-kill.tar.xz", "bootstrap-refused-cluster-runs", "--wsrep-new-cluster"),
+        ("no-peer-name-resolves.tar.xz", "all-peer-names-unresolved", "do not resolve on db3"),
+        ("sst-messages-go-nowhere.tar.xz", "sst-login-refused-unlogged", "wsrep_sst_auth"),
+        ("sst-script-waits-for-itself.tar.xz", "sst-pid-file-stale", "wsrep_sst.pid"),
+        ("two-containers-share-a-volume.tar.xz", "saved-view-cloned", "same data directory"),
+        ("rollout-stops-the-last-member.tar.xz", "last-synced-member-left", "complete state"),
+    ] {
+        let ran = analyze(archive);
+        assert_eq!((ran.code, ran.first_rule().as_deref()), (1, Some(rule)), "{archive}");
+        assert!(ran.json()["diagnoses"][0]["cause"].to_string().contains(words), "{archive}");
+    }
+}
+
+#[test]
+fn the_state_of_a_container_gives_the_only_failure() {
+    for (archive, rule, words) in [
+        ("exited-container-shown-as-running.tar.gz", "server-variable-unknown", "innodb-bufer-pool-size"),
+        ("image-does-not-exist.tar.gz", "container-image-missing", "mariadb:11.8.99"),
+        ("memory-limit-in-the-template.tar.gz", "container-out-of-memory", "60Mi"),
+        ("only-pod-0-exists.tar.gz", "pods-wait-for-each-other", "mariadb-1 and mariadb-2"),
+    ] {
+        let document = analyze(archive).json();
+        assert_eq!(failures(&document), [rule], "{archive}");
+        assert!(document["diagnoses"][0]["cause"].to_string().contains(words), "{archive}");
+        assert_eq!(document["now"].as_array().map(Vec::len), Some(3), "{archive}");
+        assert!(!document["missing_evidence"].to_string().contains("may have died"), "{archive}");
+    }
+}
+
+#[test]
+fn a_first_start_and_the_events_of_earlier_pods_are_no_faults() {
+    let first_start = analyze("healthy-first-start.tar.xz");
+    assert_eq!(json!([first_start.code, first_start.json()["verdict"]]), json!([0, "healthy"]));
+    let earlier_pod = analyze("events-of-an-earlier-pod.tar.gz");
+    assert!(earlier_pod.code == 0 && find(&earlier_pod.json(), "probe-killed-server").is_none());
+}
+
+#[test]
+fn a_liveness_probe_is_the_cause_only_if_the_server_was_in_service() {
+    let stop = log(&[
+        ("08:05:30", "[Note] Container mariadb failed liveness probe, will be restarted"),
+        ("08:05:30", "[Note] mariadbd (initiated by: unknown): Normal shutdown"),
+        ("08:05:32", "[Note] mariadbd: Shutdown complete"),
+    ]);
+    let serving = log(&[("08:00:00", START), ("08:00:05", SYNCED)]);
+    let cut_off = log(&[
+        ("08:05:00", "[Note] WSREP: New COMPONENT: primary = no, bootstrap = no, my_idx = 0, memb_num = 1"),
+        ("08:05:00", "[Note] WSREP: Received NON-PRIMARY."),
+        ("08:05:00", "[Note] WSREP: Shifting SYNCED -> OPEN (TO: 5)"),
+    ]);
+    let healthy = analyze_logs(&[("db-0", format!("{serving}{stop}"))]);
+    assert_eq!(failures(&healthy), ["probe-killed-server"]);
+    let failed = analyze_logs(&[("db-0", format!("{serving}{cut_off}{stop}"))]);
+    assert_eq!(json!([failures(&failed)[0], failed["now"][0]["stopped_by"]]), json!(["non-primary-component", "probe"]));
+}
+
+#[test]
+fn timeouts_while_the_peers_are_recreated_are_no_firewall() {
+    let timeout = "[Note] WSREP: (928f9bf7-90e8, 'tcp://0.0.0.0:4567') connection to peer 00000000-0000 with addr \
+                   tcp://10.88.0.30:4567 timed out, no messages seen in PT3S, socket stats: rtt: 0 rttvar: 250000";
+    let failed_start = log(&[
+        ("09:00:00", START),
+        ("09:00:01", "[Note] WSREP: gcomm: connecting to group 'shop', peer 'db-0.db:,db-1.db:'"),
+        ("09:00:04", timeout),
+        ("09:00:31", "[ERROR] WSREP: failed to open gcomm backend connection: 110: failed to reach primary view"),
+        ("09:00:32", "[ERROR] Aborting"),
+    ]);
+    for (peer_start, rule) in [("09:00:02", "peer-addresses-outdated"), ("08:00:00", "peers-do-not-answer")] {
+        let peer = log(&[(peer_start, START), (peer_start, SYNCED)]);
+        assert_eq!(failures(&analyze_logs(&[("db-0", peer), ("db-1", failed_start.clone())])), [rule]);
+    }
+}
+
+fn write_stub(sandbox: &Sandbox, name: &str, script: &str) {
+    let path = sandbox.write(&format!("bin/{name}"), format!("#!/bin/sh\n{script}\n"));
+    fs::set_permissions(path, PermissionsExt::from_mode(0o755)).expect("the test owns the file");
+}
+
+fn run(sandbox: &Sandbox, line: &str) -> RunOutput {
+    let path = format!("{}:/usr/bin:/bin", sandbox.path("bin").display());
+    run_command(sandbox.command().env("PATH", path).env("DOCKER_HOST", "lab").args(line.split(' ')))
+}
+
+/// Creates an engine with the running container db1 and the stopped db2, which have the same volume. The client
+/// answers only to the password in the container's environment.
+fn fake_engine() -> Sandbox {
+    let sandbox = Sandbox::new();
+    for (name, status) in [("db1", "running"), ("db2", "exited")] {
+        let node_name = format!("--wsrep-node-name={name}");
+        let command = [&node_name, "--wsrep-sst-auth=sst:hunter22", "--password", "hunter23", "--wsrep-new-cluster"];
+        let container = json!([{
+            "Name": format!("/shop-{name}"),
+            "State": {"Status": status, "Running": status == "running", "OOMKilled": false, "ExitCode": 0},
+            "Config": {
+                "Image": "mariadb:11.8", "Entrypoint": ["docker-entrypoint.sh"], "Cmd": command, "Env": ["A=hunter24"],
+                "Healthcheck": {"Test": ["CMD-SHELL", "echo hunter25 | nc -z localhost 3306"]},
+                "Labels": {"traefik.auth": "hunter26"},
+            },
+            "Mounts": [{"Type": "volume", "Name": "data", "Destination": "/var/lib/mysql"}],
+        }]);
+        sandbox.write(&format!("shop-{name}.json"), container.to_string());
+    }
+    sandbox.write("shop-db1.log", ENTRYPOINT.to_owned() + &log(&[("08:00:01", START), ("08:00:05", SYNCED)]));
+    sandbox.write("shop-db2.log", ENTRYPOINT);
+    sandbox.write("root/var/lib/mysql/grastate.dat", GRASTATE);
+    sandbox.write("root/lab/my.cnf", "[mariadbd]\nwsrep_sst_auth=sst:hunter27\n!includedir /lab/conf.d\n");
+    sandbox.write("root/lab/conf.d/more.cnf", "[mariadbd]\nport=3307\n");
+    let engine = r#"[ "$DOCKER_HOST" = lab ] || exit 9
+        case $1 in container) cat $3.json;; logs) cat $3.log;;
+        exec) [ $3 = shop-db1 ] || { echo "container $3 is not running" >&2; exit 1; }
+              shift 3; MARIADB_ROOT_PASSWORD=hunter28 exec "$@";;
+        cp) file=root${2#*:}; tar -cf - -C $(dirname $file) $(basename $file);; esac"#;
+    write_stub(&sandbox, "docker", engine);
+    let client = r#"[ "$MYSQL_PWD" = hunter28 ] || exit 1
+        status() { printf 'Variable_name\tValue\nUptime\t9\nwsrep_node_name\tdb1\nwsrep_cluster_status\tPrimary\n'
+            printf 'wsrep_local_state_comment\tSynced\nwsrep_ready\tON\n'; }
+        case "$*" in *"GLOBAL STATUS"*) status;; *--unbuffered*)
+            while read -r line; do case $line in *"GLOBAL STATUS"*) status;; *"AS done"*) printf '\ndone\n1\n';; esac; done
+        esac"#;
+    write_stub(&sandbox, "mariadb", client);
+    sandbox
+}
+
+#[test]
+fn containers_are_collected_with_their_risks_and_without_secrets() {
+    let sandbox = fake_engine();
+    let ran = run(&sandbox, "collect --containers shop-db1 shop-db2 gone --config /lab/my.cnf -o all.tar.gz --json");
+    let (document, archive) = (ran.json(), CollectedArchive::open(&sandbox.path("all.tar.gz")));
+    archive.assert_no_secrets(&["hunter2"]);
+    assert!(!ran.stderr.contains("hunter2"), "{}", ran.stderr);
+    assert!(archive.file("db1", "status-1.txt").contains("Synced"), "{}", ran.stderr);
+    assert_eq!(archive.file("db2", "grastate.dat"), GRASTATE);
+    assert!(archive.file("db2", "conf.d/more.cnf").contains("3307"), "{}", ran.stderr);
+    for (rule, node) in [
+        ("container-shared-volume", "db2"),
+        ("container-bootstrap-flag", "db1, db2"),
+        ("container-probe-port-only", "db1, db2"),
+        ("container-no-position-recovery", "db1, db2"),
+        ("node-not-reached", "gone"),
+    ] {
+        assert_eq!(find(&document, rule).map(|found| &found["node"]), Some(&json!(node)), "{rule}: {document:#}");
+    }
+}
+
+#[test]
+fn stall_and_compare_select_containers_as_collect_does() {
+    let sandbox = fake_engine();
+    let stall = run(&sandbox, "stall --containers shop-db1 shop-db2 --interval 1s --json");
+    assert_eq!(stall.json()["now"][0]["state"], "synced", "{}", stall.text());
+    assert!(stall.text().contains("shop-db2 is not running"), "{}", stall.text());
+    assert!(run(&sandbox, "compare --containers shop-db1 shop-db2 --json").text().contains("shop-db2 is not running"));
+    for command in ["collect", "stall", "compare"] {
+        let missing = run_command(sandbox.command().env("PATH", "/nonexistent").args([command, "--compose=podman"]));
+        assert!(missing.code == 2 && missing.stderr.contains("cannot run podman"), "{}", missing.stderr);
+    }
+}
+
+#[test]
+fn a_stateful_set_without_pods_is_collected_from_its_claims() {
+    let sandbox = Sandbox::new();
+    let server = json!({
+        "name": "mariadb", "image": "mariadb:11.8", "args": ["--wsrep_new_cluster"], "env": [{"value": "hunter22"}],
+        "readinessProbe": {"tcpSocket": {"port": 4567}},
+        "livenessProbe": {"exec": {"command": ["clustercheck", "monitor", "hunter23"]}},
+    });
+    let spec = json!({
+        "replicas": 0, "template": {"spec": {"containers": [server]}},
+        "volumeClaimTemplates": [{"metadata": {"name": "data"}}],
+    });
+    let claims = ["data-db-0", "data-db-1", "data-db-2", "data-db-old-0"].map(|name| json!({"metadata": {"name": name}}));
+    let set = json!({"metadata": {"name": "db", "namespace": "prod"}, "spec": spec});
+    for (kind, items) in [("pods", json!([])), ("statefulsets", json!([set])), ("persistentvolumeclaims", json!(claims))] {
+        sandbox.write(kind, json!({"items": items}).to_string());
+    }
+    write_stub(&sandbox, "kubectl", r#"[ "$3" = get ] || touch changed; cat "$4""#);
+    let ran = run(&sandbox, "collect -n prod -o all.tar.gz --json");
+    let document = ran.json();
+    assert_eq!((ran.code, failures(&document)), (1, vec!["stateful-set-scaled-down"]), "{}", ran.stderr);
+    assert_eq!(document["diagnoses"][0]["node"], "db-0, db-1, db-2");
+    assert!(["container-bootstrap-flag", "container-probe-port-only"].iter().all(|rule| find(&document, rule).is_some()));
+    CollectedArchive::open(&sandbox.path("all.tar.gz")).assert_no_secrets(&["hunter2"]);
+    assert!(!sandbox.path("changed").exists());
+}
