@@ -11,7 +11,8 @@ use crate::support::collected::CollectedArchive;
 use crate::support::{RunOutput, Sandbox, analyze_logs, run_command};
 
 const GRASTATE: &str = "# GALERA saved state\nuuid: ab4561a0-e7d9-11f1-b1f2-4f1a549f113b\nseqno: -1\n";
-const ENTRYPOINT: &str = "2026-12-26 08:00:00+00:00 [Note] [Entrypoint]: Entrypoint script for MariaDB Server started.\n";
+const ENTRYPOINT: &str =
+    "2026-12-26 08:00:00+00:00 [Note] [Entrypoint]: Entrypoint script for MariaDB Server started.\n";
 const START: &str = "[Note] Starting MariaDB 11.8.9-MariaDB source revision bf9193a9 as process 1";
 const SYNCED: &str = "[Note] WSREP: Shifting JOINED -> SYNCED (TO: 5)";
 
@@ -57,6 +58,7 @@ fn the_cause_in_the_logs_of_containers_ranks_first() {
 #[test]
 fn the_state_of_a_container_gives_the_only_failure() {
     for (archive, rule, words) in [
+        ("all-containers-killed.tar.gz", "container-killed", "exit code 137"),
         ("exited-container-shown-as-running.tar.gz", "server-variable-unknown", "innodb-bufer-pool-size"),
         ("image-does-not-exist.tar.gz", "container-image-missing", "mariadb:11.8.99"),
         ("memory-limit-in-the-template.tar.gz", "container-out-of-memory", "60Mi"),
@@ -76,6 +78,34 @@ fn a_first_start_and_the_events_of_earlier_pods_are_no_faults() {
     assert_eq!(json!([first_start.code, first_start.json()["verdict"]]), json!([0, "healthy"]));
     let earlier_pod = analyze("events-of-an-earlier-pod.tar.gz");
     assert!(earlier_pod.code == 0 && find(&earlier_pod.json(), "probe-killed-server").is_none());
+    assert!(earlier_pod.json()["missing_evidence"][0]["why"].to_string().contains("the pods are Ready"));
+}
+
+#[test]
+fn the_reason_for_which_a_pod_waits_is_the_cause() {
+    let status = |state: Value| json!({"containerStatuses": [{"name": "mariadb", "state": state}]});
+    let unschedulable =
+        json!({"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "no memory"});
+    let event = |uid: &str, message: &str| json!({"involvedObject": {"kind": "Pod", "name": "db-0", "uid": uid}, "reason": "FailedMount", "message": message});
+    for (status, words) in [
+        (json!({"conditions": [unschedulable]}), "Unschedulable: no memory"),
+        (status(json!({"waiting": {"reason": "ContainerCreating"}})), "ContainerCreating: configmap not found"),
+        (
+            status(json!({"terminated": {"reason": "StartError", "message": "no such file"}})),
+            "StartError: no such file",
+        ),
+    ] {
+        let sandbox = Sandbox::new();
+        let spec = json!({"containers": [{"name": "mariadb"}]});
+        let pod = json!({"kind": "Pod", "metadata": {"name": "db-0", "uid": "b"}, "spec": spec, "status": status});
+        let events = json!({"items": [event("b", "configmap not found"), event("a", "of an earlier pod")]});
+        sandbox.write("pods/db-0.node/pod.json", pod.to_string());
+        sandbox.write("pods/db-0.node/events.json", events.to_string());
+        sandbox.write("pods/db-0.node/not-collected.txt", "no log: the container is waiting to start\n");
+        let document = sandbox.run(&["--json", "pods"]).json();
+        assert_eq!(failures(&document), ["container-cannot-start"], "{words}");
+        assert!(document["diagnoses"][0]["cause"].to_string().contains(words), "{document:#}");
+    }
 }
 
 #[test]
@@ -94,7 +124,10 @@ fn a_liveness_probe_is_the_cause_only_if_the_server_was_in_service() {
     let healthy = analyze_logs(&[("db-0", format!("{serving}{stop}"))]);
     assert_eq!(failures(&healthy), ["probe-killed-server"]);
     let failed = analyze_logs(&[("db-0", format!("{serving}{cut_off}{stop}"))]);
-    assert_eq!(json!([failures(&failed)[0], failed["now"][0]["stopped_by"]]), json!(["non-primary-component", "probe"]));
+    assert_eq!(
+        json!([failures(&failed)[0], failed["now"][0]["stopped_by"]]),
+        json!(["non-primary-component", "probe"])
+    );
 }
 
 #[test]
@@ -210,9 +243,12 @@ fn a_stateful_set_without_pods_is_collected_from_its_claims() {
         "replicas": 0, "template": {"spec": {"containers": [server]}},
         "volumeClaimTemplates": [{"metadata": {"name": "data"}}],
     });
-    let claims = ["data-db-0", "data-db-1", "data-db-2", "data-db-old-0"].map(|name| json!({"metadata": {"name": name}}));
+    let claims =
+        ["data-db-0", "data-db-1", "data-db-2", "data-db-old-0"].map(|name| json!({"metadata": {"name": name}}));
     let set = json!({"metadata": {"name": "db", "namespace": "prod"}, "spec": spec});
-    for (kind, items) in [("pods", json!([])), ("statefulsets", json!([set])), ("persistentvolumeclaims", json!(claims))] {
+    for (kind, items) in
+        [("pods", json!([])), ("statefulsets", json!([set])), ("persistentvolumeclaims", json!(claims))]
+    {
         sandbox.write(kind, json!({"items": items}).to_string());
     }
     write_stub(&sandbox, "kubectl", r#"[ "$3" = get ] || touch changed; cat "$4""#);
@@ -220,7 +256,9 @@ fn a_stateful_set_without_pods_is_collected_from_its_claims() {
     let document = ran.json();
     assert_eq!((ran.code, failures(&document)), (1, vec!["stateful-set-scaled-down"]), "{}", ran.stderr);
     assert_eq!(document["diagnoses"][0]["node"], "db-0, db-1, db-2");
-    assert!(["container-bootstrap-flag", "container-probe-port-only"].iter().all(|rule| find(&document, rule).is_some()));
+    assert!(
+        ["container-bootstrap-flag", "container-probe-port-only"].iter().all(|rule| find(&document, rule).is_some())
+    );
     CollectedArchive::open(&sandbox.path("all.tar.gz")).assert_no_secrets(&["hunter2"]);
     assert!(!sandbox.path("changed").exists());
 }

@@ -134,12 +134,13 @@ impl FlatObject {
             namespace: String::new(),
             uid: String::new(),
             line: self.line("State/ExitCode")?,
-            text: termination_message("container state", reason, code),
+            text: termination_message("containerd", reason, code),
         })
     }
 }
 
 /// Formats a termination in the wording of `kubectl describe`, which users paste and the rules already match.
+/// `source` must be a program that the log parser knows as one of the host.
 fn termination_message(source: &str, reason: &str, code: &str) -> String {
     format!("{source}: the mysqld container has stopped. Reason: {reason}, Exit Code: {code}")
 }

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use galera_rca_document::MissingEvidence;
 use galera_rca_log::parse::event::Event;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::facts::LogFact;
@@ -15,11 +16,15 @@ use galera_rca_node::container::{
 };
 
 use super::{CheckFinding, NodeConfig};
+use crate::diagnose::history::sanitize;
 use crate::diagnose::platform_detection::detect_platform;
 use crate::diagnose::title::format_name_list;
 
-/// The reasons for waiting that only say that the server has exited, or is about to start.
-const ROUTINE_REASONS: [&str; 4] = ["CrashLoopBackOff", "restarting", "ContainerCreating", "PodInitializing"];
+/// The reasons for waiting that only say that the server has exited.
+const RESTART_REASONS: [&str; 2] = ["CrashLoopBackOff", "restarting"];
+
+/// The reasons for waiting that are part of every start, unless they come with a message.
+const STARTUP_REASONS: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 
 /// A node and its container.
 #[derive(Clone, Copy)]
@@ -72,10 +77,13 @@ fn container_failure(member: Member<'_>, is_failing: bool) -> Option<CheckFindin
         let finding = finding_for(check_id, &[member], |member| Some(&member.container.state_line))?;
         Some(finding.with_text("image", container.image.as_deref().unwrap_or("of the server")))
     };
+    let is_routine = |reason: &str, has_message: bool| {
+        RESTART_REASONS.contains(&reason) || (STARTUP_REASONS.contains(&reason) && !has_message)
+    };
     match &container.state {
         _ if container.image.as_deref() == Some(STOP_IMAGE) => None,
         ContainerState::Paused => finding("container-paused"),
-        ContainerState::Waiting { reason, message } if !ROUTINE_REASONS.contains(&reason.as_str()) => {
+        ContainerState::Waiting { reason, message } if !is_routine(reason, message.is_some()) => {
             let check_id = if reason.contains("Image") { "container-image-missing" } else { "container-cannot-start" };
             let detail = message.as_ref().map_or_else(|| reason.clone(), |message| format!("{reason}: {message}"));
             Some(finding(check_id)?.with_text("reason", detail.trim_end_matches('.')))
@@ -123,6 +131,19 @@ fn missing_pods(members: &[Member<'_>]) -> Option<CheckFinding> {
     let names = Vec::from_iter(missing.iter().map(|member| member.node.name));
     let finding = finding.with_text("replicas", set.replicas.unwrap_or_default());
     Some(finding.with_text("set", &set.name).with_text("missing", format_name_list(&names)))
+}
+
+/// Requests the error log of each Ready pod whose output has no line of its server.
+pub(super) fn unread_logs(model: &ClusterModel<'_>) -> Option<MissingEvidence> {
+    let is_unread = |member: &Member<'_>| {
+        member.container.pod().is_some_and(|pod| pod.is_ready)
+            && member.log.is_some_and(|log| log.event_log.of_kinds(&["server-start", "shift"]).is_empty())
+    };
+    let names = Vec::from_iter(members(model).into_iter().filter(is_unread).map(|member| member.node.name));
+    (!names.is_empty()).then(|| MissingEvidence {
+        what: sanitize(&format!("the error log of {}", format_name_list(&names))),
+        why: "the pods are Ready, but their servers log to a file that could not be read".to_owned(),
+    })
 }
 
 /// Returns the risks in the commands, mounts and probes. `configurations` supply the data directories.

@@ -157,6 +157,7 @@ impl NodeFiles {
         let missing = &mut document.missing_evidence;
         missing.extend(nodes.iter().flat_map(missing_includes));
         missing.extend(live::conflicts(model));
+        missing.extend(container::unread_logs(model));
         let failures = container::failures(model);
         document.coverage.has_server_data |= !failures.is_empty();
         // The state of such a container already says why it has no log.

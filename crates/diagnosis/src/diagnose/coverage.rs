@@ -32,7 +32,10 @@ pub(crate) fn missing_log_evidence(model: &ClusterModel<'_>, document: &Document
         let fault_start = incident.and_then(|incident| incident.from).map(ReportTimestamp::instant);
         for log in &gaps {
             requests.extend(fault_start.and_then(|fault_start| late_start_gap(log, fault_start)));
-            requests.extend(early_end_gap(log, &document.now));
+            // The state of a container shows whether its server has died.
+            if !model.nodes().any(|node| node.name == log.log.name() && node.live.container.is_some()) {
+                requests.extend(early_end_gap(log, &document.now));
+            }
         }
     }
     requests.extend(gaps.iter().flat_map(rotation_gaps));

@@ -15,25 +15,24 @@ const TEMPLATE_SPEC: &str = "spec/template/spec";
 /// Describes the container or pod `name` from the files of its node, each given as its path and its JSON or YAML text.
 /// Returns `None` if they describe neither the container nor a StatefulSet.
 pub fn describe(name: &str, files: &[(&str, String)]) -> Option<Container> {
-    let (mut own, mut set, mut kills) = (None, None, Vec::new());
+    let (mut own, mut set, mut events) = (None, None, Vec::new());
     for (input, text) in files {
         for_each_object(text, &mut |object| {
-            if object.text("message").is_some_and(|message| message.contains(PROBE_KILL)) {
-                let count = object.text("count").and_then(|count| count.parse::<u64>().ok()).unwrap_or(1);
-                kills.push((object.text("involvedObject/uid").map(str::to_owned), count));
-            } else if object.text("kind") == Some("StatefulSet") {
-                set = Some(Description { input, object });
-            } else if object.text("kind") == Some("Pod") || object.first_under("State").is_some() {
-                own = Some(Description { input, object });
+            let description = Description { input, object };
+            match description.text("kind") {
+                Some("StatefulSet") => set = Some(description),
+                Some("Pod") => own = Some(description),
+                _ if description.text("involvedObject/name").is_some() => events.push(description),
+                _ if description.object.first_under("State").is_some() => own = Some(description),
+                _ => {}
             }
         });
     }
     match own {
         Some(own) if own.text("kind").is_none() => own.engine_container(),
         Some(own) => {
-            let of_this_pod =
-                kills.iter().filter(|(uid, _)| uid.is_some() && uid.as_deref() == own.text("metadata/uid"));
-            own.pod(set.as_ref(), of_this_pod.fold(0, |total, (_, count)| count.saturating_add(total)))
+            events.retain(|event| own.has_event(event));
+            own.pod(set.as_ref(), &events)
         }
         None => set?.missing_pod(name),
     }
@@ -114,6 +113,10 @@ impl Description<'_> {
                 ContainerState::Waiting { reason: reason.to_owned(), message: self.string("State/Error") }
             }
             _ if self.is("State/Running", "true") => ContainerState::Running,
+            // The engine gives these exit codes to a container that it could not start.
+            _ if self.text("State/Error").is_some() && matches!(self.number("State/ExitCode"), Some(126..=128)) => {
+                ContainerState::Waiting { reason: "StartError".to_owned(), message: self.string("State/Error") }
+            }
             _ => ContainerState::Exited,
         };
         let is_oom_kill = self.is("State/OOMKilled", "true");
@@ -152,8 +155,16 @@ impl Description<'_> {
         Some(Mount { destination: self.string(&field("Destination"))?, source, sub_path: None, line })
     }
 
-    /// Reads a pod that exists. `set` is its StatefulSet.
-    fn pod(&self, set: Option<&Self>, probe_kills: u64) -> Option<Container> {
+    /// Returns whether an event is about this pod, and not about an earlier one of the same name.
+    fn has_event(&self, event: &Self) -> bool {
+        match self.text("metadata/uid") {
+            Some(uid) => event.is("involvedObject/uid", uid),
+            None => event.object.time("firstTimestamp") >= self.object.time("status/startTime"),
+        }
+    }
+
+    /// Reads a pod that exists, with its StatefulSet and its events.
+    fn pod(&self, set: Option<&Self>, events: &[Self]) -> Option<Container> {
         let name = self.text("metadata/name")?;
         let (mut container, mut pod) = self.pod_spec("spec", name)?;
         let status = self.find_item("status/containerStatuses", "name", &pod.container).unwrap_or_default();
@@ -168,7 +179,8 @@ impl Description<'_> {
         pod.is_outdated = revisions.is_some_and(|(own, newest)| own != newest);
         pod.operator = set.and_then(Self::operator).or_else(|| self.operator());
         pod.is_ready = self.is(&field("ready"), "true");
-        pod.probe_kills = probe_kills;
+        let kills = events.iter().filter(|event| event.text("message").is_some_and(|text| text.contains(PROBE_KILL)));
+        pod.probe_kills = kills.map(|event| event.number("count").unwrap_or(1)).fold(0, u64::saturating_add);
         // Releases that did not save the UID did not save the command either.
         container.command_line.take_if(|_| self.text("metadata/uid").is_none());
         let exit = |state: &str| {
@@ -176,7 +188,15 @@ impl Description<'_> {
             let (is_oom_kill, at) = (self.is(&field("reason"), "OOMKilled"), self.object.time(&field("finishedAt")));
             Some(ContainerExit { code: self.text(&field("exitCode"))?.parse().ok()?, is_oom_kill, at })
         };
-        let (state, state_line) = self.pod_state(&status)?;
+        let (mut state, state_line) = self.pod_state(&status)?;
+        // While a pod is being created, only its events say what it is waiting for, such as a missing ConfigMap.
+        if let ContainerState::Waiting { message: message @ None, .. } = &mut state {
+            let is_failure = |event: &&Self| {
+                event.text("reason").is_some_and(|reason| reason.starts_with("Failed") && reason != "FailedScheduling")
+            };
+            let last_failure = events.iter().filter(is_failure).max_by_key(|event| event.object.time("lastTimestamp"));
+            *message = last_failure.and_then(|event| event.string("message"));
+        }
         Some(Container {
             runtime: Runtime::Kubernetes(Box::new(pod)),
             state,
@@ -210,7 +230,11 @@ impl Description<'_> {
         let running = self.cite("running since", &format!("{status}/state/running"));
         let exited = self.cite("terminated", &format!("{status}/state/terminated/reason"));
         let running = running.map(|line| (ContainerState::Running, line));
+        // The runtime could not execute the command, so there is no log.
+        let mut exits = ["state", "lastState"].into_iter().map(|state| format!("{status}/{state}/terminated"));
+        let start_error = exits.find(|exit| self.is(&format!("{exit}/reason"), "StartError"));
         running
+            .or_else(|| waiting(&start_error?, ""))
             .or(exited.map(|line| (ContainerState::Exited, line)))
             .or_else(|| waiting(&failed_init?, "Init:"))
             .or_else(|| waiting(&format!("{status}/state/waiting"), ""))

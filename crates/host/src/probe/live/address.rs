@@ -184,7 +184,10 @@ impl ConnectOptions {
 
     fn container_command(&self, shell: &ContainerShell, target_options: &[String]) -> CommandSpec {
         let options = Vec::from_iter(target_options.iter().cloned().chain(self.session_options()));
-        CommandSpec::from_argv(&shell.argv(&client_argv(options.iter().map(String::as_str))))
+        // The engine carries the two streams separately, so an error could otherwise arrive after the end of a response.
+        let merge_errors = ["sh", "-c", "exec \"$@\" 2>&1", "sh"];
+        let client = client_argv(options.iter().map(String::as_str));
+        CommandSpec::from_argv(&shell.argv(&[&merge_errors[..], &client].concat()))
     }
 
     fn session_options(&self) -> impl Iterator<Item = String> {
