@@ -157,7 +157,7 @@ fn arbitrator_is_in_service_without_becoming_synced() {
 
 #[test]
 fn start_that_reaches_only_the_arbitrator_needs_a_bootstrap() {
-    assert_cause("start-finds-only-the-arbitrator", "nobody-bootstrapped", &["reached only garb (arbitrator)"]);
+    assert_cause("start-finds-only-the-arbitrator", "peers-have-no-quorum", &["reached only garb (arbitrator)"]);
 }
 
 #[test]
