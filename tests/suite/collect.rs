@@ -139,6 +139,10 @@ fn running_and_stopped_compose_containers_are_collected() {
         [("db1", "mariadb:11"), ("db2", "mariadb:11"), ("db3", "mariadb:11"), ("front", "mariadb/maxscale")];
     sandbox.write("inspected", json!(containers.map(container)).to_string());
     sandbox.write("grastate.dat", GRASTATE);
+    // In the sample, node3 starts again at 08:03:56, but its container is to remain stopped.
+    let log = String::from_utf8(read_sample("kill9-one-restart/node3.log")).expect("text");
+    let restart = log.find("2026-11-24  8:03:56").expect("a line of the restart");
+    sandbox.write("db3/it's $(touch pwned)/error.log", &log[..restart]);
     let script = "case $1 in compose) echo 0a1b;; inspect) cat inspected;; logs) cat $3/*/error.log >&2;;
         exec) cd $3 && exec sh;; cp) tar -cf - grastate.dat;; esac";
     for (engine, line) in [("podman", "--compose=podman db1 db2 db3"), ("docker", "--compose")] {
