@@ -20,6 +20,7 @@ mod command_reference;
 mod commands;
 mod compare;
 mod container_faults;
+mod container_plans;
 mod data_history;
 mod effects;
 mod engine;

@@ -1,0 +1,185 @@
+//! Tests the plans for containers, pods, operators and Pacemaker, on the evidence of real Compose projects and of a real
+//! Kubernetes. `live::recovery` runs such plans.
+
+use std::process::Command;
+
+use galera_rca_diagnosis::plan::state::{Condition, Node};
+use galera_rca_diagnosis::plan::{Action, ClusterState, Plan, Step, plan};
+use galera_rca_document::recovery::{Divergence, HostFacts, UniqueData};
+use galera_rca_rules::command::platform::{Platform, Supervisor};
+use galera_rca_rules::tables::platform::Manager;
+
+use crate::support::tmux::collapse_whitespace;
+use crate::support::{Sandbox, repo_root};
+
+fn evidence(case: &str) -> String {
+    let paths = ["plans", "container-faults"]
+        .into_iter()
+        .flat_map(|directory| [".tar.gz", ".tar.xz", ""].map(|suffix| format!("tests/{directory}/{case}{suffix}")));
+    paths.into_iter().find(|path| repo_root().join(path).exists()).expect("the case")
+}
+
+fn runbook(case: &str, options: &[&str]) -> Plan {
+    let output = Sandbox::new().run_at_root(&[&["runbook", "--json", evidence(case).as_str()], options].concat());
+    serde_json::from_slice::<Vec<Plan>>(&output.stdout).expect("a list of plans").pop().expect("a plan")
+}
+
+/// Returns the text and the commands of the steps, without their branches.
+fn transcript(steps: &[Step]) -> String {
+    steps.iter().map(|step| format!("{}\n{}\n{}\n", step.text, step.run.join("\n"), step.paste)).collect()
+}
+
+#[track_caller]
+fn assert_in_order(steps: &[Step], parts: &[&str]) {
+    let text = transcript(steps);
+    let mut rest = text.as_str();
+    for part in parts {
+        rest = rest.split_once(part).unwrap_or_else(|| panic!("{part:?} is missing or too early in:\n{text}")).1;
+    }
+}
+
+#[test]
+fn commands_are_valid_and_belong_to_one_platform() {
+    let containers = ["all-containers-killed", "bootstrap-flag-and-a-kill", "exited-container-shown-as-running"];
+    let pods = ["crash-loop-called-running", "image-does-not-exist", "only-pod-0-exists", "dump-step-does-not-dump"];
+    for (cases, foreign) in [(&containers[..], "kubectl"), (&pods, "docker ")] {
+        for case in cases {
+            let steps = runbook(case, &[]).steps;
+            let text = transcript(&steps);
+            assert!([foreign, "systemctl", "<pod>"].iter().all(|word| !text.contains(word)), "{case}: {text}");
+            let commands: Vec<&str> = steps.iter().flat_map(|step| &step.run).map(String::as_str).collect();
+            let lacks_namespace = |command: &&&str| command.contains("kubectl") && !command.contains(" -n ");
+            assert_eq!(commands.iter().find(lacks_namespace), None, "{case}");
+            let check = Command::new("sh").args(["-nc", &commands.join("\n")]).status();
+            assert!(check.expect("sh starts").success(), "{case}: {text}");
+        }
+    }
+}
+
+#[test]
+fn recovered_positions_of_containers_reach_the_next_plan() {
+    let steps = runbook("all-containers-killed", &[]).steps;
+    let recovery = ["--volumes-from alldead-db1-1", "--wsrep-recover", "> db1-recovered.log"];
+    assert_in_order(&steps, &[&recovery[..], &["collect --compose", "--node db1=db1-recovered.log"]].concat());
+}
+
+#[test]
+fn a_leftover_bootstrap_flag_is_removed_before_the_container_is_recreated() {
+    let order = ["--wsrep-new-cluster", "compose up", "docker start"];
+    assert_in_order(&runbook("bootstrap-flag-and-a-kill", &[]).steps, &order);
+    assert_in_order(&runbook("bootstrap-flag-and-a-new-volume", &["--keep", "db2"]).steps, &order);
+    assert_in_order(&runbook("bootstrap-flag-and-a-new-volume", &[]).steps, &order[..1]);
+}
+
+#[test]
+fn a_corrected_definition_takes_effect() {
+    assert_in_order(&runbook("exited-container-shown-as-running", &[]).steps, &["Correct the name", "compose up"]);
+    for case in ["crash-loop-called-running", "memory-limit-in-the-template", "image-does-not-exist"] {
+        assert_in_order(&runbook(case, &[]).steps, &["kubectl delete pod mariadb-2 -n"]);
+    }
+}
+
+#[test]
+fn a_stale_pid_file_is_removed_from_the_volume() {
+    let steps = runbook("sst-script-waits-for-itself", &[]).steps;
+    assert_in_order(&steps, &["rm -f /var/lib/mysql/wsrep_sst.pid", "docker start"]);
+}
+
+#[test]
+fn no_file_is_changed_until_a_shared_volume_is_ruled_out() {
+    let steps = runbook("two-containers-share-a-volume", &[]).steps;
+    let check = steps.iter().position(|step| step.text.contains("same volume") && step.postcondition.is_some());
+    let change = steps.iter().position(|step| matches!(step.action, Action::Fix | Action::MoveDataAside));
+    assert!(check.is_some() && check < change, "{}", transcript(&steps));
+}
+
+#[test]
+fn a_stateful_set_is_bootstrapped_from_its_most_advanced_volume() {
+    let steps = runbook("only-pod-0-exists", &[]).steps;
+    assert_in_order(&steps, &[r#""replicas":0"#, "storage-mariadb-1", "--node mariadb-1=mariadb-1-recovered.log"]);
+
+    let files = [0, 1, 2].map(|pod| format!("--node=mariadb-{pod}=tests/plans/recovered-positions/recovered-{pod}.txt"));
+    let files = files.each_ref().map(String::as_str);
+    let order = [
+        r#""replicas":0"#,
+        "safe_to_bootstrap: 1",
+        "OnDelete",
+        r#""start":1},"replicas":1"#,
+        "--wsrep-start-position=73bb6d8b-014b-11f2-811e-261e3431ca37:297",
+        "kubectl replace",
+        r#""start":0},"replicas":3"#,
+        "kubectl delete pod mariadb-1 -n shop\n",
+        "RollingUpdate",
+    ];
+    assert_in_order(&runbook("only-pod-0-exists", &files).steps, &order);
+    let archive = evidence("only-pod-0-exists");
+    let answer = Sandbox::new().run_at_root(&[&["bootstrap", archive.as_str()], &files[..]].concat()).text();
+    assert!(answer.starts_with("BOOTSTRAP mariadb-1") && !answer.contains("systemctl"), "{answer}");
+}
+
+#[test]
+fn an_inferred_platform_is_named_and_can_be_overridden() {
+    let case = evidence("pod-log-read-from-its-volume");
+    let screen = |options: &[&str]| {
+        collapse_whitespace(&Sandbox::new().run_at_root(&[&["--brief", case.as_str()], options].concat()).text())
+    };
+    let inferred = screen(&[]);
+    assert!(inferred.contains("kubectl") && inferred.contains("assume Kubernetes"), "{inferred}");
+    let chosen = screen(&["--platform", "systemd"]);
+    assert!(!chosen.contains("kubectl") && !chosen.contains("assume"), "{chosen}");
+
+    assert!(runbook("bootstrap-flag-and-a-kill", &[]).assumption.is_some_and(|note| note.contains("Docker")));
+    let podman = runbook("bootstrap-flag-and-a-kill", &["--platform", "podman"]);
+    let text = transcript(&podman.steps);
+    assert!(podman.assumption.is_none() && text.contains("podman start") && !text.contains("docker "), "{text}");
+    assert_eq!(runbook("all-containers-killed", &[]).assumption, None);
+}
+
+/// Plans for three pods in the given conditions. A detached one has lost a vote.
+fn plan_for_pods(conditions: [Condition; 3], platform: &Platform) -> Vec<Step> {
+    let mut state = ClusterState { bootstrap: Some("db-1".to_owned()), ..ClusterState::default() };
+    for (index, condition) in conditions.into_iter().enumerate() {
+        let name = format!("db-{index}");
+        let platform = Platform { supervisor: Supervisor::Kubernetes, ..platform.clone() };
+        let host = Some(HostFacts { node: name.clone(), platform, ..HostFacts::default() });
+        let unique = UniqueData { reason: Divergence::Outvoted, is_contested: false, side: 0, table: None };
+        let unique = (condition == Condition::Detached).then_some(unique);
+        state.nodes.push(Node { name, condition, host, unique, ..Node::default() });
+    }
+    plan(&state).expect("a plan").steps
+}
+
+#[test]
+fn operators_and_charts_get_their_own_procedures() {
+    use Condition::{Detached, Down, Member};
+    let managed = |manager| Platform { manager: Some(manager), resource: Some("db".to_owned()), ..Platform::default() };
+    for (manager, procedure) in [
+        (Manager::MariadbOperator, r#""forceClusterBootstrapInPod":"db-1""#),
+        (Manager::PerconaOperator, "kubectl exec db-1 -c pxc -- sh -c 'kill -s USR1 1'"),
+        (Manager::BitnamiChart, "bootstrapFromNode=1"),
+    ] {
+        let steps = plan_for_pods([Down; 3], &managed(manager));
+        assert_in_order(&steps, &["we have not tested", procedure]);
+        assert!(steps.iter().all(|step| !step.action.is_change()), "{}", transcript(&steps));
+    }
+    let rebuild = |manager| plan_for_pods([Member, Member, Detached], &managed(manager));
+    assert_in_order(&rebuild(Manager::MariadbOperator), &[r#""suspend":true"#, "set image", r#""suspend":false"#]);
+    assert_in_order(&rebuild(Manager::PerconaOperator), &["Do not pause", "touch", "tar -C", "rm -f"]);
+}
+
+#[test]
+fn pods_without_claims_are_not_deleted_for_a_bootstrap() {
+    let steps = plan_for_pods([Condition::Down; 3], &Platform { claims: Some(Vec::new()), ..Platform::default() });
+    assert!(steps.iter().all(|step| !step.action.is_change()), "{}", transcript(&steps));
+}
+
+#[test]
+fn servers_under_pacemaker_are_started_only_in_maintenance_mode() {
+    let sandbox = Sandbox::new();
+    sandbox.write("agent.log", "Dec  8 18:04:11 node1 galera(galera)[4410]: INFO: Galera started\n");
+    let agent = sandbox.path("agent.log").display().to_string();
+    for options in [&[agent.as_str()][..], &["--platform", "pacemaker"]] {
+        let steps = runbook("dump-of-a-corrupt-table", options).steps;
+        assert_in_order(&steps, &["maintenance-mode=true", "pkill", "systemctl start", "maintenance-mode=false"]);
+    }
+}
