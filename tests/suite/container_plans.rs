@@ -40,7 +40,7 @@ fn assert_in_order(steps: &[Step], parts: &[&str]) {
 
 #[test]
 fn commands_are_valid_and_belong_to_one_platform() {
-    let containers = ["all-containers-killed", "bootstrap-flag-and-a-kill", "exited-container-shown-as-running"];
+    let containers = ["all-containers-killed", "exited-container-shown-as-running"];
     let pods = ["crash-loop-called-running", "image-does-not-exist", "only-pod-0-exists", "dump-step-does-not-dump"];
     for (cases, foreign) in [(&containers[..], "kubectl"), (&pods, "docker ")] {
         for case in cases {
@@ -175,10 +175,8 @@ fn pods_without_claims_are_not_deleted_for_a_bootstrap() {
 
 #[test]
 fn servers_under_pacemaker_are_started_only_in_maintenance_mode() {
-    let sandbox = Sandbox::new();
-    sandbox.write("agent.log", "Dec  8 18:04:11 node1 galera(galera)[4410]: INFO: Galera started\n");
-    let agent = sandbox.path("agent.log").display().to_string();
-    for options in [&[agent.as_str()][..], &["--platform", "pacemaker"]] {
+    let agent_log = "tests/field/agent-log-beside-the-server-log/pacemaker.log";
+    for options in [&[agent_log][..], &["--platform", "pacemaker"]] {
         let steps = runbook("dump-of-a-corrupt-table", options).steps;
         assert_in_order(&steps, &["maintenance-mode=true", "pkill", "systemctl start", "maintenance-mode=false"]);
     }

@@ -32,13 +32,15 @@ pub fn assign_platforms(logs: &mut [Log], files: &NodeFiles, table: &RuleTable) 
             || log.bursts.keys().chain(log.count_only_hits.keys()).any(|id| is_agent_rule(*id))
     });
     for log in logs {
-        let container = files.containers().find(|(node, _)| *node == log.name());
-        if let Some((_, container)) = container {
-            let cluster = files.containers().map(|(_, other)| other);
-            log.platform = Some(platform_of_container(container, cluster, &infer_platform(log, None)));
-        } else if has_pacemaker && infer_platform(log, None).is_host() {
-            log.platform = Some(chosen_platform(log, PlatformChoice::Pacemaker));
-        }
+        let inferred = infer_platform(log, None);
+        log.platform = match files.containers().find(|(node, _)| *node == log.name()) {
+            Some((_, container)) => {
+                Some(platform_of_container(container, files.containers().map(|(_, other)| other), &inferred))
+            }
+            None if has_pacemaker && inferred.is_host() => Some(chosen_platform(log, PlatformChoice::Pacemaker)),
+            // Redaction needs the names of the namespace and the StatefulSet.
+            None => (inferred.supervisor == Supervisor::Kubernetes).then_some(inferred),
+        };
     }
 }
 
@@ -203,8 +205,7 @@ fn detect_runner(log: &Log, file: &LogFileStats) -> Supervisor {
         }
         _ => false,
     });
-    let is_in_container = is_first_process
-        || file.container.is_some()
+    let is_in_container = file.container.is_some()
         || layout::container_from_path(&file.path).is_some()
         || has_format(&[LogFormat::DockerJson, LogFormat::ContainerPrefix])
         || log.facts.get(LogFact::EntrypointLines).is_some();
