@@ -96,9 +96,13 @@ fn no_file_is_changed_until_a_shared_volume_is_ruled_out() {
 #[test]
 fn a_stateful_set_is_bootstrapped_from_its_most_advanced_volume() {
     let steps = runbook("only-pod-0-exists", &[]).steps;
-    assert_in_order(&steps, &[r#""replicas":0"#, "storage-mariadb-1", "--node mariadb-1=mariadb-1-recovered.log"]);
+    assert_in_order(
+        &steps,
+        &[r#""replicas":0"#, "storage-mariadb-1", "--size 3", "--node mariadb-1=mariadb-1-recovered.log"],
+    );
 
-    let files = [0, 1, 2].map(|pod| format!("--node=mariadb-{pod}=tests/plans/recovered-positions/recovered-{pod}.txt"));
+    let files =
+        [0, 1, 2].map(|pod| format!("--node=mariadb-{pod}=tests/plans/recovered-positions/recovered-{pod}.txt"));
     let files = files.each_ref().map(String::as_str);
     let order = [
         r#""replicas":0"#,

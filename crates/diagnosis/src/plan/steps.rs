@@ -639,7 +639,10 @@ impl<'a> Steps<'a> {
         }
         let keep = choices.keep.iter().map(|node| format!(" --keep {}", node_argument(node)));
         let without = choices.without.iter().map(|node| format!(" --without {}", node_argument(node)));
-        let options: String = keep.chain(without).chain(choices.size.map(|size| format!(" --size {size}"))).collect();
+        // The logs that show the size of the cluster are deleted with their pods.
+        let loses_size = !recovered.is_empty() && self.has_stateful_set() && !self.state.may_lack_nodes;
+        let size = choices.size.or(loses_size.then(|| known.len() + self.state.arbitrators.len()));
+        let options: String = keep.chain(without).chain(size.map(|size| format!(" --size {size}"))).collect();
         let mut files = String::new();
         for node in recovered {
             let (name, file) = (node_argument(&node.name), self.shell(&node.name).file_name(RECOVERY_FILE_SUFFIX));
