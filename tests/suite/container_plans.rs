@@ -81,8 +81,9 @@ fn a_corrected_definition_takes_effect() {
 
 #[test]
 fn a_stale_pid_file_is_removed_from_the_volume() {
-    let steps = runbook("sst-script-waits-for-itself", &[]).steps;
-    assert_in_order(&steps, &["rm -f /var/lib/mysql/wsrep_sst.pid", "docker start"]);
+    for case in ["sst-script-waits-for-itself", "joiner-killed-before-its-request"] {
+        assert_in_order(&runbook(case, &[]).steps, &["rm -f /var/lib/mysql/wsrep_sst.pid", "docker start"]);
+    }
 }
 
 #[test]

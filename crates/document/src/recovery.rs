@@ -143,6 +143,8 @@ pub struct HostFacts {
     pub provider: Option<String>,
     /// Whether its last start was a bootstrap, or was refused as one.
     pub has_tried_bootstrap: bool,
+    /// Whether it has not been Synced since it last started an SST script.
+    pub has_interrupted_sst_script: bool,
     /// Whether the evidence proves that the server has stopped, and at which position.
     pub has_final_position: bool,
     /// Whether its data is at a lower position than its log shows it had reached.

@@ -247,6 +247,7 @@ fn host_facts(
         position: candidate.and_then(BootstrapCandidate::final_position),
         provider: log.facts.get(LogFact::Provider).and_then(usable_directory),
         has_tried_bootstrap: has_tried_bootstrap(log),
+        has_interrupted_sst_script: has_interrupted_sst_script(log),
         has_final_position: stopped
             .is_some_and(|candidate| candidate.position.is_some() && candidate.contradiction.is_none()),
         has_older_data_than_log: stopped.is_some_and(|candidate| {
@@ -260,6 +261,14 @@ fn host_facts(
         started_with_position: waits_for_saved_view && model.final_position(&[id]).stored.is_some(),
         node,
     }
+}
+
+/// Returns whether the server has not been Synced since it last started an SST script. The script creates its PID file
+/// before the transfer is requested.
+fn has_interrupted_sst_script(log: &Log) -> bool {
+    let last_script = log.event_log.events.iter().rev().find(|timed| matches!(timed.event, Event::SstRun { .. }));
+    let Some(script) = last_script else { return false };
+    !log.processes.iter().skip(script.process.saturating_sub(log.dropped_processes)).any(|process| process.synced)
 }
 
 /// Returns whether the last start in a log was a bootstrap, or was refused as one.

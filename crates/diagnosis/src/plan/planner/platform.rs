@@ -121,8 +121,11 @@ impl Planner<'_> {
     /// Removes the file that a container's next SST script would take for a sign of another script.
     pub(super) fn remove_sst_pid_files(&mut self) {
         let steps = self.steps;
-        let is_affected =
-            |node: &Node| node.condition == Condition::Down && node.has_unfinished_transfer && is_trusted(node);
+        let is_affected = |node: &Node| {
+            let was_interrupted =
+                node.has_unfinished_transfer || node.host.as_ref().is_some_and(|host| host.has_interrupted_sst_script);
+            node.condition == Condition::Down && was_interrupted && is_trusted(node)
+        };
         for node in self.select(is_affected) {
             if let Some(step) = steps.remove_sst_pid_file(&node) {
                 self.ensure_stopped(&node, RunbookStage::Rejoin);
