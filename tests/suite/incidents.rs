@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::outages::{ABORT, SHUTDOWN, SHUTDOWN_COMPLETE, START, UNKNOWN_VARIABLE, at, healthy};
 use crate::support::chaos::oracle::accepted_rules;
-use crate::support::chaos::{FaultKind, Recording};
+use crate::support::chaos::{Fault, FaultKind, Recording};
 use crate::support::{Sandbox, assert_snapshot, repo_root};
 
 const SYNCED: &str = "[Note] WSREP: Shifting JOINED -> SYNCED (TO: 9)";
@@ -48,24 +48,25 @@ fn daily_failures(days: i64) -> String {
 }
 
 #[test]
-fn each_recorded_fault_is_in_one_incident_whose_cause_is_one_of_its_faults() {
+fn recorded_faults_and_incidents_match() {
     let (sandbox, recording) = recorded_cluster();
     let incidents = list(&sandbox, &LOGS);
-    let mut faults_by_incident = vec![Vec::new(); incidents.len()];
+    // The logs show a frozen or isolated node only after a timeout, so its incident may begin later than the fault.
+    let covers = |incident: &Value, fault: &Fault| {
+        (time(&incident["from"]) - TimeDelta::seconds(10)..=time(&incident["to"]) + TimeDelta::seconds(1))
+            .contains(&fault.began)
+    };
     for fault in &recording.faults {
-        // The logs show a frozen or isolated node only after a timeout, so its incident may begin later than the fault.
-        let index = incidents.iter().position(|incident| time(&incident["to"]) > fault.began).expect("an incident");
-        assert!(time(&incidents[index]["from"]) - fault.began <= TimeDelta::seconds(10), "{fault} at {}", fault.began);
-        faults_by_incident[index].push(fault.kind);
+        assert!(incidents.iter().any(|incident| covers(incident, fault)), "{fault} at {}", fault.began);
     }
-    for (incident, faults) in incidents.iter().zip(faults_by_incident) {
-        let rule = incident["rule"].as_str().unwrap_or_default();
-        let is_planned = !faults.is_empty() && faults.iter().all(|kind| *kind == FaultKind::CleanStop);
-        assert_eq!(incident["kind"] == "planned", is_planned, "{incident}");
-        assert!(
-            is_planned || faults.iter().any(|kind| accepted_rules(*kind).contains(&rule)),
-            "{faults:?}: {incident}"
-        );
+    for incident in &incidents {
+        let is_cause = |fault: &Fault| match (incident["rule"].as_str(), fault.kind) {
+            (Some(rule), kind) => accepted_rules(kind).contains(&rule),
+            (None, FaultKind::CleanStop) => incident["kind"] == "planned",
+            (None, FaultKind::ForcedBootstrap) => incident["split_brain"] == true,
+            (None, _) => false,
+        };
+        assert!(recording.faults.iter().any(|fault| covers(incident, fault) && is_cause(fault)), "{incident}");
     }
 }
 

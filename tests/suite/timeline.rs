@@ -245,7 +245,7 @@ fn concurrent_transfers_stay_apart_in_any_order_of_arguments() {
         .map(|(from, to, confirmations, text)| (from.to_owned(), to.to_owned(), confirmations, text.to_owned()));
     assert_eq!(rows.iter().map(endpoints).collect::<Vec<_>>(), expected);
 
-    let text = in_order([0, 1, 2, 3], &["--width", "100"]);
+    let text = in_order([0, 1, 2, 3], &["--all", "--width", "100"]);
     for line in [
         "         alpha                 beta                  delta                 gamma",
         "08:20:05 +---- requested -------*---------------------*------------------->+",
@@ -255,7 +255,9 @@ fn concurrent_transfers_stay_apart_in_any_order_of_arguments() {
     ] {
         assert!(text.contains(line), "{line}\n{text}");
     }
-    for options in [&["--width", "100"][..], &["--width", "80"], &["--format", "json"], &["--format", "ndjson"]] {
+    for options in
+        [&["--all", "--width", "100"][..], &["--width", "80"], &["--format", "json"], &["--format", "ndjson"]]
+    {
         let outputs = [[0, 1, 2, 3], [3, 2, 1, 0], [2, 0, 3, 1], [1, 3, 0, 2]].map(|order| in_order(order, options));
         assert!(outputs.iter().all(|output| *output == outputs[0]), "{options:?}");
     }

@@ -2,7 +2,7 @@
 
 use galera_rca_document::data::{DataPosition, DataReport, DataStatement};
 use galera_rca_document::history::LogPosition;
-use galera_rca_document::incident::Incident;
+use galera_rca_document::incident::{Incident, IncidentKind};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_model::cluster::history::{
     BootstrapPoint, DataAnswer, DataHistory, Divergence, Doubt, Formation, Loss, LossCause, NodeData, Reason,
@@ -68,15 +68,13 @@ impl ReportWriter<'_> {
             return;
         }
         let time_of = |line: &LogPosition| line.at.map(ReportTimestamp::instant);
-        // The position of a node that is stopped now has no bearing on an incident that is over.
-        let doubts_past = self.history.doubts.iter().any(|doubt| !matches!(doubt, Doubt::UnknownPosition(_)));
         for incident in incidents {
             let (from, to) = (incident.from.map(ReportTimestamp::instant), incident.to.map(ReportTimestamp::instant));
             let is_not_later = |at| incident.is_open || at <= to.map(|end| end + CLOCK_SKEW);
             let is_within = |at| from <= at && is_not_later(at);
             let risks = risks.iter().filter(|risk| is_not_later(risk.evidence.first().and_then(time_of)));
             let losses = losses.iter().filter(|loss| loss.evidence.last().is_some_and(|line| is_within(time_of(line))));
-            let is_in_doubt = doubts_past || (incident.is_open && !self.history.doubts.is_empty());
+            let is_in_doubt = self.history.doubts.iter().any(|doubt| applies_to(doubt, incident));
             let statement = match risks.chain(losses).min_by_key(|statement| statement.answer) {
                 Some(statement) => statement.clone(),
                 None if is_in_doubt => self.unknown(),
@@ -85,9 +83,23 @@ impl ReportWriter<'_> {
             let points = self.history.bootstraps.iter().filter(|point| is_within(point.line.at));
             let sentences = points.map(|point| sanitize(&format!("To restore service, {}.", describe_point(point))));
             let sentences = Vec::from_iter(sentences);
-            let mut losses = self.history.losses.iter().filter(|loss| is_within(loss.line.at));
-            let has_split = losses.any(|loss| loss.divergence.reason == Reason::OtherComponent);
-            incident.split_brain |= has_split || (incident.is_open && !self.history.sides.is_empty());
+            // A node is in service while it runs in a second component, so that may begin and end in different incidents.
+            let split = self.history.losses.iter().find(|loss| {
+                let mut lines = loss.divergence.point.iter().map(|point| point.line).chain([loss.line]);
+                loss.divergence.reason == Reason::OtherComponent && lines.any(|line| is_within(line.at))
+            });
+            incident.split_brain |= split.is_some() || (incident.is_open && !self.history.sides.is_empty());
+            let title = match split {
+                Some(loss) => Some(format!("{} ran in a second primary component", sanitize(&loss.node))),
+                None => (statement.answer == DataAnswer::Lost)
+                    .then(|| format!("Transactions on {} were discarded", statement.nodes.join(", "))),
+            };
+            if let Some(title) = title {
+                incident.kind = IncidentKind::Failure;
+                if incident.root.is_none() {
+                    incident.title = title;
+                }
+            }
             incident.recovery.extend(sentences);
             incident.data = Some(statement);
         }
@@ -303,6 +315,17 @@ impl ReportWriter<'_> {
 
     fn locate(&self, line: Moment) -> LogPosition {
         log_position(&self.model.logs()[line.log], line.position)
+    }
+}
+
+/// Returns whether a doubt leaves the answer for an incident unknown. A node's data is discarded only while the node is out
+/// of service, but without its log that can have been at any time.
+fn applies_to(doubt: &Doubt, incident: &Incident) -> bool {
+    let was_out = |node: &str| incident.nodes.contains(&sanitize(node));
+    match doubt {
+        Doubt::UnknownPosition(node) => incident.is_open && was_out(node),
+        Doubt::UnexplainedPosition(node) => was_out(node),
+        _ => true,
     }
 }
 

@@ -61,9 +61,9 @@ pub struct Incident {
 keyword_enum! {
     /// Whether an incident counts as a failure.
     pub enum IncidentKind {
-        /// A node failed, or an error was diagnosed.
+        /// A node failed, an error was diagnosed, or transactions were lost.
         Failure,
-        /// Only warnings were diagnosed, and no node left service.
+        /// Only warnings were diagnosed, and no node failed.
         Warning,
         /// Nodes were shut down cleanly, and nothing failed.
         Planned,

@@ -118,7 +118,7 @@ impl TextWriter<'_> {
             self.write_field("", &format!("{} {}", check.confirmation(), check.refutation()))?;
         }
         if let Some(fix) = &alert.fix {
-            self.write_field("FIX", &format!("{}{}", fix.text, super::text::risk_suffix(fix.risk)))?;
+            self.write_field("FIX", &super::screen::describe_fix(fix))?;
             self.write_verbatim("", &fix.lines.join("\n"))?;
         }
         Ok(())

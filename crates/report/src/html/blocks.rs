@@ -94,7 +94,7 @@ impl HtmlWriter<'_> {
                         div { (self.items(items)) }
                     }
                 }
-                Block::Table(table) => (self.table(table)),
+                Block::Table(table) => (self.table(table, MAX_TABLE_ROWS)),
                 Block::Diff(lines) => (command_block(&lines.join("\n"))),
                 Block::Plan(plan) => (render_plan(plan)),
             }
@@ -119,8 +119,9 @@ impl HtmlWriter<'_> {
         }
     }
 
-    fn table(&self, table: &Table<'_>) -> Markup {
-        let (rows, omitted) = table.limited_rows(effective_limit(MAX_TABLE_ROWS, self.shrink));
+    /// Renders a table. `max_rows` is the base limit for its rows.
+    pub(super) fn table(&self, table: &Table<'_>, max_rows: usize) -> Markup {
+        let (rows, omitted) = table.limited_rows(effective_limit(max_rows, self.shrink));
         let is_count = |column: usize| rows.first().is_some_and(|row| matches!(row[column].1, CellKind::Count));
         html! {
             table data-filter=(table.noun) {

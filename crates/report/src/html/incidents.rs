@@ -8,9 +8,9 @@ use galera_rca_document::timestamp::ReportTimestamp;
 use maud::{Markup, html};
 
 use super::blocks::HtmlWriter;
-use super::limits::{MAX_LIST_ITEMS, effective_limit, limit_text};
+use super::limits::{MAX_INCIDENT_ROWS, MAX_WRITE_UPS, effective_limit, limit_text};
 use super::picture::MAX_LANES;
-use crate::sections::{Section, incidents};
+use crate::sections::{Block, Section, incidents};
 
 /// The number of positions in a lane. Outages at the same position are drawn once.
 const LANE_POSITIONS: i64 = 1_000;
@@ -30,7 +30,7 @@ pub(super) fn with_write_up(document: &Document, shrink: usize) -> &[Incident] {
     if document.count_incidents(IncidentKind::Planned) == incidents.len() && document.selected_incident.is_none() {
         return &[];
     }
-    &incidents[incidents.len().saturating_sub(effective_limit(MAX_LIST_ITEMS / 2, shrink))..]
+    &incidents[incidents.len().saturating_sub(effective_limit(MAX_WRITE_UPS, shrink))..]
 }
 
 /// Renders `list`, which is the section with the totals and the table, and the write-ups that its rows link to. A report
@@ -44,7 +44,7 @@ pub(super) fn render(writer: &HtmlWriter<'_>, list: Option<&Section<'_>>) -> Mar
             h2 #incidents { (list.title) }
             (writer.blocks(totals))
             @if let Some(totals) = &document.totals { (chart(&document.incidents, totals.from, totals.to)) }
-            (writer.blocks(table))
+            @if let [Block::Table(table)] = table { (writer.table(table, MAX_INCIDENT_ROWS)) }
         } @else if !shown.is_empty() {
             h2 #incidents { "Post-mortem" }
         }

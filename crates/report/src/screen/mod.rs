@@ -76,6 +76,11 @@ pub fn fix(document: &Document) -> Option<FirstFix> {
     document.redacted_fix.clone().or_else(|| first_fix(document, document.headline_diagnosis()))
 }
 
+/// Returns the text of a fix with its risk. A low risk is omitted, so that the risks that call for caution stand out.
+pub(crate) fn describe_fix(fix: &FirstFix) -> String {
+    if fix.risk == Risk::Low { fix.text.clone() } else { format!("{}{}", fix.text, risk_suffix(fix.risk)) }
+}
+
 /// Collects the sections of the first screen for one document.
 struct SummaryScreen<'a> {
     document: &'a Document,
@@ -129,17 +134,7 @@ impl<'a> SummaryScreen<'a> {
         for (label, sentences) in wording::totals(document).into_iter().filter(|(label, _)| *label != "NODES") {
             self.layout.add_text(label, &sentences.join(" "), &[(Higher, 1), (High, 2)]);
         }
-        let mut with_loss = Vec::new();
-        for incident in document.incidents.iter().filter(|incident| incident.data_answer() < DataAnswer::Unknown) {
-            with_loss.push(format!("{} in incident {}", wording::data(incident), incident.number));
-        }
-        if !with_loss.is_empty() {
-            self.layout.add_text(
-                "DATA",
-                &format!("Transactions: {}.", with_loss.join(", ")),
-                &[(Always, 1), (Higher, 2)],
-            );
-        }
+        self.layout.add_text("DATA", &wording::describe_losses(document), &[(Always, 1), (Higher, 3)]);
         let (mut rows, mut variants) = (Vec::new(), Vec::new());
         let number_width = document.incidents.len().to_string().len();
         for incident in
@@ -148,7 +143,7 @@ impl<'a> SummaryScreen<'a> {
             let start =
                 incident.from.map(|from| from.instant().format("%Y-%m-%d %H:%M").to_string()).unwrap_or_default();
             let (duration, title) = (wording::duration(incident), wording::title(incident));
-            let row = format!("{:<number_width$}  {start}  {duration:9}  {title}", incident.number);
+            let row = format!("{:<number_width$}  {start}  {duration:8}  {title}", incident.number);
             rows.extend(wrap_truncated(&row, self.layout.text_width(), 1));
             variants.push((if rows.len() == 1 { Always } else { Medium }, rows.clone()));
         }
@@ -327,9 +322,7 @@ impl<'a> SummaryScreen<'a> {
     /// Adds the first step of the recovery plan that repairs something, with its commands. `lead_in` precedes its text.
     fn add_fix(&mut self, lead_in: &str) {
         let Some(fix) = fix(self.document) else { return };
-        // A low risk is omitted, so that the risks that call for caution stand out.
-        let risk = if fix.risk == Risk::Low { String::new() } else { risk_suffix(fix.risk) };
-        let step = self.layout.wrap(&format!("{lead_in}{}{risk}", fix.text));
+        let step = self.layout.wrap(&format!("{lead_in}{}", describe_fix(&fix)));
         let too_long = self.layout.wrap(TOO_LONG);
         self.layout.add_section("FIX", [(Always, too_long.clone())]);
         if !fix.lines.is_empty() {

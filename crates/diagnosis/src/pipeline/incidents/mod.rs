@@ -22,7 +22,7 @@ use crate::diagnose::history::sanitize;
 use crate::diagnose::title::format_name_list;
 
 /// The rules that show two primary components at the same time.
-const SPLIT_BRAIN_RULES: [&str; 2] = ["second-group-bootstrapped", "split-brain-ignored"];
+const SPLIT_BRAIN_RULES: [&str; 3] = ["second-group-bootstrapped", "two-primary-components", "split-brain-ignored"];
 
 /// An incident of the model that reports list.
 pub(super) struct ListedIncident<'a> {
@@ -69,6 +69,7 @@ pub(super) fn list<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>]) -> Ve
     let mut listed = Vec::from_iter(by_id.into_values());
     listed.retain(|incident| incident.severity.is_some() || incident.has_reportable_outage(effects));
     listed.sort_by_key(|incident| (incident.from, incident.to));
+    listed.dedup_by(|later, earlier| earlier.absorb(later));
     for (incident, number) in listed.iter_mut().zip(1..) {
         incident.number = number;
         incident.outages.sort_by_key(|(_, outage)| outage.start.at);
@@ -77,6 +78,18 @@ pub(super) fn list<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>]) -> Ve
 }
 
 impl ListedIncident<'_> {
+    /// Takes over the outages of a later incident that has no fault of its own, and that began before a fault of this one
+    /// was resolved. Returns whether it did.
+    fn absorb(&mut self, later: &mut Self) -> bool {
+        let overlaps = self.cluster == later.cluster && !self.is_open && later.from < self.to;
+        if !overlaps || later.severity.is_some() || later.is_open {
+            return false;
+        }
+        self.to = self.to.max(later.to);
+        self.outages.append(&mut later.outages);
+        true
+    }
+
     /// Returns whether a member of the main cluster left service within the requested time range.
     fn has_reportable_outage(&self, effects: &ClusterEffects<'_>) -> bool {
         let is_too_early = !self.is_open && self.to.zip(effects.read.since).is_some_and(|(end, since)| end < since);
@@ -89,10 +102,10 @@ impl ListedIncident<'_> {
         let has_failure = self.outages.iter().any(|(_, outage)| outage.has_failure);
         if has_failure || self.severity >= Some(Severity::Error) {
             IncidentKind::Failure
-        } else if self.outages.iter().any(|(_, outage)| outage.is_planned) {
-            IncidentKind::Planned
         } else if self.severity.is_some() {
             IncidentKind::Warning
+        } else if self.outages.iter().any(|(_, outage)| outage.is_planned) {
+            IncidentKind::Planned
         } else {
             // A server that starts without a logged shutdown has not stopped on request.
             IncidentKind::Failure
@@ -122,9 +135,7 @@ impl ListedIncident<'_> {
         diagnoses: &[&Diagnosis],
         cluster_outages: &[ClusterOutage],
     ) -> Incident {
-        let kind = self.kind();
-        // A warning during a planned restart is not its cause.
-        let root = diagnoses.first().filter(|_| kind != IncidentKind::Planned);
+        let root = diagnoses.first();
         let mut outages = Vec::new();
         for (node, outage) in &self.outages {
             let (from, to) = (outage.start.at, outage.end.and_then(|end| end.at));
@@ -141,7 +152,7 @@ impl ListedIncident<'_> {
         let mut rules = diagnoses.iter().map(|found| &found.rule).chain(symptoms().map(|symptom| &symptom.rule));
         Incident {
             number: self.number,
-            kind,
+            kind: self.kind(),
             is_open: self.is_open,
             from: self.from.map(ReportTimestamp::from),
             to: self.to.map(ReportTimestamp::from),
