@@ -359,7 +359,7 @@ impl AnalysisArgs {
 
     fn add_options_and_probes(&self, scanned: &mut ScannedInputs, started: SystemTime) {
         if let Some(platform) = self.logs.platform {
-            choose_platform(&mut scanned.logs, &scanned.node_files, platform.into());
+            choose_platform(&mut scanned.logs, &Vec::from_iter(scanned.node_files.containers()), platform.into());
         }
         scanned.node_files.observations.extend(liveness::probe_servers(&scanned.logs, started));
         scanned.options = AnalysisOptions {

@@ -133,7 +133,7 @@ impl ScannedInputs {
 
     /// Records in each log what the containers and the other logs show about its platform.
     pub(super) fn with_platforms(mut self, table: &RuleTable) -> Self {
-        assign_platforms(&mut self.logs, &self.node_files, table);
+        assign_platforms(&mut self.logs, &Vec::from_iter(self.node_files.containers()), table);
         self
     }
 

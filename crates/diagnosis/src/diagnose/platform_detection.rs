@@ -12,8 +12,6 @@ use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tables::platform::Manager;
 
-use crate::check::node_files::NodeFiles;
-
 /// The platform that the user has named.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PlatformChoice {
@@ -24,8 +22,9 @@ pub enum PlatformChoice {
     Kubernetes,
 }
 
-/// Records in each log what the other inputs show about its platform.
-pub fn assign_platforms(logs: &mut [Log], files: &NodeFiles, table: &RuleTable) {
+/// Records in each log what the other inputs show about its platform. `containers` has the collected containers with the
+/// names of their nodes.
+pub fn assign_platforms(logs: &mut [Log], containers: &[(&str, &Container)], table: &RuleTable) {
     let is_agent_rule = |id| table.rule(id).is_some_and(|compiled| compiled.rule.id.starts_with("pacemaker-"));
     let has_pacemaker = logs.iter().any(|log| {
         log.facts.get(LogFact::PacemakerLines).is_some()
@@ -33,9 +32,9 @@ pub fn assign_platforms(logs: &mut [Log], files: &NodeFiles, table: &RuleTable) 
     });
     for log in logs {
         let inferred = infer_platform(log, None);
-        log.platform = match files.containers().find(|(node, _)| *node == log.name()) {
+        log.platform = match containers.iter().find(|(node, _)| *node == log.name()) {
             Some((_, container)) => {
-                Some(platform_of_container(container, files.containers().map(|(_, other)| other), &inferred))
+                Some(platform_of_container(container, containers.iter().map(|(_, other)| *other), &inferred))
             }
             None if has_pacemaker && inferred.is_host() => Some(chosen_platform(log, PlatformChoice::Pacemaker)),
             // Redaction needs the names of the namespace and the StatefulSet.
@@ -45,8 +44,8 @@ pub fn assign_platforms(logs: &mut [Log], files: &NodeFiles, table: &RuleTable) 
 }
 
 /// Gives the platform that the user has named to all logs whose container was not collected.
-pub fn choose_platform(logs: &mut [Log], files: &NodeFiles, choice: PlatformChoice) {
-    for log in logs.iter_mut().filter(|log| files.containers().all(|(node, _)| node != log.name())) {
+pub fn choose_platform(logs: &mut [Log], containers: &[(&str, &Container)], choice: PlatformChoice) {
+    for log in logs.iter_mut().filter(|log| containers.iter().all(|(node, _)| *node != log.name())) {
         log.platform = Some(chosen_platform(log, choice));
     }
 }
