@@ -350,7 +350,7 @@ impl ScannedInputs {
             cluster_size: size.max(self.node_files.saved_view_size),
             excluded_nodes: without,
             file_ids: files,
-            node_files: Some(&self.node_files),
+            containers: &Vec::from_iter(self.node_files.containers()),
         };
         let mut evidence = gather_evidence(model, &inputs);
         assume(&mut evidence);

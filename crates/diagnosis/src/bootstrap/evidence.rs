@@ -17,6 +17,7 @@ use galera_rca_model::cluster::sightings::PeerSighting;
 use galera_rca_model::cluster::thresholds::STALE_LOG_MARGIN;
 use galera_rca_model::ids::{LogId, logs_with_ids};
 use galera_rca_model::log::Log;
+use galera_rca_node::container::Container;
 use galera_rca_node::state_file::{NIL_STATE_UUID, SavedState};
 use galera_rca_rules::command::platform::Platform;
 
@@ -25,7 +26,6 @@ use super::split_brain::{
     CandidateLogs, lost_vote_refusal, split_sides, suspected_split_refusals, unverified_data_refusal,
 };
 use super::{BootstrapCandidate, BootstrapEvidence, DuplicateInput, ProvenPosition, Refusal};
-use crate::check::node_files::NodeFiles;
 use crate::diagnose::history::node_name;
 use crate::diagnose::platform_detection::{detect_platform, platform_of_container};
 
@@ -42,8 +42,8 @@ pub struct BootstrapInputs<'a> {
     pub excluded_nodes: &'a [String],
     /// The file ID of each input, keyed by its path as given.
     pub file_ids: BTreeMap<String, FileId>,
-    /// The files that describe the nodes' containers.
-    pub node_files: Option<&'a NodeFiles>,
+    /// The collected containers, with the names of their nodes.
+    pub containers: &'a [(&'a str, &'a Container)],
 }
 
 /// The `grastate.dat` of one node.
@@ -140,20 +140,18 @@ pub fn gather_evidence(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>) -
         states.insert(name.clone(), state);
     }
 
-    if let Some(files) = inputs.node_files {
-        let inferred = logs.first().map(|log| detect_platform(log).without_target()).unwrap_or_default();
-        for (node, container) in
-            files.containers().filter(|(node, _)| !is_excluded(node) && !arbitrators.contains(*node))
-        {
-            let name = printable(node.as_bytes());
-            let state = states.entry(name.clone()).or_insert_with(|| state_from_sighting(last_sightings.get(&name)));
-            state.node.name = name;
-            state.node.platform =
-                platform_of_container(container, files.containers().map(|(_, other)| other), &inferred);
-            if container.is_stopped() {
-                state.node.stopped.get_or_insert_with(|| "its container is not running".to_owned());
-                (state.has_stopped_container, state.may_be_running) = (true, false);
-            }
+    let inferred = logs.first().map(|log| detect_platform(log).without_target()).unwrap_or_default();
+    for (node, container) in
+        inputs.containers.iter().copied().filter(|(node, _)| !is_excluded(node) && !arbitrators.contains(*node))
+    {
+        let name = printable(node.as_bytes());
+        let state = states.entry(name.clone()).or_insert_with(|| state_from_sighting(last_sightings.get(&name)));
+        state.node.name = name;
+        state.node.platform =
+            platform_of_container(container, inputs.containers.iter().map(|(_, other)| *other), &inferred);
+        if container.is_stopped() {
+            state.node.stopped.get_or_insert_with(|| "its container is not running".to_owned());
+            (state.has_stopped_container, state.may_be_running) = (true, false);
         }
     }
 

@@ -49,7 +49,7 @@ fn describe(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>, name: &str) 
             cluster_size: None,
             excluded_nodes: without,
             file_ids: inputs.file_ids.clone(),
-            node_files: inputs.node_files,
+            containers: inputs.containers,
         };
         gather_evidence(model, &node_inputs).nodes.into_iter().find(|node| node.name == name)
     };
