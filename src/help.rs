@@ -78,8 +78,8 @@ pub(crate) fn with_grouped_commands(parser: Command) -> Command {
 
 /// Makes the help of every command fit on one screen, for `-h`. Parsing is not affected.
 pub(crate) fn shorten(parser: Command) -> Command {
-    let template =
-        overview_template(&parser) + "Run 'galera-rca COMMAND -h' for common options, or use --help for all of them.";
+    let template = overview_template(&parser).replacen("\n\n", "\n", 1)
+        + "Run 'galera-rca COMMAND -h' for common options, or use --help for all of them.";
     let parser = parser.mut_args(|arg| arg.hide_short_help(true));
     parser.help_template(template).max_term_width(SHORT_HELP_COLUMNS).mut_subcommands(shorten_subcommand)
 }

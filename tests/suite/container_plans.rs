@@ -119,7 +119,7 @@ fn a_stateful_set_is_bootstrapped_from_its_most_advanced_volume() {
     assert_in_order(&runbook("only-pod-0-exists", &files).steps, &order);
     let archive = evidence("only-pod-0-exists");
     let answer = Sandbox::new().run_at_root(&[&["bootstrap", archive.as_str()], &files[..]].concat()).text();
-    assert!(answer.starts_with("BOOTSTRAP mariadb-1") && !answer.contains("systemctl"), "{answer}");
+    assert!(answer.starts_with("BOOTSTRAP  mariadb-1") && !answer.contains("systemctl"), "{answer}");
 }
 
 #[test]

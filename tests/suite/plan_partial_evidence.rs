@@ -187,3 +187,34 @@ fn a_time_window_does_not_change_the_plan_of_a_report() {
     assert_eq!(outline(&plans[0].steps), outline(&runbook(case, &[])));
     assert_eq!(nodes_of(&plans[0].steps, Action::MoveDataAside), ["node3"]);
 }
+
+#[test]
+fn one_side_of_a_split_brain_gets_no_repair_without_the_log_of_the_other() {
+    let log = "tests/outages/isolated-half-with-ignore-sb/db1.log";
+    let plans = Sandbox::new().run_at_root(&["runbook", "--json", log]).json();
+    let plan: Plan = serde_json::from_value(plans[0].clone()).expect("a plan");
+    assert!(plan.steps.iter().all(|step| !step.action.is_change()), "{}", plans[0]);
+    assert_eq!(plan.steps.last().map(|step| step.action), Some(Action::Collect));
+}
+
+#[test]
+fn a_state_file_that_was_marked_safe_after_the_log_ends_needs_a_position() {
+    let sandbox = Sandbox::new();
+    for (node, lines, seqno, flag) in
+        [("node1", usize::MAX, 801, 1), ("node2", usize::MAX, 800, 0), ("node3", 350, -1, 1)]
+    {
+        let log =
+            fs::read_to_string(repo_root().join(format!("samples/bootstrap-wrong-node/{node}.log"))).expect("a log");
+        fs::create_dir(sandbox.path(node)).expect("a directory");
+        sandbox.write(&format!("{node}/{node}.log"), String::from_iter(log.split_inclusive('\n').take(lines)));
+        let uuid = "ab4561a0-e7d9-11f1-b1f2-4f1a549f113b";
+        let state = format!(
+            "# GALERA saved state\nversion: 2.1\nuuid:    {uuid}\nseqno:   {seqno}\nsafe_to_bootstrap: {flag}\n"
+        );
+        sandbox.write(&format!("{node}/grastate.dat"), state);
+    }
+    let plans = sandbox.run(&["runbook", "--json", "."]).json();
+    let plan: Plan = serde_json::from_value(plans[0].clone()).expect("a plan");
+    assert!(plan.steps.iter().all(|step| !matches!(step.action, Action::Bootstrap | Action::Start)), "{}", plans[0]);
+    assert_eq!(sandbox.run(&["--json", "."]).json()["data"]["answer"], "unknown");
+}

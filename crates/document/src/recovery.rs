@@ -63,6 +63,8 @@ pub enum EvidenceGap {
     SeveralClusters { clusters: Vec<Vec<String>>, have_same_name: bool },
     /// Peers saw the node as a member after its log ends.
     StaleLog { node: String },
+    /// A node stayed primary without quorum, and this node of the other side has no log.
+    OtherSideMissing { node: String },
     /// `--since` or `--until` has excluded lines.
     TimeWindow,
 }

@@ -415,6 +415,8 @@ fn merge_source(state: &mut NodeEvidence, source: PositionSource) {
         node.position.take_if(|_| saved_uuid.as_deref() == Some(NIL_STATE_UUID) && !state.ends_with_recovery);
         node.marked_safe = source_node.marked_safe.or(node.marked_safe);
         state.shutdown_position = None;
+        // A node that was bootstrapped without logging it can have passed the position at which its peers dropped it.
+        node.at_most.take_if(|_| is_newly_marked);
         // The log does not explain the contents of the file, so the server may have been started again.
         if is_newly_marked || (state.shut_down_cleanly && !is_from_failed_start) {
             if state.has_stopped_container {

@@ -227,6 +227,9 @@ fn describe_gap(gap: &EvidenceGap) -> String {
         EvidenceGap::StaleLog { node } => {
             format!("The log of {node} is out of date, because its peers saw it as a member after that log ends.")
         }
+        EvidenceGap::OtherSideMissing { node } => {
+            format!("{node} may be accepting writes in a primary component of its own, and its log is missing.")
+        }
         EvidenceGap::TimeWindow => {
             "--since or --until excludes a part of the logs, and a plan needs all of them.".to_owned()
         }

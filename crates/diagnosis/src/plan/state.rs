@@ -17,6 +17,9 @@ use galera_rca_rules::tables::procedures;
 use super::NodeRole;
 use crate::diagnose::platform_detection::platform_of_container;
 
+/// The rule that shows a node that stayed primary without quorum. The other side may have done the same.
+const IGNORED_QUORUM_RULE: &str = "split-brain-ignored";
+
 /// Everything that the planner knows about the cluster.
 #[derive(Clone, Debug, Default)]
 pub struct ClusterState {
@@ -186,6 +189,10 @@ impl ClusterState {
                 let (name, condition) = (name.clone(), Condition::Unreachable);
                 state.nodes.push(Node { name, condition, is_host_unreachable: true, ..Node::default() });
             }
+        }
+        if failures.iter().any(|failure| failure.rule == IGNORED_QUORUM_RULE) {
+            let unseen = state.nodes.iter().find(|node| node.host.is_none() && !node.condition.is_member());
+            state.gaps.extend(unseen.map(|node| EvidenceGap::OtherSideMissing { node: node.name.clone() }));
         }
         if state.kept_node().is_none() {
             state.choices.keep = None;

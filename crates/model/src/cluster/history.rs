@@ -426,6 +426,12 @@ impl Replay<'_, '_> {
             };
             if is_news && !is_member {
                 self.move_to(index, gtid);
+            } else if gtid.seqno < 0 && !is_member {
+                // A clean shutdown saves the seqno, so the server has run since without writing to this log.
+                let logged = self.model.final_position(&self.nodes[index].logs);
+                if logged.left_cleanly && !logged.has_failed_start {
+                    self.doubts.insert(Doubt::UnknownPosition(self.nodes[index].name.clone()));
+                }
             }
         }
         with_file
