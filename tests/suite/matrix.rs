@@ -130,6 +130,16 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("timeline", "", "--without node3", Unchanged),
     ("incidents", "", "--without node3", Removes("cannot join:")),
     ("incidents", "", "--format csv", Adds("number,kind")),
+    ("incidents", "", "--width 60", Removes(TITLE)),
+    ("*", "", "--platform kubernetes", Adds("kubectl")),
+    ("incidents, timeline, whois", "", "--platform kubernetes", Unchanged),
+    // No container or pod has the name of an input. What these options collect is checked by the tests of `collect`.
+    ("stall, compare", "", "--compose", Adds("container")),
+    ("stall, compare", "", "--containers", Adds("cannot inspect the containers")),
+    ("stall, compare", "", "--kubernetes", Adds("cannot list the pods")),
+    ("stall, compare", "", "--namespace db", Adds("cannot list the pods")),
+    ("stall, compare", "", "--context absent", Adds("cannot list the pods")),
+    ("stall, compare", "", "--kubeconfig absent", Adds("cannot list the pods")),
     ("*", "", "--incident 9", Adds("the last incident is number 1")),
     ("stall", "", "--ignore stall-table-lock", Removes("stall-table-lock")),
     // The timeline wraps the title to the width of a node's column.
@@ -512,8 +522,9 @@ fn min_severity_keeps_verdict_and_valid_ranks() {
         );
         let document = filtered.json();
         for incident in document["incidents"].as_array().expect("a list") {
-            let root = incident["root"].as_u64().expect("a rank") as usize;
-            assert_eq!(document["diagnoses"][root - 1]["title"], incident["title"], "{case}");
+            // A planned restart has no cause, and neither has an incident whose cause is hidden.
+            let Some(root) = incident["root"].as_u64() else { continue };
+            assert_eq!(document["diagnoses"][root as usize - 1]["title"], incident["title"], "{case}");
         }
         hidden += document["hidden"].as_u64().unwrap_or_default();
     }

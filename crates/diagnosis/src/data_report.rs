@@ -94,11 +94,9 @@ impl ReportWriter<'_> {
                 None => (statement.answer == DataAnswer::Lost)
                     .then(|| format!("Transactions on {} were discarded", statement.nodes.join(", "))),
             };
-            if let Some(title) = title {
-                incident.kind = IncidentKind::Failure;
-                if incident.root.is_none() {
-                    incident.title = title;
-                }
+            // A warning about the restart that ends a split brain is not its cause.
+            if let Some(title) = title.filter(|_| incident.root.is_none() || incident.kind != IncidentKind::Failure) {
+                (incident.kind, incident.root, incident.title) = (IncidentKind::Failure, None, title);
             }
             incident.recovery.extend(sentences);
             incident.data = Some(statement);

@@ -203,6 +203,12 @@ impl NodeFiles {
                 !logs.is_empty() || !snapshots.is_empty(),
             );
         }
+        for finding in findings.iter_mut().chain(&mut observed) {
+            let log = logs.iter().find(|log| finding.node.iter().next() == Some(log.name()));
+            if let Some(platform) = log.and_then(|log| log.platform.as_ref()).filter(|platform| !platform.is_host()) {
+                finding.platform = platform.clone();
+            }
+        }
         let configured = findings.into_iter().filter_map(|finding| finding.into_finding(Source::Check));
         configured.chain(observed.into_iter().filter_map(|finding| finding.into_finding(Source::Status))).collect()
     }

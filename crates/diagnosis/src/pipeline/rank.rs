@@ -8,7 +8,7 @@ use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::{CheckResult, Effect, Source};
 use galera_rca_model::cluster::incidents::Incidents;
 use galera_rca_model::cluster::thresholds::{CLOCK_SKEW, INCIDENT_GAP};
-use galera_rca_rules::schema::{Role, Severity};
+use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 use galera_rca_rules::tables::{StartupOutcome, config_check};
 
 use super::fold::Fault;
@@ -169,7 +169,10 @@ fn rank_key(
             if let Some(((began, end), (other_began, _))) = root.observed.latest.zip(other.observed.latest) {
                 let is_same_incident = other.scope.incident == root.scope.incident;
                 is_superseded |= root.is_open() && is_same_incident && other_began - end > INCIDENT_GAP;
-                let is_cause = other.role == Some(Role::Cause) && !other.observed.follows_error;
+                // A loss of contact is often only the first sign of a fault that a later finding names.
+                let is_cause = other.role == Some(Role::Cause)
+                    && !other.observed.follows_error
+                    && other.scope.resolved_by != Some(ResolvedBy::Reconnect);
                 follows_first_cause |=
                     !root.is_open() && is_same_incident && is_cause && began - other_began > CLOCK_SKEW;
             }

@@ -25,6 +25,8 @@ pub(super) struct HtmlWriter<'a> {
     pub ticket: &'a Ticket,
     pub anchors: Anchors<'a>,
     pub shrink: usize,
+    /// The base limit for the number of incidents with a write-up.
+    pub max_write_ups: usize,
 }
 
 impl HtmlWriter<'_> {
@@ -72,7 +74,7 @@ impl HtmlWriter<'_> {
 
     /// Returns the link to the write-up of an incident, or `None` if that is not on the page.
     fn incident_link(&self, number: usize) -> Option<String> {
-        let shown = with_write_up(&self.ticket.document, self.shrink);
+        let shown = with_write_up(self);
         shown.iter().any(|incident| incident.number == number).then(|| format!("#incident-{number}"))
     }
 

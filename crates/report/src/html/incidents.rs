@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use galera_rca_document::Document;
 use galera_rca_document::incident::{Incident, IncidentKind};
 use galera_rca_document::timestamp::ReportTimestamp;
 use maud::{Markup, html};
 
 use super::blocks::HtmlWriter;
-use super::limits::{MAX_INCIDENT_ROWS, MAX_WRITE_UPS, effective_limit, limit_text};
+use super::limits::{MAX_INCIDENT_ROWS, effective_limit, limit_text};
 use super::picture::MAX_LANES;
 use crate::sections::{Block, Section, incidents};
 
@@ -25,19 +24,20 @@ const CLUSTER_LANE: &str = "cluster";
 type Bars = BTreeMap<i64, (i64, bool)>;
 
 /// Returns the incidents whose write-up is on the page. These are the latest ones.
-pub(super) fn with_write_up(document: &Document, shrink: usize) -> &[Incident] {
+pub(super) fn with_write_up<'a>(writer: &HtmlWriter<'a>) -> &'a [Incident] {
+    let document = &writer.ticket.document;
     let incidents = &document.incidents;
     if document.count_incidents(IncidentKind::Planned) == incidents.len() && document.selected_incident.is_none() {
         return &[];
     }
-    &incidents[incidents.len().saturating_sub(effective_limit(MAX_WRITE_UPS, shrink))..]
+    &incidents[incidents.len().saturating_sub(effective_limit(writer.max_write_ups, writer.shrink))..]
 }
 
 /// Renders `list`, which is the section with the totals and the table, and the write-ups that its rows link to. A report
 /// on one incident has no list.
 pub(super) fn render(writer: &HtmlWriter<'_>, list: Option<&Section<'_>>) -> Markup {
     let document = &writer.ticket.document;
-    let shown = with_write_up(document, writer.shrink);
+    let shown = with_write_up(writer);
     html! {
         @if let Some(list) = list {
             @let (totals, table) = list.blocks.split_at(list.blocks.len() - 1);

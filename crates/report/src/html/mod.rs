@@ -41,7 +41,9 @@ const MAX_SHRINK: usize = 60;
 pub fn write(out: &mut dyn Write, ticket: &Ticket) -> io::Result<()> {
     let sections = sections::build(&ticket.document, Detail::Standalone(ticket));
     let shrink_factors = [1, 2, 4, 8, 20, 30, MAX_SHRINK].into_iter();
-    let mut pages = shrink_factors.map(|shrink| render_page(ticket, &render_body(ticket, &sections, shrink)));
+    let attempts = shrink_factors.flat_map(|shrink| limits::WRITE_UP_LIMITS.map(|write_ups| (shrink, write_ups)));
+    let mut pages =
+        attempts.map(|(shrink, write_ups)| render_page(ticket, &render_body(ticket, &sections, shrink, write_ups)));
     let fitting = pages.find(|page| page.0.len() <= MAX_PAGE_BYTES);
     out.write_all(fitting.unwrap_or_else(|| render_page(ticket, &header::render_minimal_page(ticket))).0.as_bytes())
 }
@@ -73,12 +75,17 @@ fn render_page(ticket: &Ticket, content: &Markup) -> Markup {
 ///
 /// All list limits and the resolution of the timeline picture are divided by `shrink`.
 pub fn render_content(ticket: &Ticket, shrink: usize) -> Markup {
-    render_body(ticket, &sections::build(&ticket.document, Detail::Standalone(ticket)), shrink)
+    render_body(
+        ticket,
+        &sections::build(&ticket.document, Detail::Standalone(ticket)),
+        shrink,
+        limits::WRITE_UP_LIMITS[0],
+    )
 }
 
-fn render_body(ticket: &Ticket, sections: &[Section<'_>], shrink: usize) -> Markup {
+fn render_body(ticket: &Ticket, sections: &[Section<'_>], shrink: usize, max_write_ups: usize) -> Markup {
     let document = &ticket.document;
-    let writer = HtmlWriter { ticket, anchors: Anchors::new(ticket, shrink), shrink };
+    let writer = HtmlWriter { ticket, anchors: Anchors::new(ticket, shrink), shrink, max_write_ups };
     html! {
         (header::render_header(&writer, sections))
         main { (render_sections(&writer, sections)) }

@@ -31,11 +31,10 @@ pub(crate) fn count_incidents(document: &Document) -> String {
 pub(crate) fn totals(document: &Document) -> Vec<(&'static str, Vec<String>)> {
     let Some(totals) = &document.totals else { return Vec::new() };
     let length = seconds((totals.to.instant() - totals.from.instant()).num_seconds());
-    let period = format!(
-        "{} ({length}), with {}",
-        totals.from.format_range(Some(totals.to)),
-        count_with_noun(totals.ssts, "SST")
-    );
+    let mut period = format!("{} ({length})", totals.from.format_range(Some(totals.to)));
+    if totals.ssts > 0 {
+        period = format!("{period}, with {}", count_with_noun(totals.ssts, "SST"));
+    }
     let cluster = totals
         .cluster
         .map_or_else(|| "Its availability is unknown without the logs of all nodes.".to_owned(), availability);
@@ -58,9 +57,9 @@ pub(crate) fn availability(availability: Availability) -> String {
         return "100% available".to_owned();
     }
     // Rounding down keeps any outage from being shown as 100%.
-    let percent =
-        ((1.0 - down_seconds as f64 / covered_seconds as f64) * 100_000.0).floor().clamp(0.0, 99_999.0) / 1000.0;
-    format!("{percent:.3}% available; down for {} in {}", seconds(down_seconds), count_with_noun(outages, "outage"))
+    let thousandths = ((covered_seconds - down_seconds) * 100_000 / covered_seconds.max(1)).clamp(0, 99_999);
+    let percent = thousandths as f64 / 1000.0;
+    format!("{percent}% available; down for {} in {}", seconds(down_seconds), count_with_noun(outages, "outage"))
 }
 
 /// Formats the time until the recovery, as in `19s` or `at least 2h 1min`.
