@@ -112,8 +112,11 @@ containerRuntimeEndpoint: unix:///run/containerd/containerd.sock
 # The kubelet can be reached only from inside the node's network namespace.
 authentication: {anonymous: {enabled: true}, webhook: {enabled: false}}
 authorization: {mode: AlwaysAllow}
-# This tolerates resource limits that cannot be raised.
-featureGates: {KubeletInUserNamespace: true}
+# The first gate tolerates resource limits that cannot be raised.
+featureGates: {KubeletInUserNamespace: true, KubeletCrashLoopBackOffMax: true}
+# By default, a container waits up to five minutes for its next start, and a pod a minute for its next check.
+crashLoopBackOff: {maxContainerRestartPeriod: 15s}
+syncFrequency: 10s
 cgroupsPerQOS: false
 enforceNodeAllocatable: []
 protectKernelDefaults: true
