@@ -262,3 +262,28 @@ fn a_stateful_set_without_pods_is_collected_from_its_claims() {
     CollectedArchive::open(&sandbox.path("all.tar.gz")).assert_no_secrets(&["hunter2"]);
     assert!(!sandbox.path("changed").exists());
 }
+
+#[test]
+fn an_unreachable_api_server_and_a_missing_permission_are_errors() {
+    let sandbox = Sandbox::new();
+    let attempt = format!("E1227 04:31:42.555723   11303 memcache.go:265] {}\n", "Unhandled Error ".repeat(15));
+    let refusal = "The connection to the server 127.0.0.1:6444 was refused";
+    sandbox.write("stderr", format!("{}{refusal}\n", attempt.repeat(5)));
+    write_stub(&sandbox, "kubectl", "cat stderr >&2; exit 1");
+    for command in ["collect", "stall", "compare"] {
+        let ran = run(&sandbox, &format!("{command} -n prod"));
+        assert!(ran.code == 2 && ran.stderr.contains(&format!("cannot list the pods: {refusal}")), "{}", ran.stderr);
+    }
+
+    let pod = json!({
+        "metadata": {"name": "db-0", "ownerReferences": [{"kind": "StatefulSet", "name": "db"}]},
+        "spec": {"containers": [{"name": "mariadb", "image": "mariadb:11.8"}]},
+    });
+    sandbox.write("pods", json!({"items": [pod]}).to_string());
+    sandbox.write("stderr", "Error from server (Forbidden): pods \"db-0\" is forbidden\n");
+    write_stub(&sandbox, "kubectl", r#"[ "$3 $4" != "get pods" ] || exec cat pods; cat stderr >&2; exit 1"#);
+    for command in ["stall", "compare"] {
+        let ran = run(&sandbox, &format!("{command} -n prod"));
+        assert!(ran.code == 2 && ran.stderr.contains("may create pods/exec"), "{}{}", ran.text(), ran.stderr);
+    }
+}

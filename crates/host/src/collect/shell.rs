@@ -140,9 +140,19 @@ pub(super) fn read_text(mut file: &File) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
+/// Returns whether a line is from the internal log of `kubectl`, as in `E1227 04:31:42.555723 11303 memcache.go:265] …`.
+fn is_kubectl_log_line(line: &str) -> bool {
+    let source = line.split_whitespace().nth(3);
+    line.starts_with(['I', 'W', 'E']) && source.is_some_and(|source| source.contains(".go:") && source.ends_with(']'))
+}
+
 /// Joins the last three nonempty lines into one line of at most 400 characters.
 fn summarize_stderr(stderr: &str) -> String {
-    let lines: Vec<&str> = stderr.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+    let mut lines: Vec<&str> = stderr.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+    // kubectl logs each attempt to connect before it prints its message, which would then be cut off.
+    if !lines.iter().all(|line| is_kubectl_log_line(line)) {
+        lines.retain(|line| !is_kubectl_log_line(line));
+    }
     lines[lines.len().saturating_sub(3)..].join(" ").chars().take(400).collect()
 }
 

@@ -34,6 +34,9 @@ pub enum ProgramError {
     Untrusted { name: String, reason: TrustError },
     #[error("cannot run {name}: {error}")]
     Spawn { name: String, error: io::Error },
+    /// Kubernetes has refused `kubectl exec`. `message` is its response.
+    #[error("cannot run the client in a pod: {message}; use an account that may create pods/exec")]
+    ExecForbidden { message: String },
     /// A stage of the pipeline has an empty argument vector.
     #[error("the command is empty")]
     EmptyStage,

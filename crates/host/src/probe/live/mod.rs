@@ -261,6 +261,13 @@ fn log_in(command: &CommandSpec, options: &ConnectOptions) -> Result<Result<Clie
     let enters_container = command.stages.iter().flatten().next().is_some_and(|program| is_container_tool(program));
     let timeout = options.timeout + if enters_container { EXEC_TIME_LIMIT } else { Duration::ZERO };
     let response = run_statements(&mut client, PRIVILEGE_CHECK, timeout);
+    // A missing permission says nothing about the server, which must not be reported as unresponsive.
+    if let Err(QueryError::Disconnected { reason, .. }) = &response
+        && enters_container
+        && reason.starts_with("Error from server (Forbidden)")
+    {
+        return Err(ProgramError::ExecForbidden { message: reason.clone() });
+    }
     Ok(response.map(|output| ClientLogin { client, has_process_privilege: !is_access_denied(&output) }))
 }
 
