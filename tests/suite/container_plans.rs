@@ -122,6 +122,21 @@ fn a_stateful_set_is_bootstrapped_from_its_most_advanced_volume() {
     assert!(answer.starts_with("BOOTSTRAP  mariadb-1") && !answer.contains("systemctl"), "{answer}");
 }
 
+/// In the first case, mariadb-0 has restored its view and its position, but pc.recovery cannot complete.
+#[test]
+fn a_plan_does_not_wait_for_pods_that_are_never_created() {
+    for case in ["first-pod-waits-with-its-position", "scaled-to-zero"] {
+        let steps = runbook(case, &[]).steps;
+        assert_in_order(&steps, &[r#""replicas":0"#, "storage-mariadb-2", "--node mariadb-2=mariadb-2-recovered.log"]);
+        assert!(steps.iter().all(|step| !matches!(step.action, Action::Wait | Action::Fix)), "{}", transcript(&steps));
+        // The archive of the guide may have the only copy of the logs.
+        let plan = Sandbox::new().run_at_root(&["runbook", evidence(case).as_str()]).text();
+        assert!(!plan.contains("-o cluster.tar.gz"), "{plan}");
+        let screen = collapse_whitespace(&Sandbox::new().run_at_root(&["--brief", evidence(case).as_str()]).text());
+        assert!(screen.contains("recover the position of each volume"), "{screen}");
+    }
+}
+
 #[test]
 fn an_inferred_platform_is_named_and_can_be_overridden() {
     let case = evidence("pod-log-read-from-its-volume");

@@ -58,7 +58,8 @@ struct CheckText {
 impl FindingText for CheckText {
     fn write(&self, observed: ObservedFault) -> Diagnosis {
         let ConfigCheck { id, title, category, cause, why, impact, verify, sources, .. } = self.check;
-        let (alternatives, remedy) = (&[], &[schema::Remedy::fix(self.check.step.clone(), self.check.risk)]);
+        let fix = schema::Remedy::fix(self.check.step.clone(), self.check.risk);
+        let (alternatives, remedy) = (&[], &[schema::Remedy { kind: self.values.remedy_kind, ..fix }]);
         let template =
             DiagnosisTemplate { id, title, category, cause, why, impact, alternatives, verify, remedy, sources };
         let mut diagnosis = build_diagnosis(&template, observed, &self.values);

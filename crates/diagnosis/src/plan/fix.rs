@@ -32,7 +32,13 @@ pub fn first_fix(document: &Document, headline: Option<&Diagnosis>) -> Option<Fi
         let remedy = fault.as_ref()?.remedies.iter().find(|remedy| is_wanted(remedy))?;
         from_remedy(&state, remedy)
     };
-    if let Some(fix) = own_step(&|remedy| remedy.kind == RemedyKind::Fix) {
+    // A check outlines the bootstrap on its platform, which says more than the first step toward the positions.
+    let outlines_bootstrap = headline.is_some_and(|diagnosis| diagnosis.source == Source::Check)
+        && planned.iter().any(|step| step.action == Action::RecoverPosition);
+    let is_fix = |remedy: &Remedy| {
+        remedy.kind == RemedyKind::Fix || (remedy.kind == RemedyKind::Bootstrap && outlines_bootstrap)
+    };
+    if let Some(fix) = own_step(&is_fix) {
         return Some(with_warning(fix, &state));
     }
     if fault.iter().flat_map(|fault| &fault.remedies).any(|remedy| remedy.kind == RemedyKind::ResetDesync)

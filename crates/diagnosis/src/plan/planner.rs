@@ -180,8 +180,10 @@ impl Situation {
             |node: &Node| node.condition == Condition::Unreachable && !(node.needs_restart && node.host.is_some());
         // A start that shows no problem may have reached a member whose log is missing.
         let mut remedies = state.faults.iter().flat_map(|fault| &fault.remedies);
+        let is_seen =
+            |node: &Node| node.host.is_some() || (node.supervisor.is_some() && node.condition == Condition::Down);
         let is_known_to_be_down =
-            nodes.iter().all(|node| node.host.is_some()) && remedies.any(|remedy| remedy.kind == RemedyKind::Bootstrap);
+            nodes.iter().all(is_seen) && remedies.any(|remedy| remedy.kind == RemedyKind::Bootstrap);
         let is_starting = |node: &Node| {
             node.condition == Condition::Joining
                 && !node.is_failing_to_start

@@ -10,7 +10,7 @@ use galera_rca_document::recovery::{Divergence, EvidenceGap, FollowUpDetail, Hos
 use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, RemedyStep, Source};
 use galera_rca_log::parse::vocabulary::TransferOutcome;
 use galera_rca_model::state::OperationalState;
-use galera_rca_rules::command::platform::Platform;
+use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk, Role, RunOn, Severity, StepTarget};
 use galera_rca_rules::tables::procedures;
 
@@ -55,6 +55,8 @@ pub struct Node {
     pub unique: Option<UniqueData>,
     /// The facts from its own log. `None` if it is known only from other logs.
     pub host: Option<HostFacts>,
+    /// What runs its container, if `collect` has described that. A pod that does not exist has no log to show it.
+    pub supervisor: Option<Supervisor>,
     /// Whether `collect` could not reach its host.
     pub is_host_unreachable: bool,
     /// Whether it is a member that is desynced without being the donor of a transfer.
@@ -172,7 +174,8 @@ impl ClusterState {
             if facts.choices.without.contains(&status.node) || facts.non_members.contains(&status.node) {
                 continue;
             }
-            let node = Node::from_status(document, status, &failures);
+            let supervisor = state.platforms.get(&status.node).map(|platform| platform.supervisor);
+            let node = Node { supervisor, ..Node::from_status(document, status, &failures) };
             if !facts.arbitrators.contains(&node.name) {
                 state.nodes.push(node);
             } else if status.own_log || status.state != OperationalState::Disconnected {
@@ -432,16 +435,14 @@ impl Node {
         self.condition == Condition::Joining && self.host.as_ref().is_some_and(|host| host.waits_for_saved_view)
     }
 
-    /// Returns whether the node's current or next start has the position of its data. A node without a log is assumed
-    /// to, because nothing shows its platform.
+    /// Returns whether the node's current or next start has the position of its data. A node is assumed to if nothing
+    /// shows its platform.
     pub fn starts_with_position(&self, condition: Condition) -> bool {
-        self.host.as_ref().is_none_or(|host| {
-            if self.is_waiting() && condition == Condition::Joining {
-                host.started_with_position
-            } else {
-                host.platform.supervisor.table().recovers_position
-            }
-        })
+        match &self.host {
+            Some(host) if self.is_waiting() && condition == Condition::Joining => host.started_with_position,
+            Some(host) => host.platform.supervisor.table().recovers_position,
+            None => self.supervisor.is_none_or(|supervisor| supervisor.table().recovers_position),
+        }
     }
 
     fn from_status(document: &Document, status: &NodeStatus, failures: &[&Diagnosis]) -> Self {

@@ -649,7 +649,11 @@ impl<'a> Steps<'a> {
             files = format!("{files} --node {name}={file}");
         }
         // The first archive may have the only copy of the logs of deleted pods.
-        let archive = if recovered.is_empty() { "cluster.tar.gz" } else { "stopped.tar.gz" };
+        let archive = match recovered {
+            [] if self.has_stateful_set() => "current.tar.gz",
+            [] => "cluster.tar.gz",
+            _ => "stopped.tar.gz",
+        };
         let commands = match self.collect_arguments() {
             Some(selection) => vec![
                 format!("galera-rca collect {selection} -o {archive}"),
