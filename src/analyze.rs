@@ -44,7 +44,24 @@ pub(crate) struct AnalyzeArgs {
 /// # Errors
 /// The options or rules are invalid, a secret would survive redaction, or the output cannot be written.
 pub(crate) fn run(options: &AnalyzeArgs) -> Result<u8> {
-    let analyses = options.incident.restrict(&options.analysis).analyze_each_cluster()?;
+    let mut analyses = options.incident.restrict(&options.analysis).analyze_each_cluster()?;
+    if let [Analysis { document, scanned }] = &analyses[..]
+        && options.output.format.selected() == OutputFormat::Text
+    {
+        // Each input has had its error message, and a report would only repeat them.
+        if !scanned.problems.is_empty() && document.inputs.iter().all(|input| input.lines == 0 && input.bytes == 0) {
+            return Ok(options.exit_policy.exit_status(document));
+        }
+        // The list must have the numbers that `incidents` and `--incident` use. A pipe cannot be read again.
+        let has_partial_list = document.leads_with_incidents() && document.coverage.has_discarded_history;
+        if has_partial_list
+            && options.detail.is_brief()
+            && scanned.problems.is_empty()
+            && !options.analysis.logs.has_stream()
+        {
+            analyses = vec![options.analysis.analyze_long_history()?];
+        }
+    }
     let mut secrets =
         options.redaction.is_requested().then(|| secrets::build_redactor(&analyses, &options.redaction)).transpose()?;
     let mut output = Vec::new();

@@ -107,7 +107,7 @@ pub(crate) fn advise(analysis: &Analysis, decision: BootstrapDecision) -> Result
             duplicate.node_name
         );
     }
-    Ok(BootstrapAnswer::new(decision))
+    Ok(BootstrapAnswer::new(decision).with_states(&analysis.document.now))
 }
 
 /// Feeds the state files among `inputs` to the session and returns the remaining inputs. A data directory stands for

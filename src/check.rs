@@ -88,6 +88,9 @@ pub(crate) struct CheckArgs {
     /// Needed only if the snapshots do not include the Uptime status variable.
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub interval: Option<Duration>,
+    /// Print only the one-screen summary.
+    #[arg(long, help_heading = crate::help::OUTPUT)]
+    pub brief: bool,
     #[command(flatten)]
     pub analysis: AnalysisArgs,
     #[command(flatten)]
@@ -140,7 +143,7 @@ pub(crate) fn run(options: &CheckArgs) -> Result<u8> {
         print_diff(&analysis.document)?;
         return Ok(analysis.exit_status(false));
     }
-    options.output.print(&analysis.document, DetailArgs::FULL)?;
+    options.output.print(&analysis.document, if options.brief { DetailArgs::BRIEF } else { DetailArgs::FULL })?;
     Ok(options.exit_policy.exit_status(&analysis.document))
 }
 

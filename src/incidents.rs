@@ -6,10 +6,9 @@ use std::num::NonZeroUsize;
 
 use anyhow::Result;
 use clap::{Args, ValueEnum};
-use galera_rca_model::event_log;
 use galera_rca_report::incidents;
 
-use super::logs::{AnalysisArgs, InputArgs};
+use super::logs::AnalysisArgs;
 use super::options::{Format, FormatArgs};
 use super::secrets::{self, RedactionArgs};
 use super::terminal::{self, TerminalArgs};
@@ -71,7 +70,7 @@ impl IncidentArgs {
 
 /// Prints the list. Returns exit status 2 if an input could not be read, and 0 otherwise.
 pub(crate) fn run(options: &IncidentsArgs) -> Result<u8> {
-    let analysis = options.analysis.analyze_with(event_log::INCIDENT_LIMITS, InputArgs::or_local_log)?;
+    let analysis = options.analysis.analyze_long_history()?;
     let build_redactor = || secrets::build_redactor(std::slice::from_ref(&analysis), &options.redaction);
     let mut redactor = options.redaction.is_requested().then(build_redactor).transpose()?;
     let redacted =

@@ -256,6 +256,11 @@ impl AnalysisArgs {
         self.analyze_with(event_log::DIAGNOSIS_LIMITS, InputArgs::or_local_log)
     }
 
+    /// Like [`Self::analyze`], but keeps the records of about a thousand incidents.
+    pub fn analyze_long_history(&self) -> Result<Analysis> {
+        self.analyze_with(event_log::INCIDENT_LIMITS, InputArgs::or_local_log)
+    }
+
     /// Like [`Self::analyze`], for commands that read more than logs. `feed_non_logs` feeds the other inputs to the
     /// session and returns the logs. `limits` caps the events that are kept for each log.
     pub fn analyze_with(

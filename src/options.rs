@@ -154,6 +154,8 @@ pub(crate) struct DetailArgs {
 impl DetailArgs {
     /// Always prints the full report. This is for lists of findings, where the first entry is not the whole answer.
     pub(crate) const FULL: Self = Self { full: true, brief: false };
+    /// Always prints the one-screen summary.
+    pub(crate) const BRIEF: Self = Self { full: false, brief: true };
 
     /// Returns whether only the one-screen summary is printed.
     pub(crate) fn is_brief(self) -> bool {

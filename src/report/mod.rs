@@ -78,7 +78,7 @@ pub(crate) fn run(options: &ReportArgs) -> Result<u8> {
         used_paths.push(file);
     }
     let needs_second_pass = options.analysis.has_time_window()? && !options.analysis.logs.has_stream();
-    let analysis = options.incident.restrict(&options.analysis).analyze()?;
+    let analysis = options.incident.restrict(&options.analysis).analyze_long_history()?;
     let status = options
         .fail_on
         .map_or(analysis.exit_status(false), |fail_on| FailOnArgs { fail_on }.exit_status(&analysis.document));

@@ -181,6 +181,10 @@ fn non_log_input_is_reported_and_never_healthy() {
             assert!(ran.stderr.contains(message), "{input}: {}", ran.stderr);
             assert_eq!(ran.stderr.lines().count(), 1, "{}", ran.stderr);
             let text = ran.text();
+            if format == "text" {
+                assert_eq!(text, "", "a report on {input} would only repeat the error message");
+                continue;
+            }
             assert!(text.to_lowercase().contains("unknown"), "{input} {format}: {text}");
             assert!(!text.to_lowercase().contains("healthy"), "{input} {format}: {text}");
             assert!(!text.contains("No rule found anything"), "{input} {format}: {text}");

@@ -161,3 +161,31 @@ fn past_incident_has_the_states_of_its_time_and_no_plan() {
     let unknown = sandbox.run(&["--incident", "4", "db1.log"]);
     assert!(unknown.code == 2 && unknown.stderr.contains("the last incident is number 3"), "{}", unknown.stderr);
 }
+
+#[test]
+fn split_brain_is_one_incident_until_a_side_has_rejoined() {
+    let (sandbox, _) = recorded_cluster();
+    let incidents = list(&sandbox, &LOGS);
+    let split_brains = Vec::from_iter(incidents.iter().filter(|incident| incident["split_brain"] == true));
+    assert_eq!(split_brains.len(), 1, "{split_brains:#?}");
+    assert_eq!(split_brains[0]["data"]["answer"], "lost");
+}
+
+#[test]
+fn time_range_has_its_own_outage_and_the_states_at_its_end() {
+    let (sandbox, _) = recorded_cluster();
+    let range = ["--since", "2026-12-26T08:26:30", "--until", "2026-12-26T08:26:53"];
+    let document = sandbox.run(&[&["--json"][..], &range, &LOGS].concat()).json();
+    assert!(document["cluster_outage"]["from"].as_str().is_some_and(|from| from.contains("08:26:4")), "{document}");
+    let nodes = document["range_end"]["nodes"].as_array().expect("the states");
+    assert!(nodes.len() == 3 && nodes.iter().all(|node| node["state"] != "synced"), "{nodes:?}");
+    let screen = sandbox.run(&[&["--brief"][..], &range, &LOGS].concat()).text();
+    assert!(screen.contains("At the end of the time range (2026-12-26 08:26:53)"), "{screen}");
+}
+
+#[test]
+fn bootstrap_says_first_that_the_cluster_appears_to_be_running() {
+    let (sandbox, _) = recorded_cluster();
+    let text = sandbox.run(&[&["bootstrap"][..], &LOGS].concat()).text();
+    assert!(text.starts_with("NONE YET  The cluster appears to be running"), "{text}");
+}

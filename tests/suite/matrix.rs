@@ -173,12 +173,12 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("runbook", "--format text", "--list", Adds("rotate-ca")),
     ("runbook", "", "--format markdown", Adds("# Runbook")),
     ("runbook", "", "--size 3", DiffersOnlyIn(" --size 3")),
-    // A plan needs all lines, so `runbook` reads them, and `report` refers to `runbook` for the steps.
+    // A plan needs all lines, so `runbook` and `report` read them for it.
     ("runbook", "", "--since 2026-12-01", Adds("do not apply to a recovery plan")),
     ("runbook", "", "--until 2026-01-01", Adds("do not apply to a recovery plan")),
-    ("report", "", "--since 2026-01-01", Adds("a plan needs all of them")),
+    ("report", "", "--since 2026-01-01", Unchanged),
     ("report", "", "--since 2026-12-01", Adds("the logs have no lines in the time range")),
-    ("report", "", "--until 2026-12-01", Adds("a plan needs all of them")),
+    ("report", "", "--until 2026-12-01", Unchanged),
     ("report", "", "--until 2026-01-01", Adds("the logs have no lines in the time range")),
     ("runbook", "", "--keep node3", Adds("galera_new_cluster")),
     ("runbook", "", "--without node3", Adds("nothing that needs to be repaired")),
@@ -205,6 +205,7 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("*", "", "--socket absent.sock", Unchanged),
     ("check", "my.cnf", "--upgrade-to 11.8", Adds("MariaDB 11.8")),
     ("check", "my.cnf", "--server-version 11.8", Adds("options of MariaDB 11.8.")),
+    ("check", "my.cnf", "--brief", Adds("MORE")),
     ("check", "my.cnf", "--diff", Adds("no findings can be fixed by a patch")),
     ("check", "my.cnf", "--here", Removes("The TLS files of")),
     ("check", "my.cnf", "--downtime 4h", Adds("gcache")),

@@ -74,6 +74,7 @@ mod timeline;
 mod tls;
 mod transports;
 mod upgrade;
+mod usability;
 mod verbose;
 mod verify;
 mod versions;

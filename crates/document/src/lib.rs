@@ -74,7 +74,10 @@ pub struct Document {
     /// The last state of each node that the logs prove, sorted by node name.
     #[serde(default)]
     pub now: Vec<NodeStatus>,
-    /// The latest period in which no node served clients. Absent if the logs show none.
+    /// The states at the time of `--until`. Absent without that option, or if the logs end earlier.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub range_end: Option<RangeEnd>,
+    /// The latest period in which no node served clients. Absent if the logs show none in the requested time range.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster_outage: Option<ClusterOutage>,
     /// Whether transactions were lost or are at risk. Absent if the evidence shows no position.
@@ -131,6 +134,14 @@ pub struct Document {
     /// In a redacted copy, which lacks the facts for a plan, the redacted FIX of the original. Not serialized.
     #[serde(skip)]
     pub redacted_fix: Option<recovery::FirstFix>,
+}
+
+/// The end of the requested time range, and the state of each node at that time.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct RangeEnd {
+    pub at: ReportTimestamp,
+    /// Sorted by node name.
+    pub nodes: Vec<NodeStatus>,
 }
 
 /// A period in which no node of the cluster served clients.
@@ -191,6 +202,8 @@ pub struct InputCoverage {
     pub is_outside_window: bool,
     /// True if too little is known about a running node to call it healthy.
     pub is_inconclusive: bool,
+    /// True if the records of old incidents were discarded to limit memory use.
+    pub has_discarded_history: bool,
 }
 
 /// The overall health of the cluster.
@@ -672,6 +685,7 @@ impl Document {
             headline: Headline::default(),
             recovered: false,
             now: Vec::new(),
+            range_end: None,
             cluster_outage: None,
             data: None,
             diagnoses: Vec::new(),

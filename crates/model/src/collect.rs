@@ -89,6 +89,14 @@ impl<'a> EventRecord<'a> {
     fn first_line(&self) -> &'a [u8] {
         self.text.get(..self.first_line_len).unwrap_or(self.text)
     }
+
+    /// Returns the index and the text of the line of a view that repeats the name in an [`Event::DuplicateName`].
+    fn line_of_duplicate(&self, event: &Event) -> Option<(usize, &'a [u8])> {
+        let Event::DuplicateName { name } = event else { return None };
+        let ending = format!(", {name}");
+        let lines = self.text.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
+        lines.enumerate().filter(|(_, line)| line.ends_with(ending.as_bytes())).nth(1)
+    }
 }
 
 /// Builds the `Log` of one server from its scanned blocks.
@@ -336,7 +344,12 @@ impl<'a> Collector<'a> {
             for &signature in record.matched_signatures {
                 self.add_event(signature, event, position, text);
             }
-            if let Some(inferred) = detect_duplicate_name(event).or_else(|| detect_history_mismatch(event)) {
+            if let Some(inferred) = detect_duplicate_name(event) {
+                let (offset, member) = record.line_of_duplicate(&inferred).unwrap_or((0, text));
+                let number = record.inner.get(offset).map_or(line.number + offset as u64, |origin| origin.raw_line);
+                self.match_event(file, &HitLine { number, ..line.clone() }, &inferred, time, member);
+            }
+            if let Some(inferred) = detect_history_mismatch(event) {
                 self.match_event(file, line, &inferred, time, text);
             }
             if let Some(outcome) = self.vote_outcome.observe(event, time, text) {

@@ -32,6 +32,7 @@ use error::PageError;
 use galera_rca_document::Diagnosis;
 use galera_rca_input::{open, read_small_file};
 use galera_rca_log::decode::DecodeOptions;
+use galera_rca_model::event_log::INCIDENT_LIMITS;
 use galera_rca_node::kind::{SNIFF_BYTES, is_snapshot};
 use galera_rca_report::{explain, html};
 use galera_rca_scan::scanner::Scanner;
@@ -107,7 +108,11 @@ fn analyze_clusters(scanner: &Scanner, paths: Vec<PathBuf>, year: i32) -> Result
     let decode_options = DecodeOptions::with_year(year);
     let mut session = Session::with_settings(
         scanner,
-        SessionSettings { decode_options: decode_options.clone(), ..SessionSettings::default() },
+        SessionSettings {
+            decode_options: decode_options.clone(),
+            limits: INCIDENT_LIMITS,
+            ..SessionSettings::default()
+        },
     );
     session.enable_index(Arc::new(block_store::BoundedBlockStore::default()));
     let (snapshots, logs): (Vec<_>, Vec<_>) = paths.into_iter().partition(|path| is_snapshot_file(path));

@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use anstyle::AnsiColor;
 use galera_rca_diagnosis::bootstrap::BootstrapCandidate;
 use galera_rca_diagnosis::bootstrap::excluded::ExcludedNode;
+use galera_rca_diagnosis::diagnose::title::format_name_list;
 use galera_rca_diagnosis::plan::bootstrap::BootstrapAnswer;
 use galera_rca_document::printable::printable;
 
@@ -17,19 +18,23 @@ use super::text::{TextOptions, TextWriter};
 /// # Errors
 /// Returns an error if writing to `out` fails.
 pub fn write(out: &mut dyn Write, answer: &BootstrapAnswer, options: TextOptions) -> io::Result<()> {
-    let BootstrapAnswer { decision: answer, compare, steps } = answer;
+    let BootstrapAnswer { decision: answer, appear_running, compare, steps } = answer;
     let mut page = TextWriter { out, options };
     match &answer.bootstrap {
         Some(name) => {
             page.write_headline(AnsiColor::Green.on_default().bold(), "BOOTSTRAP", &escape(name))?;
         }
         None => {
-            page.write_headline(
-                AnsiColor::Red.on_default().bold(),
-                // Scripts match the first word of the output, which is `BOOTSTRAP` or `NONE`.
-                "NONE YET",
-                "Do not bootstrap any node based on these files",
-            )?;
+            let headline = if appear_running.is_empty() {
+                "Do not bootstrap any node based on these files"
+            } else {
+                "The cluster appears to be running, so do not bootstrap any node"
+            };
+            // Scripts match the first word of the output, which is `BOOTSTRAP` or `NONE`.
+            page.write_headline(AnsiColor::Red.on_default().bold(), "NONE YET", headline)?;
+            if !appear_running.is_empty() {
+                page.write_field("STATUS", &describe_running(appear_running))?;
+            }
             for refusal in &answer.refusals {
                 page.write_field("MISSING", &escape(&refusal.doubt))?;
                 page.write_field("", &format!("  Provide {}", escape(&refusal.ask)))?;
@@ -49,6 +54,15 @@ pub fn write(out: &mut dyn Write, answer: &BootstrapAnswer, options: TextOptions
     }
     runbook::write_steps(&mut page, "COMPARE", compare)?;
     runbook::write_steps(&mut page, "STEPS", steps)
+}
+
+fn describe_running(nodes: &[String]) -> String {
+    let names = format_name_list(&Vec::from_iter(nodes.iter().map(String::as_str)));
+    let verb = if nodes.len() == 1 { "was" } else { "were" };
+    format!(
+        "{names} {verb} in service at the end of the logs. While any node is in service, start the others normally. Continue below \
+         only if all servers have stopped since, as after a power loss."
+    )
 }
 
 /// Formats a node's last known position (`uuid:seqno`), its source, and the evidence that the node has stopped.

@@ -73,7 +73,9 @@ impl TextWriter<'_> {
         let (lines, open) = (count_with_noun(summary.lines as usize, "line"), summary.open.len());
         let text = format!("{lines} read, {gaps}, {open} {} open", if open == 1 { "diagnosis" } else { "diagnoses" });
         self.write_headline(Style::new().bold(), &format!("{}  END", summary.at.format_time()), &text)?;
-        self.write_field("STATUS", &super::summary::summarize_nodes(&summary.now, Some(summary.at)))?;
+        let mut nodes = summary.now.clone();
+        nodes.retain(|node| node.own_log || node.state != OperationalState::Unknown);
+        self.write_field("STATUS", &super::summary::summarize_nodes(&nodes, Some(summary.at)))?;
         for alert in &summary.open {
             let text = format!("#{} {}: {}", alert.number, alert.node, alert.title);
             self.write_headline(severity_style(alert.severity), alert_label(alert.severity), &text)?;

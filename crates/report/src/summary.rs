@@ -2,9 +2,11 @@
 //! every report format.
 
 use chrono::TimeDelta;
+use galera_rca_diagnosis::diagnose::title::format_name_list;
+use galera_rca_document::history::{Vote, VoteWinner};
 use galera_rca_document::node_status::{NodeStatus, join_as_prose, limited_names};
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{ClusterOutage, ConfidenceLevel, Diagnosis, Document, Verdict};
+use galera_rca_document::{ClusterOutage, ConfidenceLevel, Diagnosis, Document, Evidence, RangeEnd, Verdict};
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::Maturity;
 
@@ -27,6 +29,12 @@ pub(crate) fn liveness_note(document: &Document) -> Option<String> {
 /// Summarizes all nodes on one line, such as `node3: down since 07:49:14 (crashed); node1, node2: Synced`.
 pub(crate) fn summarize_nodes(nodes: &[NodeStatus], logs_end: Option<ReportTimestamp>) -> String {
     describe_node_groups(nodes, logs_end).join("; ")
+}
+
+/// States the nodes' states at the time of `--until`, or returns `None` if that is not before the end of the logs.
+pub(crate) fn describe_range_end(document: &Document) -> Option<String> {
+    let RangeEnd { at, nodes } = document.range_end.as_ref()?;
+    Some(format!("At the end of the time range ({}): {}", at.format_date_time(), summarize_nodes(nodes, Some(*at))))
 }
 
 /// Groups the nodes by state, with the worst state first, and describes each group, as in `node1, node2: Synced`.
@@ -128,6 +136,34 @@ pub(crate) fn short_log_note(document: &Document) -> Option<&'static str> {
 pub(crate) fn summarize_resolved(diagnosis: &Diagnosis) -> String {
     let when = diagnosis.first_seen.map(|first| first.format_range(diagnosis.in_service_since));
     format!("{}: {}", when.unwrap_or_default(), diagnosis.title)
+}
+
+/// Says who won the last inconsistency vote in the incident of `diagnosis` and who left, or returns `None` if there was
+/// no vote with a known result.
+pub(crate) fn describe_vote(document: &Document, diagnosis: &Diagnosis) -> Option<String> {
+    let incident = document.incident_of(diagnosis)?;
+    let is_in_incident = |vote: &&Vote| incident.from <= vote.at && (incident.is_open || vote.at <= incident.to);
+    let vote = document.history.votes.iter().rfind(is_in_incident)?;
+    let (winners, action) = match vote.winner? {
+        VoteWinner::Success => (&vote.succeeded, "applied"),
+        VoteWinner::Error => (&vote.failed, "could not apply"),
+    };
+    let names = |nodes: &[String]| format_name_list(&Vec::from_iter(nodes.iter().map(String::as_str)));
+    if winners.is_empty() || vote.expelled.is_empty() {
+        return None;
+    }
+    let (winners, losers) = (names(winners), names(&vote.expelled));
+    Some(format!("{winners} {action} write-set {} and won the vote, so {losers} left the cluster.", vote.seqno))
+}
+
+/// Cites a line as `FILE:LINE`. Nobody can look up a line of a pipe, so its node and time are added.
+pub(crate) fn cite(document: &Document, line: &Evidence) -> String {
+    let place = format!("{}:{}", short_file_name(document, &line.input), line.line);
+    if line.input != galera_rca_input::STDIN || line.node == line.input {
+        return place;
+    }
+    let time = line.time.map(|time| format!(" at {}", time.format_time())).unwrap_or_default();
+    format!("{place} ({}{time})", line.node)
 }
 
 /// Returns the shortest trailing part of an input's path that distinguishes it from the other inputs.

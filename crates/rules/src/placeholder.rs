@@ -14,6 +14,7 @@ pub const FACTS: &[(&str, CaptureType)] = &[
     ("observers", CaptureType::Text),
     ("peer", CaptureType::Node),
     ("peer_address", CaptureType::Address),
+    ("cluster_name_option", CaptureType::Text),
     ("log", CaptureType::Path),
     ("datadir", CaptureType::Path),
     ("cluster_name", CaptureType::Word),

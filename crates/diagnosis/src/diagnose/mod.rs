@@ -33,7 +33,7 @@ pub mod rule_match;
 pub(crate) mod runnable;
 mod simultaneous;
 pub(crate) mod summary;
-pub(crate) mod title;
+pub mod title;
 mod trace;
 mod transfer_peers;
 mod values;

@@ -41,11 +41,12 @@ pub(crate) fn describe_logs(table: &RuleTable, model: &ClusterModel<'_>) -> Docu
 /// Returns the latest period in which the cluster with the most logs had no node in service.
 fn cluster_outage(model: &ClusterModel<'_>) -> Option<ClusterOutage> {
     let outage = model.last_cluster_outage(ClusterId::MAIN)?;
-    let end = outage.end.map_or_else(|| model.end_time(), |end| end.at)?;
+    let start = outage.start.at?;
+    let end = outage.end.map_or_else(|| model.end_of_open_period(start), |end| end.at)?;
     Some(ClusterOutage {
         from: outage.start.report_time(model.logs())?.into(),
         to: outage.end.and_then(|end| end.report_time(model.logs())).map(ReportTimestamp::from),
-        seconds: (end - outage.start.at?).num_seconds().max(0),
+        seconds: (end - start).num_seconds().max(0),
     })
 }
 

@@ -89,7 +89,7 @@ impl DiagnosisNodes<'_> {
 }
 
 /// Formats names as `node1, node2 and node3`, or as `node1, node2 and 3 more` if there are more than four.
-pub(crate) fn format_name_list(names: &[&str]) -> String {
+pub fn format_name_list(names: &[&str]) -> String {
     match names {
         [first, second, rest @ ..] if names.len() > MAX_LISTED_NAMES => {
             format!("{first}, {second} and {} more", rest.len())

@@ -49,6 +49,11 @@ impl Placeholders for MatchPlaceholders<'_> {
             "node" => Some((self.blamed.names.as_ref()?.to_string(), CaptureType::Text)),
             "observer" => node(Some(self.observer())),
             "observers" => Some((self.observers.clone(), CaptureType::Text)),
+            "cluster_name_option" => {
+                let (name, log) = (self.blamed.names.as_ref()?.to_string(), self.blamed.log.map(|log| &self.logs[log]));
+                let option = if is_arbitrator(&name, log) { "the group option" } else { "wsrep_cluster_name" };
+                Some((option.to_owned(), CaptureType::Text))
+            }
             "log" => Some((self.log_file(log?)?, CaptureType::Path)),
             "release" => Some((self.running_versions()?.server()?.to_string(), CaptureType::Word)),
             "donor_release" => Some((self.running_versions()?.donor()?.to_string(), CaptureType::Word)),

@@ -23,7 +23,9 @@ use std::collections::BTreeMap;
 use chrono::NaiveDateTime;
 use effect::ClusterEffects;
 use galera_rca_document::headline::Headline;
-use galera_rca_document::{DiagnosisCheck, Document, InputCoverage, InputSummary, ToolInfo, Verdict};
+use galera_rca_document::{
+    ClusterOutage, DiagnosisCheck, Document, InputCoverage, InputSummary, RangeEnd, ToolInfo, Verdict,
+};
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::history::SavedPosition;
 use galera_rca_model::cluster::incidents::Incidents;
@@ -122,15 +124,29 @@ pub fn analyze<'a>(table: &RuleTable, model: &mut ClusterModel<'a>, inputs: &Ana
         has_server_data,
         is_incomplete: read.is_incomplete,
         is_outside_window: read.is_outside_window,
+        has_discarded_history: model.forgotten_until(table).is_some(),
         ..InputCoverage::default()
     };
-    if let Some(until) = read.until {
-        document.cluster_outage.take_if(|outage| outage.from.truncated_to_second() > until);
-    }
+    restrict_to_range(&mut document, model, read);
     let mut document = analyze_nodes(document, findings, model, &incidents, inputs);
     write::merge_inputs(&mut document.inputs, &inputs.other_inputs);
     write::write_details(&mut document, table, model, inputs);
     with_headline(document)
+}
+
+/// Chooses the outage of the cluster from the requested time range, and adds the states at the end of that range.
+fn restrict_to_range(document: &mut Document, model: &ClusterModel<'_>, read: ReadSummary) {
+    let is_in_range = |outage: &ClusterOutage| {
+        let has_begun = read.until.is_none_or(|until| outage.from.truncated_to_second() <= until);
+        has_begun && outage.to.zip(read.since).is_none_or(|(end, since)| end.instant() >= since)
+    };
+    if document.cluster_outage.is_some_and(|outage| !is_in_range(&outage)) {
+        document.cluster_outage = incidents::cluster_outages(model).into_iter().rfind(is_in_range);
+    }
+    if let Some(until) = read.until.filter(|until| Some(*until) < model.end_time()) {
+        let nodes = node_state::node_states_at(model, until);
+        document.range_end = (!nodes.is_empty()).then(|| RangeEnd { at: until.into(), nodes });
+    }
 }
 
 /// Analyzes logs without other inputs.

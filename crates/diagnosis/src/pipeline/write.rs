@@ -89,6 +89,7 @@ pub(super) fn write(
 /// Removes what lies outside an incident. If it is over, the nodes get the states that they had at its end.
 fn restrict_to_incident(document: &mut Document, incident: &ListedIncident<'_>, model: &ClusterModel<'_>) {
     document.selected_incident = Some(incident.number);
+    document.range_end = None;
     if let Some(end) = incident.to.filter(|_| !incident.is_open) {
         document.now = node_states_at(model, end);
     }

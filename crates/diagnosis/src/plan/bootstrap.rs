@@ -1,5 +1,6 @@
 //! Adds the planner's steps to the decision of `galera-rca bootstrap`.
 
+use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::printable::printable;
 use galera_rca_document::recovery::{Divergence, HostFacts, UniqueData};
 use schemars::JsonSchema;
@@ -14,6 +15,9 @@ use crate::bootstrap::decision::BootstrapDecision;
 pub struct BootstrapAnswer {
     #[serde(flatten)]
     pub decision: BootstrapDecision,
+    /// The nodes that were in service when their logs ended, with no evidence that they have stopped since.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub appear_running: Vec<String>,
     /// Steps for saving and comparing the data of the sides of a split brain, before any of it is discarded.
     pub compare: Vec<Step>,
     /// Steps for restarting the cluster, in order. Empty if no node can be recommended.
@@ -25,11 +29,22 @@ impl BootstrapAnswer {
     pub fn new(decision: BootstrapDecision) -> Self {
         let mut steps = plan(&stopped_cluster(&decision)).map(|plan| plan.steps).unwrap_or_default();
         if decision.bootstrap.is_some() {
-            return Self { decision, compare: Vec::new(), steps };
+            return Self { decision, appear_running: Vec::new(), compare: Vec::new(), steps };
         }
         // The refusals say how to continue.
         steps.retain(|step| matches!(step.action, Action::CopyData | Action::Compare));
-        Self { decision, compare: steps, steps: Vec::new() }
+        Self { decision, appear_running: Vec::new(), compare: steps, steps: Vec::new() }
+    }
+
+    /// Adds the nodes that appear to be running, according to their last `states`.
+    pub fn with_states(mut self, states: &[NodeStatus]) -> Self {
+        for node in self.decision.nodes.iter().filter(|node| node.stopped.is_none()) {
+            let name = printable(node.name.as_bytes());
+            if states.iter().any(|status| status.node == name && status.displayed_state().is_available()) {
+                self.appear_running.push(name);
+            }
+        }
+        self
     }
 }
 

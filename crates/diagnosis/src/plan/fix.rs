@@ -30,7 +30,7 @@ pub fn first_fix(document: &Document, headline: Option<&Diagnosis>) -> Option<Fi
     let fault = headline.map(|diagnosis| state.fault_of(diagnosis));
     let own_step = |is_wanted: &dyn Fn(&Remedy) -> bool| {
         let remedy = fault.as_ref()?.remedies.iter().find(|remedy| is_wanted(remedy))?;
-        from_remedy(&state, remedy)
+        from_remedy(&state, remedy, planned)
     };
     // A check outlines the bootstrap on its platform, which says more than the first step toward the positions.
     let outlines_bootstrap = headline.is_some_and(|diagnosis| diagnosis.source == Source::Check)
@@ -114,18 +114,32 @@ fn mentions(text: &str, name: &str) -> bool {
 }
 
 /// Describes a remedy as the plan would, together with the start that follows it.
-fn from_remedy(state: &ClusterState, remedy: &Remedy) -> Option<FirstFix> {
+fn from_remedy(state: &ClusterState, remedy: &Remedy, planned: &[Step]) -> Option<FirstFix> {
     let mut steps = Steps::new(state).remedy(remedy, RunbookStage::Fix, Action::Fix).into_iter();
     let mut first = steps.next()?;
     // Commands that differ between the nodes are left to the plan.
     let has_one_command = steps.all(|other| first.absorb(&other));
-    let mut step =
-        Step { risk: remedy.risk, summary: remedy.full_text.clone(), ..first.on(remedy.role, &remedy.nodes) };
+    let summary = match remedy.text_without_start.as_ref().zip(describe_restoration(planned)) {
+        Some((fix, restoration)) => format!("{fix} {restoration}"),
+        None => remedy.full_text.clone(),
+    };
+    let mut step = Step { risk: remedy.risk, summary, ..first.on(remedy.role, &remedy.nodes) };
     // A role alone adds nothing to the text of the rule.
     if step.nodes.is_empty() {
         step.on.clear();
     }
     Some(describe(&step, has_one_command))
+}
+
+/// Says how the `planned` steps restore the primary component, without which no node can simply be started. Returns
+/// `None` if they do not.
+fn describe_restoration(planned: &[Step]) -> Option<String> {
+    planned.iter().find_map(|step| match step.action {
+        Action::Bootstrap => Some(format!("Then bootstrap the cluster from {}, as galera-rca runbook shows.", step.on)),
+        Action::ForcePrimary => Some("Then restore the primary component, as galera-rca runbook shows.".to_owned()),
+        Action::RecoverPosition => Some("Then find the node to bootstrap, as galera-rca runbook shows.".to_owned()),
+        _ => None,
+    })
 }
 
 /// Warns if a fix, or the start that usually follows it, could destroy data.

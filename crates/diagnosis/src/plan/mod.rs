@@ -99,6 +99,12 @@ pub struct Step {
 }
 
 impl Step {
+    /// Returns the words that precede `check`. The check of a cause describes the fault, which nobody should wait for.
+    pub fn check_lead_in(&self) -> &'static str {
+        let confirms_cause = self.stage == RunbookStage::Confirm && self.action == Action::Inspect;
+        if confirms_cause && self.postcondition.is_none() { "Confirmed if" } else { "Continue when" }
+    }
+
     /// Iterates over the branches that are specific to this step.
     pub fn own_branches(&self) -> impl Iterator<Item = &Branch> {
         self.branches.iter().filter(|branch| !branch.is_default)

@@ -463,15 +463,9 @@ impl Planner<'_> {
         };
         if check.spec.nodes.is_empty() {
             let works = !(needs_server || template.is_in_container) || !self.donors().is_empty();
-            return Vec::from_iter(works.then(|| self.steps.confirm(&fault.title, check, None)));
+            return Vec::from_iter(works.then(|| self.steps.confirm(fault, check, None)));
         }
-        check
-            .spec
-            .nodes
-            .iter()
-            .filter(works_on)
-            .map(|node| self.steps.confirm(&fault.title, check, Some(node)))
-            .collect()
+        check.spec.nodes.iter().filter(works_on).map(|node| self.steps.confirm(fault, check, Some(node))).collect()
     }
 
     fn fix(&mut self) {

@@ -141,6 +141,8 @@ pub struct Remedy {
     pub text: String,
     /// The text including that start.
     pub full_text: String,
+    /// The text without that start, or `None` if no start follows the remedy.
+    pub text_without_start: Option<String>,
     /// Whether it needs a primary component.
     pub is_online: bool,
     /// The templates of the commands for a root shell on a systemd host, and their values.
@@ -349,6 +351,7 @@ impl ClusterState {
             nodes,
             text: remedy.step.clone(),
             full_text: remedy.step.clone(),
+            text_without_start: detail.then.as_ref().map(|then| then.fix_text.clone()),
             is_online: detail.is_online,
             run: detail.run.clone(),
             values: detail.values.clone(),

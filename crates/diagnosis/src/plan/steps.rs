@@ -9,7 +9,7 @@ use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Ver
 use galera_rca_rules::tables::platform::Operation;
 
 use super::shell::DumpScope;
-use super::state::{ClusterState, Condition, Node, Remedy};
+use super::state::{ClusterState, Condition, Fault, Node, Remedy};
 use super::{Action, Branch, NodeRole, Postcondition, Precondition, Step};
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::diagnose::operations::Shell;
@@ -392,13 +392,18 @@ impl<'a> Steps<'a> {
     }
 
     /// Confirms a cause with `check`, which is run on `node` or, if that is unknown, where the check says.
-    pub(super) fn confirm(self, title: &str, check: &DiagnosisCheck, node: Option<&str>) -> Step {
+    pub(super) fn confirm(self, fault: &Fault, check: &DiagnosisCheck, node: Option<&str>) -> Step {
         let variant = check.node_variants.iter().find(|variant| Some(variant.on.as_str()) == node);
         let command = variant.map_or(&check.run, |variant| &variant.run);
-        let text = match optional_program(check) {
-            Some(program) => format!("Confirm the cause ({title}). Skip this step if {program} is not installed."),
-            None => format!("Confirm the cause ({title})."),
+        // The first fault is the title of the plan.
+        let mut text = if self.state.faults.first().is_some_and(|first| first.rank == fault.rank) {
+            "Confirm the cause.".to_owned()
+        } else {
+            format!("Confirm a further cause ({}).", fault.title)
         };
+        if let Some(program) = optional_program(check) {
+            text = format!("{text} Skip this step if {program} is not installed.");
+        }
         let step = Step::new(Confirm, Action::Inspect, text).running([command.clone()], Risk::None);
         let mut step = match node {
             Some(node) => step.on(NodeRole::Faulty, &[node.to_owned()]),
@@ -408,12 +413,11 @@ impl<'a> Steps<'a> {
         let condition = check.confirms.split("; ").next().unwrap_or_default();
         condition.clone_into(&mut step.check);
         if check.refutes.is_empty() {
-            return step.or_else("Otherwise continue too, because this check cannot rule out the cause.", Vec::new());
+            return step.or_else("Continue in any case, because this check cannot rule out the cause.", Vec::new());
         }
         let outcome = format!(
-            "The cause is not confirmed if {}. In that case, skip its fix and see the other causes in `galera-rca \
-             --full`.",
-            check.refutes
+            "{} Unless the cause is confirmed, skip its fix and see the other causes in `galera-rca --full`.",
+            check.refutation()
         );
         step.or_else(outcome, Vec::new())
     }

@@ -2,7 +2,8 @@
 //!
 //! An incident begins with an outage and lasts until the cluster is whole again, so overlapping outages are one
 //! incident. An outage that never ends takes in only those that begin while it is still developing. Otherwise a member
-//! that was lost for good would absorb everything after it.
+//! that was lost for good would absorb everything after it. A node that returns to service in a primary component of its
+//! own does not make the cluster whole, so the incident then includes the next outage, with which a side is given up.
 
 use std::collections::BTreeMap;
 
@@ -49,11 +50,35 @@ impl<'a> ClusterModel<'a> {
             result.by_outage.insert((node.cluster, node.name), vec![IncidentId(0); node.outages.len()]);
         }
         outages.sort_by_key(|(node, _, outage)| (node.cluster, outage.start.at));
-        for (node, index, outage) in outages {
+        for (position, &(node, index, outage)) in outages.iter().enumerate() {
             let id = result.add_outage(node.cluster, outage);
             result.by_outage.entry((node.cluster, node.name)).and_modify(|ids| ids[index] = id);
+            let Some(split_at) = self.return_to_separate_component(node, outage) else { continue };
+            let later = outages[position + 1..].iter().take_while(|(other, ..)| other.cluster == node.cluster);
+            let next_start = later.filter_map(|(.., other)| other.start.at).find(|start| *start >= split_at);
+            let incident = &mut result.incidents[id.0];
+            incident.accepts_until = incident.accepts_until.max(next_start);
         }
         result
+    }
+
+    /// Returns the end of an outage if the node was then in a primary component that is too small to include the other
+    /// nodes that were in service.
+    fn return_to_separate_component(&self, node: &NodeHistory<'_>, outage: &Outage) -> Option<NaiveDateTime> {
+        let end = outage.end.filter(|_| outage.end_process.is_some())?;
+        let (at, log) = (end.at?, &self.logs[end.log]);
+        let mut earlier_views = log.membership.views().rev();
+        let (_, view) = earlier_views.find(|(record, _)| log.cluster_time(record.position.time) <= Some(at))?;
+        let is_available_at = |other: &NodeHistory<'_>, time: NaiveDateTime| {
+            other.interval_at(time).is_some_and(|interval| interval.state.is_available())
+        };
+        let mut serving_count = 1;
+        for other in self.nodes_of(node.cluster).filter(|other| other.name != node.name && other.log.is_some()) {
+            if is_available_at(other, at - CLOCK_SKEW) && is_available_at(other, at + CLOCK_SKEW) {
+                serving_count += 1;
+            }
+        }
+        (view.is_primary && view.members.len() < serving_count).then_some(at)
     }
 }
 

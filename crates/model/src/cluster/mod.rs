@@ -175,6 +175,21 @@ impl<'a> ClusterModel<'a> {
         self.logs.iter().filter_map(Log::end_time).max()
     }
 
+    /// Returns the end of all other logs if the last server of the latest log started long after that. No shared event
+    /// confirms that server's clock, so no duration may be computed across this time.
+    pub fn end_of_confirmed_time(&self) -> Option<NaiveDateTime> {
+        let mut logs = Vec::from_iter(self.nodes().filter_map(|node| self.log_of(node)));
+        logs.sort_by_key(|log| log.end_time());
+        let [.., other, latest] = logs[..] else { return None };
+        let (others_end, started) = (other.end_time()?, latest.cluster_time(latest.last_process()?.started?.time)?);
+        (started - others_end > thresholds::MAX_UNCONFIRMED_GAP).then_some(others_end)
+    }
+
+    /// Returns the time up to which a period that began at `from` and has not ended is known to have lasted.
+    pub fn end_of_open_period(&self, from: NaiveDateTime) -> Option<NaiveDateTime> {
+        self.end_of_confirmed_time().filter(|confirmed| from <= *confirmed).or(self.end_time())
+    }
+
     /// Returns the outage of `node` that a line belongs to: the one in progress, or a failure that follows the line
     /// within the time that the node's `evs.*` timeouts allow, before any node returns to service.
     pub fn outage_of<'n>(&self, node: &'n NodeHistory<'_>, line: Moment) -> Option<&'n Outage> {

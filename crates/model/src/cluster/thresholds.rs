@@ -105,6 +105,9 @@ pub const MAX_EARLY_WARNING_SECONDS: i64 = 1;
 /// order.
 pub const MIN_CLOCK_STEP_SECONDS: i64 = 10;
 
+/// If a server starts this long after all other logs have ended, its clock may just as well have jumped.
+pub const MAX_UNCONFIRMED_GAP: TimeDelta = TimeDelta::days(7);
+
 /// A loser closes its connections as soon as it has the result. A member that leaves later has another reason.
 pub const MAX_LEAVE_AFTER_VOTE: TimeDelta = TimeDelta::seconds(10);
 

@@ -37,7 +37,7 @@ fn render_step(step: &Step) -> Markup {
         (step.text) (risk_badge(step.risk))
         @for run in &step.run { (command_block(run)) }
         @if !step.paste.is_empty() { (command_block(&step.paste)) }
-        @if !step.check.is_empty() { p.check { b { "Continue when " } (step.check) "." } }
+        @if !step.check.is_empty() { p.check { b { (step.check_lead_in()) " " } (step.check) "." } }
         @if let Some(postcondition) = &step.postcondition { (command_block(&postcondition.run)) }
         @for branch in step.own_branches() {
             p { (branch.text) }

@@ -52,7 +52,7 @@ fn write_step(out: &mut dyn Write, marker: &str, step: &Step) -> io::Result<()> 
     write_code(out, &margin, &step.run.join("\n"))?;
     write_code(out, &margin, &step.paste)?;
     if !step.check.is_empty() {
-        writeln!(out, "{margin}- Continue when {}.", escape_untrusted(&step.check))?;
+        writeln!(out, "{margin}- {} {}.", step.check_lead_in(), escape_untrusted(&step.check))?;
     }
     if let Some(postcondition) = &step.postcondition {
         write_code(out, &format!("{margin}  "), &postcondition.run)?;

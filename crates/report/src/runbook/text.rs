@@ -64,7 +64,7 @@ fn write_step(page: &mut TextWriter<'_>, label: &str, marker: &str, step: &Step)
     }
     if !step.check.is_empty() {
         let end = if step.postcondition.is_some() { ':' } else { '.' };
-        write_text(page, "", &format!("{margin}Continue when {}{end}", step.check))?;
+        write_text(page, "", &format!("{margin}{} {}{end}", step.check_lead_in(), step.check))?;
     }
     if let Some(postcondition) = &step.postcondition {
         write_command(page, &margin, &postcondition.run)?;

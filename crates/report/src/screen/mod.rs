@@ -14,6 +14,7 @@ use galera_rca_document::data::{DataAnswer, DataReport};
 use galera_rca_document::incident::IncidentKind;
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::recovery::FirstFix;
+use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, EvidenceRole, UnexplainedSummary, Verdict};
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::state::OperationalState;
@@ -34,6 +35,9 @@ const MAX_OTHER_DIAGNOSES: usize = 4;
 
 /// Maximum number of statements about lost data that are shown.
 const MAX_DATA_STATEMENTS: usize = 2;
+
+/// The room for a colon and a line number after a file name that takes half of a row.
+const MAX_LINE_NUMBER_CHARS: usize = 4;
 
 /// The rule that reports automatic restarts by systemd.
 const RESTART_LOOP_RULE: &str = "service-restart-loop";
@@ -92,9 +96,22 @@ impl<'a> SummaryScreen<'a> {
     fn add_diagnosis(&mut self, diagnosis: &Diagnosis) {
         self.layout.add_text("", &summary::describe_rule(diagnosis), &[(Always, 2)]);
         // Directly below the headline, the note cannot be mistaken for the end of a cluster outage.
-        self.layout.add_text("", &diagnosis.recovery_note().unwrap_or_default(), &[(High, usize::MAX)]);
+        let recovery = diagnosis.recovery_note().unwrap_or_default();
+        self.layout.add_text("", &recovery, &[(High, usize::MAX)]);
+        let incident = self.document.incident_of(diagnosis).filter(|_| diagnosis.is_resolved());
+        if let Some(incident) = incident.filter(|incident| !incident.is_open && !incident.outages.is_empty())
+            && incident.seconds.is_some()
+        {
+            let with_duration = format!("{recovery} The incident lasted {}.", wording::duration(incident));
+            self.layout.extend_last_section(Medium, self.layout.wrap(&with_duration));
+        }
         self.add_status();
         self.add_cause(diagnosis);
+        self.layout.add_text(
+            "VOTE",
+            &summary::describe_vote(self.document, diagnosis).unwrap_or_default(),
+            &[(High, 3)],
+        );
         self.add_data();
         if diagnosis.is_symptom() {
             self.add_possible_causes(diagnosis);
@@ -107,7 +124,7 @@ impl<'a> SummaryScreen<'a> {
                 note => ("", format!(" ({note})")),
             };
             let message = HighlightedMessage::new(&line.text, &line.deciding);
-            self.add_evidence((&line.input, line.line), label, &message, &remark);
+            self.add_evidence(&summary::cite(self.document, line), label, &message, &remark);
         }
         if diagnosis.stall.is_some() || diagnosis.is_comparison() {
             self.add_more_evidence(diagnosis);
@@ -127,7 +144,7 @@ impl<'a> SummaryScreen<'a> {
         }
     }
 
-    /// Adds the state of the nodes, the totals and as many of the latest incidents as fit, one in each row.
+    /// Adds the state of the nodes, the totals and as many of the latest incidents as fit.
     fn add_incident_list(&mut self) {
         let document = self.document;
         self.add_status();
@@ -137,15 +154,16 @@ impl<'a> SummaryScreen<'a> {
         self.layout.add_text("DATA", &wording::describe_losses(document), &[(Always, 1), (Higher, 3)]);
         let (mut rows, mut variants) = (Vec::new(), Vec::new());
         let number_width = document.incidents.len().to_string().len();
-        for incident in
-            document.incidents.iter().rev().filter(|incident| incident.kind != IncidentKind::Planned).take(MAX_ROWS)
-        {
-            let start =
-                incident.from.map(|from| from.instant().format("%Y-%m-%d %H:%M").to_string()).unwrap_or_default();
-            let (duration, title) = (wording::duration(incident), wording::title(incident));
-            let row = format!("{:<number_width$}  {start}  {duration:8}  {title}", incident.number);
-            rows.extend(wrap_truncated(&row, self.layout.text_width(), 1));
-            variants.push((if rows.len() == 1 { Always } else { Medium }, rows.clone()));
+        let unplanned = document.incidents.iter().rev().filter(|incident| incident.kind != IncidentKind::Planned);
+        for incident in unplanned.take(MAX_ROWS) {
+            let start = incident.from.map(ReportTimestamp::format_date_time).unwrap_or_default();
+            let (duration, impact) = (wording::duration(incident), wording::impact(incident));
+            let (width, indent) = (self.layout.text_width(), " ".repeat(number_width + 2));
+            let summary = format!("{:<number_width$}  {start}  {duration}, {impact}", incident.number);
+            rows.extend(wrap_truncated(&summary, width, 1));
+            let title = wrap_truncated(&wording::title(incident), width.saturating_sub(indent.len()), 1);
+            rows.extend(title.iter().map(|line| format!("{indent}{line}")));
+            variants.push((if variants.is_empty() { Always } else { Medium }, rows.clone()));
         }
         self.layout.add_section("LATEST", variants);
         self.add_input_problem();
@@ -222,7 +240,11 @@ impl<'a> SummaryScreen<'a> {
         let (width, logs_end) = (self.layout.text_width(), self.document.end_time());
         let groups = summary::describe_node_groups(&self.document.now, logs_end);
         let one_line = groups.join("   ");
-        if display_width(&one_line) <= width {
+        if let Some(earlier) = summary::describe_range_end(self.document) {
+            self.layout.add_text("STATUS", &earlier, &[(Always, 2), (High, MAX_GROUP_ROWS)]);
+            let later = format!("At the end of the logs: {}", groups.join("; "));
+            self.layout.add_text("STATUS", &later, &[(Always, 1), (High, MAX_GROUP_ROWS)]);
+        } else if display_width(&one_line) <= width {
             self.layout.add_text("STATUS", &one_line, &[(Always, 1)]);
         } else {
             self.layout.add_text("STATUS", &groups.join("; "), &[(Always, 2), (High, MAX_GROUP_ROWS)]);
@@ -275,14 +297,13 @@ impl<'a> SummaryScreen<'a> {
         self.layout.add_section("CAUSE", [(Higher, cause), (Lowest, explained)]);
     }
 
-    /// Adds an evidence line with its file name and line number. `label` precedes the message and `remark` follows it.
-    fn add_evidence(&mut self, (input, line): (&str, u64), label: &str, message: &HighlightedMessage, remark: &str) {
+    /// Adds an evidence line after its citation, `place`. `label` precedes the message and `remark` follows it.
+    fn add_evidence(&mut self, place: &str, label: &str, message: &HighlightedMessage, remark: &str) {
         let (width, color) = (self.layout.text_width(), self.layout.options.color);
-        let file = summary::short_file_name(self.document, input);
-        let file =
-            file.char_indices().nth_back(width / 2).map_or(file.to_owned(), |(at, _)| format!("…{}", &file[at..]));
+        let start = place.char_indices().nth_back(width / 2 + MAX_LINE_NUMBER_CHARS);
+        let place = start.map_or(place.to_owned(), |(at, _)| format!("…{}", &place[at..]));
         let label = if label.is_empty() { String::new() } else { format!("{label}: ") };
-        let full_text = |text: &str| format!("{file}:{line}  {label}{text}{remark}");
+        let full_text = |text: &str| format!("{place}  {label}{text}{remark}");
         let height = |text: &str| wrap(&full_text(text), width).len();
         let variant = |max_lines| {
             bold_marked_text(
@@ -378,7 +399,8 @@ impl<'a> SummaryScreen<'a> {
 
     fn add_unknown_error(&mut self, error: &UnexplainedSummary) {
         let message = HighlightedMessage::new(&error.text, "");
-        self.add_evidence((&error.input, error.line), "", &message, &describe_repeats(error.count));
+        let place = format!("{}:{}", summary::short_file_name(self.document, &error.input), error.line);
+        self.add_evidence(&place, "", &message, &describe_repeats(error.count));
         let text = format!("Read the lines before line {} of {}.", error.line, error.input);
         self.layout.add_text("CHECK", &text, &[(Always, 3)]);
     }

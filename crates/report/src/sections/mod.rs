@@ -265,7 +265,8 @@ fn status_field(document: &Document, is_grouped: bool) -> Block<'_> {
         summary::describe_each_node(document).map(Item::Entry).collect()
     };
     let zone = document.cluster.time_zone.as_ref().map(|zone| format!("All times are in {zone}."));
-    field("STATUS", nodes.into_iter().chain(summary::describe_outage(document).into_iter().chain(zone).map(Item::Text)))
+    let notes = [summary::describe_range_end(document), summary::describe_outage(document), zone];
+    field("STATUS", nodes.into_iter().chain(notes.into_iter().flatten().map(Item::Text)))
 }
 
 fn diagnosis_sections<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Section<'a>> {

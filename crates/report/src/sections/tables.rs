@@ -68,11 +68,19 @@ pub(super) fn nodes(document: &Document) -> Section<'_> {
 
 /// Returns the inputs and the problems with reading them. A `ticket` adds their sizes and checksums.
 pub(super) fn inputs<'a>(document: &'a Document, ticket: Option<&Ticket>) -> Section<'a> {
-    let mut table = new_table("logs", &["node", "log", "lines", "from", "to"]);
+    // Option files and snapshots have no timestamps.
+    let has_times = document.inputs.iter().any(|input| input.first_time.or(input.last_time).is_some());
+    let mut table = if has_times {
+        new_table("logs", &["node", "log", "lines", "from", "to"])
+    } else {
+        new_table("files", &["node", "file", "lines"])
+    };
     table.header.extend(ticket.into_iter().flat_map(|_| ["size", "SHA-256"]));
     for input in &document.inputs {
         let mut row = vec![text(&input.node), Cell(input.name.clone(), CellKind::Code), count(input.lines)];
-        row.extend([input.first_time, input.last_time].map(|time| text(format_time(time))));
+        if has_times {
+            row.extend([input.first_time, input.last_time].map(|time| text(format_time(time))));
+        }
         if let Some(ticket) = ticket {
             let stored = ticket.files.iter().find(|file| file.name == input.name);
             let on_disk = stored.filter(|file| file.bytes != input.bytes);

@@ -112,9 +112,10 @@ impl ListedIncident<'_> {
         }
     }
 
-    /// Returns the duration until the recovery or `logs_end`, unless the times go backward within the incident.
-    fn seconds(&self, logs_end: Option<NaiveDateTime>) -> Option<i64> {
-        let (from, end) = (self.from?, if self.is_open { logs_end.max(self.to) } else { self.to }?);
+    /// Returns the duration until the recovery or the end of the logs, unless the times go backward within the incident.
+    fn seconds(&self, model: &ClusterModel<'_>) -> Option<i64> {
+        let from = self.from?;
+        let end = if self.is_open { model.end_of_open_period(from).or(self.to) } else { self.to }?;
         let has_clock_step = self.outages.iter().any(|(node, outage)| node.has_clock_step_in(outage));
         (!has_clock_step).then(|| (end - from).num_seconds().max(0))
     }
@@ -156,7 +157,7 @@ impl ListedIncident<'_> {
             is_open: self.is_open,
             from: self.from.map(ReportTimestamp::from),
             to: self.to.map(ReportTimestamp::from),
-            seconds: self.seconds(model.end_time()),
+            seconds: self.seconds(model),
             is_lower_bound: self.is_lower_bound(),
             root: root.map(|root| root.rank),
             title: root.map_or_else(|| self.title_without_cause(&nodes), |root| root.title.clone()),
@@ -190,7 +191,8 @@ pub(super) fn cluster_outages(model: &ClusterModel<'_>) -> Vec<ClusterOutage> {
     let mut written = Vec::new();
     for outage in model.cluster_outages(ClusterId::MAIN) {
         let to = outage.end.and_then(|end| end.at);
-        let Some((from, end)) = outage.start.at.zip(to.or(model.end_time())) else { continue };
+        let Some(from) = outage.start.at else { continue };
+        let Some(end) = to.or_else(|| model.end_of_open_period(from)) else { continue };
         // A node may be back in the second in which the last one leaves, as in a rolling restart.
         if to.is_none() || end - from >= CLOCK_SKEW {
             let seconds = (end - from).num_seconds().max(0);

@@ -38,7 +38,10 @@ pub(in crate::pipeline) fn totals(
         return None;
     }
     let forgotten_until = model.forgotten_until(table);
-    let retained = Period { from: covered.from.max(forgotten_until.unwrap_or(start)), ..covered };
+    let retained = Period {
+        from: covered.from.max(forgotten_until.unwrap_or(start)),
+        to: covered.to.min(model.end_of_confirmed_time().unwrap_or(end)),
+    };
     let (mut nodes, mut ssts) = (Vec::new(), 0);
     for node in model.nodes_of(ClusterId::MAIN) {
         ssts += node.ssts.iter().filter_map(|sst| sst.at).filter(|at| (covered.from..=covered.to).contains(at)).count();
@@ -85,8 +88,9 @@ fn availability(
     let from = period.from.max(since);
     let mut result = Availability { covered_seconds: (period.to - from).num_seconds(), down_seconds: 0, outages: 0 };
     for (start, end) in outages {
+        let is_open = end.is_none();
         let (start, end) = (start.max(from), end.unwrap_or(period.to).min(period.to));
-        if start < end {
+        if start < end || (is_open && start == end) {
             result.down_seconds += (end - start).num_seconds();
             result.outages += 1;
         }
@@ -102,6 +106,12 @@ fn describe_gaps(model: &ClusterModel<'_>, forgotten_until: Option<NaiveDateTime
             "Incidents before {} may be missing or lack their cause, because older records were discarded to limit \
              memory use. galera-rca incidents keeps about a thousand incidents.",
             format(until)
+        ));
+    }
+    if let Some(end) = model.end_of_confirmed_time() {
+        gaps.push(format!(
+            "Only one log continues after {}, and its clock may be wrong. The durations exclude that period.",
+            format(end)
         ));
     }
     let without_log = model.data_nodes_of(ClusterId::MAIN).filter(|node| node.log.is_none());
