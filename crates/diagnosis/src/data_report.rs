@@ -1,5 +1,6 @@
 //! Writes the answer to the question whether transactions were lost, from the model's history of the data.
 
+use chrono::TimeDelta;
 use galera_rca_document::data::{DataPosition, DataReport, DataStatement};
 use galera_rca_document::history::LogPosition;
 use galera_rca_document::incident::{Incident, IncidentKind};
@@ -8,7 +9,6 @@ use galera_rca_model::cluster::history::{
     BootstrapPoint, DataAnswer, DataHistory, Divergence, Doubt, Formation, Loss, LossCause, NodeData, Reason,
     SavedPosition, Writes,
 };
-use galera_rca_model::cluster::thresholds::CLOCK_SKEW;
 use galera_rca_model::cluster::{ClusterModel, Moment};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::ClusterId;
@@ -70,7 +70,8 @@ impl ReportWriter<'_> {
         let time_of = |line: &LogPosition| line.at.map(ReportTimestamp::instant);
         for incident in incidents {
             let (from, to) = (incident.from.map(ReportTimestamp::instant), incident.to.map(ReportTimestamp::instant));
-            let is_not_later = |at| incident.is_open || at <= to.map(|end| end + CLOCK_SKEW);
+            // The end is known to a second, and the next incident may follow immediately.
+            let is_not_later = |at| incident.is_open || at < to.map(|end| end + TimeDelta::seconds(1));
             let is_within = |at| from <= at && is_not_later(at);
             let risks = risks.iter().filter(|risk| is_not_later(risk.evidence.first().and_then(time_of)));
             let losses = losses.iter().filter(|loss| loss.evidence.last().is_some_and(|line| is_within(time_of(line))));
@@ -83,7 +84,6 @@ impl ReportWriter<'_> {
             let points = self.history.bootstraps.iter().filter(|point| is_within(point.line.at));
             let sentences = points.map(|point| sanitize(&format!("To restore service, {}.", describe_point(point))));
             let sentences = Vec::from_iter(sentences);
-            // A node is in service while it runs in a second component, so that may begin and end in different incidents.
             let split = self.history.losses.iter().find(|loss| {
                 let mut lines = loss.divergence.point.iter().map(|point| point.line).chain([loss.line]);
                 loss.divergence.reason == Reason::OtherComponent && lines.any(|line| is_within(line.at))

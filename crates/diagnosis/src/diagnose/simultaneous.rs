@@ -103,6 +103,7 @@ pub(super) fn merge<'a>(mut findings: Vec<NodeFinding<'a>>, answers: &Rc<QuorumA
             // Servers that died together remain one event even if only some of them have been restarted.
             let has_same_status = finding.last_occurrence.is_silent_end
                 || (first.observed.resolved.is_some() == finding.observed.resolved.is_some()
+                    && (first.observed.resolved.is_none() || first.scope.incident == finding.scope.incident)
                     && (first.severity == Severity::Info) == (finding.severity == Severity::Info));
             first.last_occurrence.coincides_with(finding.last_occurrence)
                 && has_same_status

@@ -159,25 +159,30 @@ fn rank_key(
 ) -> RankKey {
     let (root, urgency) = (&fault.root, Urgency::of(&fault.root));
     let incident_start = |finding: &Finding<'_>| incidents.get(finding.scope.incident?).from;
-    let (mut newer_incidents, mut is_superseded, mut follows_first_cause) = (BTreeSet::new(), false, false);
+    let (mut newer_incidents, mut is_superseded) = (BTreeSet::new(), false);
+    let (mut first_sign, mut first_other_cause) = (root.observed.latest.map(|(began, _)| began), None);
     // A finding without an incident applies now, so no incident is newer.
     if let Some(start) = incident_start(root) {
         for (other, _) in
             all.iter().filter(|(other, its_effect)| *its_effect == effect && Urgency::of(other) == urgency)
         {
             newer_incidents.extend(incident_start(other).filter(|other_start| *other_start > start));
-            if let Some(((began, end), (other_began, _))) = root.observed.latest.zip(other.observed.latest) {
-                let is_same_incident = other.scope.incident == root.scope.incident;
-                is_superseded |= root.is_open() && is_same_incident && other_began - end > INCIDENT_GAP;
-                // A loss of contact is often only the first sign of a fault that a later finding names.
-                let is_cause = other.role == Some(Role::Cause)
-                    && !other.observed.follows_error
-                    && other.scope.resolved_by != Some(ResolvedBy::Reconnect);
-                follows_first_cause |=
-                    !root.is_open() && is_same_incident && is_cause && began - other_began > CLOCK_SKEW;
+            let Some(((_, end), (other_began, _))) = root.observed.latest.zip(other.observed.latest) else { continue };
+            if other.scope.incident != root.scope.incident {
+                continue;
+            }
+            is_superseded |= root.is_open() && other_began - end > INCIDENT_GAP;
+            // The loss of contact with a node is often only the first sign of a fault that a later finding names.
+            let is_lost_contact = other.scope.resolved_by == Some(ResolvedBy::Reconnect);
+            if is_lost_contact && other.nodes().any(|node| root.nodes().any(|own| own == node)) {
+                first_sign = first_sign.min(Some(other_began));
+            } else if other.role == Some(Role::Cause) && !other.observed.follows_error {
+                first_other_cause = Some(first_other_cause.map_or(other_began, |known| other_began.min(known)));
             }
         }
     }
+    let follows_first_cause =
+        !root.is_open() && first_sign.zip(first_other_cause).is_some_and(|(own, other)| own - other > CLOCK_SKEW);
     let role = match root.role {
         _ if root.source == Source::Model => RoleOrder::Effect,
         Some(_) if root.observed.follows_error => RoleOrder::FollowsError,
