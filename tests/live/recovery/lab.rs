@@ -1,0 +1,135 @@
+//! Creates a cluster in namespaces of its own, and runs the shell functions of its site.
+
+use std::path::PathBuf;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+use std::{env, fs, thread};
+
+use galera_rca_diagnosis::plan::Postcondition;
+
+use super::operator::{Scenario, ScenarioFile};
+use crate::support::prerequisites::require_programs;
+use crate::support::repo_root;
+
+/// Where the servers run.
+#[derive(Clone, Copy)]
+pub(super) enum Site {
+    /// Hosts with this Debian release.
+    Hosts(&'static str),
+    /// `compose` or `kubernetes`.
+    Containers(&'static str),
+}
+
+impl Site {
+    pub(super) fn name(self) -> &'static str {
+        let (Self::Hosts(name) | Self::Containers(name)) = self;
+        name
+    }
+
+    /// Returns the path of the file with the site's shell functions. Its scenarios are next to it.
+    fn library(self) -> PathBuf {
+        repo_root().join("tests/live/recovery").join(match self {
+            Self::Hosts(_) => "hosts.sh".to_owned(),
+            Self::Containers(platform) => format!("{platform}/lab.sh"),
+        })
+    }
+
+    pub(super) fn scenarios(self) -> Vec<Scenario> {
+        let text = fs::read_to_string(self.library().with_file_name("scenarios.toml")).expect("the scenarios");
+        toml::from_str::<ScenarioFile>(&text).expect("valid scenarios").scenario
+    }
+
+    /// Returns the paths of the Debian root and of the platform's programs. Those for containers are installed if they
+    /// are missing.
+    fn prepare(self) -> (String, String) {
+        let install = |script: &str, argument: &str| {
+            let output = Command::new(repo_root().join(script)).arg(argument).stderr(Stdio::inherit()).output();
+            let output = output.expect("the script starts");
+            assert!(output.status.success(), "`{script} {argument}` failed");
+            String::from_utf8_lossy(&output.stdout).trim().to_owned()
+        };
+        match self {
+            Self::Hosts(release) => {
+                require_programs(&["systemd-nspawn", "openssl", "ssh-keygen"]);
+                let root = PathBuf::from(env::var_os("GALERA_RCA_ROOTS").unwrap_or("/var/cache/galera-rca".into()))
+                    .join(format!("systemd-{release}"));
+                assert!(root.join("ready").exists(), "run `scripts/systemd-root {release}` first");
+                (root.to_string_lossy().into_owned(), String::new())
+            }
+            Self::Containers(platform) => {
+                let tools = install("scripts/container-tools", platform);
+                (install("scripts/systemd-root", "bookworm"), tools)
+            }
+        }
+    }
+}
+
+/// The namespaces that contain the hosts. They end when this value is dropped, or when the test process dies.
+pub(super) struct Lab {
+    site: Site,
+    unshare: Child,
+    init: String,
+    cgroup: String,
+}
+
+impl Lab {
+    pub(super) fn create(site: Site) -> Self {
+        let (root, tools) = site.prepare();
+        // The shell reaps orphans while `cat` waits for the test to close its input.
+        let unshare = Command::new("unshare")
+            .args(["--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-c", "cat; exit"])
+            .stdin(Stdio::piped())
+            .spawn()
+            .expect("unshare starts");
+        let own_groups = fs::read_to_string("/proc/self/cgroup").expect("the cgroups");
+        let own_group = own_groups.lines().find_map(|line| line.strip_prefix("0::")).expect("a unified cgroup");
+        let cgroup = format!("{own_group}/galera-rca-test-{}", unshare.id());
+        let mut lab = Self { site, unshare, init: String::new(), cgroup };
+        let deadline = Instant::now() + Duration::from_secs(60);
+        while lab.init.is_empty() {
+            assert!(Instant::now() < deadline, "the namespaces were not created");
+            thread::sleep(Duration::from_millis(100));
+            let found = Command::new("pgrep").args(["-x", "bash", "-P", &lab.unshare.id().to_string()]).output();
+            lab.init = String::from_utf8_lossy(&found.expect("pgrep starts").stdout).trim().to_owned();
+        }
+        let arguments = [&root, env!("CARGO_BIN_EXE_galera-rca"), &lab.cgroup, &tools];
+        if let Err(output) = lab.run(r#"create_cluster "$@""#, &arguments) {
+            panic!("the cluster did not start: {output}");
+        }
+        lab
+    }
+
+    /// Runs Bash with the functions of the site. Returns its output and error messages, as an error if it fails.
+    pub(super) fn run(&self, script: &str, arguments: &[&str]) -> Result<String, String> {
+        let output = Command::new("nsenter")
+            .args(["--mount", "--net", "--pid", "--target", &self.init, "bash", "-ec"])
+            .arg(format!("exec 2>&1; source \"$0\"; {script}"))
+            .arg(self.site.library())
+            .args(arguments)
+            .stdin(Stdio::null())
+            .output()
+            .expect("nsenter starts");
+        let text = String::from_utf8_lossy(&output.stdout).trim().to_owned();
+        if output.status.success() { Ok(text) } else { Err(format!("{text}\n{}", output.status)) }
+    }
+
+    pub(super) fn run_as_admin(&self, host: &str, command: &str) -> Result<String, String> {
+        self.run(r#"as_admin "$1" "$2""#, &[host, command])
+    }
+
+    pub(super) fn holds(&self, postcondition: &Postcondition, host: &str) -> bool {
+        let output = self.run_as_admin(host, &postcondition.run).unwrap_or_else(|output| output);
+        let has = |wanted: &String| output.split_whitespace().any(|word| word == wanted);
+        postcondition.expected_words.iter().all(has) && !postcondition.forbidden_words.iter().any(has)
+    }
+}
+
+impl Drop for Lab {
+    fn drop(&mut self) {
+        let _ = self.run("if declare -F remove_cluster; then remove_cluster; fi", &[]);
+        drop(self.unshare.stdin.take());
+        let _ = self.unshare.wait();
+        let remove = r#"find "$(findmnt -nt cgroup2 -o TARGET | head -n 1)$0" -depth -type d -delete"#;
+        let _ = Command::new("sh").args(["-c", remove, &self.cgroup]).stderr(Stdio::null()).status();
+    }
+}

@@ -1,0 +1,231 @@
+//! Follows the printed plans literally, and supplies only what a person must.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::Write;
+use std::path::Path;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use galera_rca_diagnosis::plan::{Action, NodeRole, Plan, Step};
+use regex::Regex;
+use serde::Deserialize;
+
+use super::lab::Lab;
+
+/// A plan may end by asking for new evidence or for a decision. This limits how often it may do so.
+const MAX_ROUNDS: usize = 4;
+/// How long a step may take to reach its postcondition, even on a heavily loaded machine.
+const POSTCONDITION_TIMEOUT: Duration = Duration::from_secs(400);
+/// The same for a step that says what to do if it fails.
+const FALLBACK_TIMEOUT: Duration = Duration::from_secs(120);
+
+#[derive(Deserialize)]
+pub(super) struct ScenarioFile {
+    pub(super) scenario: Vec<Scenario>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Scenario {
+    pub(super) name: String,
+    #[serde(default)]
+    pub(super) in_ci: bool,
+    inject: String,
+    #[serde(default)]
+    provide: Vec<Provision>,
+    /// The option, such as `--keep db2`, with which a person answers a plan that ends with a decision.
+    answer: Option<String>,
+    /// The hosts that never return.
+    #[serde(default)]
+    lost: Vec<String>,
+    /// Whether the repaired cluster is unfit for further scenarios.
+    #[serde(default)]
+    pub(super) discards_cluster: bool,
+}
+
+/// Something that only a person can supply.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Provision {
+    hosts: Vec<String>,
+    when_asked: String,
+    run: String,
+}
+
+/// What follows the steps that were just executed.
+#[derive(PartialEq)]
+enum Progress {
+    Continue,
+    PlanAgain,
+}
+
+/// Plays the person on call during one scenario.
+struct Operator<'a> {
+    lab: &'a Lab,
+    scenario: &'a Scenario,
+    directory: &'a Path,
+    transcript: File,
+    /// The index and host of each provision that has been supplied.
+    provided: BTreeSet<(usize, &'a str)>,
+    /// The answer that has been given to a decision, or nothing.
+    options: &'a str,
+    /// The `collect` and `runbook` commands that the last plan printed, if they pass on recovered positions.
+    next_commands: Option<[String; 2]>,
+    rounds: usize,
+    steps: usize,
+    commands: usize,
+    /// The number of read-only commands that could not be run as printed.
+    broken_checks: usize,
+}
+
+impl<'a> Operator<'a> {
+    fn note(&mut self, text: &str) {
+        writeln!(self.transcript, "{text}").expect("the transcript is written");
+    }
+
+    fn recover(&mut self) -> Result<(), String> {
+        let script = format!("write_everywhere\n{}\nwrite_everywhere", self.scenario.inject);
+        self.lab.run(&script, &[]).map_err(|output| format!("the fault could not be injected: {output}"))?;
+        while self.rounds < MAX_ROUNDS {
+            self.rounds += 1;
+            let plan = self.plan()?.ok_or("the runbook has no steps")?;
+            if self.follow(&plan.steps)? == Progress::PlanAgain {
+                continue;
+            }
+            if let Some(decision) = plan.steps.last().filter(|step| step.action == Action::Decide) {
+                self.answer(decision)?;
+                continue;
+            }
+            let lost: Vec<&str> = self.scenario.lost.iter().map(String::as_str).collect();
+            return self.lab.run("for lost; do nodes=${nodes/$lost}; done; check_cluster", &lost).map(drop);
+        }
+        Err("the plans keep asking for evidence".to_owned())
+    }
+
+    /// Answers the decision with which a plan ends. The plan must offer the answer, and must not ask twice.
+    fn answer(&mut self, decision: &Step) -> Result<(), String> {
+        let scenario: &'a Scenario = self.scenario;
+        let answer = scenario.answer.as_deref().filter(|_| self.options.is_empty());
+        let is_offered = |answer: &&str| decision.branches.iter().any(|branch| branch.text.contains(*answer));
+        self.options = answer.filter(is_offered).ok_or_else(|| format!("no answer to: {decision:?}"))?;
+        self.note(&format!("answered with {}", self.options));
+        Ok(())
+    }
+
+    /// Collects the evidence, saves it next to the transcript, and returns the plan.
+    fn plan(&mut self) -> Result<Option<Plan>, String> {
+        let [collect, runbook] = match &self.next_commands {
+            Some(commands) => commands.clone(),
+            None => {
+                [self.lab.run("echo $collect -o cluster.tar.gz", &[])?, "galera-rca runbook cluster.tar.gz".to_owned()]
+            }
+        };
+        let report = self.lab.run_as_admin("desk", &format!("{collect} 2>/dev/null"));
+        self.note(&report.unwrap_or_else(|output| output));
+        let copy = self.directory.join(format!("{}-{}.tar.gz", self.scenario.name, self.rounds));
+        let archive = collect.rsplit(' ').next().unwrap_or_default();
+        self.lab.run(r#"cp "$desk/$1" "$2""#, &[archive, &copy.to_string_lossy()])?;
+        let options = if runbook.contains(self.options) { "" } else { self.options };
+        let json = self.lab.run_as_admin("desk", &format!("{runbook} --format json {options} 2>/dev/null"))?;
+        let plans: Vec<Plan> = serde_json::from_str(&json).map_err(|error| format!("{error}: {json}"))?;
+        Ok(plans.into_iter().next())
+    }
+
+    fn follow(&mut self, steps: &[Step]) -> Result<Progress, String> {
+        for step in steps {
+            self.steps += 1;
+            self.note(&format!("\n== {:?} on {}: {}", step.action, step.on, step.text));
+            if step.action == Action::Collect {
+                let commands = <[String; 2]>::try_from(step.run.clone()).ok();
+                self.next_commands = commands.filter(|[_, runbook]| runbook.contains(" --node "));
+                return Ok(Progress::PlanAgain);
+            }
+            let Err(problem) = self.execute(step) else { continue };
+            self.note(&problem);
+            let fallback = step.branches.iter().find(|branch| branch.on_failure).ok_or(problem)?;
+            if self.follow(&fallback.steps)? == Progress::PlanAgain {
+                return Ok(Progress::PlanAgain);
+            }
+        }
+        Ok(Progress::Continue)
+    }
+
+    fn execute(&mut self, step: &Step) -> Result<(), String> {
+        self.provide(step)?;
+        let runs_once = step.role == NodeRole::Operator;
+        for host in step.nodes.iter().take(if runs_once { 1 } else { usize::MAX }) {
+            for command in &step.run {
+                self.commands += 1;
+                let result = self.lab.run_as_admin(host, command);
+                self.note(&format!("{host}$ {command}\n{}", result.as_ref().unwrap_or_else(|output| output)));
+                match result {
+                    // A check that finds the fault often has a nonzero exit status.
+                    Err(output) if step.action == Action::Inspect => {
+                        let signs = ["command not found", "ERROR 1", "ERROR 2", "exit status: 124", "syntax error"];
+                        self.broken_checks += usize::from(signs.iter().any(|sign| output.contains(sign)));
+                    }
+                    Err(_) => return Err(format!("`{command}` failed on {host}")),
+                    Ok(_) => {}
+                }
+            }
+            let has_fallback = step.own_branches().any(|branch| branch.on_failure);
+            let deadline = Instant::now() + if has_fallback { FALLBACK_TIMEOUT } else { POSTCONDITION_TIMEOUT };
+            while step.postcondition.as_ref().is_some_and(|postcondition| !self.lab.holds(postcondition, host)) {
+                if Instant::now() > deadline || step.action == Action::Inspect {
+                    return Err(format!("on {host}, it is not true that {}", step.check));
+                }
+                thread::sleep(Duration::from_secs(1));
+            }
+        }
+        Ok(())
+    }
+
+    /// Supplies what `step` asks a person for, on the hosts on which it asks for it.
+    fn provide(&mut self, step: &Step) -> Result<(), String> {
+        let scenario: &'a Scenario = self.scenario;
+        for (index, provision) in scenario.provide.iter().enumerate() {
+            let is_asked = matches!(step.action, Action::Fix | Action::Merge)
+                && Regex::new(&provision.when_asked).expect("a regex").is_match(&step.text);
+            for host in
+                provision.hosts.iter().filter(|host| is_asked && (step.nodes.contains(host) || step.on.is_empty()))
+            {
+                if self.provided.insert((index, host.as_str())) {
+                    self.note(&format!("provided on {host}: {}", provision.run));
+                    self.lab.run(&format!("host=$1 printed=$2; {}", provision.run), &[host.as_str(), &step.paste])?;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Runs one scenario, and returns its row in the table of results together with its outcome.
+pub(super) fn run_scenario(lab: &Lab, scenario: &Scenario, directory: &Path) -> (String, Result<(), String>) {
+    let mut operator = Operator {
+        lab,
+        scenario,
+        directory,
+        transcript: File::create(directory.join(format!("{}.txt", scenario.name))).expect("a file"),
+        provided: BTreeSet::new(),
+        options: "",
+        next_commands: None,
+        rounds: 0,
+        steps: 0,
+        commands: 0,
+        broken_checks: 0,
+    };
+    let started = Instant::now();
+    let result = operator.recover();
+    let counts = [operator.rounds, operator.steps, operator.commands, operator.broken_checks];
+    let counts = counts.map(|count| count.to_string()).join(" | ");
+    operator.note(&format!("\n{result:?}\n\nAfterward:"));
+    (operator.rounds, operator.next_commands) = (0, None);
+    if scenario.lost.is_empty() {
+        operator.options = "";
+    }
+    let left = operator.plan().map_or("?".to_owned(), |plan| plan.map_or(0, |plan| plan.steps.len()).to_string());
+    let outcome = result.as_ref().map_or_else(|problem| problem.replace('\n', " "), |()| "repaired".to_owned());
+    let seconds = started.elapsed().as_secs();
+    (format!("| {} | {outcome} | {counts} | {left} | {seconds} |\n", scenario.name), result)
+}
