@@ -125,10 +125,11 @@ fn a_stateful_set_is_bootstrapped_from_its_most_advanced_volume() {
 /// In the first case, mariadb-0 has restored its view and its position, but pc.recovery cannot complete.
 #[test]
 fn a_plan_does_not_wait_for_pods_that_are_never_created() {
-    for case in ["first-pod-waits-with-its-position", "scaled-to-zero"] {
+    for case in ["first-pod-waits-with-its-position", "all-pods-deleted", "scaled-to-zero"] {
         let steps = runbook(case, &[]).steps;
         assert_in_order(&steps, &[r#""replicas":0"#, "storage-mariadb-2", "--node mariadb-2=mariadb-2-recovered.log"]);
         assert!(steps.iter().all(|step| !matches!(step.action, Action::Wait | Action::Fix)), "{}", transcript(&steps));
+        assert_eq!(transcript(&steps).contains("--size 3"), case != "scaled-to-zero", "{case}");
         // The archive of the guide may have the only copy of the logs.
         let plan = Sandbox::new().run_at_root(&["runbook", evidence(case).as_str()]).text();
         assert!(!plan.contains("-o cluster.tar.gz"), "{plan}");

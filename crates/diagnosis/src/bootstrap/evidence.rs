@@ -221,7 +221,10 @@ pub fn gather_evidence(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>) -
     BootstrapEvidence {
         exempt_members: exempt.cloned().collect(),
         members: members.into_iter().filter(|name| !is_excluded(name)).collect(),
-        cluster_size: inputs.cluster_size.or_else(|| largest_primary_view(logs)),
+        cluster_size: inputs
+            .cluster_size
+            .or_else(|| largest_primary_view(logs))
+            .or_else(|| configured_pod_count(logs, inputs.containers)),
         arbitrators,
         duplicates: copies,
         sides,
@@ -236,6 +239,23 @@ pub fn gather_evidence(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>) -
 fn largest_primary_view(logs: &[Log]) -> Option<usize> {
     let views = logs.iter().flat_map(|log| log.membership.views());
     views.filter(|(_, view)| view.is_primary).map(|(_, view)| view.members.len()).max()
+}
+
+/// Returns the number of collected pods if the logs show a `wsrep_cluster_address` with several peers, and none but
+/// these pods. The log of a new pod has no view of the cluster.
+fn configured_pod_count(logs: &[Log], containers: &[(&str, &Container)]) -> Option<usize> {
+    let pods = Vec::from_iter(containers.iter().map(|(_, container)| *container).filter(|pod| pod.pod().is_some()));
+    let mut addresses = BTreeSet::new();
+    for timed in logs.iter().flat_map(|log| &log.event_log.events) {
+        if let Event::Connecting { peers, .. } = &timed.event {
+            addresses.extend(peers.split(',').filter(|peer| !peer.is_empty()));
+        }
+    }
+    let names = BTreeSet::from_iter(addresses.iter().filter_map(|address| address.split(['.', ':']).next()));
+    // Two addresses with one pod name may be in different namespaces.
+    let are_collected =
+        names.len() == addresses.len() && names.iter().all(|name| pods.iter().any(|pod| pod.name == *name));
+    (names.len() > 1 && are_collected).then_some(pods.len())
 }
 
 /// Returns whether the log contains only a position recovery (`mariadbd --wsrep-recover --log-error=FILE`) and no

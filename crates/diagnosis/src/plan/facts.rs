@@ -224,8 +224,11 @@ fn host_facts(
     let (last_run, previous_run) = (runs.next(), runs.next());
     let current_start = last_run.filter(|run| run.start_seen && !run.synced && run.ending == ProcessEnding::Running);
     let has_crashed = |ending| !matches!(ending, ProcessEnding::Shutdown | ProcessEnding::Abort);
+    // Lines before the first start line, such as those of an entrypoint, do not show that a member ran.
+    let has_restored_view = log.last_process_events().any(|timed| matches!(timed.event, Event::ViewRestored));
     let waits_for_saved_view = current_start.is_some_and(|run| run.availability.awaits_first_primary)
-        && previous_run.is_some_and(|run| has_crashed(run.ending) && (run.synced || !run.start_seen));
+        && previous_run
+            .is_some_and(|run| has_crashed(run.ending) && (run.synced || (!run.start_seen && has_restored_view)));
     let version = log.facts.get(LogFact::ServerVersion).and_then(Version::parse);
     HostFacts {
         platform: detect_platform(log),
