@@ -1,7 +1,7 @@
 //! Redacts directories and archives. The result has one directory per node, with the files that an analysis reads.
 //!
-//! Certificates and keys are omitted. From process lists and pod descriptions, only the parts that the analysis uses
-//! are written.
+//! Certificates and keys are omitted. From process lists and the descriptions of containers and pods, only the parts
+//! that the analysis uses are written.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -12,6 +12,7 @@ use galera_rca_input::{LogSource, MergeSource, NodeDir, discover_all, read_small
 use galera_rca_log::decode::first_timestamp_millis;
 use galera_rca_node::activity::{contains_sessions, parse_maxscale_report};
 use galera_rca_node::configuration::load::redact_secrets;
+use galera_rca_node::container::{self, Container};
 use galera_rca_node::layout::{FileKind, NODE_DIR_SUFFIX, snapshot_node_name};
 use galera_rca_report::redact::Redactor;
 
@@ -35,6 +36,7 @@ enum ScannedContent {
     Text(String),
     /// A status snapshot that shows connections, transactions or locks.
     Snapshot(String),
+    Container(Box<Container>),
 }
 
 impl ScannedFile {
@@ -48,6 +50,9 @@ impl ScannedFile {
         match self.content {
             ScannedContent::Log(log) => write_redacted_log(log, u64::MAX, redactor, is_terminal, &mut out),
             ScannedContent::Snapshot(text) => Ok(out.write_all(redactor.redact_snapshot(&text).as_bytes())?),
+            ScannedContent::Container(container) => {
+                Ok(out.write_all(redactor.redact_container(&container).as_bytes())?)
+            }
             ScannedContent::Text(text) => Ok(out.write_all(redactor.redact(&text).as_bytes())?),
         }
     }
@@ -102,6 +107,10 @@ pub(crate) fn scan_collections(
             redactor.end_log();
             files.push(new_file(name, ScannedContent::Text(text), None));
         }
+        if let Some(container) = read_container(node_dir)? {
+            redactor.learn_from_container(&container);
+            files.push(new_file("container.json".to_owned(), ScannedContent::Container(Box::new(container)), None));
+        }
     }
     discovered.node_dirs.iter().flat_map(|node_dir| &node_dir.name).for_each(|name| redactor.add_host(name));
     Ok((files, problems))
@@ -140,6 +149,17 @@ fn read_text_files(node_dir: &NodeDir, logs: &[LogSource]) -> Result<Vec<(String
         files.push(("journal-of-pod.log".to_owned(), lines.into_iter().collect(), false));
     }
     Ok(files)
+}
+
+/// Reads the description that `collect` has saved of a node's container or pod, if there is one.
+fn read_container(node_dir: &NodeDir) -> Result<Option<Container>> {
+    let directory = node_dir.root.file_name().unwrap_or_default().to_string_lossy();
+    let Some(name) = directory.strip_suffix(NODE_DIR_SUFFIX) else { return Ok(None) };
+    let mut texts = Vec::new();
+    for (path, _) in node_dir.files.iter().filter(|(_, file_kind)| *file_kind == FileKind::Pods) {
+        texts.push(("", String::from_utf8_lossy(&read_small_file(path)?).into_owned()));
+    }
+    Ok(container::describe(name, &texts))
 }
 
 /// Returns `path` relative to the node directory. A compression suffix is removed, because the output is never

@@ -34,7 +34,8 @@ pub fn describe(name: &str, files: &[(&str, String)]) -> Option<Container> {
             events.retain(|event| own.has_event(event));
             own.pod(set.as_ref(), &events)
         }
-        None => set?.missing_pod(name),
+        // The directory of a redacted description is named after the node, and not after its pod.
+        None => set.and_then(|set| set.missing_pod(set.text("missingPod").unwrap_or(name))),
     }
 }
 

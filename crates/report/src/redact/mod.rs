@@ -6,6 +6,7 @@
 //! known value wherever it occurs. [`Redactor::find_leaks`] checks the finished output once more.
 
 mod common_words;
+mod container;
 mod data;
 mod files;
 mod finder;
