@@ -102,7 +102,8 @@ pub fn parse_snapshots(text: &str) -> Vec<StatusSnapshot> {
     let mut snapshots = Vec::new();
     let mut current = StatusSnapshot::default();
     for (name, variable) in pairs {
-        if current.has(&name) {
+        // Older servers have both a setting and a counter of this name.
+        if current.has(&name) && name != "wsrep_causal_reads" {
             snapshots.push(std::mem::take(&mut current));
         }
         current.variables.insert(name, variable);
@@ -296,6 +297,12 @@ mod tests {
         let seqnos: Vec<_> =
             parse_snapshots(text).iter().map(|snapshot| snapshot.seqno("wsrep_last_committed")).collect();
         assert_eq!(seqnos, [Some(5), Some(9)]);
+    }
+
+    #[test]
+    fn setting_and_counter_of_one_name_belong_to_one_snapshot() {
+        let snapshots = parse_snapshots("wsrep_causal_reads\tOFF\nUptime\t5\nwsrep_causal_reads\t0\nwsrep_ready\tON\n");
+        assert_eq!(snapshots.len(), 1);
     }
 
     #[test]
