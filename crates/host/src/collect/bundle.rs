@@ -76,6 +76,17 @@ impl NodeBundle {
         Ok(())
     }
 
+    /// Records an included directory whose `entries` have no option file. An archive has only files, so the directory
+    /// would otherwise count as not collected.
+    pub(super) fn add_option_directory(&mut self, directory: &Path, entries: &[PathBuf]) -> io::Result<()> {
+        let placeholder = directory.join("none.cnf");
+        let has_option_file = entries.iter().any(|entry| entry.extension().is_some_and(|suffix| suffix == "cnf"));
+        if has_option_file || self.files.keys().any(|path| Path::new("/").join(path) == placeholder) {
+            return Ok(());
+        }
+        self.append_text(placeholder, "# Written by galera-rca collect: this directory has no option files.\n")
+    }
+
     /// Adds the JSON description of a container or pod, from which the secrets have been removed.
     pub(super) fn add_description(&mut self, path: &str, description: &Value) -> io::Result<()> {
         self.append_text(path, &format!("{description:#}\n"))

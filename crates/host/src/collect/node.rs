@@ -492,13 +492,13 @@ impl OptionFileSource for RemoteOptionFiles<'_, '_> {
 
     fn list(&self, dir: &Path) -> Result<Vec<PathBuf>, FileAccessError> {
         let dir = Path::new("/").join(dir);
-        let names = self.0.borrow_mut().run_for_text(&["ls", "-1", &dir.to_string_lossy()]).ok().flatten();
-        Ok(names
-            .ok_or(FileAccessError::NotProvided)?
-            .lines()
-            .take(MAX_LISTED_FILES)
-            .map(|name| dir.join(name))
-            .collect())
+        let mut collector = self.0.borrow_mut();
+        let names = collector.run_for_text(&["ls", "-1", &dir.to_string_lossy()]).ok().flatten();
+        let names = names.ok_or(FileAccessError::NotProvided)?;
+        let entries = Vec::from_iter(names.lines().take(MAX_LISTED_FILES).map(|name| dir.join(name)));
+        let recorded = collector.bundle.add_option_directory(&dir, &entries);
+        recorded.map_err(|error| FileAccessError::Unreadable(error.to_string()))?;
+        Ok(entries)
     }
 }
 

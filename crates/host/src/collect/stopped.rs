@@ -25,10 +25,19 @@ pub(super) fn copy_files(
     options: CollectOptions<'_>,
     bundle: &mut NodeBundle,
 ) -> io::Result<()> {
-    let copier = Copier { engine, name: &container.name, options, option_files: RefCell::default() };
+    let copier = Copier {
+        engine,
+        name: &container.name,
+        options,
+        option_files: RefCell::default(),
+        directories: RefCell::default(),
+    };
     let ServerFiles { datadir, log, .. } = ServerFiles::locate(&copier, options, Some(container));
     for (path, text) in copier.option_files.take() {
         bundle.append_text(path, &text)?;
+    }
+    for (directory, entries) in copier.directories.take() {
+        bundle.add_option_directory(&directory, &entries)?;
     }
     for name in STATE_FILES {
         match copier.copy(&datadir.join(name)).map(|file| read_text(&file)) {
@@ -59,6 +68,8 @@ struct Copier<'a> {
     options: CollectOptions<'a>,
     /// The option files that have been read, without their secrets.
     option_files: RefCell<Vec<(PathBuf, String)>>,
+    /// The included directories, with their entries.
+    directories: RefCell<Vec<(PathBuf, Vec<PathBuf>)>>,
 }
 
 impl Copier<'_> {
@@ -107,6 +118,7 @@ impl OptionFileSource for Copier<'_> {
                 files.extend(path.file_name().map(|name| dir.join(name)));
             }
         }
+        self.directories.borrow_mut().push((dir, files.clone()));
         Ok(files)
     }
 }
