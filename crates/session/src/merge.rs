@@ -56,6 +56,10 @@ pub(crate) struct MergeSourceReader<'a> {
     record_counts: HashMap<u64, u32>,
     /// Whether no line of the current file has been emitted yet.
     is_new_file: bool,
+    /// The UTC offset in seconds of its times without a zone, if they are not by the clock of the server.
+    assumed_offset: Option<i32>,
+    /// The UTC offset in seconds of the server's local time, into which the times of this source are converted.
+    server_offset: Option<i32>,
 }
 
 /// The classification of a line for merging.
@@ -84,6 +88,8 @@ impl<'a> MergeSourceReader<'a> {
             follows_other_program: false,
             record_counts,
             is_new_file: true,
+            assumed_offset: None,
+            server_offset: None,
         }
     }
 
@@ -98,7 +104,7 @@ impl<'a> MergeSourceReader<'a> {
                 block: Block { text: format!("{}\n", event.text).into(), origins: origin, ..Block::default() },
             }
         };
-        Self::new(events.iter().map(step), SourceOrigin::System(None))
+        Self { assumed_offset: Some(0), ..Self::new(events.iter().map(step), SourceOrigin::System(None)) }
     }
 
     /// Returns the current line with its newline, or an empty slice at the end of the block.
@@ -117,7 +123,33 @@ impl<'a> MergeSourceReader<'a> {
         {
             *time = time.with_year(time.year() - 1).unwrap_or(*time);
         }
+        if let (Some(server_offset), Some(timestamp)) = (self.server_offset, origin.envelope_time)
+            && let Some(own_offset) = timestamp.offset.or(self.assumed_offset)
+        {
+            let shift = TimeDelta::seconds(i64::from(server_offset) - i64::from(own_offset));
+            origin.envelope_time = timestamp.time.checked_add_signed(shift).map(Timestamp::local);
+        }
         origin
+    }
+
+    /// Returns the UTC offset in seconds that the entrypoint of a container prints in the current block, if the server
+    /// logs in that local time. Returns `None` for UTC, and for a system log.
+    fn container_offset(&self) -> Option<i32> {
+        if self.origin != SourceOrigin::Server {
+            return None;
+        }
+        let mut offset = None;
+        for prefix in self.block.text.split(|byte| *byte == b'\n').filter_map(parse_line_prefix) {
+            match (prefix.producer, prefix.timestamp) {
+                (_, None) => {}
+                (Producer::Entrypoint, Some(timestamp)) => offset = timestamp.offset,
+                // MySQL logs in UTC, whatever the time zone of its container is.
+                (_, Some(timestamp)) if timestamp.offset.is_some() => return None,
+                _ if offset.is_some() => break,
+                _ => {}
+            }
+        }
+        offset.filter(|seconds| *seconds != 0)
     }
 
     /// Returns the block's text from its first timestamped record on, with that timestamp. Returns `None` for a system
@@ -221,6 +253,15 @@ impl<'a> LogMerger<'a> {
                 }
                 other => return other,
             }
+        }
+    }
+
+    /// Converts the times of the platform, which are in UTC, into the local time of a container that has a time zone.
+    fn adopt_container_time_zone(&mut self) {
+        let Some(offset) = self.open.iter().find_map(MergeSourceReader::container_offset) else { return };
+        for source in self.open.iter_mut().filter(|source| source.origin != SourceOrigin::Server) {
+            (source.server_offset, source.second) = (Some(offset), None);
+            source.classify_line();
         }
     }
 
@@ -361,6 +402,7 @@ impl Iterator for LogMerger<'_> {
                 return Some(step);
             }
             if self.open.iter().all(|source| source.keeps_record.is_none()) {
+                self.adopt_container_time_zone();
                 self.sort_sources();
             }
             let index = (0..self.open.len()).min_by_key(|index| self.merge_key(*index))?;
