@@ -23,7 +23,9 @@ use super::terminal;
 pub(crate) fn run(options: &StallArgs) -> Result<u8> {
     // Report a mistyped rule before polling, which takes several seconds.
     options.ignore.validate(&options.rules)?;
-    let (addresses, inputs) = match options.platform.servers(&options.inputs)? {
+    let servers = options.platform.servers(&options.inputs)?;
+    let containers = Vec::from_iter(servers.iter().flatten().map(|server| server.container.clone()));
+    let (addresses, inputs) = match servers {
         Some(servers) => (servers.into_iter().map(|server| server.address).collect(), Vec::new()),
         None => (
             Vec::from_iter(options.inputs.iter().filter_map(|input| polling::server_address(input))),
@@ -34,7 +36,7 @@ pub(crate) fn run(options: &StallArgs) -> Result<u8> {
     let poller =
         (files.is_empty() || !addresses.is_empty()).then(|| options.polling.poller(addresses, options.timeout));
     let snapshots = match poller {
-        Some(poller) if options.watch && files.is_empty() => return watch::run(options, poller),
+        Some(poller) if options.watch && files.is_empty() => return watch::run(options, poller, containers),
         _ if options.watch => bail!("--watch cannot be used with files; pass only hosts or sockets"),
         Some(poller) => poll_twice(options, poller)?,
         None if options.save.is_some() => bail!("--save requires a running server, but only files were passed"),
@@ -44,6 +46,7 @@ pub(crate) fn run(options: &StallArgs) -> Result<u8> {
         AnalysisArgs { rules: options.rules.clone(), ignore: options.ignore.clone(), ..files.into_analysis_args() };
     let analysis = analysis_args.analyze_with(event_log::DIAGNOSIS_LIMITS, |mut logs, session| {
         session.node_files.statuses = snapshots;
+        session.node_files.queried_containers = containers;
         session.node_files.options.interval = options.polling.interval.map(|interval| interval.as_secs_f64());
         session.node_files.options.needs_snapshots = true;
         logs.feed_matching(session, is_stream);

@@ -15,6 +15,7 @@ use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
 use galera_rca_host::host::LocalHost;
 use galera_rca_host::probe::live::LivePoller;
+use galera_rca_node::container::Container;
 use galera_rca_report::{screen, text, watch};
 use galera_rca_rules::schema::Severity;
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -26,13 +27,13 @@ use crate::{options, terminal};
 const DEFAULT_POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Polls and redraws until SIGINT or SIGTERM. Returns the exit status for the last poll, or 2 if none completed.
-pub(crate) fn run(options: &StallArgs, poller: LivePoller) -> Result<u8> {
+pub(crate) fn run(options: &StallArgs, poller: LivePoller, queried_containers: Vec<Option<Container>>) -> Result<u8> {
     let stop = Arc::new(AtomicBool::new(false));
     for signal in [SIGINT, SIGTERM] {
         signal_hook::flag::register(signal, Arc::clone(&stop)).context("cannot install signal handlers")?;
     }
-    let mut node_files =
-        NodeFiles { stalls: options::load_custom_stall_rules(&options.rules)?, ..NodeFiles::default() };
+    let stalls = options::load_custom_stall_rules(&options.rules)?;
+    let mut node_files = NodeFiles { stalls, queried_containers, ..NodeFiles::default() };
     let background = BackgroundPoller::start(poller, options.polling.interval.unwrap_or(DEFAULT_POLL_INTERVAL));
     let (mut view, mut exit_status) = (StallWatchView::default(), terminal::EXIT_ERROR);
     while !stop.load(Ordering::Relaxed) {

@@ -8,7 +8,7 @@ use std::os::unix::fs::PermissionsExt;
 use serde_json::{Value, json};
 
 use crate::support::collected::CollectedArchive;
-use crate::support::{RunOutput, Sandbox, analyze_logs, run_command};
+use crate::support::{RunOutput, Sandbox, analyze_logs, repo_root, run_command};
 
 const GRASTATE: &str = "# GALERA saved state\nuuid: ab4561a0-e7d9-11f1-b1f2-4f1a549f113b\nseqno: -1\n";
 const ENTRYPOINT: &str =
@@ -59,6 +59,7 @@ fn the_cause_in_the_logs_of_containers_ranks_first() {
 fn the_state_of_a_container_gives_the_only_failure() {
     for (archive, rule, words) in [
         ("all-containers-killed.tar.gz", "container-killed", "exit code 137"),
+        ("one-container-killed.tar.gz", "node-died-silently", "db2"),
         ("exited-container-shown-as-running.tar.gz", "server-variable-unknown", "innodb-bufer-pool-size"),
         ("image-does-not-exist.tar.gz", "container-image-missing", "mariadb:11.8.99"),
         ("memory-limit-in-the-template.tar.gz", "container-out-of-memory", "60Mi"),
@@ -70,6 +71,12 @@ fn the_state_of_a_container_gives_the_only_failure() {
         assert_eq!(document["now"].as_array().map(Vec::len), Some(3), "{archive}");
         assert!(!document["missing_evidence"].to_string().contains("may have died"), "{archive}");
     }
+}
+
+#[test]
+fn the_exit_of_a_container_is_converted_to_its_time_zone() {
+    let document = Sandbox::new().run_at_root(&["--json", "tests/plans/power-cut.tar.gz"]).json();
+    assert_eq!(failures(&document), ["container-killed"]);
 }
 
 #[test]
@@ -179,7 +186,11 @@ fn fake_engine() -> Sandbox {
     sandbox.write("shop-db1.log", ENTRYPOINT.to_owned() + &log(&[("08:00:01", START), ("08:00:05", SYNCED)]));
     sandbox.write("shop-db2.log", ENTRYPOINT);
     sandbox.write("root/var/lib/mysql/grastate.dat", GRASTATE);
-    sandbox.write("root/lab/my.cnf", "[mariadbd]\nwsrep_sst_auth=sst:hunter27\n!includedir /lab/conf.d\n");
+    sandbox.write(
+        "root/lab/my.cnf",
+        "[mariadbd]\nwsrep_sst_auth=sst:hunter27\n!includedir /lab/conf.d\n!includedir /lab/empty.d\n",
+    );
+    sandbox.write("root/lab/empty.d/README", "");
     sandbox.write("root/lab/conf.d/more.cnf", "[mariadbd]\nport=3307\n");
     let engine = r#"[ "$DOCKER_HOST" = lab ] || exit 9
         case $1 in container) cat $3.json;; logs) cat $3.log;;
@@ -206,6 +217,7 @@ fn containers_are_collected_with_their_risks_and_without_secrets() {
     assert!(!ran.stderr.contains("hunter2"), "{}", ran.stderr);
     assert!(archive.file("db1", "status-1.txt").contains("Synced"), "{}", ran.stderr);
     assert_eq!(archive.file("db2", "grastate.dat"), GRASTATE);
+    assert!(!document["missing_evidence"].to_string().contains("empty.d"), "{}", document["missing_evidence"]);
     assert!(archive.file("db2", "conf.d/more.cnf").contains("3307"), "{}", ran.stderr);
     for (rule, node) in [
         ("container-shared-volume", "db2"),
@@ -216,6 +228,116 @@ fn containers_are_collected_with_their_risks_and_without_secrets() {
     ] {
         assert_eq!(find(&document, rule).map(|found| &found["node"]), Some(&json!(node)), "{rule}: {document:#}");
     }
+}
+
+#[test]
+fn a_redacted_archive_keeps_the_risks_of_its_containers() {
+    let sandbox = fake_engine();
+    let ran = run(&sandbox, "collect --containers shop-db1 shop-db2 --redact -o all.tar.gz --json");
+    CollectedArchive::open(&sandbox.path("all.tar.gz")).assert_no_secrets(&["hunter2", "shop", "db1"]);
+    for rule in ["shared-volume", "bootstrap-flag", "probe-port-only", "no-position-recovery"] {
+        assert!(find(&ran.json(), &format!("container-{rule}")).is_some(), "{rule}: {}", ran.text());
+    }
+}
+
+#[test]
+fn redaction_changes_neither_the_failures_of_containers_nor_their_plan() {
+    for archive in [
+        "plans/power-cut",
+        "container-faults/image-does-not-exist",
+        "container-faults/memory-limit-in-the-template",
+        "plans/scaled-to-zero",
+    ] {
+        let (sandbox, original) = (Sandbox::new(), repo_root().join(format!("tests/{archive}.tar.gz")));
+        let original = original.to_string_lossy();
+        sandbox.run(&["redact", "-o", "redacted", &original]);
+        let outline = |input: &str| {
+            let (document, plans) =
+                (sandbox.run(&["--json", input]).json(), sandbox.run(&["runbook", "--json", input]).json());
+            let steps = plans[0]["steps"].as_array().expect("a plan");
+            json!([failures(&document), Vec::from_iter(steps.iter().map(|step| &step["action"]))])
+        };
+        assert_eq!(outline("redacted"), outline(&original), "{archive}");
+    }
+}
+
+#[test]
+fn no_text_of_a_description_survives_redaction() {
+    // Each value is different, so that none is replaced only because another field has revealed it.
+    let count = std::cell::Cell::new(0);
+    let secret = |pattern: &str| pattern.replace('@', &format!("acme{}x", count.replace(count.get() + 1)));
+    let command =
+        || ["@.sh", "--@=@", "--datadir=/@/@", "@ --wsrep-new-cluster", "@ nc -z galera_recovery"].map(secret);
+    let labels = |names: &[&str]| Value::from_iter(names.iter().map(|name| (secret(name), secret("@"))));
+    let container = json!({
+        "Name": secret("/@"), "Engine": secret("@"),
+        "State": {"Status": "restarting", "OOMKilled": false, "ExitCode": 1, "Error": secret("@"), "FinishedAt": secret("@")},
+        "Config": {
+            "Image": secret("10.9.8.7:5000/@/mariadb:@"), "Entrypoint": command(), "Cmd": command(),
+            "Healthcheck": {"Test": command()}, "Env": command(),
+            "Labels": labels(&["com.docker.compose.project", "com.docker.compose.service", "com.docker.compose.project.working_dir", "@"]),
+        },
+        "HostConfig": {"Memory": secret("@"), "RestartPolicy": {"Name": secret("@")}},
+        "Mounts": (["volume", "bind", "@"].map(|kind| {
+            json!({"Type": secret(kind), "Name": secret("@"), "Source": secret("/@"), "Destination": secret("/var/@")})
+        })),
+    });
+    let mount = |name| json!({"name": name, "mountPath": secret("/@"), "subPathExpr": secret("$(@)")});
+    let spec = json!({
+        "containers": [{
+            "name": "acmeserver", "image": secret("@"), "command": command(), "args": command(),
+            "volumeMounts": [mount("acmeclaim"), mount("acmepath"), mount("acmekeys")],
+            "readinessProbe": {"tcpSocket": {"port": secret("@")}}, "resources": {"limits": {"memory": secret("@")}},
+        }],
+        "initContainers": [{"name": secret("@")}],
+        "volumes": [
+            {"name": "acmeclaim", "persistentVolumeClaim": {"claimName": secret("@-acmeset-0")}},
+            {"name": "acmepath", "hostPath": {"path": secret("/@")}},
+            {"name": "acmekeys", "secret": {"secretName": secret("@")}},
+        ],
+    });
+    let metadata = |name| {
+        let owners = json!([{"kind": "MariaDB", "name": secret("@")}]);
+        json!({"name": name, "namespace": "10.9.8.7", "uid": secret("@"), "ownerReferences": owners, "labels": labels(&["@"])})
+    };
+    let state = json!({"waiting": {"reason": secret("Init:@"), "message": secret("@")}});
+    let status = json!({"containerStatuses": [{"name": "acmeserver", "state": state}]});
+    let pod = json!({"kind": "Pod", "metadata": metadata("acmeset-0"), "spec": spec, "status": status});
+    let set_spec = json!({"replicas": 2, "podManagementPolicy": secret("@"), "template": {"spec": spec}});
+    let set = json!({"kind": "StatefulSet", "metadata": metadata("acmeset"), "spec": set_spec});
+
+    let sandbox = Sandbox::new();
+    for (directory, description) in [("acmedb", container), ("acmeset-0", json!([pod, set])), ("acmeset-1", set)] {
+        sandbox.write(&format!("in/{directory}.node/description.json"), description.to_string());
+        sandbox.write(
+            &format!("in/{directory}.node/current.log"),
+            log(&[("08:00:00", &format!("{START}{}", directory.len() + count.replace(count.get() + 9)))]),
+        );
+    }
+    let ran = sandbox.run(&["redact", "-o", "out", "in"]);
+    let directories = Vec::from_iter(fs::read_dir(sandbox.path("out")).expect("written").flatten());
+    assert_eq!(directories.len(), 3, "{}", ran.stderr);
+    for directory in directories {
+        let text = fs::read_to_string(directory.path().join("container.json")).expect("a description");
+        assert!(text.contains("--wsrep-new-cluster") && !text.contains("acme") && !text.contains("10.9"), "{text}");
+    }
+}
+
+#[test]
+fn the_fix_for_a_stall_is_run_in_the_container() {
+    let sandbox = Sandbox::new();
+    for node in ["db1", "db2", "db3"] {
+        let snapshot = fs::read(repo_root().join(format!("tests/stall/ftwrl-held/{node}.txt"))).expect("the snapshot");
+        let state = json!({"Status": "running", "Running": true, "OOMKilled": false});
+        let container = json!({"Name": format!("shop-{node}"), "State": state});
+        sandbox.write(&format!("in/shop-{node}.node/status.txt"), snapshot);
+        sandbox.write(&format!("in/shop-{node}.node/hostname"), node);
+        sandbox.write(&format!("in/shop-{node}.node/container.json"), container.to_string());
+    }
+    let first = &sandbox.run(&["stall", "--json", "in"]).json()["diagnoses"][0];
+    let client =
+        format!("docker exec -it shop-{} mariadb -uroot -p -e 'KILL ", first["node"].as_str().unwrap_or_default());
+    assert!(first["remedy"][0]["paste"].as_str().is_some_and(|command| command.starts_with(&client)), "{first:#}");
 }
 
 #[test]

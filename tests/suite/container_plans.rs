@@ -59,8 +59,35 @@ fn commands_are_valid_and_belong_to_one_platform() {
 #[test]
 fn recovered_positions_of_containers_reach_the_next_plan() {
     let steps = runbook("all-containers-killed", &[]).steps;
-    let recovery = ["--volumes-from alldead-db1-1", "--wsrep-recover", "> db1-recovered.log"];
+    let recovery = ["--env=TZ=", "--volumes-from alldead-db1-1", "--wsrep-recover", "> db1-recovered.log"];
     assert_in_order(&steps, &[&recovery[..], &["collect --compose", "--node db1=db1-recovered.log"]].concat());
+}
+
+#[test]
+fn containers_join_at_their_recovered_positions() {
+    let files = [1, 2, 3].map(|node| format!("--node=db{node}=tests/plans/power-cut-positions/db{node}-recovered.txt"));
+    let steps = runbook("power-cut", &files.each_ref().map(String::as_str)).steps;
+    let remove = |node| format!(": > zz-galera-bootstrap.cnf && podman cp zz-galera-bootstrap.cnf shop-{node}-1");
+    let start = "[mysqld]\\nwsrep_start_position=";
+    let (db1, db3) = (remove("db1"), remove("db3"));
+    let order = ["wsrep_new_cluster", start, "podman start shop-db1-1", &db1, start, "podman start shop-db3-1", &db3];
+    assert_in_order(&steps, &order);
+}
+
+#[test]
+fn a_check_on_several_nodes_names_the_container_of_each() {
+    let steps = runbook("clean-stop-of-containers", &[]).steps;
+    assert_in_order(
+        &steps,
+        &[".State}}' shop-db1-1", ".State}}' shop-db2-1", ".State}}' shop-db3-1", "wsrep_new_cluster"],
+    );
+}
+
+#[test]
+fn option_files_cannot_rule_out_an_option_in_the_command() {
+    let steps = runbook("exited-container-shown-as-running", &[]).steps;
+    let check = steps.iter().find(|step| step.run.concat().contains("/etc/mysql")).expect("a check");
+    assert!(check.branches[0].text.starts_with("Otherwise continue"), "{check:?}");
 }
 
 #[test]

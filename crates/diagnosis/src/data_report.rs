@@ -14,6 +14,7 @@ use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::ClusterId;
 
 use crate::diagnose::history::{log_position, sanitize};
+use crate::diagnose::platform_detection::detect_platform;
 use crate::diagnose::title::format_name_list;
 
 /// Limits the losses that are listed. A long log can contain many SSTs, and the latest ones matter most.
@@ -214,6 +215,11 @@ impl ReportWriter<'_> {
             return format!("A copy may survive on {names}.");
         }
         let log = self.model.node(self.cluster, &loss.node).and_then(|node| self.model.log_of(node));
+        if log.is_some_and(|log| !detect_platform(log).is_host()) {
+            return "No other node is known to have a copy. One may survive in a backup, or in a file NODE-saved-TIME.tar \
+                    if a plan saved the data."
+                .to_owned();
+        }
         let datadir = log.and_then(|log| log.facts.get(LogFact::Datadir)).unwrap_or("DATADIR").trim_end_matches('/');
         format!(
             "No other node is known to have a copy. One may survive in a backup, or in {datadir}.saved-* on {} if the \

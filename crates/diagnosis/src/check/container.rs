@@ -18,7 +18,6 @@ use galera_rca_rules::schema::RemedyKind;
 
 use super::{CheckFinding, NodeConfig};
 use crate::diagnose::history::sanitize;
-use crate::diagnose::platform_detection::detect_platform;
 use crate::diagnose::title::format_name_list;
 
 /// The reasons for waiting that only say that the server has exited.
@@ -56,7 +55,6 @@ fn finding_for<'a>(
         }
     }
     finding.node = names.iter().copied().collect();
-    finding.platform = members.iter().find_map(|member| member.log).map(detect_platform).unwrap_or_default();
     (!names.is_empty()).then(|| finding.with_text("nodes", format_name_list(&names)))
 }
 

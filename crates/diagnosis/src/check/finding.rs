@@ -32,8 +32,10 @@ pub struct CheckFinding {
     pub startup: Option<StartupOutcome>,
     /// What the problem does to the cluster, if the check itself shows that.
     pub effect: Option<Effect>,
-    /// Where the commands of the check run. The default is a host with systemd.
+    /// Where the commands of the check run, unless there are `containers`. The default is a host with systemd.
     pub platform: Platform,
+    /// The platform of each node of the cluster by its name, if any node is a container or pod.
+    pub containers: BTreeMap<String, Platform>,
     /// Whether the problem is left out of the patch although its check is usually fixed there.
     pub needs_decision: bool,
     /// Whether the problem keeps the server from running at all, so that it explains what the peers log about the node.

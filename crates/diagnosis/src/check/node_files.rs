@@ -4,7 +4,7 @@
 //! missing evidence.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -22,6 +22,7 @@ use galera_rca_node::configuration::Configuration;
 use galera_rca_node::container::{Container, DescriptionLine};
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
+use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::tables::stall::StallRuleSet;
 use galera_rca_rules::tables::{Release, StartupOutcome};
 
@@ -38,6 +39,7 @@ use crate::bootstrap::Refusal;
 use crate::bootstrap::evidence::NodeStateFile;
 use crate::diagnose::finding::Finding;
 use crate::diagnose::history::node_name;
+use crate::diagnose::platform_detection::container_platforms;
 
 /// Access to the host files and programs that a configuration refers to. Implementations only return bytes and facts,
 /// which keeps I/O out of the analysis.
@@ -107,6 +109,8 @@ pub struct NodeFiles {
     pub accepts_option_files: bool,
     pub configurations: Vec<NodeOptionFiles>,
     pub statuses: Vec<StatusInput>,
+    /// The container in which each of the first `statuses` was queried, where it is known.
+    pub queried_containers: Vec<Option<Container>>,
     pub state_files: Vec<NodeStateFile>,
     /// Number of members in the largest view saved in a `gvwstate.dat`.
     pub saved_view_size: Option<usize>,
@@ -203,11 +207,9 @@ impl NodeFiles {
                 !logs.is_empty() || !snapshots.is_empty(),
             );
         }
+        let platforms = self.container_platforms(logs, snapshots);
         for finding in findings.iter_mut().chain(&mut observed) {
-            let log = logs.iter().find(|log| finding.node.iter().next() == Some(log.name()));
-            if let Some(platform) = log.and_then(|log| log.platform.as_ref()).filter(|platform| !platform.is_host()) {
-                finding.platform = platform.clone();
-            }
+            finding.containers.clone_from(&platforms);
         }
         let configured = findings.into_iter().filter_map(|finding| finding.into_finding(Source::Check));
         configured.chain(observed.into_iter().filter_map(|finding| finding.into_finding(Source::Status))).collect()
@@ -219,6 +221,16 @@ impl NodeFiles {
             LiveFact::Container(container) => Some((observation.node.as_str(), &**container)),
             _ => None,
         })
+    }
+
+    /// Returns the platform of each node by its name, or nothing if all nodes are hosts.
+    pub(crate) fn container_platforms(&self, logs: &[Log], snapshots: &[StatusSnapshot]) -> BTreeMap<String, Platform> {
+        let mut containers = Vec::from_iter(self.containers());
+        for (status, container) in self.statuses.iter().zip(&self.queried_containers) {
+            containers.extend(status.node.as_deref().zip(container.as_ref()));
+        }
+        let mut versions = snapshots.iter().filter_map(|snapshot| snapshot.text("version"));
+        container_platforms(logs, &containers, versions.any(|version| !version.contains("MariaDB")))
     }
 
     /// Describes each pod that does not exist by another pod of its StatefulSet, unless the archive has the template.

@@ -4,6 +4,7 @@ use galera_rca_document::printable::printable;
 use galera_rca_document::{Diagnosis, Evidence, EvidenceRole, Source, run_on_label};
 use galera_rca_log::parse::version::Version;
 use galera_rca_model::ids::LogId;
+use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::placeholder::{TemplateSegment, parse_template};
 use galera_rca_rules::schema::{self, CaptureType, Role, RunOn, Severity};
 use galera_rca_rules::tables::{ConfigCheck, config_check};
@@ -92,8 +93,33 @@ impl Placeholders for CheckFinding {
     fn command_target(&self, on: RunOn) -> CommandTarget {
         let words = if on == RunOn::This { self.node.escaped().to_string() } else { run_on_label(on).to_owned() };
         let nodes = self.node.iter().filter(|_| on == RunOn::This).map(escape).collect();
-        let primary = TargetNode { platform: self.platform.clone(), ..TargetNode::default() };
-        CommandTarget { description: words, nodes, primary, ..CommandTarget::default() }
+        let mut names = Vec::from_iter(self.node.iter().filter(|_| on != RunOn::Peer));
+        if !matches!(on, RunOn::This | RunOn::Client) {
+            let all = self.containers.keys().map(String::as_str);
+            names.extend(all.filter(|name| self.node.iter().all(|own| own != *name)));
+        }
+        let target = |name: &str| TargetNode { name: escape(name), log: None, platform: self.platform_of(name) };
+        let primary = target(names.first().copied().unwrap_or_default());
+        let others = names.into_iter().skip(1).filter(|_| !self.containers.is_empty() && on != RunOn::Client);
+        CommandTarget { description: words, nodes, primary, others: others.map(target).collect(), has_all_logs: false }
+    }
+
+    fn platform(&self) -> Platform {
+        if self.containers.is_empty() {
+            return Platform::default();
+        }
+        self.platform_of(self.node.iter().next().unwrap_or_default())
+    }
+}
+
+impl CheckFinding {
+    /// Returns the platform of a node. One of which nothing is known is assumed to run like the others.
+    pub(crate) fn platform_of(&self, node: &str) -> Platform {
+        match (self.containers.get(node), self.containers.values().next()) {
+            (Some(own), _) => own.clone(),
+            (None, Some(other)) => other.without_target(),
+            (None, None) => self.platform.clone(),
+        }
     }
 }
 

@@ -2,6 +2,8 @@
 //! container decides, or else the user, or else the format, path and content of its log. Commands are adapted to the
 //! result.
 
+use std::collections::BTreeMap;
+
 use galera_rca_log::format::LogFormat;
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::log::{Log, LogFileStats};
@@ -53,6 +55,22 @@ pub fn choose_platform(logs: &mut [Log], containers: &[(&str, &Container)], choi
 /// Returns the platform of a log's server. The default is a host with systemd.
 pub(crate) fn detect_platform(log: &Log) -> Platform {
     log.platform.clone().unwrap_or_else(|| infer_platform(log, None))
+}
+
+/// Returns the platform of each node that has a log or a container, by its name. `is_mysql` applies to containers without
+/// a log. The result is empty if all nodes are hosts, whose commands do not name their node.
+pub(crate) fn container_platforms(
+    logs: &[Log],
+    containers: &[(&str, &Container)],
+    is_mysql: bool,
+) -> BTreeMap<String, Platform> {
+    let mut platforms = BTreeMap::from_iter(logs.iter().map(|log| (log.name().to_owned(), detect_platform(log))));
+    let inferred = platforms.values().next().cloned().unwrap_or_else(|| Platform { is_mysql, ..Platform::default() });
+    for (node, container) in containers {
+        let platform = || platform_of_container(container, containers.iter().map(|(_, other)| *other), &inferred);
+        platforms.entry((*node).to_owned()).or_insert_with(platform);
+    }
+    if platforms.values().all(Platform::is_host) { BTreeMap::new() } else { platforms }
 }
 
 /// Returns the platform of one of the `cluster`'s containers. `inferred` says which server runs in it.

@@ -184,7 +184,11 @@ fn analyze_nodes(
     inputs: &AnalysisInputs<'_>,
 ) -> Document {
     let (nodes, options) = (inputs.nodes, inputs.options);
-    let stalls = StallAnalysis::new(nodes.files, &nodes.samples);
+    let stalls = StallAnalysis::new(
+        nodes.files,
+        &nodes.samples,
+        nodes.files.container_platforms(model.logs(), &nodes.statuses.snapshots),
+    );
     let mut findings = log_findings;
     findings.extend(nodes.files.check(&nodes.configurations, &nodes.statuses, model, nodes.host_env, &mut document));
     findings.extend(stalls.findings(&mut document));

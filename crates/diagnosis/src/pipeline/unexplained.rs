@@ -11,7 +11,7 @@ use galera_rca_rules::schema::Role;
 use super::effect::ClusterEffects;
 use super::fold::Fault;
 use crate::check::CheckFinding;
-use crate::diagnose::platform_detection::detect_platform;
+use crate::diagnose::platform_detection::{container_platforms, detect_platform};
 use crate::diagnose::quorum::with_loss_of;
 use crate::diagnose::title::format_name_list;
 
@@ -100,6 +100,8 @@ fn to_fault<'a>(
     let own_platform = effects.model.log_of(members.first()?.node).map(detect_platform);
     let peer_platform = || Some(detect_platform(effects.model.logs().first()?).without_target());
     check.platform = own_platform.or_else(peer_platform).unwrap_or_default();
+    let containers = Vec::from_iter(effects.model.nodes().filter_map(|node| Some((node.name, node.live.container?))));
+    check.containers = container_platforms(effects.model.logs(), &containers, false);
     let mut finding = check.into_finding(Source::Model)?;
     let starts = members.iter().filter_map(|member| member.node.current()).map(|current| current.start.at);
     let began = starts.min().flatten();

@@ -852,6 +852,11 @@ impl Planner<'_> {
             }
         }
         for node in joiners {
+            let keeps_data = node.condition == Condition::Down && is_trusted(node) && !node.may_need_rebuild;
+            if let Some(start) = steps.start_at_position(node).filter(|_| keeps_data) {
+                start.into_iter().for_each(|step| self.push(step));
+                continue;
+            }
             let step = match node.condition {
                 _ if !is_trusted(node) => steps.start(node, Some(&self.known_donors())),
                 Condition::Joining if node.needs_restart => steps

@@ -412,6 +412,10 @@ impl<'a> Steps<'a> {
         // What a rule concludes after a semicolon is for readers without a plan.
         let condition = check.confirms.split("; ").next().unwrap_or_default();
         condition.clone_into(&mut step.check);
+        if check.spec.source.template.misses_arguments {
+            return step
+                .or_else("Otherwise continue too, because the container's command can set the option.", Vec::new());
+        }
         if check.refutes.is_empty() {
             return step.or_else("Continue in any case, because this check cannot rule out the cause.", Vec::new());
         }

@@ -1,7 +1,7 @@
 //! Turns a matched stall rule into a diagnosis: the node and connection at fault, the start time, the impact and the
 //! remedy.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_document::history::{LogPosition, QuotedLine};
@@ -12,6 +12,7 @@ use galera_rca_document::stall::{BlockingConnection, StallDetails};
 use galera_rca_document::{AlternativeCause, Diagnosis, Effect, Evidence, EvidenceRole, RemedyStep, Source};
 use galera_rca_model::identity::id::host_of;
 use galera_rca_model::state::OperationalState;
+use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{CaptureType, Risk, Severity};
 use galera_rca_rules::tables::condition::NodeMeasure;
 use galera_rca_rules::tables::stall::{COMMITS_BLOCKED_INDICATOR, IndicatorTarget, StallRule, StallScope};
@@ -37,6 +38,8 @@ const MAX_OTHER_SUSPECTS: usize = 3;
 pub(crate) struct StallDiagnosisBuilder<'a> {
     matched: &'a StallMatch<'a>,
     evaluator: &'a StallEvaluator<'a>,
+    /// The platform of each node by its name, if any node is a container or pod.
+    containers: &'a BTreeMap<String, Platform>,
     /// The first of the matched nodes.
     node: &'a NodeSample,
     /// The nodes whose commits are held up, including `node`. Empty if the rule affects only some clients.
@@ -51,6 +54,7 @@ impl<'a> StallDiagnosisBuilder<'a> {
     pub(crate) fn new(
         matched: &'a StallMatch<'a>,
         evaluator: &'a StallEvaluator<'a>,
+        containers: &'a BTreeMap<String, Platform>,
         blamed_nodes: &BTreeSet<&str>,
     ) -> Option<Self> {
         let node = *matched.nodes.first()?;
@@ -67,7 +71,7 @@ impl<'a> StallDiagnosisBuilder<'a> {
         // Victims are listed only if some node is blamed. Otherwise any of them could be the cause.
         let names = affected.iter().map(|node| node.name.as_str()).filter(|_| matched.blames_nodes());
         let victims = names.filter(|name| !blamed_nodes.contains(name)).collect();
-        Some(Self { matched, evaluator, node, affected, victims })
+        Some(Self { matched, evaluator, containers, node, affected, victims })
     }
 
     /// Returns the finding, whose text this builder writes later.
@@ -131,7 +135,9 @@ impl FindingText for StallDiagnosisBuilder<'_> {
         let connection = self.blocking_connection();
         let values = self.placeholder_values(&self.citations(), connection.as_ref());
         let lookup = |name: &str| values.values.get(name).cloned();
-        let command = fill::fill_command(&rule.command, &lookup);
+        let adapt = |command: &String| values.platform_of(&self.node.name).adapt(command).run;
+        let adapted = Some(&rule.command).filter(|command| !command.is_empty()).map(adapt);
+        let command = fill::fill_command(&adapted.unwrap_or_default(), &lookup);
         let mut result = build_diagnosis(&template(rule), observed, &values);
         let nodes = result.node.iter().filter(|_| result.node_known).collect();
         let observers = result.observed_by.iter().map(String::as_str).collect();
@@ -263,7 +269,7 @@ impl<'a> StallDiagnosisBuilder<'a> {
             ("server_version", self.node.text("version").map(str::to_owned)),
         ];
         let values = texts.into_iter().filter_map(|(name, text)| Some((name, (text?, CaptureType::Text)))).collect();
-        CheckFinding { node: names, values, ..CheckFinding::default() }
+        CheckFinding { node: names, values, containers: self.containers.clone(), ..CheckFinding::default() }
     }
 
     /// Describes what is blocked, as the start of the headline, such as "All commits hang".

@@ -9,11 +9,12 @@ mod evaluator;
 pub mod metric;
 pub mod sample;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use builder::{StallDiagnosisBuilder, escape, unsampled_hosts};
 use evaluator::{StallEvaluator, StallMatch};
 use galera_rca_document::{Document, MissingEvidence};
+use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::Role;
 use galera_rca_rules::tables::stall::{SUFFICIENT_DATA_INDICATOR, StallScope};
 use galera_rca_rules::tables::stalls;
@@ -30,16 +31,18 @@ pub(crate) struct StallAnalysis<'a> {
     matches: Vec<StallMatch<'a>>,
     /// A sampled node lacks the data that would show whether its commits succeed.
     is_undecided: bool,
+    /// The platform of each node by its name, if any node is a container or pod.
+    containers: BTreeMap<String, Platform>,
 }
 
 impl<'a> StallAnalysis<'a> {
     /// Evaluates the stall rules of `files` on the samples that were taken from them.
-    pub(crate) fn new(files: &'a NodeFiles, nodes: &'a [NodeSample]) -> Self {
+    pub(crate) fn new(files: &'a NodeFiles, nodes: &'a [NodeSample], containers: BTreeMap<String, Platform>) -> Self {
         let evaluator = StallEvaluator::new(files.stalls.as_deref().unwrap_or_else(|| stalls()), nodes);
         let matches = evaluator.matching_rules();
         let mut sampled = nodes.iter().filter(|node| node.has_counters() || node.activity.has_server_data());
         let is_undecided = sampled.any(|node| evaluator.evaluate_indicator(SUFFICIENT_DATA_INDICATOR, node).is_none());
-        Self { files, evaluator, matches, is_undecided }
+        Self { files, evaluator, matches, is_undecided, containers }
     }
 
     /// Returns the findings. The nodes that they block, and the completeness of the samples, are set in `document`.
@@ -52,7 +55,10 @@ impl<'a> StallAnalysis<'a> {
             at_fault.flat_map(|matched| &matched.nodes).map(|node| node.name.as_str()).collect();
         let mut findings = Vec::new();
         for matched in &self.matches {
-            let Some(builder) = StallDiagnosisBuilder::new(matched, &self.evaluator, &blamed_nodes) else { continue };
+            let Some(builder) = StallDiagnosisBuilder::new(matched, &self.evaluator, &self.containers, &blamed_nodes)
+            else {
+                continue;
+            };
             builder.mark_stalled_nodes(&mut document.now);
             findings.push(builder.into_finding());
         }

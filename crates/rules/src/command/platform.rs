@@ -74,6 +74,8 @@ pub struct AdaptedCommand {
     pub needs_running_server: bool,
     /// Whether the command runs inside the server's container.
     pub is_in_container: bool,
+    /// Whether it reads the option files of a container, which do not show the options in its command.
+    pub misses_arguments: bool,
     /// The form for a container that is not running, if the platform has one.
     pub when_stopped: Option<String>,
     /// The form for a copy of a pod whose container keeps exiting, if the platform has one.
@@ -137,6 +139,7 @@ const HOST_QUERIES: &[HostQuery] = &[
     query("systemctl is-active", Operation::ServiceStatus),
     query("systemctl status", Operation::ServiceStatus),
     query("systemctl", Operation::ServiceSettings),
+    HostQuery { keywords: &["OOMKilled"], ..query("docker inspect", Operation::ServiceStatus) },
     query("docker inspect", Operation::ServiceSettings),
     query("docker logs", Operation::LastLogLines),
     query("galera_recovery", Operation::LoggedPosition),
@@ -245,6 +248,7 @@ impl Platform {
             expected_output: None,
             needs_running_server,
             is_in_container: true,
+            misses_arguments: program == "my_print_defaults" || (program == "grep" && run.contains("/etc/my")),
             when_stopped: form(Operation::ExecStopped),
             // Without the container's name, the copy would need another image.
             in_copy: form(Operation::ExecInCopy).filter(|_| self.container.is_some()),

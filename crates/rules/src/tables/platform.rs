@@ -43,6 +43,8 @@ pub enum Operation {
     /// Starts the server and waits until it is ready.
     Start,
     StartInBackground,
+    /// Starts the server at `{position}`, where a start does not recover it. [`Self::EndBootstrap`] undoes the setting.
+    StartAtPosition,
     Stop,
     /// Asks the server to stop, and fails if it has not stopped after a minute.
     StopWithTimeout,

@@ -146,6 +146,21 @@ impl Steps<'_> {
         shell.supports(Operation::EndBootstrap).then(|| step.performing(&shell, Operation::EndBootstrap, Risk::Low))
     }
 
+    /// Returns the steps that start a container at the position that has just been recovered, and then remove that
+    /// setting. Returns `None` if there is no such position, or if the platform or a manager passes it by itself.
+    pub(in crate::plan) fn start_at_position(self, node: &Node) -> Option<[Step; 2]> {
+        let shell = self.shell(&node.name);
+        let has_position = shell.host.ends_with_recovery && shell.host.position.is_some();
+        if !has_position || shell.host.platform.manager.is_some() || !shell.supports(Operation::StartAtPosition) {
+            return None;
+        }
+        let text = "Remove the position at once, or a later start would apply transactions a second time.";
+        let remove = Step::new(Rejoin, Action::Fix, text).on_node(NodeRole::Joiner, node);
+        let remove = remove.performing(&shell, Operation::EndBootstrap, Risk::Low);
+        let start = self.start(node, None).performing(&shell, Operation::StartAtPosition, Risk::Restart);
+        Some([start.or_else("If the start fails, undo it:", vec![remove.clone(), self.collect()]), remove])
+    }
+
     pub(in crate::plan) fn remove_bootstrap_flag(self, node: &Node, stage: RunbookStage) -> Step {
         let shell = self.shell(&node.name);
         let text = match shell.host.platform.has_bootstrap_flag {
