@@ -83,6 +83,12 @@ fn printed_steps_repair_the_cluster() {
     commands_without_arguments_read_the_journal(&run_ci_scenarios(Site::Hosts("bookworm")));
 }
 
+#[test]
+#[ignore = "needs root, and installs Podman and Docker Compose"]
+fn printed_steps_repair_a_compose_project() {
+    run_ci_scenarios(Site::Containers("compose"));
+}
+
 /// Runs the packaged `follow` service, `runbook` and `bootstrap` on a host whose server logs only to the journal.
 fn commands_without_arguments_read_the_journal(lab: &Lab) {
     let unit = repo_root().join("contrib/galera-rca-follow.service");

@@ -2,24 +2,28 @@
 # Shell functions for the recovery tests on Docker Compose: the real Docker CLI and Compose, with Podman as the engine.
 #
 # They run inside private mount, network and PID namespaces, and store everything in a tmpfs. The engine needs neither a
-# registry nor control groups, so containers have no memory limits.
+# registry nor control groups, so containers have no memory limits. With GALERA_RCA_ENGINE=podman, the containers are
+# created and repaired with the `podman` command, without Compose.
 
 source "$(dirname "${BASH_SOURCE[0]}")/../containers.sh"
 nodes='db1 db2 db3'
 collect='galera-rca collect --compose'
+engine=docker
+# The servers log in local time, while the engine and any temporary container use UTC.
+time_zone=CET-1
 export DOCKER_HOST=unix://$lab/engine.sock CONTAINERS_CONF=$lab/containers.conf CONTAINERS_STORAGE_CONF=$lab/storage.conf
 
 on_machine() { "$@"; }
-compose() { docker compose --progress quiet --project-directory $desk "$@"; }
-in_node() { docker exec "shop-$1-1" "${@:2}"; }
-inspect() { docker inspect -f "{{$2}}" "shop-$1-1"; }
+up() { docker compose --progress quiet --project-directory $desk up -d --no-deps "$1"; }
+in_node() { $engine exec "shop-$1-1" "${@:2}"; }
+inspect() { $engine inspect -f "{{$2}}" "shop-$1-1"; }
 volume() { echo "$lab/storage/volumes/shop_$1/_data"; }
 has_exited() { [ "$(inspect "$1" .State.Status)" = exited ]; }
-has_logged() { docker logs "shop-$1-1" 2>&1 | grep -q "$2"; }
+has_logged() { $engine logs "shop-$1-1" 2>&1 | grep -q "$2"; }
 
-stop() { docker stop -t 300 "shop-$1-1"; }
-start() { docker start "shop-$1-1"; }
-recreate() { stop "$1"; compose up -d --no-deps "$1"; }
+stop() { $engine stop -t 300 "shop-$1-1"; }
+start() { $engine start "shop-$1-1"; }
+recreate() { stop "$1"; up "$1"; }
 need_sst() { stop "$1"; rm "$(volume "$1")/grastate.dat"; }
 await_exit() { retry 240 has_exited "$1"; }
 
@@ -35,7 +39,13 @@ crash() {
 configure() { printf '[mariadbd]\n%s\n' "${2:-}" >"$desk/$1/local.cnf"; }
 
 # set_command NODE [ARGUMENT]: replaces the additional argument of the service in the Compose file.
-set_command() { sed -i "s/\(--wsrep-node-name=$1\)[^]]*/\1${2:+, $2}/" $desk/compose.yaml; }
+set_command() {
+    sed -i "s/\(--wsrep-node-name=$1\)[^]]*/\1${2:+, $2}/" $desk/compose.yaml
+    apply_command "$1"
+}
+
+# With Compose, the next `up` applies a changed command.
+apply_command() { :; }
 
 start_engine() {
     mount -t tmpfs tmpfs /dev/shm
@@ -83,16 +93,16 @@ start_galera() {
   $node:
     image: lab.test/mariadb:1
     command: [--wsrep-node-name=$node]
-    environment: {MARIADB_ROOT_PASSWORD: $password}
+    environment: {MARIADB_ROOT_PASSWORD: $password, TZ: $time_zone}
     volumes: ["$node:/var/lib/mysql", "./$node:/etc/mysql/conf.d:ro"]
 END
         done
     } >$desk/compose.yaml
     set_command db1 --wsrep-new-cluster
-    compose up -d db1
+    up db1
     retry 400 is_synced db1
     create_schema db1
-    for node in db2 db3; do compose up -d $node; retry 400 is_synced $node; done
+    for node in db2 db3; do up $node; retry 400 is_synced $node; done
     set_command db1
     recreate db1
     check_cluster
@@ -104,3 +114,5 @@ create_cluster() {
     start_engine "$1"
     start_galera
 }
+
+[ "${GALERA_RCA_ENGINE:-}" != podman ] || source "$recovery/compose/podman.sh"
