@@ -246,7 +246,7 @@ fn largest_primary_view(logs: &[Log]) -> Option<usize> {
 fn configured_pod_count(logs: &[Log], containers: &[(&str, &Container)]) -> Option<usize> {
     let pods = Vec::from_iter(containers.iter().map(|(_, container)| *container).filter(|pod| pod.pod().is_some()));
     let mut addresses = BTreeSet::new();
-    for timed in logs.iter().flat_map(|log| &log.event_log.events) {
+    for timed in logs.iter().flat_map(|log| log.event_log.events.iter()) {
         if let Event::Connecting { peers, .. } = &timed.event {
             addresses.extend(peers.split(',').filter(|peer| !peer.is_empty()));
         }
