@@ -165,6 +165,13 @@ fn a_plan_does_not_wait_for_pods_that_are_never_created() {
     }
 }
 
+/// mariadb-1 became a donor after its log and its first snapshot were collected.
+#[test]
+fn a_new_donor_is_not_taken_for_a_desynced_node() {
+    let text = transcript(&runbook("donor-between-two-snapshots", &[]).steps);
+    assert!(text.contains("wsrep_sst.pid") && !text.contains("wsrep_desync"), "{text}");
+}
+
 #[test]
 fn an_inferred_platform_is_named_and_can_be_overridden() {
     let case = evidence("pod-log-read-from-its-volume");

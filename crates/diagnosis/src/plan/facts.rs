@@ -212,7 +212,8 @@ fn host_facts(
     };
     let final_seqno = history.live.status().and_then(|status| status.seqno).or(stored_seqno).or_else(saved_seqno);
     let logged_seqno = || log.facts.get(LogFact::Seqno)?.parse().ok();
-    let status = latest_status(sources.files, log.name());
+    // Of the snapshots that `collect` takes, only the first has the variables.
+    let variables = latest_snapshot_with(sources.files, log.name(), "wsrep_desync");
     let live_state = match history.live.status().map(|status| status.state) {
         _ if history.live.is_not_running() => Some(OperationalState::Down),
         // The answer to a query proves the membership that `Running` in a log only suggests.
@@ -237,7 +238,7 @@ fn host_facts(
         other_directories,
         may_have_provider_plugin: version.is_none_or(|version| version >= Version(11, 0, 0)),
         live_state,
-        is_desync_on: status
+        is_desync_on: variables
             .as_ref()
             .and_then(|status| status.text("wsrep_desync"))
             .map(|value| matches!(value, "ON" | "1")),
@@ -288,7 +289,12 @@ fn has_tried_bootstrap(log: &Log) -> bool {
 
 /// Returns the last snapshot of a node that shows its Galera status.
 pub(super) fn latest_status(files: &NodeFiles, node: &str) -> Option<StatusSnapshot> {
+    latest_snapshot_with(files, node, "wsrep_cluster_status")
+}
+
+/// Returns the last snapshot of a node that has the variable `name`.
+fn latest_snapshot_with(files: &NodeFiles, node: &str, name: &str) -> Option<StatusSnapshot> {
     let inputs = files.statuses.iter().filter(|status| status.node.as_deref() == Some(node));
     let mut snapshots = inputs.flat_map(|status| parse_snapshots(&status.text));
-    snapshots.rfind(|snapshot| snapshot.text("wsrep_cluster_status").is_some())
+    snapshots.rfind(|snapshot| snapshot.text(name).is_some())
 }

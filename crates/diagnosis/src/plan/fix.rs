@@ -33,7 +33,7 @@ pub fn first_fix(document: &Document, headline: Option<&Diagnosis>) -> Option<Fi
         from_remedy(&state, remedy, planned)
     };
     // A check outlines the bootstrap on its platform, which says more than the first step toward the positions.
-    let outlines_bootstrap = headline.is_some_and(|diagnosis| diagnosis.source == Source::Check)
+    let outlines_bootstrap = headline.is_some_and(|diagnosis| diagnosis.source == Source::Status)
         && planned.iter().any(|step| step.action == Action::RecoverPosition);
     let is_fix = |remedy: &Remedy| {
         remedy.kind == RemedyKind::Fix || (remedy.kind == RemedyKind::Bootstrap && outlines_bootstrap)
