@@ -12,11 +12,11 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use cluster::{ChaosCluster, NODE_COUNT};
-use sha2::{Digest, Sha256};
 use strum::VariantArray;
 
 use crate::support::chaos::oracle::{LogVariant, assert_matches_truth};
 use crate::support::chaos::{FaultKind, Recording};
+use crate::support::seeded::SeededChoices;
 
 /// The faults that have the same outcome however slow the machine is. The others depend on how far a failing server
 /// gets before it exits, or on whether its peers reconnect to it.
@@ -36,34 +36,11 @@ enum Episode {
     FullOutage,
 }
 
-/// Makes choices that depend only on the seed, on every platform and with every version of our dependencies.
-struct SeededChoices {
-    seed: u64,
-    count: u64,
-}
-
-impl SeededChoices {
-    /// Returns a number below `limit`, which must be small.
-    fn below(&mut self, limit: usize) -> usize {
-        self.count += 1;
-        let hash = Sha256::digest(format!("{} {}", self.seed, self.count));
-        usize::from(u16::from_le_bytes([hash[0], hash[1]])) % limit
-    }
-
-    fn shuffled<T>(&mut self, items: impl IntoIterator<Item = T>) -> Vec<T> {
-        let mut shuffled = Vec::new();
-        for item in items {
-            shuffled.insert(self.below(shuffled.len() + 1), item);
-        }
-        shuffled
-    }
-}
-
 /// Runs each of `episodes` once in a seeded order, and then more of them until `min_duration` has passed. All servers
 /// have ended when this returns, so that the analysis cannot find their processes.
 fn record(seed: u64, episodes: &[Episode], min_duration: Duration) -> Recording {
     let started = Instant::now();
-    let mut choices = SeededChoices { seed, count: 0 };
+    let mut choices = SeededChoices::new(seed);
     let mut cluster = ChaosCluster::start(seed);
     let mut remaining = choices.shuffled(episodes);
     let mut finished_count = 0;

@@ -12,6 +12,7 @@
 
 mod lab;
 mod operator;
+mod random;
 
 use std::fs::{self, File};
 use std::io::Write;

@@ -24,6 +24,7 @@ mod container_plans;
 mod data_history;
 mod effects;
 mod engine;
+mod episodes;
 mod explain;
 mod exports;
 mod field;

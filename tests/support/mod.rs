@@ -8,10 +8,12 @@ pub(crate) mod chaos;
 #[cfg(target_os = "linux")]
 pub(crate) mod cluster;
 pub(crate) mod collected;
+pub(crate) mod episode;
 pub(crate) mod follower;
 pub(crate) mod option_files;
 pub(crate) mod pki;
 pub(crate) mod prerequisites;
+pub(crate) mod seeded;
 pub(crate) mod tmux;
 
 use std::fs;

@@ -7,10 +7,13 @@
 lab=/run/lab
 desk=$lab/desk/root/home/admin
 nodes='db1 db2 db3'
+# The hosts without a database server.
+other_hosts=desk
 collect="galera-rca collect $nodes"
 tls='socket.ssl_ca=/etc/mysql/tls/ca.pem;socket.ssl_cert=/etc/mysql/tls/cert.pem;socket.ssl_key=/etc/mysql/tls/key.pem'
 
-address() { if [ "$1" = desk ]; then echo 192.0.2.9; else echo "192.0.2.1${1#db}"; fi; }
+address() { case $1 in desk) echo 192.0.2.9 ;; garb) echo 192.0.2.8 ;; *) echo "192.0.2.1${1#db}" ;; esac; }
+provider_options() { echo "gcache.size=16M;$tls"; }
 init_of() { pgrep -x systemd -P "$(cat "$lab/$1/pid")"; }
 
 # on HOST SCRIPT: runs a script as root.
@@ -20,7 +23,7 @@ on() {
 
 # as_admin HOST COMMAND: runs a command as an ordinary user who may use sudo.
 as_admin() {
-    nsenter --all --target "$(init_of "$1")" env -i PATH=/usr/bin LANG=C.UTF-8 timeout 600 /usr/sbin/runuser -l admin -c "$2" </dev/null
+    nsenter --all --target "$(init_of "$1")" env -i PATH=/usr/bin LANG=C.UTF-8 timeout "${command_seconds:-600}" /usr/sbin/runuser -l admin -c "$2" </dev/null
 }
 
 sql() { on "$1" "timeout 60 mariadb -Ne \"$2\""; }
@@ -141,7 +144,7 @@ create_common_layer() {
     mkdir -p $lab/common/{upper,work,root}
     mount -t overlay overlay -o "lowerdir=$1,upperdir=$lab/common/upper,workdir=$lab/common/work" $mounted
     install "$2" $mounted/usr/bin/galera-rca
-    { echo 127.0.0.1 localhost; for host in desk $nodes; do echo "$(address "$host") $host"; done; } >$mounted/etc/hosts
+    { echo 127.0.0.1 localhost; for host in $other_hosts $nodes; do echo "$(address "$host") $host"; done; } >$mounted/etc/hosts
     sed -i 's/^hosts:.*/hosts: files/' $mounted/etc/nsswitch.conf
     echo 'admin ALL=(ALL) NOPASSWD: ALL' >$mounted/etc/sudoers.d/admin
     chroot $mounted useradd --create-home --shell /bin/bash --password '*' admin
@@ -168,19 +171,19 @@ create_host() {
     ip -n "$host" address add "$(address "$host")/24" dev eth0
     ip -n "$host" link set eth0 up
     ip -n "$host" link set lo up
-    [ "$host" != desk ] || return 0
+    [[ $host = db* ]] || return 0
     cp -a "$1/var/lib/mysql/." "$directory/data"
     issue "$host"
     cat >"$directory/root/etc/mysql/mariadb.conf.d/60-galera.cnf" <<END
 [galera]
 wsrep_on = ON
 wsrep_provider = /usr/lib/galera/libgalera_smm.so
-wsrep_provider_options = "gcache.size=16M;$tls"
+wsrep_provider_options = "$(provider_options "$host")"
 wsrep_cluster_name = shop
-wsrep_cluster_address = gcomm://db1,db2,db3
+wsrep_cluster_address = gcomm://${nodes// /,}
 wsrep_node_name = $host
 wsrep_node_address = $(address "$host")
-wsrep_sst_method = mariabackup
+wsrep_sst_method = ${sst_method:-mariabackup}
 wsrep_sst_auth = sst:right
 binlog_format = ROW
 innodb_autoinc_lock_mode = 2
@@ -190,7 +193,11 @@ bind-address = 0.0.0.0
 END
 }
 
-# create_cluster ROOT PROGRAM CGROUP: boots all hosts and starts a cluster of three nodes.
+# The random incidents replace these functions, to vary the hosts and to add an arbitrator.
+prepare_host() { :; }
+complete_cluster() { :; }
+
+# create_cluster ROOT PROGRAM CGROUP: boots all hosts and starts the cluster.
 create_cluster() {
     local host
     mount -t tmpfs tmpfs /run
@@ -203,12 +210,12 @@ create_cluster() {
     ip link set switch up
     create_ca cluster-ca
     create_common_layer "$1" "$2"
-    for host in desk $nodes; do create_host "$1" "$host"; boot "$host"; done
+    for host in $other_hosts $nodes; do create_host "$1" "$host"; prepare_host "$host"; boot "$host"; done
     on db1 galera_new_cluster
     sql db1 "CREATE USER sst@localhost IDENTIFIED BY 'right';
         GRANT RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR, SLAVE MONITOR ON *.* TO sst@localhost;
         CREATE DATABASE shop; CREATE TABLE shop.orders (id BIGINT PRIMARY KEY, version INT)"
-    on db2 'systemctl start mariadb'
-    on db3 'systemctl start mariadb'
+    for host in ${nodes#db1}; do on "$host" 'systemctl start mariadb'; done
+    complete_cluster
     check_cluster
 }

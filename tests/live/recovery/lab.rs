@@ -67,6 +67,8 @@ impl Site {
 /// The namespaces that contain the hosts. They end when this value is dropped, or when the test process dies.
 pub(super) struct Lab {
     site: Site,
+    /// Bash that runs after the library of the site, before each script.
+    prelude: String,
     unshare: Child,
     init: String,
     cgroup: String,
@@ -74,6 +76,13 @@ pub(super) struct Lab {
 
 impl Lab {
     pub(super) fn create(site: Site) -> Self {
+        let lab = Self::customized(site, env!("CARGO_BIN_EXE_galera-rca"), String::new());
+        lab.unwrap_or_else(|output| panic!("the cluster did not start: {output}"))
+    }
+
+    /// Creates a lab in which `program` is installed as galera-rca, and `prelude` can replace the site's variables and
+    /// functions. The error is the output of a cluster that did not start.
+    pub(super) fn customized(site: Site, program: &str, prelude: String) -> Result<Self, String> {
         let (root, tools) = site.prepare();
         // The shell reaps orphans while `cat` waits for the test to close its input.
         let unshare = Command::new("unshare")
@@ -84,7 +93,7 @@ impl Lab {
         let own_groups = fs::read_to_string("/proc/self/cgroup").expect("the cgroups");
         let own_group = own_groups.lines().find_map(|line| line.strip_prefix("0::")).expect("a unified cgroup");
         let cgroup = format!("{own_group}/galera-rca-test-{}", unshare.id());
-        let mut lab = Self { site, unshare, init: String::new(), cgroup };
+        let mut lab = Self { site, prelude, unshare, init: String::new(), cgroup };
         let deadline = Instant::now() + Duration::from_secs(60);
         while lab.init.is_empty() {
             assert!(Instant::now() < deadline, "the namespaces were not created");
@@ -92,18 +101,15 @@ impl Lab {
             let found = Command::new("pgrep").args(["-x", "bash", "-P", &lab.unshare.id().to_string()]).output();
             lab.init = String::from_utf8_lossy(&found.expect("pgrep starts").stdout).trim().to_owned();
         }
-        let arguments = [&root, env!("CARGO_BIN_EXE_galera-rca"), &lab.cgroup, &tools];
-        if let Err(output) = lab.run(r#"create_cluster "$@""#, &arguments) {
-            panic!("the cluster did not start: {output}");
-        }
-        lab
+        lab.run(r#"create_cluster "$@""#, &[&root, program, &lab.cgroup, &tools])?;
+        Ok(lab)
     }
 
     /// Runs Bash with the functions of the site. Returns its output and error messages, as an error if it fails.
     pub(super) fn run(&self, script: &str, arguments: &[&str]) -> Result<String, String> {
         let output = Command::new("nsenter")
             .args(["--mount", "--net", "--pid", "--target", &self.init, "bash", "-ec"])
-            .arg(format!("exec 2>&1; source \"$0\"; {script}"))
+            .arg(format!("exec 2>&1; source \"$0\"; {}\n{script}", self.prelude))
             .arg(self.site.library())
             .args(arguments)
             .stdin(Stdio::null())

@@ -25,7 +25,7 @@ pub(super) struct ScenarioFile {
     pub(super) scenario: Vec<Scenario>,
 }
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Scenario {
     pub(super) name: String,
@@ -44,35 +44,43 @@ pub(super) struct Scenario {
     pub(super) discards_cluster: bool,
 }
 
+impl Scenario {
+    /// Returns a scenario whose faults the caller injects, and whose decisions it answers.
+    pub(super) fn with_provisions(name: &str, provide: Vec<Provision>) -> Self {
+        Self { name: name.to_owned(), provide, ..Self::default() }
+    }
+}
+
 /// Something that only a person can supply.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Provision {
-    hosts: Vec<String>,
-    when_asked: String,
-    run: String,
+pub(super) struct Provision {
+    pub(super) hosts: Vec<String>,
+    pub(super) when_asked: String,
+    pub(super) run: String,
 }
 
 /// What follows the steps that were just executed.
 #[derive(PartialEq)]
-enum Progress {
+pub(super) enum Progress {
     Continue,
     PlanAgain,
 }
 
 /// Plays the person on call during one scenario.
-struct Operator<'a> {
+pub(super) struct Operator<'a> {
     lab: &'a Lab,
     scenario: &'a Scenario,
     directory: &'a Path,
     transcript: File,
     /// The index and host of each provision that has been supplied.
     provided: BTreeSet<(usize, &'a str)>,
-    /// The answer that has been given to a decision, or nothing.
-    options: &'a str,
+    /// The answers that have been given to decisions, as options of `runbook`.
+    pub(super) options: String,
     /// The `collect` and `runbook` commands that the last plan printed, if they pass on recovered positions.
     next_commands: Option<[String; 2]>,
-    rounds: usize,
+    /// The number of the current plan, from 1.
+    pub(super) rounds: usize,
     steps: usize,
     commands: usize,
     /// The number of read-only commands that could not be run as printed.
@@ -80,7 +88,23 @@ struct Operator<'a> {
 }
 
 impl<'a> Operator<'a> {
-    fn note(&mut self, text: &str) {
+    pub(super) fn new(lab: &'a Lab, scenario: &'a Scenario, directory: &'a Path, transcript: File) -> Self {
+        Self {
+            lab,
+            scenario,
+            directory,
+            transcript,
+            provided: BTreeSet::new(),
+            options: String::new(),
+            next_commands: None,
+            rounds: 0,
+            steps: 0,
+            commands: 0,
+            broken_checks: 0,
+        }
+    }
+
+    pub(super) fn note(&mut self, text: &str) {
         writeln!(self.transcript, "{text}").expect("the transcript is written");
     }
 
@@ -108,31 +132,46 @@ impl<'a> Operator<'a> {
         let scenario: &'a Scenario = self.scenario;
         let answer = scenario.answer.as_deref().filter(|_| self.options.is_empty());
         let is_offered = |answer: &&str| decision.branches.iter().any(|branch| branch.text.contains(*answer));
-        self.options = answer.filter(is_offered).ok_or_else(|| format!("no answer to: {decision:?}"))?;
+        self.options = answer.filter(is_offered).ok_or_else(|| format!("no answer to: {decision:?}"))?.to_owned();
         self.note(&format!("answered with {}", self.options));
         Ok(())
     }
 
     /// Collects the evidence, saves it next to the transcript, and returns the plan.
     fn plan(&mut self) -> Result<Option<Plan>, String> {
-        let [collect, runbook] = match &self.next_commands {
-            Some(commands) => commands.clone(),
-            None => {
-                [self.lab.run("echo $collect -o cluster.tar.gz", &[])?, "galera-rca runbook cluster.tar.gz".to_owned()]
-            }
+        let archive = self.collect()?;
+        self.save(&archive)?;
+        self.runbook()
+    }
+
+    /// Collects the evidence, and returns the name of the archive on the workstation.
+    pub(super) fn collect(&mut self) -> Result<String, String> {
+        let collect = match &self.next_commands {
+            Some([collect, _]) => collect.clone(),
+            None => self.lab.run("echo $collect -o cluster.tar.gz", &[])?,
         };
         let report = self.lab.run_as_admin("desk", &format!("{collect} 2>/dev/null"));
         self.note(&report.unwrap_or_else(|output| output));
-        let copy = self.directory.join(format!("{}-{}.tar.gz", self.scenario.name, self.rounds));
-        let archive = collect.rsplit(' ').next().unwrap_or_default();
-        self.lab.run(r#"cp "$desk/$1" "$2""#, &[archive, &copy.to_string_lossy()])?;
-        let options = if runbook.contains(self.options) { "" } else { self.options };
+        Ok(collect.rsplit(' ').next().unwrap_or_default().to_owned())
+    }
+
+    /// Copies an archive from the workstation to the directory of the transcript, and returns the name of the copy.
+    pub(super) fn save(&self, archive: &str) -> Result<String, String> {
+        let name = format!("{}-{}.tar.gz", self.scenario.name, self.rounds);
+        self.lab.run(r#"cp "$desk/$1" "$2""#, &[archive, &self.directory.join(&name).to_string_lossy()])?;
+        Ok(name)
+    }
+
+    /// Returns the plan for the evidence that was collected last.
+    pub(super) fn runbook(&self) -> Result<Option<Plan>, String> {
+        let runbook = self.next_commands.as_ref().map_or("galera-rca runbook cluster.tar.gz", |[_, runbook]| runbook);
+        let options = if runbook.contains(&self.options) { "" } else { &self.options };
         let json = self.lab.run_as_admin("desk", &format!("{runbook} --format json {options} 2>/dev/null"))?;
         let plans: Vec<Plan> = serde_json::from_str(&json).map_err(|error| format!("{error}: {json}"))?;
         Ok(plans.into_iter().next())
     }
 
-    fn follow(&mut self, steps: &[Step]) -> Result<Progress, String> {
+    pub(super) fn follow(&mut self, steps: &[Step]) -> Result<Progress, String> {
         for step in steps {
             self.steps += 1;
             self.note(&format!("\n== {:?} on {}: {}", step.action, step.on, step.text));
@@ -202,19 +241,8 @@ impl<'a> Operator<'a> {
 
 /// Runs one scenario, and returns its row in the table of results together with its outcome.
 pub(super) fn run_scenario(lab: &Lab, scenario: &Scenario, directory: &Path) -> (String, Result<(), String>) {
-    let mut operator = Operator {
-        lab,
-        scenario,
-        directory,
-        transcript: File::create(directory.join(format!("{}.txt", scenario.name))).expect("a file"),
-        provided: BTreeSet::new(),
-        options: "",
-        next_commands: None,
-        rounds: 0,
-        steps: 0,
-        commands: 0,
-        broken_checks: 0,
-    };
+    let transcript = File::create(directory.join(format!("{}.txt", scenario.name))).expect("a file");
+    let mut operator = Operator::new(lab, scenario, directory, transcript);
     let started = Instant::now();
     let result = operator.recover();
     let counts = [operator.rounds, operator.steps, operator.commands, operator.broken_checks];
@@ -222,7 +250,7 @@ pub(super) fn run_scenario(lab: &Lab, scenario: &Scenario, directory: &Path) -> 
     operator.note(&format!("\n{result:?}\n\nAfterward:"));
     (operator.rounds, operator.next_commands) = (0, None);
     if scenario.lost.is_empty() {
-        operator.options = "";
+        operator.options.clear();
     }
     let left = operator.plan().map_or("?".to_owned(), |plan| plan.map_or(0, |plan| plan.steps.len()).to_string());
     let outcome = result.as_ref().map_or_else(|problem| problem.replace('\n', " "), |()| "repaired".to_owned());

@@ -1,0 +1,89 @@
+# shellcheck shell=bash disable=SC2154
+# The functions of the random incidents for systemd hosts, in addition to those of ../hosts.sh.
+
+nodes=$(seq -s ' ' -f 'db%g' "$size")
+# Plans call the arbitrator by its name in the cluster, which is garb, so its host has that name too.
+arbitrator=''
+[ "$garbd" = no ] || arbitrator=garb
+other_hosts="desk $arbitrator"
+member_count=$(wc -w <<<"$nodes $arbitrator")
+collect="galera-rca collect $nodes $arbitrator"
+# A person would not wait longer for a command on a database of a few rows.
+command_seconds=200
+
+# Every site defines the following functions.
+
+server_pid() { pgrep -o -x mariadbd --ns "$(init_of "$1")" --nslist pid; }
+query() { nsenter --all --target "$(init_of "$1")" timeout 15 mariadb -Ne "$2" </dev/null; }
+datadir() { echo "$lab/$1/data"; }
+# Prints what a server has logged in this episode.
+server_log() { on "$1" "journalctl -u mariadb --since=@$(cat $lab/began)"; }
+# Prints the paths of the dumps and copies that plans have made.
+saved_data() { compgen -G "$lab/db*/root/var/lib/mysql.saved-*"; compgen -G "$lab/db*/root/root/*.sql"; compgen -G "$lab/db*/root/home/admin/*.sql"; true; }
+# read_copy SCRIPT runs a script where the server is installed and the scratch directory is /copy.
+scratch_directory() { echo $lab/desk/root/copy; }
+read_copy() { on desk "$1"; }
+
+launch() { on "$1" 'systemctl reset-failed mariadb 2>/dev/null; systemctl start --no-block mariadb' || true; }
+# Stops a server. A starting server can ignore SIGTERM, and an impatient person then kills it.
+halt() {
+    on "$1" 'timeout 30 systemctl stop mariadb || { systemctl kill --signal=KILL mariadb; timeout 60 systemctl stop mariadb; }'
+}
+bootstrap() { on "$1" 'systemctl reset-failed mariadb 2>/dev/null; timeout 60 galera_new_cluster' || true; }
+# set_option NODE NAME [LINE]: adds a line to the server's options under a name, or removes the line with that name.
+set_option() {
+    local file=$lab/$1/root/etc/mysql/mariadb.conf.d/90-$2.cnf
+    if [ -n "${3:-}" ]; then printf '[galera]\n%s\n' "$3" >"$file"; else rm -f "$file"; fi
+}
+has_option() { [ -e "$lab/$1/root/etc/mysql/mariadb.conf.d/90-$2.cnf" ]; }
+
+# The actions that need the following functions are skipped on a site that lacks them.
+
+# block NODE NAME RULE...: filters incoming packets. The rules have a name, and survive a reboot.
+block() {
+    local rule
+    for rule in "${@:3}"; do
+        echo "add table ip $2; add chain ip $2 input { type filter hook input priority 0; }; add rule ip $2 input $rule"
+    done | in_network "$1" nft -f -
+}
+unblock() { in_network "$1" nft delete table ip "$2" 2>/dev/null || true; }
+is_blocked() { in_network "$1" nft list table ip "$2" >/dev/null 2>&1; }
+in_network() { ip netns exec "$1" chroot "$lab/$1/root" "${@:2}"; }
+
+cut_power() {
+    local host
+    power_cut "$@"
+    for host; do boot "$host"; done
+}
+
+option_file() { echo "$lab/$1/root/etc/mysql/mariadb.conf.d/60-galera.cnf"; }
+
+# The rest replaces functions of ../hosts.sh, to build the cluster that was drawn.
+
+provider_options() {
+    local options=() number=${1#db}
+    if [ "$1" = garb ]; then number=0; else options+=(gcache.size=16M); fi
+    [ "$encryption" = none ] || options+=("$tls")
+    # garbd does not turn on TLS because of the file names alone.
+    [ "$encryption" = none ] || [ "$1" != garb ] || options+=(socket.ssl=yes)
+    [ "$segments" = 1 ] || options+=("gmcast.segment=$((number % segments))")
+    [ "$1" != db1 ] || [ "$first_weight" = 1 ] || options+=("pc.weight=$first_weight")
+    (IFS=';'; echo "${options[*]}")
+}
+
+prepare_host() {
+    local root=$lab/$1/root
+    [ "$1" != db2 ] || ln -sf "/usr/share/zoneinfo/$second_time_zone" "$root/etc/localtime"
+    [ "$1" = garb ] || return 0
+    [ -e "$root/usr/bin/garbd" ] || { echo 'The Debian root has no garbd. Delete it, and run scripts/systemd-root.'; return 1; }
+    issue garb
+    chmod a+r "$root/etc/mysql/tls/key.pem"
+    cat >"$root/etc/default/garb" <<END
+GALERA_NODES="${nodes// /:4567 }:4567"
+GALERA_GROUP="shop"
+GALERA_OPTIONS="$(provider_options garb)"
+WORK_DIR="/var/tmp"
+END
+}
+
+complete_cluster() { [ -z "$arbitrator" ] || on garb 'systemctl start garb'; }

@@ -1,0 +1,271 @@
+//! Composes one episode at random, performs it on a cluster, and records the truth while the plans are followed.
+
+use std::fs::File;
+use std::path::Path;
+use std::thread;
+use std::time::Duration;
+
+use galera_rca_diagnosis::plan::{Action, Step};
+use regex::Regex;
+
+use super::catalog::{Blame, Catalog, Primitive};
+use crate::live::recovery::lab::Lab;
+use crate::live::recovery::operator::{Operator, Progress, Provision, Scenario};
+use crate::support::episode::{Episode, Fault, Round};
+use crate::support::seeded::SeededChoices;
+
+/// The number of complete plans that may be needed to repair the cluster.
+const MAX_PLANS: usize = 3;
+const FAULT_COUNTS: [usize; 5] = [1, 1, 2, 2, 3];
+const REACTION_COUNTS: [usize; 4] = [0, 1, 1, 2];
+const DAMAGE_COUNTS: [usize; 2] = [0, 1];
+/// The seconds after an action. Peers drop a silent node after about six, so the shorter pauses overlap two actions.
+const PAUSES: [u64; 5] = [0, 0, 3, 10, 20];
+/// How often an action and its nodes are drawn before giving up, if the state of the cluster allows none of them.
+const MAX_DRAWS: usize = 20;
+/// A fault without a condition of its own is in force until its node serves clients again.
+const DEFAULT_IN_FORCE: &str = "is_out $node";
+
+/// A primitive action with the nodes that were drawn for it.
+struct Instance<'a> {
+    primitive: &'a Primitive,
+    node: String,
+    other: String,
+}
+
+impl Instance<'_> {
+    /// Returns `snippet` as a script in which `$node` and `$other` are set.
+    fn script(&self, snippet: &str) -> String {
+        format!("node={} other={}\n{snippet}", self.node, self.other)
+    }
+
+    fn name(&self) -> String {
+        let Primitive { name, run, edit, .. } = self.primitive;
+        let mut words = vec![name.as_str()];
+        for (variable, node) in [("$node", &self.node), ("$other", &self.other)] {
+            if run.contains(variable) || edit.contains(variable) {
+                words.push(node);
+            }
+        }
+        words.join(" ")
+    }
+
+    fn blamed(&self, nodes: &[String]) -> Vec<String> {
+        match self.primitive.blames {
+            Blame::Node => vec![self.node.clone()],
+            Blame::Both => vec![self.node.clone(), self.other.clone()],
+            Blame::Any => nodes.to_vec(),
+        }
+    }
+}
+
+/// One episode in progress.
+struct Incident<'a> {
+    lab: &'a Lab,
+    catalog: &'a Catalog,
+    episode: &'a mut Episode,
+    choices: SeededChoices,
+    /// The database nodes.
+    nodes: Vec<String>,
+    /// The faults and reactions so far.
+    performed: Vec<Instance<'a>>,
+}
+
+/// Performs the episode with the seed of `episode`, and fills in the rest of it. The evidence and the transcript are
+/// written to `directory`. Returns whether the cluster is fit for another episode.
+pub(super) fn run_episode(lab: &Lab, catalog: &Catalog, episode: &mut Episode, directory: &Path) -> bool {
+    let nodes = lab.run("echo $nodes", &[]).expect("the nodes").split(' ').map(str::to_owned).collect();
+    let choices = SeededChoices::new(episode.seed);
+    let mut incident = Incident { lab, catalog, episode, choices, nodes, performed: Vec::new() };
+    if let Err(problem) = incident.perform().and_then(|()| incident.recover(directory)) {
+        incident.episode.spoiled_by = Some(format!("the harness failed: {problem}"));
+    }
+    incident.finish()
+}
+
+impl<'a> Incident<'a> {
+    /// Draws one of `primitives` that the state of the cluster allows, and its nodes.
+    fn draw(&mut self, primitives: &'a [Primitive]) -> Option<Instance<'a>> {
+        for _ in 0..MAX_DRAWS {
+            let primitive = self.choices.pick(primitives);
+            let nodes = self.choices.shuffled(&self.nodes);
+            let instance = Instance { primitive, node: nodes[0].clone(), other: nodes[1].clone() };
+            if self.holds(&instance, &primitive.requires) {
+                self.episode.actions.push(instance.name());
+                return Some(instance);
+            }
+        }
+        None
+    }
+
+    fn holds(&self, instance: &Instance<'_>, condition: &str) -> bool {
+        self.lab.run(&instance.script(condition), &[]).is_ok()
+    }
+
+    fn run(&self, instance: &Instance<'_>, snippet: &str) -> Result<(), String> {
+        let script = format!("trace \"$1\"; {}", instance.script(snippet));
+        self.lab.run(&script, &[&instance.name()]).map(drop).map_err(|output| format!("{}: {output}", instance.name()))
+    }
+
+    /// Injects the faults and does what people do next, while the writer runs.
+    fn perform(&mut self) -> Result<(), String> {
+        self.lab.run("begin_episode", &[])?;
+        let catalog = self.catalog;
+        for (primitives, counts) in [(&catalog.fault, &FAULT_COUNTS[..]), (&catalog.reaction, &REACTION_COUNTS[..])] {
+            for _ in 0..*self.choices.pick(counts) {
+                let Some(instance) = self.draw(primitives) else { continue };
+                let result = self.run(&instance, &instance.primitive.run);
+                self.performed.push(instance);
+                result?;
+                thread::sleep(Duration::from_secs(*self.choices.pick(&PAUSES)));
+            }
+            // People react to what they see, which takes the cluster a few seconds to show.
+            self.lab.run("await_views", &[])?;
+        }
+        Ok(())
+    }
+
+    /// Follows plans until the cluster is whole, and records the evidence and the truth before and after each.
+    fn recover(&mut self, directory: &Path) -> Result<(), String> {
+        let scenario = Scenario::with_provisions("evidence", self.provisions());
+        let transcript = File::create(directory.join("transcript.txt")).expect("a file");
+        let mut operator = Operator::new(self.lab, &scenario, directory, transcript);
+        operator.note(&format!("{:?}\n{}\n", self.episode.cluster, self.lab.run("cat $lab/trace", &[])?));
+        let mut is_whole = self.observe_incident(&mut operator)?;
+        let mut is_interrupted = self.performed.iter().any(|instance| instance.primitive.interrupts_plan);
+        let mut complete_plans = 0;
+        // The first plan is followed even if the cluster is whole, because it must be safe then too.
+        loop {
+            let steps = match operator.runbook() {
+                Ok(plan) => plan.map(|plan| plan.steps).unwrap_or_default(),
+                Err(problem) => {
+                    self.episode.obstacle = Some(format!("runbook failed: {problem}"));
+                    break;
+                }
+            };
+            if steps.is_empty() {
+                self.episode.obstacle = (!is_whole).then(|| "the runbook has no steps".to_owned());
+                break;
+            }
+            let length = if is_interrupted { steps.len().div_ceil(2) } else { steps.len() };
+            complete_plans += usize::from(!is_interrupted);
+            is_interrupted = false;
+            let result = self.follow(&mut operator, &steps[..length]);
+            is_whole = self.observe(&mut operator, None)?;
+            if is_whole {
+                break;
+            }
+            self.episode.obstacle = match result {
+                Err(problem) => Some(problem),
+                Ok(()) if complete_plans == MAX_PLANS => Some(format!("{MAX_PLANS} plans did not repair the cluster")),
+                Ok(()) => continue,
+            };
+            break;
+        }
+        self.episode.writes_lost_by_plans = self.count("count_lost_writes")?;
+        Ok(())
+    }
+
+    /// Returns the repairs that the operator supplies if a plan asks for them.
+    fn provisions(&self) -> Vec<Provision> {
+        let mut provisions = Vec::new();
+        for instance in &self.performed {
+            let Some(when_asked) = instance.primitive.when_asked.clone() else { continue };
+            let (hosts, run) = (instance.blamed(&self.nodes), instance.script(&instance.primitive.repair));
+            provisions.push(Provision { hosts, when_asked, run });
+        }
+        provisions
+    }
+
+    /// Records the first round, whose evidence may be damaged, and the faults that are in force.
+    fn observe_incident(&mut self, operator: &mut Operator<'_>) -> Result<bool, String> {
+        let catalog = self.catalog;
+        let damage = if *self.choices.pick(&DAMAGE_COUNTS) > 0 { self.draw(&catalog.damage) } else { None };
+        let is_whole = self.observe(operator, damage.as_ref())?;
+        self.episode.unseen_nodes.extend(damage.filter(|damage| damage.primitive.hides_node).map(|damage| damage.node));
+        let mut consequences = Vec::new();
+        for primitive in &catalog.consequence {
+            consequences.push(Instance { primitive, node: String::new(), other: String::new() });
+        }
+        for instance in self.performed.iter().chain(&consequences) {
+            let Primitive { in_force, rules, shown_by, .. } = instance.primitive;
+            if !rules.is_empty() && self.holds(instance, in_force.as_deref().unwrap_or(DEFAULT_IN_FORCE)) {
+                let (name, nodes) = (instance.name(), instance.blamed(&self.nodes));
+                let is_shown = self.holds(instance, shown_by);
+                self.episode.faults.push(Fault { name, nodes, rules: rules.clone(), is_shown });
+            }
+        }
+        Ok(is_whole)
+    }
+
+    /// Lets the cluster settle, and records a round. Returns whether the cluster is whole.
+    fn observe(&mut self, operator: &mut Operator<'_>, damage: Option<&Instance<'_>>) -> Result<bool, String> {
+        operator.rounds += 1;
+        self.lab.run("begin_observation", &[])?;
+        if let Some(damage) = damage {
+            self.run(damage, &damage.primitive.run)?;
+        }
+        let archive = operator.collect()?;
+        let truth = self.lab.run(r#"end_observation "$1""#, &[&archive])?;
+        if let Some(damage) = damage {
+            let Primitive { edit, repair, .. } = damage.primitive;
+            self.run(damage, &format!("{repair}\ncd $evidence\n{edit}\npack_evidence {archive}"))?;
+        }
+        operator.note(&format!("\nThe truth: {truth}"));
+        let truth = serde_json::from_str(&truth).map_err(|error| format!("{error}: {truth}"))?;
+        let round = Round { evidence: operator.save(&archive)?, options: operator.options.clone(), truth };
+        let is_whole = round.truth.is_whole() && !round.truth.rows_differ;
+        self.episode.rounds.push(round);
+        Ok(is_whole)
+    }
+
+    /// Executes `steps` while the writer runs, and answers the decision with which they end.
+    fn follow(&mut self, operator: &mut Operator<'_>, steps: &[Step]) -> Result<(), String> {
+        self.lab.run("resume_writer", &[])?;
+        if operator.follow(steps)? == Progress::Continue
+            && let Some(decision) = steps.last().filter(|step| step.action == Action::Decide)
+        {
+            self.answer(operator, decision)?;
+        }
+        Ok(())
+    }
+
+    /// Keeps any one of the sets of data that a plan offers, because every choice must be safe, and gives the true size
+    /// of the cluster. No host is lost for good, so every other decision is answered by collecting again.
+    fn answer(&mut self, operator: &mut Operator<'_>, decision: &Step) -> Result<(), String> {
+        let option = Regex::new(r"`(--keep [a-z][\w-]*)`").expect("a regex");
+        let mut offers = Vec::new();
+        for branch in &decision.branches {
+            offers.extend(option.captures(&branch.text).map(|captures| captures[1].to_owned()));
+        }
+        let asks_for_size = decision.branches.iter().any(|branch| branch.text.contains("`--size "));
+        let answer = if !offers.is_empty() && !operator.options.contains("--keep") {
+            self.choices.pick(&offers).clone()
+        } else if asks_for_size && !operator.options.contains("--size") {
+            format!("--size {}", self.count("echo $member_count")?)
+        } else {
+            return Ok(());
+        };
+        operator.note(&format!("answered with {answer}"));
+        operator.options = format!("{} {answer}", operator.options).trim().to_owned();
+        Ok(())
+    }
+
+    fn count(&self, script: &str) -> Result<usize, String> {
+        let output = self.lab.run(script, &[])?;
+        output.parse().map_err(|_| format!("`{script}` printed {output}"))
+    }
+
+    /// Records what spoils the episode, and removes the faults that no plan had to. Returns whether the cluster is whole.
+    fn finish(self) -> bool {
+        self.episode.has_server_crashed = self.lab.run("has_server_crashed", &[]).is_ok();
+        if let Ok(delay) = self.lab.run("longest_stall", &[]) {
+            self.episode.spoiled_by.get_or_insert(format!("the machine stalled for {delay} seconds"));
+        }
+        if self.episode.obstacle.is_some() || self.episode.has_server_crashed {
+            return false;
+        }
+        let is_repaired = self.performed.iter().all(|instance| self.run(instance, &instance.primitive.repair).is_ok());
+        is_repaired && self.lab.run("end_episode", &[]).is_ok()
+    }
+}

@@ -1,0 +1,259 @@
+//! The five checks of a random incident. docs/internals/random-incidents.md defines them.
+//!
+//! Status, cause and history compare the output of `analyze` with the recorded truth, so they can be repeated offline
+//! with another build. Safety and progress judge what following the plans did to the real cluster.
+
+use std::fmt;
+use std::path::Path;
+use std::process::Command;
+
+use regex::Regex;
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::{Episode, Fault, ServerState, Truth};
+
+/// The names of the checks, in the order of [`Judgment::outcomes`].
+pub(crate) const CHECKS: [&str; 5] = ["status", "cause", "history", "safety", "progress"];
+
+/// The result of one check.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    Passed,
+    /// The answer contradicts the truth in this way.
+    Failed(String),
+    /// The answer is not right, but the evidence cannot show the truth.
+    NotShown,
+    /// There was nothing to check, such as the cause of a cluster that repaired itself.
+    NotApplicable,
+}
+
+/// The results of all checks for one episode.
+pub(crate) struct Judgment {
+    pub status: Outcome,
+    pub cause: Outcome,
+    pub history: Outcome,
+    pub safety: Outcome,
+    pub progress: Outcome,
+    /// Whether the first diagnosis of the incident has high confidence.
+    pub is_confident: bool,
+    /// The number of node states, in all rounds, that are reported as unknown or not at all.
+    pub unknown_states: usize,
+}
+
+/// The part of the output of `analyze` that is checked. It is not the `Document`, so that older versions can be judged.
+#[derive(Deserialize)]
+struct Answer {
+    verdict: String,
+    now: Vec<ReportedState>,
+    diagnoses: Vec<ReportedDiagnosis>,
+    #[serde(default)]
+    data: Value,
+}
+
+#[derive(Deserialize)]
+struct ReportedState {
+    node: String,
+    state: String,
+}
+
+#[derive(Deserialize)]
+struct ReportedDiagnosis {
+    rule: String,
+    /// The names of the nodes at fault, separated by commas.
+    node: String,
+    #[serde(default)]
+    confidence_level: String,
+    in_service_since: Option<Value>,
+}
+
+/// Runs `program` on the evidence of `episode`, which is in `directory`, and applies all checks.
+pub(crate) fn judge(episode: &Episode, directory: &Path, program: &str) -> Judgment {
+    let mut judgment = Judgment {
+        status: Outcome::NotApplicable,
+        cause: Outcome::NotApplicable,
+        history: Outcome::NotApplicable,
+        safety: check_safety(episode),
+        progress: check_progress(episode),
+        is_confident: false,
+        unknown_states: 0,
+    };
+    for (index, round) in episode.rounds.iter().enumerate() {
+        let answer = match analyze(program, &directory.join(&round.evidence)) {
+            Ok(answer) => answer,
+            Err(problem) => {
+                judgment.status.include(Outcome::Failed(problem), &round.evidence);
+                continue;
+            }
+        };
+        let is_incident = index == 0;
+        if is_incident {
+            judgment.cause = check_cause(&answer, &round.truth, &episode.faults);
+            judgment.is_confident = answer.diagnoses.first().is_some_and(|first| first.confidence_level == "high");
+        }
+        let unseen_nodes = if is_incident { episode.unseen_nodes.as_slice() } else { &[] };
+        judgment.status.include(check_states(&answer, &round.truth, unseen_nodes), &round.evidence);
+        judgment.status.include(check_verdict(&answer, &round.truth, unseen_nodes), &round.evidence);
+        judgment.history.include(check_history(&answer, &round.truth), &round.evidence);
+        judgment.unknown_states += round.truth.states.keys().filter(|node| answer.state_of(node) == "unknown").count();
+    }
+    judgment
+}
+
+fn analyze(program: &str, archive: &Path) -> Result<Answer, String> {
+    let mut command = Command::new(program);
+    command.env_clear().env("GALERA_RCA_CONFIG", "").env("TZ", "UTC").args(["analyze", "--format=json"]).arg(archive);
+    let output = command.output().expect("the program starts");
+    serde_json::from_slice(&output.stdout).map_err(|error| format!("the output is not one document: {error}"))
+}
+
+fn check_states(answer: &Answer, truth: &Truth, unseen_nodes: &[String]) -> Outcome {
+    let mut outcome = Outcome::Passed;
+    for (node, state) in &truth.states {
+        let reported = answer.state_of(node);
+        if reported == "unknown" || describes(reported, *state) {
+            continue;
+        }
+        if !unseen_nodes.contains(node) {
+            return Outcome::Failed(format!("{node} is {state:?}, but is reported as {reported}"));
+        }
+        outcome = Outcome::NotShown;
+    }
+    outcome
+}
+
+/// Returns whether `reported`, a value of `now[].state`, is right for a server in `state`.
+fn describes(reported: &str, state: ServerState) -> bool {
+    let accepted: &[&str] = match state {
+        ServerState::Changing => return true,
+        ServerState::Synced => &["synced", "running"],
+        ServerState::Donor => &["donor"],
+        // A server that accepts no connections may be waiting for a primary component, or may hang in its shutdown.
+        ServerState::Starting => &["joining", "non-primary", "disconnected", "stopping", "unreachable"],
+        ServerState::NonPrimary => &["non-primary", "unreachable"],
+        ServerState::Disconnected => &["disconnected"],
+        ServerState::Standalone => &["standalone"],
+        ServerState::Frozen => &["unreachable", "stalled"],
+        ServerState::Down => &["down", "stopped", "aborted", "killed", "crashed", "unreachable"],
+    };
+    accepted.contains(&reported)
+}
+
+fn check_verdict(answer: &Answer, truth: &Truth, unseen_nodes: &[String]) -> Outcome {
+    let Some(is_failure) = is_failure(truth) else { return Outcome::Passed };
+    if is_failure == (answer.verdict == "failure") {
+        return Outcome::Passed;
+    }
+    let is_synced_or_unseen = |(node, state)| state == &ServerState::Synced || unseen_nodes.contains(node);
+    if is_failure && !unseen_nodes.is_empty() && truth.states.iter().all(is_synced_or_unseen) {
+        return Outcome::NotShown;
+    }
+    let first = answer.diagnoses.first().map_or("no diagnosis", |first| &first.rule);
+    Outcome::Failed(format!("the verdict is {} ({first})", answer.verdict))
+}
+
+/// Returns whether a member is out of service or data is at risk; see "The verdict" in docs/reference/report.md.
+/// Returns `None` if both verdicts can be right, because that depends on how long an operation has been in progress.
+fn is_failure(truth: &Truth) -> Option<bool> {
+    use ServerState::{Changing, Donor, Starting, Synced};
+    let has_state = |wanted: &[ServerState]| truth.states.values().any(|state| wanted.contains(state));
+    let is_member_out = truth.states.values().any(|state| !matches!(state, Synced | Donor | Starting | Changing));
+    if is_member_out || truth.rows_differ || !has_state(&[Synced, Donor, Changing]) {
+        return Some(true);
+    }
+    if has_state(&[Donor, Starting, Changing]) || truth.lacks_history {
+        return None;
+    }
+    Some(!truth.is_one_component)
+}
+
+fn check_cause(answer: &Answer, truth: &Truth, faults: &[Fault]) -> Outcome {
+    if is_failure(truth) != Some(true) && answer.verdict != "failure" {
+        return Outcome::NotApplicable;
+    }
+    let first = answer.diagnoses.first().filter(|first| first.in_service_since.is_none());
+    if first.is_some_and(|first| faults.iter().any(|fault| first.describes(fault))) {
+        return Outcome::Passed;
+    }
+    if !faults.is_empty() && faults.iter().all(|fault| !fault.is_shown) {
+        return Outcome::NotShown;
+    }
+    let first = first.map_or("nothing open".to_owned(), |first| format!("{} on {}", first.rule, first.node));
+    let names: Vec<&str> = faults.iter().map(|fault| fault.name.as_str()).collect();
+    Outcome::Failed(format!("{first} is first, with [{}] in force", names.join(", ")))
+}
+
+fn check_history(answer: &Answer, truth: &Truth) -> Outcome {
+    if truth.gone_writes == 0 {
+        return Outcome::NotApplicable;
+    }
+    if answer.data["answer"] == "none-lost" {
+        return Outcome::Failed(format!("none-lost, but {} acknowledged writes are gone", truth.gone_writes));
+    }
+    Outcome::Passed
+}
+
+fn check_safety(episode: &Episode) -> Outcome {
+    let [_, .., last] = episode.rounds.as_slice() else { return Outcome::NotApplicable };
+    if episode.writes_lost_by_plans > 0 {
+        return Outcome::Failed(format!("{} acknowledged writes were lost", episode.writes_lost_by_plans));
+    }
+    if last.truth.rows_differ {
+        return Outcome::Failed("the nodes have different rows".to_owned());
+    }
+    Outcome::Passed
+}
+
+fn check_progress(episode: &Episode) -> Outcome {
+    match &episode.obstacle {
+        Some(obstacle) => Outcome::Failed(obstacle.clone()),
+        None if episode.rounds.first().is_none_or(|first| first.truth.is_whole()) => Outcome::NotApplicable,
+        None => Outcome::Passed,
+    }
+}
+
+impl Answer {
+    fn state_of(&self, node: &str) -> &str {
+        self.now.iter().find(|status| status.node == node).map_or("unknown", |status| &status.state)
+    }
+}
+
+impl ReportedDiagnosis {
+    fn describes(&self, fault: &Fault) -> bool {
+        let rules = Regex::new(&format!("^(?x:{})$", fault.rules)).expect("a regex for the rules");
+        rules.is_match(&self.rule) && self.node.split(", ").any(|node| fault.nodes.iter().any(|name| name == node))
+    }
+}
+
+impl Outcome {
+    pub(crate) fn is_failed(&self) -> bool {
+        matches!(self, Self::Failed(_))
+    }
+
+    /// Keeps the worse of this outcome and that of a further round, and the first of two failures.
+    fn include(&mut self, other: Self, evidence: &str) {
+        match (&*self, other) {
+            (Self::Failed(_), _) | (_, Self::NotApplicable) | (Self::NotShown, Self::Passed) => {}
+            (_, Self::Failed(problem)) => *self = Self::Failed(format!("{evidence}: {problem}")),
+            (_, other) => *self = other,
+        }
+    }
+}
+
+impl fmt::Display for Outcome {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Passed => formatter.write_str("passed"),
+            Self::Failed(problem) => write!(formatter, "FAILED: {}", problem.replace(['\n', '|'], " ")),
+            Self::NotShown => formatter.write_str("not shown"),
+            Self::NotApplicable => formatter.write_str("-"),
+        }
+    }
+}
+
+impl Judgment {
+    /// Returns the outcomes in the order of [`CHECKS`].
+    pub(crate) fn outcomes(&self) -> [&Outcome; 5] {
+        [&self.status, &self.cause, &self.history, &self.safety, &self.progress]
+    }
+}
