@@ -151,6 +151,8 @@ pub struct HostFacts {
     pub has_final_position: bool,
     /// Whether its data is at a lower position than its log shows it had reached.
     pub has_older_data_than_log: bool,
+    /// Whether `position` is the result of a recovery, in any of its logs, and so is not in `grastate.dat`.
+    pub is_position_recovered: bool,
     /// Whether its position was recovered after its last run.
     pub ends_with_recovery: bool,
     /// Whether `grastate.dat` has `safe_to_bootstrap: 1`.

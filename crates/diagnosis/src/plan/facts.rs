@@ -257,6 +257,9 @@ fn host_facts(
         has_older_data_than_log: stopped.is_some_and(|candidate| {
             candidate.contradiction.is_some() && stored_seqno.is_some() && stored_seqno < candidate.at_least
         }),
+        is_position_recovered: stopped
+            .and_then(|candidate| candidate.position.as_ref())
+            .is_some_and(|position| !position.clean),
         ends_with_recovery: log.processes.last().is_some_and(|process| process.ending == ProcessEnding::Recovery),
         is_marked_safe: candidate.is_some_and(|candidate| candidate.marked_safe == Some(true)),
         has_left_cleanly: last_run.is_some_and(|run| run.ending == ProcessEnding::Shutdown),

@@ -150,7 +150,7 @@ impl Steps<'_> {
     /// setting. Returns `None` if there is no such position, or if the platform or a manager passes it by itself.
     pub(in crate::plan) fn start_at_position(self, node: &Node) -> Option<[Step; 2]> {
         let shell = self.shell(&node.name);
-        let has_position = shell.host.ends_with_recovery && shell.host.position.is_some();
+        let has_position = shell.host.is_position_recovered && shell.host.position.is_some();
         if !has_position || shell.host.platform.manager.is_some() || !shell.supports(Operation::StartAtPosition) {
             return None;
         }
