@@ -131,7 +131,7 @@ fn feed_state_files(inputs: InputArgs, session: &mut Session<'_>) -> Result<Inpu
         } else if path.ends_with(GRASTATE_FILE_NAME) {
             session.add_problem(SessionProblem::unreadable(
                 &source,
-                "is damaged or unreadable; copy it again from the node",
+                "the file is damaged or unreadable; copy it again from the node",
             ));
         } else {
             logs.add(node.as_deref(), path);

@@ -238,7 +238,7 @@ impl CheckInputClassifier<'_, '_> {
             InputKind::Log => self.logs.add(node, path),
             InputKind::Status if is_snapshot(&file::read_head(&path)) => self.logs.add(node, path),
             InputKind::Pem => {
-                let reason = "is a certificate or a key; pass it with --cert, --key or --ca";
+                let reason = "the file is a certificate or a key; pass it with --cert, --key or --ca";
                 self.session.add_problem(SessionProblem::unreadable(&path.to_string_lossy(), reason));
             }
             InputKind::SavedState | InputKind::Status => {

@@ -104,7 +104,7 @@ fn standard_input_can_be_compressed() {
 fn empty_stdin_is_not_healthy() {
     let ran = Sandbox::new().run_with_input(&["--format", "json"], b"");
     assert_eq!((ran.code, &ran.json()["verdict"]), (2, &Value::from("unknown")));
-    assert!(ran.stderr.contains("standard input: is empty"), "{}", ran.stderr);
+    assert!(ran.stderr.contains("standard input: the input is empty"), "{}", ran.stderr);
 }
 
 #[test]

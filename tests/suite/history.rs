@@ -230,7 +230,7 @@ fn quorum_loss_has_its_time_and_reason() {
     assert_eq!(losses.len(), 1);
     assert_eq!(losses[0]["at"], "2026-11-24T08:10:09");
     let arithmetic = format!("{} had weight 1 of 3; {} and {} had weight 2 and stayed Primary", ids[0], ids[1], ids[2]);
-    assert_eq!(losses[0]["reason"], format!("{arithmetic} (unlogged weights count as 1)."));
+    assert_eq!(losses[0]["reason"], format!("{arithmetic} (assuming the default weight of 1)."));
     let views = history_list(&document, "views");
     assert_eq!(field_values(views, "id"), ["aaaaaaaa-1111,3", "aaaaaaaa-1111,3", "bbbbbbbb-2222,4"]);
     assert_eq!(field_values(views[0]["confirmed_by"].as_array().expect("an array"), "node"), ["db1", "db2"]);

@@ -33,7 +33,7 @@ fn fix_names_the_node_and_the_cluster_name() {
 #[test]
 fn first_screen_says_who_won_a_vote() {
     let screen = words(&["--brief", "--width", "120", "samples/incons-two-node"]);
-    assert_contains(&screen, "and won the vote, so node2 left the cluster.");
+    assert_contains(&screen, "and outvoted node2, which left the cluster.");
 }
 
 #[test]

@@ -4,6 +4,7 @@ use chrono::TimeDelta;
 use galera_rca_document::data::{DataPosition, DataReport, DataStatement};
 use galera_rca_document::history::LogPosition;
 use galera_rca_document::incident::{Incident, IncidentKind};
+use galera_rca_document::prose::capitalized;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_model::cluster::history::{
     BootstrapPoint, DataAnswer, DataHistory, Divergence, Doubt, Formation, Loss, LossCause, NodeData, Reason,
@@ -83,7 +84,7 @@ impl ReportWriter<'_> {
                 None => self.statement(DataAnswer::NoneLost, &[], NONE_LOST_IN_INCIDENT, std::iter::empty(), false),
             };
             let points = self.history.bootstraps.iter().filter(|point| is_within(point.line.at));
-            let sentences = points.map(|point| sanitize(&format!("To restore service, {}.", describe_point(point))));
+            let sentences = points.map(|point| sanitize(&format!("{}.", capitalized(&describe_point(point)))));
             let sentences = Vec::from_iter(sentences);
             let split = self.history.losses.iter().find(|loss| {
                 let mut lines = loss.divergence.point.iter().map(|point| point.line).chain([loss.line]);
@@ -120,7 +121,7 @@ impl ReportWriter<'_> {
             let [its, it] = if nodes.len() == 1 { ["its", "it"] } else { ["their", "them"] };
             let advice = match (answer, divergence.reason) {
                 (DataAnswer::AboutToBeLost, _) => {
-                    format!("Do not start or reconnect {it} before you have saved {its} data.")
+                    format!("Do not start or reconnect {it} until you have saved {its} data.")
                 }
                 (_, Reason::OtherComponent) if !self.history.sides.is_empty() => {
                     "Stop the writes on one side, and save both before they reconnect.".to_owned()
@@ -216,14 +217,14 @@ impl ReportWriter<'_> {
         }
         let log = self.model.node(self.cluster, &loss.node).and_then(|node| self.model.log_of(node));
         if log.is_some_and(|log| !detect_platform(log).is_host()) {
-            return "No other node is known to have a copy. One may survive in a backup, or in a file NODE-saved-TIME.tar \
-                    if a plan saved the data."
+            return "No other node is known to have a copy. A copy may still exist in a backup, or in a file \
+                    NODE-saved-TIME.tar if a plan saved the data."
                 .to_owned();
         }
         let datadir = log.and_then(|log| log.facts.get(LogFact::Datadir)).unwrap_or("DATADIR").trim_end_matches('/');
         format!(
-            "No other node is known to have a copy. One may survive in a backup, or in {datadir}.saved-* on {} if the \
-             data was moved aside.",
+            "No other node is known to have a copy. A copy may still exist in a backup, or in {datadir}.saved-* on {} \
+             if the data was moved aside.",
             format_name_list(names)
         )
     }
@@ -262,7 +263,7 @@ impl ReportWriter<'_> {
         names.sort_unstable();
         names.dedup();
         let may_be_ahead = self.history.doubts.iter().any(|doubt| matches!(doubt, Doubt::UnknownPosition(_)));
-        let text = format!("to decide whether transactions were lost, {}.", needs.join("; "));
+        let text = format!("to decide whether transactions were lost, {}.", needs.join(", and "));
         self.statement(DataAnswer::Unknown, &names, &text, std::iter::empty(), may_be_ahead || self.is_after_outage())
     }
 
@@ -290,10 +291,10 @@ impl ReportWriter<'_> {
         is_current: bool,
     ) -> DataStatement {
         let label = match answer {
-            DataAnswer::AboutToBeLost => "About to be lost",
-            DataAnswer::MayDiffer => "May differ",
-            DataAnswer::Lost => "Lost",
-            DataAnswer::MayBeLost => "May be lost",
+            DataAnswer::AboutToBeLost => "Data is about to be lost",
+            DataAnswer::MayDiffer => "Data may differ",
+            DataAnswer::Lost => "Data was lost",
+            DataAnswer::MayBeLost => "Data may have been lost",
             DataAnswer::Unknown => "Unknown",
             DataAnswer::NoneLost => "None lost",
         };
@@ -396,7 +397,7 @@ fn describe_loss(names: &[&str], loss: &Loss) -> String {
     let state = match (reason, seqno) {
         (Reason::Standalone, _) => "had run without Galera".to_owned(),
         (Reason::LostVote { .. }, _) => "had lost an inconsistency vote".to_owned(),
-        (Reason::OtherUuid, _) => "had the data of another cluster history".to_owned(),
+        (Reason::OtherUuid, _) => "had data from another cluster".to_owned(),
         (Reason::NoPosition, _) => "had joined without a position".to_owned(),
         (Reason::OtherComponent, Some(seqno)) => format!("had reached seqno {seqno} in another primary component"),
         (_, Some(seqno)) => format!("had reached seqno {seqno}"),

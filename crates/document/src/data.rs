@@ -26,7 +26,7 @@ pub struct DataStatement {
     pub answer: DataAnswer,
     /// The nodes whose data it is about. Empty if it is about the whole cluster.
     pub nodes: Vec<String>,
-    /// Complete sentences that begin with the answer, such as "Lost: db1 had reached seqno 48 when …".
+    /// Complete sentences that begin with the answer, such as "Data was lost: db1 had reached seqno 48 when …".
     pub text: String,
     /// The lines that show the bootstrap and the loss, in that order.
     pub evidence: Vec<LogPosition>,

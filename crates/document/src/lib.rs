@@ -28,6 +28,7 @@ pub mod node_names;
 pub mod node_status;
 pub mod outcome;
 pub mod printable;
+pub mod prose;
 pub mod recovery;
 pub mod stall;
 pub mod startup;
@@ -658,10 +659,7 @@ pub struct MissingEvidence {
 impl MissingEvidence {
     /// Formats the request as a sentence, as in `The error log of db2: db2 was a member of the cluster.`
     pub fn summary(&self) -> String {
-        // Other first words may be paths or node names, whose case must not change.
-        let starts_with_prose = ["the ", "a ", "an ", "more ", "logs "].iter().any(|word| self.what.starts_with(word));
-        let (first, rest) = self.what.split_at(usize::from(starts_with_prose));
-        format!("{}{rest}: {}.", first.to_ascii_uppercase(), self.why.trim_end_matches('.'))
+        format!("{}: {}.", prose::capitalized(&self.what), self.why.trim_end_matches('.'))
     }
 }
 

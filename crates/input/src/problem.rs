@@ -33,23 +33,23 @@ pub enum InputProblem {
     PermissionDenied { path: PathBuf },
 
     /// The path is not a readable kind of file. `kind` includes its article, as in "a socket".
-    #[error("{}: is {kind}, not a log file; specify the log file itself", display_path(path))]
+    #[error("{}: the input is {kind}, not a log file; specify the log file itself", display_path(path))]
     SpecialFile { path: PathBuf, kind: &'static str },
 
     /// The input is empty, which is common right after a log rotation.
     #[error(
-        "{}: is empty; if the log was just rotated, also pass the older files (such as error.log.1)",
+        "{}: the input is empty; if the log was just rotated, also pass the older files (such as error.log.1)",
         display_path(path)
     )]
     Empty { path: PathBuf },
 
     /// The input is not text. `what` includes its article, as in "a tar archive"; `advice` says what to do.
-    #[error("{}: is {what}, not a text log; {advice}", display_path(path))]
+    #[error("{}: the input is {what}, not a text log; {advice}", display_path(path))]
     Binary { path: PathBuf, what: &'static str, advice: &'static str },
 
     /// The text uses two or four bytes per character, as written by some Windows tools.
     #[error(
-        "{}: is {encoding} text; convert it first: iconv -f {encoding} -t UTF-8 FILE > node.log",
+        "{}: the input is {encoding} text; convert it first: iconv -f {encoding} -t UTF-8 FILE > node.log",
         display_path(path)
     )]
     WideText { path: PathBuf, encoding: &'static str },
@@ -104,7 +104,7 @@ pub enum InputProblem {
     Skipped { path: PathBuf, files: u64, folders: u64 },
 
     /// A note that a compressed file was skipped because it starts like the uncompressed file of the same name.
-    #[error("{}: is a copy of {} and was skipped", display_path(path), display_path(of))]
+    #[error("{}: the input is a copy of {} and was skipped", display_path(path), display_path(of))]
     CompressedCopy { path: PathBuf, of: PathBuf },
 
     /// A file was skipped because it equals the differently named file `of`, or a prefix of it.

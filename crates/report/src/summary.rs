@@ -146,14 +146,14 @@ pub(crate) fn describe_vote(document: &Document, diagnosis: &Diagnosis) -> Optio
     let vote = document.history.votes.iter().rfind(is_in_incident)?;
     let (winners, action) = match vote.winner? {
         VoteWinner::Success => (&vote.succeeded, "applied"),
-        VoteWinner::Error => (&vote.failed, "could not apply"),
+        VoteWinner::Error => (&vote.failed, "failed to apply"),
     };
     let names = |nodes: &[String]| format_name_list(&Vec::from_iter(nodes.iter().map(String::as_str)));
     if winners.is_empty() || vote.expelled.is_empty() {
         return None;
     }
     let (winners, losers) = (names(winners), names(&vote.expelled));
-    Some(format!("{winners} {action} write-set {} and won the vote, so {losers} left the cluster.", vote.seqno))
+    Some(format!("{winners} {action} write-set {} and outvoted {losers}, which left the cluster.", vote.seqno))
 }
 
 /// Cites a line as `FILE:LINE`. Nobody can look up a line of a pipe, so its node and time are added.

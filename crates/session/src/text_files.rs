@@ -75,7 +75,7 @@ impl TextFiles {
             if bytes.len() > MAX_SMALL_FILE_BYTES {
                 unread.push((
                     source.clone(),
-                    "is not a log, so only its first 4 MiB were read; split it into smaller files",
+                    "the file is not a log, so only its first 4 MiB were read; split it into smaller files",
                 ));
             }
             let kind = detect_kind(bytes);
@@ -96,7 +96,7 @@ impl TextFiles {
                     Some(StateFile::View(members)) => {
                         node_files.saved_view_size = node_files.saved_view_size.max(Some(members.len()))
                     }
-                    None => unread.push((source.clone(), "is corrupt; copy it again from the node")),
+                    None => unread.push((source.clone(), "the file is corrupt; copy it again from the node")),
                 },
                 // These are read only when an option file refers to them.
                 InputKind::Pem | InputKind::Log => {}

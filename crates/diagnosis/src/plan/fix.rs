@@ -172,7 +172,7 @@ fn prevention(diagnosis: &Diagnosis) -> Option<FirstFix> {
     let text = match of_kind(RemedyKind::Fix) {
         Some(fix) => {
             let step = fix.detail.then.as_ref().map_or(&fix.step, |then| &then.fix_text);
-            format!("To prevent a recurrence, unless this has been done: {step}")
+            format!("To prevent a recurrence, make sure that this has been done: {step}")
         }
         None => "Nothing is left to repair.".to_owned(),
     };

@@ -3,6 +3,7 @@
 mod platform;
 
 use galera_rca_document::DiagnosisCheck;
+use galera_rca_document::prose::capitalized;
 use galera_rca_document::recovery::{Divergence, UniqueData};
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage;
@@ -578,7 +579,7 @@ impl Planner<'_> {
             Situation::QuorumLost | Situation::Recovering => self.restore_quorum(),
             Situation::HostsMissing => {
                 let hosts = names(&self.select(|node| node.is_host_unreachable));
-                self.obstacles.push(format!("The data on {} is unknown.", list(&hosts)));
+                self.obstacles.push(format!("The state of the data on {} is unknown.", list(&hosts)));
                 self.push(self.steps.await_hosts(&hosts));
                 false
             }
@@ -598,8 +599,7 @@ impl Planner<'_> {
         if contested.is_empty() {
             return self.ask_for_source("No member has data that is known to be right.");
         }
-        let obstacle =
-            format!("Only you can decide whether to keep the data on {}. There is no default.", list(&contested));
+        let obstacle = format!("Only you can decide whether to keep the data on {}.", list(&contested));
         self.obstacles.push(obstacle);
         // A comparison has already shown the differences.
         let compare = self.steps.compare_dumps(&self.sides_to_save()).filter(|_| !self.state.is_comparison);
@@ -734,9 +734,10 @@ impl Planner<'_> {
     /// Ends the plan with the steps that let the next one choose a node to bootstrap. Always returns false.
     fn gather_positions(&mut self) -> bool {
         let steps = self.steps;
-        let doubts: Vec<&str> = self.state.bootstrap_doubts.iter().map(|doubt| doubt.trim_end_matches('.')).collect();
+        let as_sentence = |doubt: &String| format!("{}.", capitalized(doubt.trim_end_matches('.')));
+        let doubts = Vec::from_iter(self.state.bootstrap_doubts.iter().map(as_sentence));
         if !doubts.is_empty() {
-            self.obstacles.push(format!("No node can be bootstrapped yet: {}.", doubts.join("; ")));
+            self.obstacles.push(format!("No node can be bootstrapped yet. {}", doubts.join(" ")));
         }
         // Another recovery would report the same position again.
         let is_recovered = |node: &Node| node.host.as_ref().is_some_and(|host| host.ends_with_recovery);
@@ -983,7 +984,7 @@ fn names(nodes: &[Node]) -> Vec<String> {
 fn describe_nodes(nodes: &[Node]) -> String {
     const DESCRIPTIONS: [(Condition, &str); 8] = [
         (Condition::Member, "in a primary component"),
-        (Condition::PresumedMember, "presumably still in a primary component"),
+        (Condition::PresumedMember, "probably still in a primary component"),
         (Condition::NonPrimary, "running without quorum"),
         (Condition::Detached, "running outside the cluster"),
         (Condition::Joining, "starting"),

@@ -168,13 +168,13 @@ fn describe_divergence(node: &Node) -> &'static str {
     match unique.reason {
         Divergence::Standalone => "it ran without Galera",
         Divergence::OtherComponent => "it ran in another primary component",
-        Divergence::OtherHistory => "it has the data of another cluster, with another state UUID",
+        Divergence::OtherHistory => "it has data from another cluster, with a different state UUID",
         Divergence::Ahead => "it is ahead of the position from which the cluster was bootstrapped",
         Divergence::MayBeAhead => "it may be ahead of the position from which the cluster was bootstrapped",
         Divergence::UnknownHistory => "it joined without a position or a state transfer",
         Divergence::Unexplained => "its log does not explain the position of its data",
-        Divergence::Outvoted => "it left the cluster as inconsistent",
-        Divergence::DisputedVote => "it lost a vote that does not prove which data is right",
+        Divergence::Outvoted => "it was found to be inconsistent and left the cluster",
+        Divergence::DisputedVote => "it lost an inconsistency vote, which does not prove that its data is wrong",
         Divergence::Differs => "its data differs from that of the other members",
         Divergence::Diagnosed => "its history may differ from that of the other nodes",
         Divergence::NotKept => "you chose the data of another node",
@@ -254,14 +254,14 @@ impl<'a> Steps<'a> {
         let shell = self.shell(&node.name);
         let (arguments, mut values) = DumpScope { table: None, is_serving: node.is_serving() }.arguments();
         values.insert("file".to_owned(), (shell.file_name(DUMP_SUFFIX), CaptureType::Path));
-        let outcome = "If this fails, continue. The next plan saves each data directory before it is replaced.";
+        let outcome = "If this fails, continue. The next plan backs up each data directory before replacing it.";
         if node.condition.accepts_connections() {
             let commands = shell.commands_with(Operation::DumpToFile, &arguments, values);
-            let text = "Dump all databases, to save this node's version and compare it.".to_owned();
+            let text = "Dump all databases, so that this node's data is saved and can be compared.".to_owned();
             return self.dump_step(node, text, commands).or_else(outcome, Vec::new());
         }
         let text = match shell.supports(Operation::DumpCopy) {
-            true => "Copy the data directory, and dump the copy, to save this node's version and compare it.",
+            true => "Copy the data directory and dump the copy, so that this node's data is saved and can be compared.",
             false => "Copy the data directory, to save this node's version.",
         };
         let text = format!("{text}{}", describe_other_directories(&shell));
@@ -295,7 +295,10 @@ impl<'a> Steps<'a> {
                     always differ.";
         let commands = others.iter().map(|other| format!("diff {first} {other}"));
         let step = Step::new(Rejoin, Action::Compare, text).running(commands, Risk::None);
-        Some(step.or_else("If a dump is missing, decide by the positions and by where the clients wrote.", Vec::new()))
+        Some(step.or_else(
+            "If a dump is missing, base the decision on the nodes' positions and on which nodes received writes.",
+            Vec::new(),
+        ))
     }
 
     pub(super) fn stop(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {
@@ -361,7 +364,7 @@ impl<'a> Steps<'a> {
 
     /// Checks that a node which is about to be stopped for a bootstrap has not become Primary after its log ends.
     pub(super) fn check_not_primary(self, node: &Node) -> Step {
-        let text = "Check that the server has not joined or formed a primary component since its log ends.";
+        let text = "Check that the server has not joined or formed a primary component since the end of its log.";
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
         let (expected_words, forbidden_words) = (Vec::new(), vec!["Primary".to_owned()]);
         let postcondition =
@@ -399,7 +402,7 @@ impl<'a> Steps<'a> {
         let mut text = if self.state.faults.first().is_some_and(|first| first.rank == fault.rank) {
             "Confirm the cause.".to_owned()
         } else {
-            format!("Confirm a further cause ({}).", fault.title)
+            format!("Confirm the next diagnosis: {}.", fault.title)
         };
         if let Some(program) = optional_program(check) {
             text = format!("{text} Skip this step if {program} is not installed.");
@@ -414,7 +417,7 @@ impl<'a> Steps<'a> {
         condition.clone_into(&mut step.check);
         if check.spec.source.template.misses_arguments {
             return step
-                .or_else("Otherwise continue too, because the container's command can set the option.", Vec::new());
+                .or_else("Continue in any case, because the container's command can set the option.", Vec::new());
         }
         if check.refutes.is_empty() {
             return step.or_else("Continue in any case, because this check cannot rule out the cause.", Vec::new());
@@ -474,8 +477,8 @@ impl<'a> Steps<'a> {
     /// Ends a plan with the choice between the data of `sides`, which has one node for each set of data.
     pub(super) fn choose_data(self, sides: &[Node]) -> Step {
         let text = format!(
-            "Decide which data to keep, and run `{}` again with that option. The next plan saves the data that differs, \
-             and replaces it by an SST.",
+            "Decide which data to keep, and run `{}` again with the matching option. The next plan backs up the data \
+             that differs and then replaces it with an SST.",
             self.command()
         );
         let mut step = Step::new(Rejoin, Action::Decide, text);
@@ -546,7 +549,7 @@ impl<'a> Steps<'a> {
         let (name, argument) = (&node.name, node_argument(&node.name));
         let text = format!(
             "Do not bootstrap {name}. It has older data than its log shows, for example after a restore from a \
-             snapshot. Decide how to continue, and run `galera-rca runbook` again with that option."
+             snapshot. Decide how to continue, and run `galera-rca runbook` again with the matching option."
         );
         let mut step = Step::new(Rejoin, Action::Decide, text);
         if let Some(Node { name: best, .. }) = best {
@@ -572,7 +575,8 @@ impl<'a> Steps<'a> {
         let lost =
             format!("If {names} cannot be brought back, run `galera-rca runbook` again with `{}`.", options.join(" "));
         let step = Step::new(Rejoin, Action::Decide, text.clone()).summarized(format!("{text} {lost}"));
-        step.unless(lost, Vec::new()).unless("Otherwise start the server there, and then:", vec![self.collect()])
+        step.unless(lost, Vec::new())
+            .unless("Otherwise, start the server on that host, and then do the following:", vec![self.collect()])
     }
 
     /// Ends a plan that cannot choose a node to bootstrap, because there may be nodes that the inputs do not show.
@@ -598,9 +602,10 @@ impl<'a> Steps<'a> {
         let shell = self.shell(&node.name);
         let step = Step::new(Rejoin, Action::RecoverPosition, "Recover the position of the data.");
         let step = step.on_node(NodeRole::Joiner, node).with_note(&shell, Operation::RecoverPosition);
-        let outcome = "If recovery fails because the data is corrupt, add `--without NODE` to the next runbook.";
+        let outcome = "If recovery fails because the data is corrupt, add `--without NODE` to the next `galera-rca \
+                       runbook` command.";
         step.running(shell.commands_to_file(Operation::RecoverPosition, RECOVERY_FILE_SUFFIX), Risk::Low)
-            .summarized("Recover the position of the data, to find the node to bootstrap.")
+            .summarized("Recover the node's last committed position, to find out which node to bootstrap.")
             .requiring(Precondition::NodeStopped)
             .or_else(outcome, Vec::new())
     }
@@ -612,7 +617,7 @@ impl<'a> Steps<'a> {
                 let text = "Collect the logs of one cluster at a time, and run `galera-rca runbook` on them.";
                 let step = Step::new(Rejoin, Action::Collect, text);
                 let merge = "If these nodes are meant to be one cluster, run it with `--keep NODE` for the node whose \
-                             data is right. That plan saves the data of the other clusters, and replaces it.";
+                             data is right. That plan backs up the data of the other clusters before replacing it.";
                 if *have_same_name { step.unless(merge, Vec::new()) } else { step }
             }
             Some(EvidenceGap::TimeWindow) => {
@@ -643,7 +648,8 @@ impl<'a> Steps<'a> {
             None => known.len() == 1 || nodes.iter().any(|node| node.host.is_none() && !node.is_host_unreachable),
         };
         if may_lack_nodes && !known.is_empty() {
-            text = format!("{text} Add any hosts other than {} that wsrep_cluster_address lists.", list(&known));
+            text =
+                format!("{text} If wsrep_cluster_address lists hosts other than {}, include them too.", list(&known));
         }
         let keep = choices.keep.iter().map(|node| format!(" --keep {}", node_argument(node)));
         let without = choices.without.iter().map(|node| format!(" --without {}", node_argument(node)));
@@ -716,8 +722,8 @@ impl<'a> Steps<'a> {
     }
 
     pub(super) fn start_for_quorum(self, node: &Node) -> Step {
-        let text =
-            "Start the server without waiting for it. The primary component recovers when its members reconnect.";
+        let text = "Start the server, but do not wait for the startup to finish. The primary component recovers when \
+                    its members reconnect.";
         let step = Step::new(Rejoin, Action::Start, text).on_node(NodeRole::Joiner, node);
         let step = step.performing(&self.shell(&node.name), Operation::StartInBackground, Risk::Restart);
         step.requiring(Precondition::NoPrimaryComponent)
@@ -744,7 +750,7 @@ impl<'a> Steps<'a> {
         let outcome = if node.unique.is_none() && node.host.as_ref().is_some_and(|host| host.is_data_in_cluster) {
             "Otherwise delete the files instead of moving them, because the cluster has all of their data. Or add space:"
         } else {
-            "Otherwise free or add space first, and do not start the server until its data is saved:"
+            "Otherwise, free or add space first, and do not start the server until its data is saved:"
         };
         Some(step.or_else(outcome, vec![Step { stage, ..self.collect() }]))
     }
@@ -753,7 +759,10 @@ impl<'a> Steps<'a> {
         let shell = self.shell(&node.name);
         let warning = match node.unique {
             Some(_) => {
-                format!("Keep that backup: {}, so it may have the only copy of some rows.", describe_divergence(node))
+                format!(
+                    "Keep that backup, because this node may have had the only copy of some rows: {}.",
+                    describe_divergence(node)
+                )
             }
             None => "Keep that backup until the cluster is verified.".to_owned(),
         };
@@ -776,8 +785,8 @@ impl<'a> Steps<'a> {
             step.postcondition = shell.prints(Operation::CheckSavedData, "saved");
             let check = if step.postcondition.is_some() { "this prints 'saved'" } else { "the backup has all files" };
             check.clone_into(&mut step.check);
-            step =
-                step.or_else("Otherwise do not start the server, because its data is not saved:", vec![self.collect()]);
+            step = step
+                .or_else("Otherwise, do not start the server, because its data is not saved:", vec![self.collect()]);
         }
         let summary = "Stop the server, save its data directory, and let it rejoin with an SST.";
         step.summarized(summary).requiring(Precondition::NodeStopped)

@@ -19,7 +19,7 @@ fn message_names_input_problem_and_fix() {
 #[test]
 fn stdin_has_a_name_and_control_characters_are_escaped() {
     let empty = InputProblem::Empty { path: "-".into() };
-    assert!(empty.to_string().starts_with("standard input: is empty"));
+    assert!(empty.to_string().starts_with("standard input: the input is empty"));
     let with_control_chars = InputProblem::NotFound { path: "a\u{1b}[31mb\n".into() };
     assert!(with_control_chars.to_string().starts_with("a\\u{1b}[31mb\\n: no such file"));
 }

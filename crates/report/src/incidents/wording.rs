@@ -9,7 +9,7 @@ use crate::html::labels::count_with_noun;
 use crate::html::picture::time::format_duration;
 
 /// The statement about the data if no log shows a seqno.
-pub(crate) const NO_POSITIONS: &str = "Unknown: the logs show no position of any node.";
+pub(crate) const NO_POSITIONS: &str = "Unknown: the logs do not show the position of any node.";
 
 /// A longer list of nodes is replaced by their number, so that a row fits the terminal.
 const MAX_NAME_LIST_CHARS: usize = 20;
@@ -144,10 +144,10 @@ pub(crate) fn summary(document: &Document, incident: &Incident) -> String {
     let end = incident.to.zip(incident.from).map(|(to, from)| to.format_relative_to(from));
     sentences.push(match (end, incident.seconds) {
         (_, Some(_)) if incident.is_open => {
-            format!("It is still open at the end of the logs, after {}.", duration(incident))
+            format!("It was still open when the logs ended, so it lasted {}.", duration(incident))
         }
-        _ if incident.is_open => "It is still open at the end of the logs.".to_owned(),
-        (Some(end), Some(_)) => format!("It ended at {end}, after {}.", duration(incident)),
+        _ if incident.is_open => "It was still open when the logs ended.".to_owned(),
+        (Some(end), Some(_)) => format!("It ended at {end} and lasted {}.", duration(incident)),
         (Some(_), None) => "Its duration is unknown, because a clock was changed.".to_owned(),
         (None, _) => "Its time is unknown, because the lines have no timestamps.".to_owned(),
     });

@@ -159,7 +159,7 @@ impl<'a> SummaryScreen<'a> {
             let start = incident.from.map(ReportTimestamp::format_date_time).unwrap_or_default();
             let (duration, impact) = (wording::duration(incident), wording::impact(incident));
             let (width, indent) = (self.layout.text_width(), " ".repeat(number_width + 2));
-            let summary = format!("{:<number_width$}  {start}  {duration}, {impact}", incident.number);
+            let summary = format!("{:<number_width$}  {start}  {duration}  {impact}", incident.number);
             rows.extend(wrap_truncated(&summary, width, 1));
             let title = wrap_truncated(&wording::title(incident), width.saturating_sub(indent.len()), 1);
             rows.extend(title.iter().map(|line| format!("{indent}{line}")));

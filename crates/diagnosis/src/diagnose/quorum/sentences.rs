@@ -41,7 +41,7 @@ pub(crate) fn quorum_loss(loss: &QuorumLoss<'_>) -> String {
     let arithmetic = clauses.join("; ");
     let has_unknown_weight = loss.members.iter().any(|member| member.voter.known_weight.is_none());
     let remark = if !are_weights_wrong {
-        if has_unknown_weight { " (unlogged weights count as 1)" } else { "" }
+        if has_unknown_weight { " (assuming the default weight of 1)" } else { "" }
     } else if loss.has_surviving_primary() {
         ", which requires pc.ignore_sb, pc.ignore_quorum or a higher pc.weight than the logs show"
     } else {

@@ -58,7 +58,7 @@ fn diagnosis_event(diagnosis: &Diagnosis) -> Option<KeyEvent> {
 
 fn state_event(model: &ClusterModel<'_>, node: &NodeHistory<'_>, interval: &StateInterval) -> Option<KeyEvent> {
     let predicate = match interval.state {
-        OperationalState::Killed => "was found to have died without a shutdown",
+        OperationalState::Killed => "had stopped without logging a shutdown",
         OperationalState::Crashed => "crashed",
         OperationalState::Aborted => "aborted after an error",
         OperationalState::Unreachable => "became unreachable",

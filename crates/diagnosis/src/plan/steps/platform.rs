@@ -141,7 +141,7 @@ impl Steps<'_> {
     /// Returns `None` on a platform where a bootstrap affects only one start.
     pub(in crate::plan) fn end_bootstrap(self, node: &Node) -> Option<Step> {
         let shell = self.shell(&node.name);
-        let text = "Remove the bootstrap setting at once, or a later start would form a second cluster.";
+        let text = "Remove the bootstrap setting immediately; otherwise, a later start would form a second cluster.";
         let step = Step::new(Rejoin, Action::Fix, text).on_node(NodeRole::MostAdvanced, node);
         shell.supports(Operation::EndBootstrap).then(|| step.performing(&shell, Operation::EndBootstrap, Risk::Low))
     }
@@ -167,15 +167,17 @@ impl Steps<'_> {
             Some(_) => {
                 "Remove --wsrep-new-cluster from the container's command, because it makes every start a bootstrap."
             }
-            None => "If the container's command has --wsrep-new-cluster, remove it. The last start was a bootstrap.",
+            None => {
+                "If the container's command includes --wsrep-new-cluster, remove it. The last start was a bootstrap."
+            }
         };
         let step = Step::new(stage, Action::Fix, text).on_node(NodeRole::Faulty, node);
         step.performing(&shell, Operation::RemoveBootstrapFlag, Risk::Low)
     }
 
     pub(in crate::plan) fn warn_of_bootstrap_flag(self, node: &Node) -> Step {
-        let text = "Do not restart this container. While its command has --wsrep-new-cluster, every start is a bootstrap. \
-                    The next plan removes that flag and recreates the container.";
+        let text = "Do not restart this container. As long as its command includes --wsrep-new-cluster, every start \
+                    bootstraps a new cluster. The next plan removes that flag and recreates the container.";
         Step::new(Confirm, Action::Protect, text).on_node(role_of(node), node)
     }
 
@@ -192,14 +194,14 @@ impl Steps<'_> {
         let recreate = Step { text: "Recreate the container.".to_owned(), ..own_volume.clone() };
         let stop = self.stop_starting(node, RunbookStage::Fix, "");
         let steps = vec![stop, own_volume, self.applying_changes(recreate, node), self.collect()];
-        Some(step.or_else("Otherwise do not change or move any file on that volume:", steps))
+        Some(step.or_else("Otherwise, do not change or move any file on that volume:", steps))
     }
 
     /// Returns `None` on a host, where a leftover script may really be running.
     pub(in crate::plan) fn remove_sst_pid_file(self, node: &Node) -> Option<Step> {
         let shell = self.shell(&node.name);
-        let text = "Remove wsrep_sst.pid, which an interrupted SST leaves behind. Process IDs repeat in a container, so \
-                    the next SST script would wait for itself.";
+        let text = "Remove wsrep_sst.pid, which an interrupted SST leaves behind. Process IDs are reused in a \
+                    container, so the next SST script could mistake itself for the interrupted one and wait forever.";
         let step =
             Step::new(Rejoin, Action::Fix, text).on_node(NodeRole::Joiner, node).requiring(Precondition::NodeStopped);
         shell
