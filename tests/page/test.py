@@ -280,6 +280,15 @@ class Page(unittest.TestCase):
         tab.page.evaluate("location.hash = 'log&input=other.log&line=1'")
         expect(tab("#trouble")).to_contain_text("other.log:1 was not found")
 
+    def test_selected_incident_shows_its_own_chart_and_write_up(self):
+        tab = self.tab()
+        tab.analyze(*sorted((Path(__file__).parents[1] / "chaos").glob("*.log.zst")))
+        expect(tab("#incident-10")).to_be_hidden()
+        tab("#report a[href='#incident-10']").first.click()
+        expect(tab("#incident-10 figure.outages")).to_be_visible()
+        expect(tab("#incident-10")).to_contain_text("second primary component")
+        expect(tab("#incident-9")).to_be_hidden()
+
     def test_message_is_explained_and_pasted_log_is_analyzed(self):
         tab = self.tab(f"#explain={quote(UNSAFE)}&site")
         expect(tab("#answer a").first).to_have_attribute("href", re.compile(r"^rules/.*bootstrap.*\.html"))

@@ -189,3 +189,15 @@ fn bootstrap_says_first_that_the_cluster_appears_to_be_running() {
     let text = sandbox.run(&[&["bootstrap"][..], &LOGS].concat()).text();
     assert!(text.starts_with("NONE YET  The cluster appears to be running"), "{text}");
 }
+
+#[test]
+fn html_report_has_a_row_and_a_write_up_for_each_of_many_incidents() {
+    let sandbox = Sandbox::new();
+    sandbox.write("db1.log", daily_failures(250));
+    assert_eq!(sandbox.run(&["report", "--redact=off", "-o", "report.html", "db1.log"]).code, 0);
+    let page = std::fs::read_to_string(sandbox.path("report.html")).expect("the report");
+    for number in 1..=250 {
+        assert!(page.contains(&format!("href=\"#incident-{number}\"")), "no row for incident {number}");
+        assert!(page.contains(&format!("id=\"incident-{number}\"")), "no write-up for incident {number}");
+    }
+}

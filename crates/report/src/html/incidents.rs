@@ -38,13 +38,14 @@ pub(super) fn with_write_up<'a>(writer: &HtmlWriter<'a>) -> &'a [Incident] {
 pub(super) fn render(writer: &HtmlWriter<'_>, list: Option<&Section<'_>>) -> Markup {
     let document = &writer.ticket.document;
     let shown = with_write_up(writer);
+    let shows_cluster = document.totals.as_ref().is_some_and(|totals| totals.cluster.is_some());
     html! {
         @if let Some(list) = list {
             @let (totals, table) = list.blocks.split_at(list.blocks.len() - 1);
             h2 #incidents { (list.title) }
             (writer.blocks(totals))
-            @if let Some(totals) = &document.totals { (chart(&document.incidents, totals.from, totals.to)) }
-            @if let [Block::Table(table)] = table { (writer.table(table, MAX_INCIDENT_ROWS)) }
+            @if let Some(totals) = &document.totals { (chart(&document.incidents, totals.from, totals.to, shows_cluster)) }
+            @if let [Block::Table(table)] = table { (writer.table(table, MAX_INCIDENT_ROWS.max(writer.max_write_ups))) }
         } @else if !shown.is_empty() {
             h2 #incidents { "Post-mortem" }
         }
@@ -58,7 +59,7 @@ pub(super) fn render(writer: &HtmlWriter<'_>, list: Option<&Section<'_>>) -> Mar
                 section.write-up #(format!("incident-{}", incident.number)) {
                     h3 { (limit_text(&section.title, writer.shrink)) }
                     @if let Some((from, to)) = incident.from.zip(end) {
-                        (chart(std::slice::from_ref(incident), from, to))
+                        (chart(std::slice::from_ref(incident), from, to, shows_cluster))
                     }
                     (writer.blocks(&section.blocks))
                     @if let Some(rank) = incident.root {
@@ -70,8 +71,9 @@ pub(super) fn render(writer: &HtmlWriter<'_>, list: Option<&Section<'_>>) -> Mar
     }
 }
 
-/// Draws one lane for the cluster and one for each node that was out of service between `from` and `to`.
-fn chart(incidents: &[Incident], from: ReportTimestamp, to: ReportTimestamp) -> Markup {
+/// Draws one lane for each node that was out of service between `from` and `to`. The cluster has a lane if it had an
+/// outage, or if the evidence would have shown one (`shows_cluster`).
+fn chart(incidents: &[Incident], from: ReportTimestamp, to: ReportTimestamp, shows_cluster: bool) -> Markup {
     let length = (to.instant() - from.instant()).num_seconds().max(1);
     let position = |time: ReportTimestamp| {
         (time.instant() - from.instant()).num_seconds().clamp(0, length) * LANE_POSITIONS / length
@@ -93,10 +95,11 @@ fn chart(incidents: &[Incident], from: ReportTimestamp, to: ReportTimestamp) -> 
             add_bar(nodes.entry(&outage.node).or_default(), start, outage.to, is_planned);
         }
     }
+    let cluster_lane = (shows_cluster || !cluster.is_empty()).then_some((CLUSTER_LANE, cluster));
     html! {
         @if !nodes.is_empty() {
             figure.outages {
-                @for (name, bars) in std::iter::once((CLUSTER_LANE, cluster)).chain(nodes.into_iter().take(MAX_LANES)) {
+                @for (name, bars) in cluster_lane.into_iter().chain(nodes.into_iter().take(MAX_LANES)) {
                     span { (name) }
                     svg viewBox=(format!("0 0 {LANE_POSITIONS} 1")) preserveAspectRatio="none" aria-hidden="true" {
                         @for (class, planned) in [("planned", true), ("failed", false)] {

@@ -14,8 +14,9 @@ pub(crate) const MAX_TABLE_ROWS: usize = 600;
 /// Base limit for the rows in the table of incidents, which says the most for its size.
 pub(crate) const MAX_INCIDENT_ROWS: usize = 6_000;
 
-/// Base limits for the number of incidents with a write-up. The second is tried before anything else is omitted.
-pub(crate) const WRITE_UP_LIMITS: [usize; 2] = [600, 100];
+/// Base limits for the number of incidents with a write-up. The first allows a thousand at any shrink factor. The second
+/// is tried before anything else is omitted.
+pub(crate) const WRITE_UP_LIMITS: [usize; 2] = [60_000, 100];
 
 /// Base limit for the length of a list inside a diagnosis or a table row.
 pub(crate) const MAX_LIST_ITEMS: usize = 240;

@@ -30,6 +30,12 @@ const SCRIPT: &str = include_str!("page.js");
 /// Maximum page size, chosen so that ticket systems accept the file and phones can open it.
 const MAX_PAGE_BYTES: usize = 300_000;
 
+/// The number of write-ups that [`MAX_PAGE_BYTES`] includes.
+const INCLUDED_WRITE_UPS: usize = 50;
+
+/// The size by which each further write-up may enlarge the page, so that no incident of a long history is omitted.
+const BYTES_PER_WRITE_UP: usize = 4_000;
+
 /// The largest shrink factor. At this factor the page has no timeline picture and shows only one diagnosis in full.
 const MAX_SHRINK: usize = 60;
 
@@ -40,12 +46,17 @@ const MAX_SHRINK: usize = 60;
 /// Returns an error if writing to `out` fails.
 pub fn write(out: &mut dyn Write, ticket: &Ticket) -> io::Result<()> {
     let sections = sections::build(&ticket.document, Detail::Standalone(ticket));
-    let shrink_factors = [1, 2, 4, 8, 20, 30, MAX_SHRINK].into_iter();
-    let attempts = shrink_factors.flat_map(|shrink| limits::WRITE_UP_LIMITS.map(|write_ups| (shrink, write_ups)));
-    let mut pages =
-        attempts.map(|(shrink, write_ups)| render_page(ticket, &render_body(ticket, &sections, shrink, write_ups)));
-    let fitting = pages.find(|page| page.0.len() <= MAX_PAGE_BYTES);
-    out.write_all(fitting.unwrap_or_else(|| render_page(ticket, &header::render_minimal_page(ticket))).0.as_bytes())
+    for shrink in [1, 2, 4, 8, 20, 30, MAX_SHRINK] {
+        for max_write_ups in limits::WRITE_UP_LIMITS {
+            let write_ups = limits::effective_limit(max_write_ups, shrink).min(ticket.document.incidents.len());
+            let max_bytes = MAX_PAGE_BYTES + write_ups.saturating_sub(INCLUDED_WRITE_UPS) * BYTES_PER_WRITE_UP;
+            let page = render_page(ticket, &render_body(ticket, &sections, shrink, max_write_ups));
+            if page.0.len() <= max_bytes {
+                return out.write_all(page.0.as_bytes());
+            }
+        }
+    }
+    out.write_all(render_page(ticket, &header::render_minimal_page(ticket)).0.as_bytes())
 }
 
 fn render_page(ticket: &Ticket, content: &Markup) -> Markup {

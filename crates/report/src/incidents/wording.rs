@@ -35,9 +35,10 @@ pub(crate) fn totals(document: &Document) -> Vec<(&'static str, Vec<String>)> {
     if totals.ssts > 0 {
         period = format!("{period}, with {}", count_with_noun(totals.ssts, "SST"));
     }
-    let cluster = totals
-        .cluster
-        .map_or_else(|| "Its availability is unknown without the logs of all nodes.".to_owned(), availability);
+    let cluster = totals.cluster.map_or_else(
+        || "The availability is unknown, because a log is missing or a clock was set back.".to_owned(),
+        availability,
+    );
     let nodes = totals.nodes.iter().map(|node| format!("{}: {}", node.node, availability(node.availability)));
     let causes = totals.recurring.iter().take(MAX_RECURRING_CAUSES);
     let causes = Vec::from_iter(causes.map(|cause| format!("{} ({} times)", cause.rule, cause.incidents.len())));
