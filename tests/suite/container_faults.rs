@@ -354,6 +354,14 @@ fn stall_and_compare_select_containers_as_collect_does() {
 }
 
 #[test]
+fn an_engine_without_compose_is_an_error_that_names_the_alternative() {
+    let sandbox = Sandbox::new();
+    write_stub(&sandbox, "podman", "echo \"Error: unknown shorthand flag: 'q' in -q\" >&2; exit 125");
+    let ran = run(&sandbox, "collect --compose=podman");
+    assert!(ran.code == 2 && ran.stderr.contains("--containers=podman NAME"), "{}", ran.stderr);
+}
+
+#[test]
 fn a_stateful_set_without_pods_is_collected_from_its_claims() {
     let sandbox = Sandbox::new();
     let server = json!({

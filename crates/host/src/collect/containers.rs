@@ -49,7 +49,14 @@ pub fn of_compose_project(
         shell::run_to_file(&[&[engine, "compose", "ps", "-q"], flags].concat(), StderrMode::Separate, observer)
     };
     // podman-compose always lists stopped containers too, and rejects `-a`.
-    let ids = list_ids(&["-a"]).or_else(|error| list_ids(&[]).map_err(|_| CollectError::ListContainers(error)))?;
+    let ids = match list_ids(&["-a"]).or_else(|error| list_ids(&[]).map_err(|_| error)) {
+        Ok(ids) => ids,
+        // Without Compose, the engine only complains about `-q`.
+        Err(ToolError::Failed { message }) if message.contains("unknown shorthand flag") => {
+            return Err(CollectError::NoCompose { engine: engine.to_owned() });
+        }
+        Err(error) => return Err(CollectError::ListContainers(error)),
+    };
     let ids = shell::read_text(&ids);
     let ids: Vec<&str> = ids.lines().filter(|id| is_safe_host_name(id)).collect();
     if ids.is_empty() {

@@ -18,6 +18,9 @@ pub enum CollectError {
     NoPods,
     #[error("cannot list the containers: {0}")]
     ListContainers(ToolError),
+    /// The engine has no `compose` command. Podman has one since version 4.7.
+    #[error("'{engine} compose' is not available; install it, or name the containers with --containers={engine} NAME...")]
+    NoCompose { engine: String },
     #[error("cannot inspect the containers: {0}")]
     InspectContainers(ToolError),
     #[error("this Compose project has no database container; change to the project directory, or specify the services")]
