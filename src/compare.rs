@@ -19,6 +19,7 @@ use galera_rca_host::probe::live::{CatalogText, ServerAddress};
 use galera_rca_input::{discover_all, is_archive, open};
 use galera_rca_log::decode::first_timestamp_millis;
 use galera_rca_node::catalog::{Catalog, HEADER, MAX_CATALOG_BYTES};
+use galera_rca_node::container::Container;
 use galera_rca_node::layout::FileKind;
 use galera_rca_report::redact::Redactor;
 use galera_rca_report::{json, runbook};
@@ -30,6 +31,7 @@ use super::options::{DetailArgs, FailOnArgs, IgnoreArgs, OutputArgs, OutputForma
 use super::output::{FileVisibility, create_directory, write_atomically};
 use super::polling::{self, ClientArgs, DEFAULT_QUERY_TIMEOUT};
 use super::progress::Progress;
+use super::secrets::collection::read_container;
 use super::secrets::{RedactionArgs, redact_document};
 use super::terminal::{self, EXIT_ERROR, EXIT_OK};
 use super::time_spec::parse_wait;
@@ -126,7 +128,12 @@ pub(crate) fn run(options: &CompareArgs) -> Result<u8> {
         ensure!(addresses.is_empty(), "cannot compare running servers with saved catalogs; pass only one kind");
         ensure!(options.rows.is_empty(), "--rows requires running servers, because saved catalogs contain no rows");
         ensure!(options.save.is_none(), "--save requires running servers, but only files were passed");
-        let comparison = Comparison::new(read_saved_catalogs(&options.inputs)?, choices);
+        let mut catalogs = Vec::new();
+        for (catalog, container) in read_saved_catalogs(&options.inputs)? {
+            containers.extend(container.map(|container| (printable(catalog.node_name().as_bytes()), container)));
+            catalogs.push(catalog);
+        }
+        let comparison = Comparison::new(catalogs, choices);
         check_kept_node(options, &comparison)?;
         comparison
     };
@@ -205,16 +212,22 @@ fn save_catalogs(directory: &Path, catalogs: &[CatalogText]) -> Result<()> {
     Ok(())
 }
 
-/// Reads the catalogs in files, directories and archives. One that cannot be read stands for a node that did not answer.
-fn read_saved_catalogs(inputs: &[PathBuf]) -> Result<Vec<Catalog>> {
+/// Reads the catalogs in files, directories and archives, each with the container from which it was collected. One that
+/// cannot be read stands for a node that did not answer.
+fn read_saved_catalogs(inputs: &[PathBuf]) -> Result<Vec<(Catalog, Option<Container>)>> {
     let (collections, mut paths): (Vec<PathBuf>, Vec<PathBuf>) =
         inputs.iter().cloned().partition(|path| path.is_dir() || is_archive(path));
     let discovered = discover_all(&collections, &[], &first_timestamp_millis, true);
     for problem in discovered.problems.iter().filter(|problem| problem.is_fatal()) {
         terminal::print_message(&problem.to_string());
     }
-    let files = discovered.node_dirs.into_iter().flat_map(|directory| directory.files);
-    paths.extend(files.filter(|(_, kind)| *kind == FileKind::Catalog).map(|(path, _)| path));
+    let mut containers = BTreeMap::new();
+    for directory in &discovered.node_dirs {
+        for (path, _) in directory.files.iter().filter(|(_, kind)| *kind == FileKind::Catalog) {
+            containers.extend(read_container(directory)?.map(|container| (path.clone(), container)));
+            paths.push(path.clone());
+        }
+    }
     ensure!(!paths.is_empty(), "no saved catalogs found; create them with 'galera-rca collect' or --save");
     let read = |path: &Path| -> Result<String> {
         let mut bytes = Vec::new();
@@ -227,7 +240,7 @@ fn read_saved_catalogs(inputs: &[PathBuf]) -> Result<Vec<Catalog>> {
         let text = read(&path);
         let mut catalog = Catalog::parse(&path.display().to_string(), text.as_deref().unwrap_or_default());
         catalog.failure = text.err().map(|error| format!("{error:#}")).or(catalog.failure);
-        catalogs.push(catalog);
+        catalogs.push((catalog, containers.remove(&path)));
     }
     Ok(catalogs)
 }
@@ -243,6 +256,9 @@ fn print(options: &CompareArgs, comparison: &Comparison, original: &Document) ->
             .iter()
             .filter(|input| input.name != input.node)
             .for_each(|input| redactor.add_path(&input.name));
+        for container in original.recovery.containers.values() {
+            redactor.add_platform_names(container);
+        }
         // These quote the servers' error messages.
         original.missing_evidence.iter().for_each(|missing| redactor.learn_from_text(&missing.why));
         document = redact_document(redactor, original)?;

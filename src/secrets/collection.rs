@@ -152,7 +152,7 @@ fn read_text_files(node_dir: &NodeDir, logs: &[LogSource]) -> Result<Vec<(String
 }
 
 /// Reads the description that `collect` has saved of a node's container or pod, if there is one.
-fn read_container(node_dir: &NodeDir) -> Result<Option<Container>> {
+pub(crate) fn read_container(node_dir: &NodeDir) -> Result<Option<Container>> {
     let directory = node_dir.root.file_name().unwrap_or_default().to_string_lossy();
     let Some(name) = directory.strip_suffix(NODE_DIR_SUFFIX) else { return Ok(None) };
     let mut texts = Vec::new();

@@ -239,6 +239,21 @@ fn a_schema_change_in_progress_is_not_a_difference() {
 }
 
 #[test]
+fn the_plan_for_catalogs_of_containers_has_their_commands() {
+    let sandbox = Sandbox::new();
+    for (text, number) in texts(&[("3", PRICE, "")]).iter().zip(1..) {
+        let state = r#"{"Status": "running", "Running": true, "OOMKilled": false}"#;
+        let container = format!(r#"{{"Name": "acme-{number}", "State": {state}}}"#);
+        sandbox.write(&format!("acme-{number}.node/catalog.tsv"), text);
+        sandbox.write(&format!("acme-{number}.node/container.json"), container);
+    }
+    let plan = sandbox.run(&["compare", "--runbook", "--keep", "node1", "."]).text();
+    assert!(plan.contains("docker ") && plan.contains("acme-3") && !plan.contains("sudo"), "{plan}");
+    let redacted = sandbox.run(&["compare", "--runbook", "--redact", "--keep", "node1", "."]);
+    assert!(redacted.code == 1 && !redacted.text().contains("acme"), "{}{}", redacted.text(), redacted.stderr);
+}
+
+#[test]
 fn saved_catalogs_are_compared_escaped_and_redacted() {
     let sandbox = Sandbox::new();
     let hostile = "table\tshop\tx'; \u{1b}[2J`$(id)\t\tBASE TABLE ENGINE=InnoDB\nend\t\ttables";

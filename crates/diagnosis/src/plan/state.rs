@@ -177,7 +177,13 @@ impl ClusterState {
                 continue;
             }
             let supervisor = state.platforms.get(&status.node).map(|platform| platform.supervisor);
-            let node = Node { supervisor, ..Node::from_status(document, status, &failures) };
+            let mut node = Node { supervisor, ..Node::from_status(document, status, &failures) };
+            // A comparison reads no log, so only the description of the container shows the platform.
+            if let (Some(host), Some(platform)) = (&mut node.host, state.platforms.get(&status.node))
+                && state.is_comparison
+            {
+                host.platform = platform.clone();
+            }
             if !facts.arbitrators.contains(&node.name) {
                 state.nodes.push(node);
             } else if status.own_log || status.state != OperationalState::Disconnected {

@@ -19,7 +19,9 @@ pub enum CollectError {
     #[error("cannot list the containers: {0}")]
     ListContainers(ToolError),
     /// The engine has no `compose` command. Podman has one since version 4.7.
-    #[error("'{engine} compose' is not available; install it, or name the containers with --containers={engine} NAME...")]
+    #[error(
+        "'{engine} compose' is not available; install it, or name the containers with --containers={engine} NAME..."
+    )]
     NoCompose { engine: String },
     #[error("cannot inspect the containers: {0}")]
     InspectContainers(ToolError),

@@ -48,6 +48,26 @@ impl Redactor {
         }
     }
 
+    /// Learns the names by which commands select a container or pod.
+    pub fn add_platform_names(&mut self, container: &Container) {
+        let mut names = vec![container.name.as_str()];
+        match &container.runtime {
+            Runtime::Engine(engine) => names.extend(engine.compose.as_ref().map(|compose| compose.service.as_str())),
+            Runtime::Kubernetes(pod) => {
+                names.extend([pod.namespace.as_str(), pod.container.as_str()]);
+                names.extend(container.name.rsplit_once('-').map(|(set, _)| set));
+                names.extend(pod.operator.as_ref().map(|operator| operator.resource.as_str()));
+            }
+        }
+        for mount in &container.mounts {
+            if let MountSource::Claim(claim) = &mount.source {
+                names.push(claim);
+                names.extend(claim.strip_suffix(&format!("-{}", container.name)));
+            }
+        }
+        names.into_iter().filter(|name| !is_generic_name(name)).for_each(|name| self.add_host(name));
+    }
+
     /// Returns a description from which an analysis reads `container` again, with pseudonyms for its names and without
     /// the platform's messages. [`Self::learn_from_container`] must have been called for it.
     pub fn redact_container(&self, container: &Container) -> String {

@@ -30,6 +30,10 @@ impl Redactor {
             self.add_path(&status.input);
             self.learn_from_file(status.text.as_bytes());
         }
+        // A container without a log is named in commands too.
+        for (_, container) in inputs.node_files.containers() {
+            self.add_platform_names(container);
+        }
         NodeSample::from_files(&inputs.node_files).iter().for_each(|node| self.learn_from_node_sample(node));
     }
 
