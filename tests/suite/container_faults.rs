@@ -188,9 +188,10 @@ fn fake_engine() -> Sandbox {
     sandbox.write("root/var/lib/mysql/grastate.dat", GRASTATE);
     sandbox.write(
         "root/lab/my.cnf",
-        "[mariadbd]\nwsrep_sst_auth=sst:hunter27\n!includedir /lab/conf.d\n!includedir /lab/empty.d\n",
+        "[mariadbd]\nwsrep_sst_auth=sst:hunter27\n!includedir /lab/conf.d\n!includedir /lab/empty.d\n!include /lab/empty.d.cnf\n",
     );
     sandbox.write("root/lab/empty.d/README", "");
+    sandbox.write("root/lab/empty.d.cnf", "");
     sandbox.write("root/lab/conf.d/more.cnf", "[mariadbd]\nport=3307\n");
     let engine = r#"[ "$DOCKER_HOST" = lab ] || exit 9
         case $1 in container) cat $3.json;; logs) cat $3.log;;

@@ -96,6 +96,8 @@ pub(super) const STATE_FILES: [&str; 2] = ["grastate.dat", "gvwstate.dat"];
 
 /// Returns an option file without its secrets, or `None` if the text is something else.
 pub(super) fn redacted_option_file(text: &str) -> Option<String> {
+    // An analysis skips empty files, and would report the directory of this one as not collected.
+    let text = if text.is_empty() { "# This file is empty.\n" } else { text };
     let is_option_file =
         detect_kind(text.as_bytes()) == InputKind::Configuration || parse_lines(text.as_bytes()).is_empty();
     is_option_file.then(|| redact_secrets(text))
