@@ -21,6 +21,7 @@ jobs:
       matrix:
         include:
           - { name: live clusters, steps: live moving-suite }
+          - { name: random incidents, steps: incidents }
           - { name: packages, steps: packages reproducible smoke }
           - { name: browser and integrations, steps: page site sinks assistants spark }
           - { name: static checks, steps: purity docs fuzz deny }
@@ -38,3 +39,8 @@ jobs:
           git config --global --add safe.directory "$PWD"
           rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy --no-self-update
       - run: .ci/run ${{ matrix.steps }}
+      - uses: actions/upload-artifact@v4
+        if: always() && matrix.steps == 'incidents'
+        with:
+          name: random-incidents
+          path: target/tmp/random-incidents

@@ -218,6 +218,6 @@ start_server() {
     is_any_primary || touch $lab/started-without-primary
     launch "$1"
 }
-restart_server() { halt "$1"; start_server "$1"; }
+can restart_server || restart_server() { halt "$1"; start_server "$1"; }
 need_state_transfer() { halt "$1"; rm -f "$(datadir "$1")/grastate.dat"; }
 mark_safe() { sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' "$(datadir "$1")/grastate.dat" 2>/dev/null || true; }

@@ -24,6 +24,8 @@ saved_data() { compgen -G "$lab/db*/root/var/lib/mysql.saved-*"; compgen -G "$la
 scratch_directory() { echo $lab/desk/root/copy; }
 read_copy() { on desk "$1"; }
 
+# The actions that need the following functions are skipped on a site that lacks them.
+
 launch() { on "$1" 'systemctl reset-failed mariadb 2>/dev/null; systemctl start --no-block mariadb' || true; }
 # Stops a server. A starting server can ignore SIGTERM, and an impatient person then kills it.
 halt() {
@@ -36,8 +38,6 @@ set_option() {
     if [ -n "${3:-}" ]; then printf '[galera]\n%s\n' "$3" >"$file"; else rm -f "$file"; fi
 }
 has_option() { [ -e "$lab/$1/root/etc/mysql/mariadb.conf.d/90-$2.cnf" ]; }
-
-# The actions that need the following functions are skipped on a site that lacks them.
 
 # block NODE NAME RULE...: filters incoming packets. The rules have a name, and survive a reboot.
 block() {
