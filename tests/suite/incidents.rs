@@ -201,3 +201,27 @@ fn html_report_has_a_row_and_a_write_up_for_each_of_many_incidents() {
         assert!(page.contains(&format!("id=\"incident-{number}\"")), "no write-up for incident {number}");
     }
 }
+
+#[test]
+fn warning_that_recurs_in_separate_outages_is_the_cause_of_each() {
+    const STATE_FILE_MISSING: [&str; 3] = [
+        "[Warning] WSREP: Could not open state file for reading: '/var/lib/mysql//grastate.dat'",
+        "[Note] WSREP: Found saved state: 00000000-0000-0000-0000-000000000000:-1, safe_to_bootstrap: 1",
+        "[Note] WSREP: Recovering GCache ring buffer: version: 2, UUID: ce7b9535-e7da-11f1-a359-aace47ddf325, offset: 1280",
+    ];
+    let mut log = healthy();
+    for date in ["2027-01-01", "2027-01-02"] {
+        for (time, messages) in [
+            ("03:00:00", &[SHUTDOWN, SHUTDOWN_COMPLETE][..]),
+            ("03:00:10", &[START]),
+            ("03:00:10", &STATE_FILE_MISSING),
+            ("03:00:30", &[SYNCED]),
+        ] {
+            log.extend(messages.iter().map(|message| format!("{date} {time} 0 {message}\n")));
+        }
+    }
+    let sandbox = Sandbox::new();
+    sandbox.write("db1.log", log);
+    let rules = Vec::from_iter(list(&sandbox, &["db1.log"]).iter().map(|incident| incident["rule"].clone()));
+    assert_eq!(rules, ["state-file-missing"; 2]);
+}

@@ -113,9 +113,8 @@ impl<'a> FindingBuilder<'a> {
                 let mut group = MatchGroup { older: Vec::new(), incident: scope.incident(model, incidents), recent };
                 if let Some(earlier) = previous.take() {
                     let is_other_incident = earlier.incident.is_none() || earlier.incident != group.incident;
-                    let has_outages = earlier.incident.is_some() && scope.rule.resolved_by != Some(ResolvedBy::Time);
                     let is_separate = is_other_incident
-                        && (scope.rule.severity >= Severity::Error || has_outages)
+                        && (scope.rule.severity >= Severity::Error || earlier.incident.is_some())
                         && self.scope(&earlier.recent).is_some_and(|scope| scope.resolve(model, &[]).is_some());
                     if is_separate {
                         groups.push(earlier);
