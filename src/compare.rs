@@ -137,8 +137,7 @@ pub(crate) fn run(options: &CompareArgs) -> Result<u8> {
         check_kept_node(options, &comparison)?;
         comparison
     };
-    let mut document = comparison.document_with(&options.ignore.to_options());
-    document.recovery.containers = containers;
+    let document = comparison.document_with(&options.ignore.to_options(), containers);
     print(options, &comparison, &document)?;
     Ok(match options.exit_policy.exit_status(&document) {
         EXIT_OK if document.coverage.is_inconclusive => EXIT_ERROR,

@@ -248,7 +248,7 @@ fn the_plan_for_catalogs_of_containers_has_their_commands() {
         sandbox.write(&format!("acme-{number}.node/container.json"), container);
     }
     let plan = sandbox.run(&["compare", "--runbook", "--keep", "node1", "."]).text();
-    assert!(plan.contains("docker ") && plan.contains("acme-3") && !plan.contains("sudo"), "{plan}");
+    assert!(plan.contains("docker exec acme-3 sh -c ") && !plan.contains("  sudo "), "{plan}");
     let redacted = sandbox.run(&["compare", "--runbook", "--redact", "--keep", "node1", "."]);
     assert!(redacted.code == 1 && !redacted.text().contains("acme"), "{}{}", redacted.text(), redacted.stderr);
 }

@@ -11,9 +11,12 @@ use galera_rca_document::{
 };
 use galera_rca_model::ids::LogId;
 use galera_rca_model::state::OperationalState;
-use galera_rca_rules::schema::{CaptureType, RemedyKind, Role, RunOn, Severity};
+use galera_rca_node::container::Container;
+use galera_rca_rules::command::platform::Platform;
+use galera_rca_rules::schema::{CaptureType, RemedyKind, Role, RunOn, Severity, StepTarget};
 
 use super::finding::{Blame, Finding, Node};
+use super::sql::in_container;
 use super::texts::{CompareRule, compare_rules};
 use super::{Comparison, distinct_nodes};
 use crate::diagnose::commands::{CommandTarget, Placeholders};
@@ -22,6 +25,7 @@ use crate::diagnose::fill::fill_text;
 use crate::diagnose::finding::{self, FindingText, ObservedFault, Scope};
 use crate::diagnose::history::sanitize;
 use crate::diagnose::operations::usable_directory;
+use crate::diagnose::platform_detection::container_platforms;
 use crate::diagnose::title::format_name_list;
 use crate::pipeline::{self, AnalysisOptions};
 
@@ -34,14 +38,18 @@ const MAX_UNCONFIRMED_CONFIDENCE: f64 = 0.85;
 impl Comparison {
     /// Returns the result as a document. Its verdict is `unknown` if nothing differs but something was not compared.
     pub fn document(&self) -> Document {
-        self.document_with(&AnalysisOptions::default())
+        self.document_with(&AnalysisOptions::default(), BTreeMap::new())
     }
 
-    /// Returns the result like [`Self::document`], without the rules that `options` ignore.
-    pub fn document_with(&self, options: &AnalysisOptions) -> Document {
+    /// Returns the result like [`Self::document`], without the rules that `options` ignore. `containers` has the
+    /// container or pod of each node that runs in one, by the node's escaped name.
+    pub fn document_with(&self, options: &AnalysisOptions, containers: BTreeMap<String, Container>) -> Document {
         let nodes = distinct_nodes(&self.catalogs);
         let names: Vec<String> = nodes.iter().map(|node| sanitize(&node.name)).collect();
         let mut document = Document::empty(ToolInfo::with_rules(compare_rules().len()));
+        let described = Vec::from_iter(containers.iter().map(|(node, container)| (node.as_str(), container)));
+        let platforms = container_platforms(&[], &described, false);
+        document.recovery.containers = containers;
         let mut groups: BTreeMap<(&str, &Blame), Vec<&Finding>> = BTreeMap::new();
         for finding in &self.findings {
             groups.entry((finding.rule, &finding.blame)).or_default().push(finding);
@@ -52,7 +60,8 @@ impl Comparison {
             let is_unconfirmed = self.reading_count == 1 && self.row_count == 0;
             let confidence =
                 if is_unconfirmed { rule.confidence.min(MAX_UNCONFIRMED_CONFIDENCE) } else { rule.confidence };
-            let group = FindingGroup { rule, blame, findings, is_kept: self.options.keep.is_some() };
+            let group =
+                FindingGroup { rule, blame, findings, platforms: &platforms, is_kept: self.options.keep.is_some() };
             results.push(group.into_finding(confidence, &names));
         }
         for node in &nodes {
@@ -126,6 +135,8 @@ struct FindingGroup<'a> {
     rule: &'a CompareRule,
     blame: &'a Blame,
     findings: Vec<&'a Finding>,
+    /// The platform of each node that runs in a container or pod.
+    platforms: &'a BTreeMap<String, Platform>,
     /// The user has chosen the node whose version is right.
     is_kept: bool,
 }
@@ -193,6 +204,15 @@ impl FindingText for FindingGroup<'_> {
                     commands.push(command);
                 }
             }
+            let mut nodes = Vec::from_iter(fix.detail.targets.iter().flat_map(|target| target.nodes.clone()));
+            if fix.detail.targets.iter().any(|target| target.role == StepTarget::Node) {
+                nodes.extend(self.command_target(RunOn::This).nodes);
+            }
+            let mut in_containers = Vec::new();
+            for platform in nodes.iter().filter_map(|node| self.platforms.get(node)) {
+                in_containers.extend(commands.iter().map(|command| in_container(command, platform)));
+            }
+            let commands = if in_containers.is_empty() { commands } else { in_containers };
             // The names in the commands have been checked for invisible characters.
             fix.paste = commands.join("\n");
         }
