@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use galera_rca_diagnosis::compare::table::TableSelector;
 use galera_rca_diagnosis::compare::{self, CompareOptions, Comparison, Disclosure};
@@ -165,7 +165,7 @@ fn compare_servers(
         .client
         .poller(addresses, options.timeout, None, false)
         .into_reader(&is_interrupted, &on_progress)
-        .map_err(|reason| anyhow!("cannot query the servers: {reason}; install the mariadb client"))?;
+        .map_err(|reason| polling::client_error(&reason, "install the mariadb client"))?;
     let parse = |texts: &[CatalogText]| texts.iter().map(|saved| Catalog::parse(&saved.name, &saved.text)).collect();
     let texts = reader.read_catalogs();
     let mut comparison = Comparison::new(parse(&texts), choices);

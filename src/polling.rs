@@ -210,3 +210,11 @@ impl Drop for BackgroundPoller {
         }
     }
 }
+
+/// Explains why no client could be started. `advice` says what to do if it is the local client that is unusable.
+pub(crate) fn client_error(reason: &ProgramError, advice: &str) -> anyhow::Error {
+    match reason {
+        ProgramError::ExecForbidden { .. } => anyhow!("{reason}"),
+        _ => anyhow!("cannot query the servers: {reason}; {advice}"),
+    }
+}

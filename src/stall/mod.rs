@@ -6,7 +6,7 @@ mod watch;
 
 use std::io::{self, IsTerminal};
 
-use anyhow::{Result, anyhow, bail};
+use anyhow::{Result, bail};
 use galera_rca_diagnosis::check::node_files::StatusInput;
 use galera_rca_host::probe::live::LivePoller;
 use galera_rca_input::is_stream;
@@ -59,8 +59,7 @@ pub(crate) fn run(options: &StallArgs) -> Result<u8> {
 /// Polls the servers twice, one interval apart, and returns the snapshots. The second poll is skipped if no server
 /// responded to the first.
 fn poll_twice(options: &StallArgs, mut poller: LivePoller) -> Result<Vec<StatusInput>> {
-    let poll_error =
-        |reason| anyhow!("cannot query the servers: {reason}; install the mariadb client, or pass saved snapshots");
+    let poll_error = |reason| polling::client_error(&reason, "install the mariadb client, or pass saved snapshots");
     let mut snapshots = poller.poll().map_err(poll_error)?;
     if poller.has_responding_server() {
         let interval = options.polling.poll_interval();

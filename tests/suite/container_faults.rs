@@ -406,15 +406,32 @@ fn an_unreachable_api_server_and_a_missing_permission_are_errors() {
         assert!(ran.code == 2 && ran.stderr.contains(&format!("cannot list the pods: {refusal}")), "{}", ran.stderr);
     }
 
+    write_pod_list(&sandbox);
+    sandbox.write("stderr", "Error from server (Forbidden): pods \"db-0\" is forbidden\n");
+    write_stub(&sandbox, "kubectl", r#"[ "$3 $4" != "get pods" ] || exec cat pods; cat stderr >&2; exit 1"#);
+    for command in ["stall", "compare"] {
+        let ran = run(&sandbox, &format!("{command} -n prod"));
+        assert!(ran.code == 2 && ran.stderr.ends_with("may create pods/exec\n"), "{}{}", ran.text(), ran.stderr);
+    }
+}
+
+/// Writes the file `pods`, which lists one pod.
+fn write_pod_list(sandbox: &Sandbox) {
     let pod = json!({
         "metadata": {"name": "db-0", "ownerReferences": [{"kind": "StatefulSet", "name": "db"}]},
         "spec": {"containers": [{"name": "mariadb", "image": "mariadb:11.8"}]},
     });
     sandbox.write("pods", json!({"items": [pod]}).to_string());
-    sandbox.write("stderr", "Error from server (Forbidden): pods \"db-0\" is forbidden\n");
-    write_stub(&sandbox, "kubectl", r#"[ "$3 $4" != "get pods" ] || exec cat pods; cat stderr >&2; exit 1"#);
-    for command in ["stall", "compare"] {
-        let ran = run(&sandbox, &format!("{command} -n prod"));
-        assert!(ran.code == 2 && ran.stderr.contains("may create pods/exec"), "{}{}", ran.text(), ran.stderr);
-    }
+}
+
+/// containerd closes the input of a command when its error stream ends, and the client then exits without a word.
+#[test]
+fn the_client_in_a_pod_keeps_its_error_stream_open() {
+    let sandbox = Sandbox::new();
+    write_pod_list(&sandbox);
+    let kubectl = r#"[ "$3" = exec ] || exec cat pods; shift 8; { "$@" 2>&1 >&4 | { cat; touch closed; }; } 4>&1"#;
+    write_stub(&sandbox, "kubectl", kubectl);
+    write_stub(&sandbox, "mariadb", "sleep 0.3; [ -e closed ] || echo 'ERROR 1045 (28000): Access denied' >&2");
+    let ran = run(&sandbox, "stall -n prod --json");
+    assert!(ran.text().contains("Access denied"), "{}{}", ran.text(), ran.stderr);
 }

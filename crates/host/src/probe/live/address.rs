@@ -185,7 +185,8 @@ impl ConnectOptions {
     fn container_command(&self, shell: &ContainerShell, target_options: &[String]) -> CommandSpec {
         let options = Vec::from_iter(target_options.iter().cloned().chain(self.session_options()));
         // The engine carries the two streams separately, so an error could otherwise arrive after the end of a response.
-        let merge_errors = ["sh", "-c", "exec \"$@\" 2>&1", "sh"];
+        // Descriptor 3 keeps the error stream open, because containerd closes the input as soon as either stream ends.
+        let merge_errors = ["sh", "-c", "exec \"$@\" 3>&2 2>&1", "sh"];
         let client = client_argv(options.iter().map(String::as_str));
         CommandSpec::from_argv(&shell.argv(&[&merge_errors[..], &client].concat()))
     }
