@@ -199,9 +199,10 @@ end_observation() {
 
 pack_evidence() { (cd $evidence && tar -c -- * | gzip >"$desk/$1"); }
 
+# The provider also ends with SIGABRT on purpose, for example after a failed SST, but then logs no signal.
 has_server_crashed() {
     local node
-    for node in $nodes; do server_log "$node"; done | grep -qE 'got signal [0-9]+|status=(4|6|7|11)/'
+    for node in $nodes; do server_log "$node"; done | grep -qE 'got signal [0-9]+|status=(4|7|11)/'
 }
 
 # Fails unless the cluster is whole and accepts the writes of the next episode.
