@@ -175,7 +175,7 @@ fn set_verdict(document: &mut Document, faults: &[Fault<'_>], effects: &ClusterE
 
 /// Writes the root of a fault, and adds the evidence of its confirmations and symptoms. The fix of a confirming check
 /// is more specific than that of a log rule, so it becomes the first remedy. A check that has found a deeper cause
-/// also replaces the explanation and the checks, and the remedies for the symptom are dropped.
+/// also replaces the explanation, the checks and the nodes at fault, and the remedies for the symptom are dropped.
 fn write_fault(fault: Fault<'_>) -> Diagnosis {
     let mut diagnosis =
         Diagnosis { id: fault.id, effect: fault.effect, verified: fault.verified, ..write_finding(fault.root) };
@@ -186,6 +186,7 @@ fn write_fault(fault: Fault<'_>) -> Diagnosis {
         if is_root_cause {
             (diagnosis.title, diagnosis.cause, diagnosis.why) = (check.title, check.cause, check.why);
             (diagnosis.impact, diagnosis.verify) = (check.impact, check.verify);
+            (diagnosis.node, diagnosis.node_known) = (check.node, check.node_known);
             diagnosis.alternatives.clear();
             diagnosis.remedy.clear();
         }
