@@ -162,7 +162,7 @@ begin_episode() {
         watch_for_stalls >/dev/null 2>&1 &
     fi
     # shellcheck disable=SC2046
-    rm -rf $lab/{old-copies,gone-before-plans,started-without-primary} $(saved_data)
+    rm -rf $lab/{old-copies,gone-before-plans,started-without-primary,left-stopped-*} $(saved_data)
     : >$lab/written >$lab/stalls >$lab/trace
     date +%s >$lab/began
     # The servers are idle, so these copies are like snapshots of their disks.
@@ -217,8 +217,13 @@ end_episode() {
 # start_server NODE: starts a server without waiting for it, as a person would.
 start_server() {
     is_any_primary || touch $lab/started-without-primary
+    rm -f "$lab/left-stopped-$1"
     launch "$1"
 }
+bootstrap_server() { rm -f "$lab/left-stopped-$1"; bootstrap "$1"; }
+# A server that was left stopped is down for that reason, until somebody tries to start it.
+leave_stopped() { halt "$1"; touch "$lab/left-stopped-$1"; }
+is_left_stopped() { compgen -G "$lab/left-stopped-$1" >/dev/null; }
 can restart_server || restart_server() { halt "$1"; start_server "$1"; }
 need_state_transfer() { halt "$1"; rm -f "$(datadir "$1")/grastate.dat"; }
 mark_safe() { sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' "$(datadir "$1")/grastate.dat" 2>/dev/null || true; }
