@@ -402,7 +402,10 @@ impl Analysis {
         };
         match self.document.incidents.len() {
             0 => bail!("--incident {number}: the logs show no incident"),
-            last => bail!("--incident {number}: the last incident is number {last}; galera-rca incidents lists them"),
+            last => bail!(
+                "--incident {number}: the last incident is number {last}; run galera-rca incidents to list all \
+                 incidents"
+            ),
         }
     }
 

@@ -247,7 +247,7 @@ fn empty_file_among_others_is_not_an_error() {
     sandbox.write("node2.log", "");
     let ran = sandbox.run(&["node1.log", "node2.log"]);
     assert_eq!(ran.code, 0, "{}", ran.stderr);
-    assert!(ran.stderr.contains("node2.log: is empty"), "{}", ran.stderr);
+    assert!(ran.stderr.contains("node2.log: the input is empty"), "{}", ran.stderr);
 }
 
 #[test]

@@ -40,7 +40,7 @@ fn sst_from_a_paused_node_may_have_lost_transactions() {
     let document = analyze("paused-donor", &NODES);
     assert_eq!(outcome(&document), ["failure", "transactions-may-be-lost", "may-be-lost"]);
     assert_eq!(document["diagnoses"][0]["node"], "db3");
-    let expected = "Data may have been lost: db1 and db2 had no known position when an SST from db3 overwrote them, \
+    let expected = "Data may have been lost: db1 and db2 had an unknown position when an SST from db3 overwrote them, \
                     after pc.recovery restored the cluster from db3 at seqno 92, where it had been paused.";
     assert!(statements(&document)[0].starts_with(expected), "{:?}", statements(&document));
 }
@@ -80,7 +80,7 @@ fn loss_is_reported_together_with_the_node_that_has_the_last_copy() {
     let [at_risk, lost] = statements(&document)[..] else { panic!("{}", document["data"]) };
     assert!(at_risk.contains("db2 (seqno 53) is ahead"), "{at_risk}");
     assert!(lost.starts_with("Data was lost: db1 had reached seqno 48 when an SST from db3 overwrote it"), "{lost}");
-    assert!(lost.ends_with("A copy may survive on db2."), "{lost}");
+    assert!(lost.ends_with("A copy may still exist on db2."), "{lost}");
 
     for nodes in [&["db1", "db3"][..], &["db1"]] {
         assert_eq!(outcome(&analyze("newer-node-overwritten", nodes)), ["failure", "transactions-lost", "lost"]);

@@ -106,7 +106,7 @@ fn a_server_that_dropped_out_for_an_unlogged_reason_is_saved() {
 #[test]
 fn a_plan_from_the_log_of_one_node_asks_whether_the_cluster_was_bootstrapped() {
     let steps = Evidence::of("stale-node-was-bootstrapped").without("db1.node").without("db2.node").plan();
-    assert!(steps[0].text.contains("If it was bootstrapped after db3 left, do not continue"), "{steps:#?}");
+    assert!(steps[0].text.contains("If the cluster was bootstrapped after db3 left, do not continue"), "{steps:#?}");
 }
 
 #[test]

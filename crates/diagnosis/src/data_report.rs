@@ -124,7 +124,7 @@ impl ReportWriter<'_> {
                     format!("Do not start or reconnect {it} until you have saved {its} data.")
                 }
                 (_, Reason::OtherComponent) if !self.history.sides.is_empty() => {
-                    "Stop the writes on one side, and save both before they reconnect.".to_owned()
+                    "Stop writes on one side, and back up both sides before they reconnect.".to_owned()
                 }
                 _ => "Run `galera-rca compare --rows`, or rebuild the other nodes from one with an SST.".to_owned(),
             };
@@ -213,12 +213,12 @@ impl ReportWriter<'_> {
     fn describe_copies(&self, names: &[&str], loss: &Loss) -> String {
         if !loss.copies.is_empty() {
             let names = format_name_list(&Vec::from_iter(loss.copies.iter().map(String::as_str)));
-            return format!("A copy may survive on {names}.");
+            return format!("A copy may still exist on {names}.");
         }
         let log = self.model.node(self.cluster, &loss.node).and_then(|node| self.model.log_of(node));
         if log.is_some_and(|log| !detect_platform(log).is_host()) {
             return "No other node is known to have a copy. A copy may still exist in a backup, or in a file \
-                    NODE-saved-TIME.tar if a plan saved the data."
+                    NODE-saved-TIME.tar if a recovery plan saved the data."
                 .to_owned();
         }
         let datadir = log.and_then(|log| log.facts.get(LogFact::Datadir)).unwrap_or("DATADIR").trim_end_matches('/');
@@ -263,7 +263,8 @@ impl ReportWriter<'_> {
         names.sort_unstable();
         names.dedup();
         let may_be_ahead = self.history.doubts.iter().any(|doubt| matches!(doubt, Doubt::UnknownPosition(_)));
-        let text = format!("to decide whether transactions were lost, {}.", needs.join(", and "));
+        let text =
+            format!("the logs do not show whether transactions were lost. To find out, {}.", needs.join(", and "));
         self.statement(DataAnswer::Unknown, &names, &text, std::iter::empty(), may_be_ahead || self.is_after_outage())
     }
 
@@ -401,7 +402,7 @@ fn describe_loss(names: &[&str], loss: &Loss) -> String {
         (Reason::NoPosition, _) => "had joined without a position".to_owned(),
         (Reason::OtherComponent, Some(seqno)) => format!("had reached seqno {seqno} in another primary component"),
         (_, Some(seqno)) => format!("had reached seqno {seqno}"),
-        (_, None) => "had no known position".to_owned(),
+        (_, None) => "had an unknown position".to_owned(),
     };
     let origin = match point {
         Some(point) if *reason == Reason::AheadOfBootstrap => format!(", after {}", describe_point(point)),
@@ -418,12 +419,12 @@ fn describe_loss(names: &[&str], loss: &Loss) -> String {
 fn describe_need(doubt: &Doubt, names: &[&str]) -> String {
     let names = format_name_list(names);
     match doubt {
-        Doubt::UnknownPosition(_) => format!("recover the position of {names} with galera_recovery before any start"),
+        Doubt::UnknownPosition(_) => format!("run galera_recovery on {names} before starting any node"),
         Doubt::UncomparedData(_) => format!("compare the rows on {names} with those of the cluster before any SST"),
         Doubt::RanStandalone(_) => format!("run `galera-rca compare --rows`, because {names} ran without Galera"),
-        Doubt::UnexplainedPosition(_) => format!("add the earlier logs of {names}"),
-        Doubt::MissingLog(_) => format!("add the complete log of {names}"),
-        Doubt::UnknownMembers => "add the logs of the other members".to_owned(),
-        Doubt::UnloggedPeriod => "add logs that cover the whole period".to_owned(),
+        Doubt::UnexplainedPosition(_) => format!("provide the earlier logs of {names}"),
+        Doubt::MissingLog(_) => format!("provide the complete log of {names}"),
+        Doubt::UnknownMembers => "provide the logs of the other members".to_owned(),
+        Doubt::UnloggedPeriod => "provide logs that cover the whole period".to_owned(),
     }
 }

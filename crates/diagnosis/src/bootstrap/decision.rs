@@ -66,7 +66,10 @@ impl BootstrapDecision {
         let best = self.nodes.iter().find(|node| Some(&node.name) == self.bootstrap.as_ref());
         let position = best.and_then(|node| node.position.as_ref());
         let justification = position.map(|position| {
-            format!("all nodes are down, and none is ahead of it (seqno {}, from {})", position.seqno, position.proof)
+            format!(
+                "all nodes are down, and no other node is further ahead (seqno {}, from {})",
+                position.seqno, position.proof
+            )
         });
         let reasons = justification.iter().chain(self.refusals.iter().map(|refusal| &refusal.doubt));
         BootstrapAdvice { node: self.bootstrap.as_ref().map(escape), reasons: reasons.map(escape).collect() }
@@ -163,7 +166,7 @@ fn missing_node_refusals(evidence: &BootstrapEvidence) -> Vec<Refusal> {
                  arbitrator, use --without {argument}"
             );
             Refusal::new(
-                format!("there are no files for {name}, which was a member and may be running or have more data"),
+                format!("there are no files for {name}, a former member that may still be running or have newer data"),
                 ask,
             )
         })
@@ -197,7 +200,7 @@ fn node_refusals(node: &BootstrapCandidate, is_likely_best: bool) -> Vec<Refusal
     let mut refusals = Vec::new();
     if let Some(contradiction) = &node.contradiction {
         refusals.push(Refusal::new(
-            format!("the files of {name} are from different times: {contradiction}"),
+            format!("the files of {name} were captured at different times: {contradiction}"),
             "fresh copies of the files",
         ));
     }

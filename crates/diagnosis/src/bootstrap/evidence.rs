@@ -462,7 +462,7 @@ fn merge_source(state: &mut NodeEvidence, source: PositionSource) {
         let conflict = match (reached.filter(|reached| *reached != position.seqno), state.may_be_running) {
             (Some(reached), _) => format!("it had reached {reached}"),
             (None, true) => "its log shows that the server is running".to_owned(),
-            (None, false) => "its log continues after that".to_owned(),
+            (None, false) => "the node's log records later activity".to_owned(),
         };
         node.contradiction = Some(format!("{path} shows {}:{}, but {conflict}", position.uuid, position.seqno));
         return;

@@ -432,8 +432,9 @@ fn disambiguate_names(mut nodes: Vec<NodeConfig>) -> Vec<NodeConfig> {
 /// Lists the included option files that were not provided, and whose settings are therefore unknown.
 fn missing_includes(node: &NodeConfig) -> impl Iterator<Item = MissingEvidence> {
     node.configuration.not_provided.iter().map(|path| MissingEvidence {
-        what: printable(format!("{path} of {}", node.name).as_bytes()),
-        why: "an option file includes it, and it may override the settings that were read; copy the whole directory"
+        what: printable(format!("{path} on {}", node.name).as_bytes()),
+        why: "this directory is included by an option file and may override the settings found so far, so collect all \
+              of it"
             .to_owned(),
     })
 }

@@ -135,9 +135,15 @@ fn from_remedy(state: &ClusterState, remedy: &Remedy, planned: &[Step]) -> Optio
 /// `None` if they do not.
 fn describe_restoration(planned: &[Step]) -> Option<String> {
     planned.iter().find_map(|step| match step.action {
-        Action::Bootstrap => Some(format!("Then bootstrap the cluster from {}, as galera-rca runbook shows.", step.on)),
-        Action::ForcePrimary => Some("Then restore the primary component, as galera-rca runbook shows.".to_owned()),
-        Action::RecoverPosition => Some("Then find the node to bootstrap, as galera-rca runbook shows.".to_owned()),
+        Action::Bootstrap => {
+            Some(format!("Then bootstrap the cluster from {}, as described by galera-rca runbook.", step.on))
+        }
+        Action::ForcePrimary => {
+            Some("Then restore the primary component, as described by galera-rca runbook.".to_owned())
+        }
+        Action::RecoverPosition => {
+            Some("Then find the node to bootstrap, as described by galera-rca runbook.".to_owned())
+        }
         _ => None,
     })
 }
@@ -149,12 +155,15 @@ fn with_warning(fix: FirstFix, state: &ClusterState) -> FirstFix {
     let standalone = state.nodes.iter().find(|node| node.host.as_ref().is_some_and(|host| host.runs_standalone));
     let warning = match standalone {
         _ if at_risk.iter().any(|node| node.condition.may_connect()) => {
-            format!("First stop {names} and save the data, as galera-rca runbook shows.")
+            format!("First stop {names} and save the data, as described by galera-rca runbook.")
         }
-        _ if !at_risk.is_empty() => format!("Save the data on {names} before any start, as galera-rca runbook shows."),
+        _ if !at_risk.is_empty() => {
+            format!("Save the data on {names} before starting any node, as described by galera-rca runbook.")
+        }
         Some(node) if fix.risk >= Risk::Restart => format!("Save the data on {} before it joins a cluster.", node.name),
         _ if fix.risk >= Risk::Restart && !state.gaps.is_empty() => {
-            "Run galera-rca runbook before any start, because these logs do not show the present state.".to_owned()
+            "Run galera-rca runbook before starting any node, because these logs do not show the present state."
+                .to_owned()
         }
         _ => return fix,
     };
@@ -172,7 +181,7 @@ fn prevention(diagnosis: &Diagnosis) -> Option<FirstFix> {
     let text = match of_kind(RemedyKind::Fix) {
         Some(fix) => {
             let step = fix.detail.then.as_ref().map_or(&fix.step, |then| &then.fix_text);
-            format!("To prevent a recurrence, make sure that this has been done: {step}")
+            format!("To prevent a recurrence, do the following if you have not already done so: {step}")
         }
         None => "Nothing is left to repair.".to_owned(),
     };

@@ -325,7 +325,7 @@ impl Planner<'_> {
         };
         let looping: Vec<Node> = self.select(|node| is_looping(node) && !self.has_planned(Action::Stop, node));
         for node in looping {
-            let reason = ", because its startup fails and it may be restarted automatically";
+            let reason = ", because it fails to start and may keep restarting automatically";
             let mut step = steps.stop_starting(&node, RunbookStage::Isolate, reason);
             if node.condition == Condition::Joining {
                 step = step

@@ -225,7 +225,10 @@ fn describe_gap(gap: &EvidenceGap) -> String {
             format!("The logs are from clusters that have never shared a view or a history: {}.", clusters.join("; "))
         }
         EvidenceGap::StaleLog { node } => {
-            format!("The log of {node} is out of date, because its peers saw it as a member after that log ends.")
+            format!(
+                "The log of {node} is out of date, because its peers still saw the node as a member after its last \
+                 log entry."
+            )
         }
         EvidenceGap::OtherSideMissing { node } => {
             format!("{node} may be accepting writes in a primary component of its own, and its log is missing.")

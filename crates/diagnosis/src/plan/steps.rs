@@ -112,7 +112,7 @@ impl Step {
         self.branches.iter_mut().flat_map(|branch| &mut branch.steps).for_each(|step| step.add_default_branch(collect));
         let can_fail = self.action != Action::Collect && (!self.run.is_empty() || self.postcondition.is_some());
         if can_fail && !self.branches.iter().any(|branch| branch.on_failure) {
-            let text = "If a step fails and does not say what to do, do not continue:".to_owned();
+            let text = "If a step fails and has no instructions for that case, do not continue:".to_owned();
             let steps = vec![Self { stage: self.stage, ..collect.clone() }];
             self.branches.push(Branch { text, on_failure: true, is_default: true, steps });
         }
@@ -172,9 +172,9 @@ fn describe_divergence(node: &Node) -> &'static str {
         Divergence::Ahead => "it is ahead of the position from which the cluster was bootstrapped",
         Divergence::MayBeAhead => "it may be ahead of the position from which the cluster was bootstrapped",
         Divergence::UnknownHistory => "it joined without a position or a state transfer",
-        Divergence::Unexplained => "its log does not explain the position of its data",
+        Divergence::Unexplained => "its log does not show how it reached its current position",
         Divergence::Outvoted => "it was found to be inconsistent and left the cluster",
-        Divergence::DisputedVote => "it lost an inconsistency vote, which does not prove that its data is wrong",
+        Divergence::DisputedVote => "its data may be correct even though it lost an inconsistency vote",
         Divergence::Differs => "its data differs from that of the other members",
         Divergence::Diagnosed => "its history may differ from that of the other nodes",
         Divergence::NotKept => "you chose the data of another node",
@@ -261,7 +261,10 @@ impl<'a> Steps<'a> {
             return self.dump_step(node, text, commands).or_else(outcome, Vec::new());
         }
         let text = match shell.supports(Operation::DumpCopy) {
-            true => "Copy the data directory and dump the copy, so that this node's data is saved and can be compared.",
+            true => {
+                "Copy the data directory and take a dump from the copy, so that this node's data is saved and can be \
+                 compared."
+            }
             false => "Copy the data directory, to save this node's version.",
         };
         let text = format!("{text}{}", describe_other_directories(&shell));
@@ -341,7 +344,7 @@ impl<'a> Steps<'a> {
 
     /// Checks that the cluster is running on `node`, or on any other member if none is known.
     pub(super) fn check_primary(self, node: Option<&Node>) -> Step {
-        let mut text = "Check that the cluster is running. The logs do not confirm this.".to_owned();
+        let mut text = "Check that the cluster is running. The logs do not show whether it is.".to_owned();
         let is_unproven = |node: &&Node| {
             let is_outside = !node.condition.is_member() && node.condition != Condition::Unknown;
             is_outside && node.unique.is_none() && node.host.as_ref().is_some_and(|host| !host.is_data_in_cluster)
@@ -349,8 +352,10 @@ impl<'a> Steps<'a> {
         let unproven = Vec::from_iter(self.state.nodes.iter().filter(is_unproven).map(|node| &node.name));
         if !unproven.is_empty() {
             let names = list(&unproven);
-            text =
-                format!("{text} If it was bootstrapped after {names} left, do not continue: it may lack some writes.");
+            text = format!(
+                "{text} If the cluster was bootstrapped after {names} left, do not continue, because it may be \
+                 missing some writes."
+            );
         }
         let nodes = Vec::from_iter(node.map(|node| node.name.clone()));
         let shell = self.shell(nodes.first().map_or("", String::as_str));
@@ -402,7 +407,7 @@ impl<'a> Steps<'a> {
         let mut text = if self.state.faults.first().is_some_and(|first| first.rank == fault.rank) {
             "Confirm the cause.".to_owned()
         } else {
-            format!("Confirm the next diagnosis: {}.", fault.title)
+            format!("Confirm this additional diagnosis: {}.", fault.title)
         };
         if let Some(program) = optional_program(check) {
             text = format!("{text} Skip this step if {program} is not installed.");
@@ -416,14 +421,19 @@ impl<'a> Steps<'a> {
         let condition = check.confirms.split("; ").next().unwrap_or_default();
         condition.clone_into(&mut step.check);
         if check.spec.source.template.misses_arguments {
-            return step
-                .or_else("Continue in any case, because the container's command can set the option.", Vec::new());
+            return step.or_else(
+                "Continue regardless of the result, because the container's command can set the option.",
+                Vec::new(),
+            );
         }
         if check.refutes.is_empty() {
-            return step.or_else("Continue in any case, because this check cannot rule out the cause.", Vec::new());
+            return step.or_else(
+                "Continue even if the check finds nothing, because a negative result does not rule out this cause.",
+                Vec::new(),
+            );
         }
         let outcome = format!(
-            "{} Unless the cause is confirmed, skip its fix and see the other causes in `galera-rca --full`.",
+            "{} If the cause is not confirmed, skip its fix and see the other causes in `galera-rca --full`.",
             check.refutation()
         );
         step.or_else(outcome, Vec::new())
@@ -477,8 +487,8 @@ impl<'a> Steps<'a> {
     /// Ends a plan with the choice between the data of `sides`, which has one node for each set of data.
     pub(super) fn choose_data(self, sides: &[Node]) -> Step {
         let text = format!(
-            "Decide which data to keep, and run `{}` again with the matching option. The next plan backs up the data \
-             that differs and then replaces it with an SST.",
+            "Decide which data to keep, and run `{}` again with the matching option. The next plan backs up the \
+             divergent data and then overwrites it with an SST.",
             self.command()
         );
         let mut step = Step::new(Rejoin, Action::Decide, text);
@@ -486,8 +496,11 @@ impl<'a> Steps<'a> {
             let seqno = node.host.as_ref().filter(|host| host.is_seqno_current).and_then(|host| host.seqno);
             let position = seqno.map(|seqno| format!(" (seqno {seqno})")).unwrap_or_default();
             let (name, argument) = (&node.name, node_argument(&node.name));
-            let reason = if node.unique.is_some() { format!(": {}", describe_divergence(node)) } else { String::new() };
-            step = step.unless(format!("`--keep {argument}` keeps the data on {name}{position}{reason}."), Vec::new());
+            let mut text = format!("`--keep {argument}` keeps the data on {name}{position}.");
+            if node.unique.is_some() {
+                text = format!("{text} Note that {}.", describe_divergence(node));
+            }
+            step = step.unless(text, Vec::new());
         }
         let has_reason = |node: &&Node, reason| node.unique.as_ref().is_some_and(|unique| unique.reason == reason);
         let mut otherwise = String::new();
@@ -534,10 +547,10 @@ impl<'a> Steps<'a> {
 
     /// Ends a plan that cannot continue, because no node has data that is known to be usable.
     pub(super) fn choose_source(self, best: Option<&Node>) -> Step {
-        let text = "Do not bootstrap or restart any node yet. `galera-rca bootstrap` shows the positions of stopped \
-                    nodes and what else it needs. Then run `galera-rca runbook` again with `--keep NODE` for the node \
-                    whose data is right, or with `--without NODE` for a node that is lost or damaged. If no node has \
-                    usable data, restore a backup.";
+        let text = "Do not bootstrap or restart any node yet. Run `galera-rca bootstrap` to see the positions of the \
+                    stopped nodes and what information is still missing. Then run `galera-rca runbook` again with \
+                    `--keep NODE` for the node with the correct data, or with `--without NODE` for a node that is \
+                    lost or damaged. If no node has usable data, restore a backup.";
         let step = Step::new(Rejoin, Action::Decide, text);
         let Some(Node { name, .. }) = best else { return step };
         let argument = node_argument(name);
@@ -548,7 +561,7 @@ impl<'a> Steps<'a> {
     pub(super) fn choose_without_older_data(self, node: &Node, best: Option<&Node>) -> Step {
         let (name, argument) = (&node.name, node_argument(&node.name));
         let text = format!(
-            "Do not bootstrap {name}. It has older data than its log shows, for example after a restore from a \
+            "Do not bootstrap {name}. Its data is older than its log indicates, for example after a restore from a \
              snapshot. Decide how to continue, and run `galera-rca runbook` again with the matching option."
         );
         let mut step = Step::new(Rejoin, Action::Decide, text);
@@ -616,8 +629,8 @@ impl<'a> Steps<'a> {
             Some(EvidenceGap::SeveralClusters { have_same_name, .. }) => {
                 let text = "Collect the logs of one cluster at a time, and run `galera-rca runbook` on them.";
                 let step = Step::new(Rejoin, Action::Collect, text);
-                let merge = "If these nodes are meant to be one cluster, run it with `--keep NODE` for the node whose \
-                             data is right. That plan backs up the data of the other clusters before replacing it.";
+                let merge = "If these nodes are meant to be one cluster, run it with `--keep NODE` for the node with \
+                             the correct data. That plan backs up the data of the other clusters before replacing it.";
                 if *have_same_name { step.unless(merge, Vec::new()) } else { step }
             }
             Some(EvidenceGap::TimeWindow) => {
@@ -785,8 +798,10 @@ impl<'a> Steps<'a> {
             step.postcondition = shell.prints(Operation::CheckSavedData, "saved");
             let check = if step.postcondition.is_some() { "this prints 'saved'" } else { "the backup has all files" };
             check.clone_into(&mut step.check);
-            step = step
-                .or_else("Otherwise, do not start the server, because its data is not saved:", vec![self.collect()]);
+            step = step.or_else(
+                "If this step fails, do not start the server, because its data has not been backed up:",
+                vec![self.collect()],
+            );
         }
         let summary = "Stop the server, save its data directory, and let it rejoin with an SST.";
         step.summarized(summary).requiring(Precondition::NodeStopped)
@@ -802,7 +817,7 @@ impl<'a> Steps<'a> {
         let mut step = Step::new(Rejoin, Action::Start, format!("{action}{}", describe_sst(donors)));
         if node.host.is_none() && donors.is_none() {
             let warning =
-                "Its log is missing. If it has run without Galera or in another cluster, save its data first.";
+                "Its log is missing. If the server has run without Galera or in another cluster, save its data first.";
             step = Step { text: format!("{action} {warning}"), ..step.summarized(action) };
         }
         let step = step.on_node(role_of(node), node).performing(&shell, Operation::Start, Risk::Restart);
@@ -817,8 +832,8 @@ impl<'a> Steps<'a> {
     }
 
     pub(super) fn merge(self, node: &Node) -> Step {
-        let text = "Compare the saved data with the cluster. Apply any rows that are needed but missing from the cluster \
-                    by running their statements on one node.";
+        let text = "Compare the saved data with the cluster. If the cluster is missing rows that you need, restore \
+                    them by running the corresponding SQL statements on one node.";
         let step = Step::new(Rejoin, Action::Merge, text).on_node(role_of(node), node);
         step.running(None, Risk::Low).requiring(Precondition::PrimaryComponent)
     }

@@ -115,8 +115,8 @@ fn missing_snapshots(nodes: &[NodeSample], matches: &[StallMatch<'_>], is_inconc
             request("the tables that could not be read", vec![&node.name], error);
         }
     }
-    let twice = "counters accumulate since startup, so only their increase shows the current state; take two samples 10 s \
-         apart";
+    let twice = "counters accumulate since startup, so only the change between samples shows the current state; take \
+                 two samples 10 s apart";
     request("two samples of SHOW GLOBAL STATUS", without(|node| node.interval_secs.is_some()), twice);
     if is_inconclusive {
         request(

@@ -145,9 +145,9 @@ pub(crate) fn summary(document: &Document, incident: &Incident) -> String {
     let end = incident.to.zip(incident.from).map(|(to, from)| to.format_relative_to(from));
     sentences.push(match (end, incident.seconds) {
         (_, Some(_)) if incident.is_open => {
-            format!("It was still open when the logs ended, so it lasted {}.", duration(incident))
+            format!("It was still ongoing when the logs ended, so it lasted {}.", duration(incident))
         }
-        _ if incident.is_open => "It was still open when the logs ended.".to_owned(),
+        _ if incident.is_open => "It was still ongoing when the logs ended.".to_owned(),
         (Some(end), Some(_)) => format!("It ended at {end} and lasted {}.", duration(incident)),
         (Some(_), None) => "Its duration is unknown, because a clock was changed.".to_owned(),
         (None, _) => "Its time is unknown, because the lines have no timestamps.".to_owned(),

@@ -379,7 +379,7 @@ impl<'a> SummaryScreen<'a> {
                 .add_section("CHECK", [(Always, self.layout.wrap(TOO_LONG)), (High, command), (High, explained)]);
         }
         if node.state.has_ended() || node.state == OperationalState::Disconnected {
-            self.add_fix(&format!("Nothing needs to be done if {name} is out of the cluster on purpose. "));
+            self.add_fix(&format!("Nothing needs to be done if {name} was taken out of the cluster intentionally. "));
         }
     }
 
@@ -466,7 +466,7 @@ impl<'a> SummaryScreen<'a> {
             let nodes = document.nodes_with_unproven_liveness();
             self.layout.add_text("NOTE", &note, &[(Medium, usize::MAX)]);
             if let Some(node) = nodes.first().filter(|node| !has_headline && !node.run.is_empty()) {
-                let command = self.layout.format_command(&format!("To check, run on {}:", node.node), &node.run);
+                let command = self.layout.format_command(&format!("To check, run this on {}:", node.node), &node.run);
                 self.layout.add_section("NOTE", [(Low, command)]);
             }
         }

@@ -58,14 +58,14 @@ fn diagnosis_event(diagnosis: &Diagnosis) -> Option<KeyEvent> {
 
 fn state_event(model: &ClusterModel<'_>, node: &NodeHistory<'_>, interval: &StateInterval) -> Option<KeyEvent> {
     let predicate = match interval.state {
-        OperationalState::Killed => "had stopped without logging a shutdown",
+        OperationalState::Killed => "was found to have stopped without a clean shutdown",
         OperationalState::Crashed => "crashed",
         OperationalState::Aborted => "aborted after an error",
         OperationalState::Unreachable => "became unreachable",
         OperationalState::NonPrimary => "lost the primary component",
         OperationalState::Disconnected => "left the cluster",
         OperationalState::Standalone => "started without Galera",
-        OperationalState::Joining => "began to join the cluster",
+        OperationalState::Joining => "started joining the cluster",
         OperationalState::Stopping => "began to shut down",
         OperationalState::Stopped => "completed its shutdown",
         state if state.is_available() => "returned to service",

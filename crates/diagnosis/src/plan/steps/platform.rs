@@ -177,7 +177,8 @@ impl Steps<'_> {
 
     pub(in crate::plan) fn warn_of_bootstrap_flag(self, node: &Node) -> Step {
         let text = "Do not restart this container. As long as its command includes --wsrep-new-cluster, every start \
-                    bootstraps a new cluster. The next plan removes that flag and recreates the container.";
+                    bootstraps a new cluster. When you run `galera-rca runbook` again, the new plan will remove that \
+                    flag and recreate the container.";
         Step::new(Confirm, Action::Protect, text).on_node(role_of(node), node)
     }
 
@@ -186,7 +187,8 @@ impl Steps<'_> {
         let shell = self.shell(&node.name);
         let postcondition =
             shell.prints(Operation::CheckOwnVolume, "1").filter(|_| !shell.host.platform.has_own_volume)?;
-        let text = "Check that no running container has the same volume, because the steps would change its files too.";
+        let text = "Check that no running container uses the same volume, because these steps would also change that \
+                    container's files.";
         let step = Step::new(Confirm, Action::Inspect, text).on_node(role_of(node), node);
         let step = Step { check: "this prints 1".to_owned(), postcondition: Some(postcondition), ..step };
         let own_volume = Step::new(RunbookStage::Fix, Action::Fix, "Give this container a new volume of its own.");
