@@ -87,7 +87,7 @@ fn a_check_on_several_nodes_names_the_container_of_each() {
 fn option_files_cannot_rule_out_an_option_in_the_command() {
     let steps = runbook("exited-container-shown-as-running", &[]).steps;
     let check = steps.iter().find(|step| step.run.concat().contains("/etc/mysql")).expect("a check");
-    assert!(check.branches[0].text.starts_with("Continue in any case"), "{check:?}");
+    assert!(check.branches[0].text.starts_with("Continue regardless of the result"), "{check:?}");
 }
 
 #[test]

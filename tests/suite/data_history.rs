@@ -117,11 +117,11 @@ fn first_screen_warns_of_the_loss_before_any_fix() {
         sandbox.write(&format!("{node}.log"), recording("stale-bootstrap", node));
     }
     let text = sandbox.run(&["--brief", "db1.log", "db2.log", "db3.log"]).text();
-    let warning = text.find("About to be lost").unwrap_or_else(|| panic!("{text}"));
+    let warning = text.find("Data is about to be lost").unwrap_or_else(|| panic!("{text}"));
     assert!(text.find("FIX").is_some_and(|fix| warning < fix), "{text}");
     for format in [&["--full"][..], &["--format", "markdown"]] {
         let text = sandbox.run(&[format, &["db1.log", "db2.log", "db3.log"]].concat()).text();
-        assert!(text.contains("About to be lost") && text.contains("b640989a7285:53"), "{text}");
+        assert!(text.contains("Data is about to be lost") && text.contains("b640989a7285:53"), "{text}");
     }
 }
 
