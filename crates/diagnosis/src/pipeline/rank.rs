@@ -172,9 +172,12 @@ fn rank_key(
                 continue;
             }
             is_superseded |= root.is_open() && other_began - end > INCIDENT_GAP;
-            // The loss of contact with a node is often only the first sign of a fault that a later finding names.
+            // The loss of contact with a node is often only the first sign of a fault that a later finding names,
+            // and several losses of contact are stages of one network fault.
             let is_lost_contact = other.scope.resolved_by == Some(ResolvedBy::Reconnect);
-            if is_lost_contact && other.nodes().any(|node| root.nodes().any(|own| own == node)) {
+            let is_same_fault = root.scope.resolved_by == Some(ResolvedBy::Reconnect)
+                || other.nodes().any(|node| root.nodes().any(|own| own == node));
+            if is_lost_contact && is_same_fault {
                 first_sign = first_sign.min(Some(other_began));
             } else if other.role == Some(Role::Cause) && !other.observed.follows_error {
                 first_other_cause = Some(first_other_cause.map_or(other_began, |known| other_began.min(known)));
