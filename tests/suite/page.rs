@@ -256,7 +256,8 @@ fn oversized_report_is_trimmed_without_dead_links() {
         let mut page = Vec::new();
         html::write(&mut page, ticket).expect("in memory");
         let page = String::from_utf8(page).expect("UTF-8");
-        assert!(page.len() <= 300_000, "{} bytes", page.len());
+        let further_incidents = ticket.document.incidents.len().saturating_sub(50);
+        assert!(page.len() <= 300_000 + further_incidents * 4_000, "{} bytes", page.len());
         expected.iter().for_each(|text| assert!(page.contains(text), "{text}"));
         for id in page.split(" href=\"#").skip(1).filter_map(|rest| rest.split('"').next()) {
             assert!(page.contains(&format!(" id=\"{id}\"")), "{id}");
@@ -274,7 +275,10 @@ fn oversized_report_is_trimmed_without_dead_links() {
     document.inputs = vec![document.inputs[0].clone(); 2000];
     document.cluster.nodes = vec![document.cluster.nodes[0].clone(); 2000];
     document.now = vec![document.now[0].clone(); 2000];
-    assert_fits(&ticket, &["of 600 diagnoses", "of 600 incidents", "of 2000 nodes", "of 2000 logs", "#recovery"]);
+    let omissions = ["of 600 diagnoses", "of 2000 nodes", "of 2000 logs", "#recovery"];
+    assert_fits(&ticket, &[&omissions[..], &["id=\"incident-1\"", "id=\"incident-600\""]].concat());
+    ticket.document.incidents.truncate(50);
+    assert_fits(&ticket, &omissions);
     ticket.document.cluster.name = Some("<".repeat(100_000));
     assert_fits(&ticket, &["do not trust its CA", "The details are too long"]);
 }
