@@ -17,8 +17,10 @@ is_out() { ! has_state "$1" synced; }
 has_state() { [[ $(observe_node "$1") = "$1 "@($2)" "* ]]; }
 is_any_primary() { observe | grep -qE ' (synced|donor) '; }
 count_components() { observe | awk '$2 == "synced" || $2 == "donor" { print $4 }' | sort -u | wc -l; }
+# Prints the directory of a node in the archive. A container's is named like shop-db1-1.node.
+files_of() { find $evidence -type d -name "*$1*.node"; }
 # has_evidence NODE PATTERN: searches the files of a node, or of all nodes for '*', in the archive.
-has_evidence() { find $evidence -path "*/$1.node/*" -type f ! -name not-collected.txt -exec grep -lE -- "$2" {} + | grep -q .; }
+has_evidence() { find $evidence -path "*$1*.node/*" -type f ! -name not-collected.txt -exec grep -lE -- "$2" {} + | grep -q .; }
 
 # observe_node NODE: prints the name and state of a node, and the size, members and state UUID of its component.
 observe_node() {
