@@ -74,7 +74,7 @@ View:
 ";
     sandbox.write("db.log", view);
     let screen = collapse(&sandbox.run(&["--brief", "db.log"]).text());
-    assert_contains(&screen, "db.log:11 1: 733465e8-e7db-11f1-9740-66e953010978, db2");
+    assert_contains(&screen, "db.log:11 1: 733465e8…, db2");
 }
 
 #[test]
