@@ -100,10 +100,12 @@ pub(super) fn merge<'a>(mut findings: Vec<NodeFinding<'a>>, answers: &Rc<QuorumA
         let similar_events = events.entry(together.map_or(&finding.rule.id, |texts| &texts.title)).or_default();
         let accepts = |event: &&mut Vec<NodeFinding<'_>>| {
             let first = &event[0];
+            let is_past_fault = first.observed.resolved.is_some() && first.severity > Severity::Info;
+            let is_other_incident = is_past_fault && first.scope.incident != finding.scope.incident;
             // Servers that died together remain one event even if only some of them have been restarted.
             let has_same_status = finding.last_occurrence.is_silent_end
                 || (first.observed.resolved.is_some() == finding.observed.resolved.is_some()
-                    && (first.observed.resolved.is_none() || first.scope.incident == finding.scope.incident)
+                    && !is_other_incident
                     && (first.severity == Severity::Info) == (finding.severity == Severity::Info));
             first.last_occurrence.coincides_with(finding.last_occurrence)
                 && has_same_status
