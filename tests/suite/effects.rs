@@ -183,7 +183,7 @@ fn snapshot_resolves_a_crash_only_if_it_is_known_to_be_newer() {
     let (log, status) = (healthy() + &at("08:30:00", &[CRASH]), snapshot("db1", "Primary", "Synced", 100, 3));
     let (code, document) = analyze_files(&[("db1.log", log.clone()), ("db1-status.txt", status.clone())], &[]);
     assert_eq!((code, &status_of(&document, "db1")["state"]), (1, &"crashed".into()));
-    assert!(document["missing_evidence"].to_string().contains("the log was taken to be newer"));
+    assert!(document["missing_evidence"].to_string().contains("assumes that the log is more recent"));
 
     let (code, document) = analyze_files(&[("db1.node/error.log", log), ("db1.node/status-1.txt", status)], &[]);
     assert_eq!((code, &document["diagnoses"][0]["resolution"]), (0, &"status".into()));

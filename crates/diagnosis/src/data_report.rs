@@ -264,7 +264,7 @@ impl ReportWriter<'_> {
         names.dedup();
         let may_be_ahead = self.history.doubts.iter().any(|doubt| matches!(doubt, Doubt::UnknownPosition(_)));
         let text =
-            format!("the logs do not show whether transactions were lost. To find out, {}.", needs.join(", and "));
+            format!("the logs do not show whether transactions were lost. To find out, {}.", needs.join(". Also "));
         self.statement(DataAnswer::Unknown, &names, &text, std::iter::empty(), may_be_ahead || self.is_after_outage())
     }
 
@@ -372,7 +372,7 @@ fn describe_point(point: &BootstrapPoint) -> String {
         Formation::Bootstrap => format!("{node} was bootstrapped {position}{paused}"),
         Formation::Forced => format!("{node} was made primary with pc.bootstrap {position}{paused}"),
         Formation::Recovery => format!("pc.recovery restored the cluster from {node} {position}{paused}"),
-        Formation::Merge => format!("the primary component formed again from {node} {position}{paused}"),
+        Formation::Merge => format!("the primary component was re-established on {node} {position}{paused}"),
         Formation::Split => format!("the cluster split {position}"),
     }
 }

@@ -82,9 +82,13 @@ pub(super) fn conflicts(model: &ClusterModel<'_>) -> Vec<MissingEvidence> {
         let (reported, logged) = (conflict.reported.display_parts().0, conflict.logged.display_parts().0);
         let newer = if conflict.is_snapshot_newer { "snapshot" } else { "log" };
         requests.push(MissingEvidence {
-            what: sanitize(&format!("a status snapshot and the log of {} from the same time", node.name)),
+            what: sanitize(&format!(
+                "a status snapshot and a log of {} that were collected at the same time",
+                node.name
+            )),
             why: format!(
-                "the snapshot shows the node as {reported}, but the logs end with it {logged}; the {newer} was taken to be newer"
+                "the snapshot shows the node as {reported}, but its last logged state is {logged}. This report \
+                 assumes that the {newer} is more recent"
             ),
         });
     }

@@ -88,11 +88,11 @@ impl DiagnosisNodes<'_> {
     }
 }
 
-/// Formats names as `node1, node2 and node3`, or as `node1, node2 and 3 more` if there are more than four.
+/// Formats names as `node1, node2 and node3`, or as `node1, node2 and 3 others` if there are more than four.
 pub fn format_name_list(names: &[&str]) -> String {
     match names {
         [first, second, rest @ ..] if names.len() > MAX_LISTED_NAMES => {
-            format!("{first}, {second} and {} more", rest.len())
+            format!("{first}, {second} and {} others", rest.len())
         }
         [leading @ .., last] if !leading.is_empty() => format!("{} and {last}", leading.join(", ")),
         _ => names.concat(),

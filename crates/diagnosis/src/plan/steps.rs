@@ -554,7 +554,10 @@ impl<'a> Steps<'a> {
         let step = Step::new(Rejoin, Action::Decide, text);
         let Some(Node { name, .. }) = best else { return step };
         let argument = node_argument(name);
-        step.unless(format!("`--keep {argument}` bootstraps {name}, the most advanced of the other nodes."), Vec::new())
+        step.unless(
+            format!("With `--keep {argument}`, the plan bootstraps {name}, which has the highest known position."),
+            Vec::new(),
+        )
     }
 
     /// Ends a plan because the data of `node` is older than its log, which no further recovery changes.
@@ -567,7 +570,8 @@ impl<'a> Steps<'a> {
         let mut step = Step::new(Rejoin, Action::Decide, text);
         if let Some(Node { name: best, .. }) = best {
             let option = format!(
-                "`--keep {}` bootstraps {best}, the most advanced of the other nodes, and rebuilds the rest from it.",
+                "With `--keep {}`, the plan bootstraps {best}, which has the highest remaining position, and rebuilds \
+                 the other nodes from it.",
                 node_argument(best)
             );
             step = step.unless(option, Vec::new());
@@ -761,9 +765,11 @@ impl<'a> Steps<'a> {
         let step = Step::new(stage, Action::Inspect, text).on_node(role_of(node), node);
         let step = Step { check: "this prints 'enough'".to_owned(), postcondition, ..step };
         let outcome = if node.unique.is_none() && node.host.as_ref().is_some_and(|host| host.is_data_in_cluster) {
-            "Otherwise delete the files instead of moving them, because the cluster has all of their data. Or add space:"
+            "If there is not enough space, delete the files instead of moving them, because the cluster has all of \
+             their data. Alternatively, add space:"
         } else {
-            "Otherwise, free or add space first, and do not start the server until its data is saved:"
+            "If there is not enough space, free or add some, and do not start the server until its data has been \
+             backed up:"
         };
         Some(step.or_else(outcome, vec![Step { stage, ..self.collect() }]))
     }

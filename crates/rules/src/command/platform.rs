@@ -119,7 +119,7 @@ const HOST_QUERIES: &[HostQuery] = &[
         keywords: &["Out of memory", "Killed process"],
         expected_output: Some((
             "the state is OOMKilled or the exit code is 137",
-            "it shows neither; the container has been replaced or restarted since",
+            "the state and the exit code are different; the container has since been replaced or restarted",
         )),
         ..query("journalctl", Operation::ServiceStatus)
     },

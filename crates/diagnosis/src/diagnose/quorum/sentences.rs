@@ -45,7 +45,7 @@ pub(crate) fn quorum_loss(loss: &QuorumLoss<'_>) -> String {
     } else if loss.has_surviving_primary() {
         ", which requires pc.ignore_sb, pc.ignore_quorum or a higher pc.weight than the logs show"
     } else {
-        ", and the lost members must have had a higher pc.weight than the logs show"
+        ", so quorum can only have been lost because some pc.weight differs from what the logs show"
     };
     sanitize(&match describe_kind(loss) {
         Some(reason) => format!("{arithmetic}{remark}. {reason}"),
