@@ -175,7 +175,7 @@ fn no_state_contradicts_a_newer_snapshot() {
     let files = [("db1.log", healthy()), ("db1-status.txt", snapshot("db1", "non-Primary", "Initialized", 100, 1))];
     let (code, document) = analyze_files(&files, &[]);
     assert_eq!((code, &status_of(&document, "db1")["state"]), (1, &"non-primary".into()));
-    assert!(document["missing_evidence"].to_string().contains("the snapshot was taken to be newer"));
+    assert!(document["missing_evidence"].to_string().contains("assumes that the snapshot is more recent"));
 }
 
 #[test]
