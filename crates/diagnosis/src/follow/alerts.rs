@@ -226,10 +226,18 @@ impl AlertTracker {
             self.over.insert(key, (diagnosis.count, diagnosis.last_seen));
             return None;
         }
-        if is_on_hold(diagnosis, input) {
+        let revised = self.open.iter().position(|alert| alert.is_revised_by(diagnosis, input.document));
+        // The wait prevents false alerts. A failure of this node that is already reported would be withdrawn meanwhile.
+        let continues_failure = revised.map(|index| &self.open[index]).is_some_and(|alert| {
+            is_active_failure
+                && alert.severity >= Severity::Error
+                && alert.node == diagnosis.node
+                && !explains(diagnosis, alert)
+        });
+        if is_on_hold(diagnosis, input) && !continues_failure {
             return None;
         }
-        if let Some(index) = self.open.iter().position(|alert| alert.is_revised_by(diagnosis, input.document)) {
+        if let Some(index) = revised {
             if self.open[index].is_stall_aftermath(diagnosis) {
                 self.doubted.remove(&self.open[index].number);
                 return None;
