@@ -179,6 +179,7 @@ fn light_and_dark_themes_differ_and_have_enough_contrast() {
 fn controls_are_keyboard_accessible_and_headings_are_in_order() {
     let script = "
         document.querySelectorAll('details').forEach((fold) => { fold.open = true; });
+        document.querySelectorAll('.write-up').forEach((section) => section.classList.add('selected'));
         const all = [...document.querySelectorAll('a, button, input, summary, .scroll')];
         const deaf = all.filter((element) => {
             element.focus();
