@@ -105,6 +105,11 @@ impl LogName {
     }
 }
 
+/// Returns whether a file name, such as `previous.log`, is that of the log of a container's previous run.
+pub fn is_of_previous_container(file_name: &str) -> bool {
+    current_name_for_previous(without_compression(file_name)).is_some()
+}
+
 /// Maps the log of a container's previous run to the name of its current log: `previous.log` to `current.log`, and
 /// `db-previous.log` to `db.log`. Returns `None` for other names.
 fn current_name_for_previous(name: &str) -> Option<String> {

@@ -14,7 +14,7 @@ tls='socket.ssl_ca=/etc/mysql/tls/ca.pem;socket.ssl_cert=/etc/mysql/tls/cert.pem
 
 address() { case $1 in desk) echo 192.0.2.9 ;; garb) echo 192.0.2.8 ;; *) echo "192.0.2.1${1#db}" ;; esac; }
 provider_options() { echo "gcache.size=16M;$tls"; }
-init_of() { pgrep -x systemd -P "$(cat "$lab/$1/pid")"; }
+init_of() { pgrep -x systemd -P "$(<"$lab/$1/pid")"; }
 
 # on HOST SCRIPT: runs a script as root.
 on() {

@@ -18,6 +18,12 @@ pub const NO_SERVER_PROCESS: &str = "no server process is running";
 /// Part of the line that says that a systemd socket unit listens in place of the server.
 pub const SERVER_STOPPED: &str = "the server is stopped";
 
+/// Prefix of the line that says that a running server did not answer the status query. The client's error follows it.
+pub const NO_STATUS_PREFIX: &str = "cannot query the server's status: ";
+
+/// The start of the client's message if nothing listens on the socket (`CR_CONNECTION_ERROR`).
+const CONNECTION_ERROR: &str = "ERROR 2002 ";
+
 /// The reason after [`UNREACHABLE_PREFIX`] for a pod that does not exist.
 pub const POD_NOT_CREATED: &str = "the StatefulSet has not created this pod";
 
@@ -39,15 +45,17 @@ impl CollectionGap {
         (1..=MAX_GAPS).zip(text.lines()).map(gap).collect()
     }
 
-    /// Returns the observation that the node's server is not running, if that is why it was not queried.
+    /// Returns the observation that the node's server is not running or not listening, if that is why it was not queried.
     pub fn observation(&self) -> Option<LiveObservation> {
+        let fact = if self.text.contains(NO_SERVER_PROCESS) || self.text.contains(SERVER_STOPPED) {
+            LiveFact::NotRunning
+        } else if self.text.strip_prefix(NO_STATUS_PREFIX).is_some_and(|error| error.starts_with(CONNECTION_ERROR)) {
+            LiveFact::NotListening
+        } else {
+            return None;
+        };
         let citation = Citation { input: self.input.clone(), line: self.line, text: self.text.clone() };
-        let is_stopped = self.text.contains(NO_SERVER_PROCESS) || self.text.contains(SERVER_STOPPED);
-        is_stopped.then(|| LiveObservation {
-            node: self.node.clone(),
-            fact: LiveFact::NotRunning,
-            citation: Some(citation),
-        })
+        Some(LiveObservation { node: self.node.clone(), fact, citation: Some(citation) })
     }
 
     /// Returns a finding if the node was unreachable or its log is missing. Other gaps return `None` and are reported

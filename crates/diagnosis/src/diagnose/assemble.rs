@@ -190,7 +190,7 @@ impl<'a> FindingBuilder<'a> {
             onset: onset.map(ReportTimestamp::from),
             cluster: self.cluster_keys.get(&self.logs[best.log].cluster).cloned(),
             latest,
-            follows_error: rule.follows_error || self.was_killed_after_leaving(newest),
+            follows_error: rule.follows_error || self.was_killed_outside_cluster(newest),
             count: bursts.iter().map(|burst| burst.count).sum::<u64>() + self.evicted_hit_count(&members),
             evidence: self.collect_evidence(&group.recent, &group.older),
             explains: self.summarize_consequences(&members),
@@ -340,11 +340,13 @@ impl<'a> FindingBuilder<'a> {
         self.logs[rule_match.log].process(burst.process).filter(ends_here)
     }
 
-    /// Returns whether a match reports the end of a server that had already left the cluster, as after a lost vote.
-    /// Such a kill is usually the first step of the repair, and it did not cause the outage.
-    fn was_killed_after_leaving(&self, rule_match: &RuleMatch) -> bool {
-        let last_change = self.silently_ended_process(rule_match).and_then(|process| process.availability.last());
-        last_change.is_some_and(|change| change.state == OperationalState::Disconnected)
+    /// Returns whether a match reports the end of a server that had already left the cluster, as after a lost vote, or
+    /// that was waiting in vain for a primary component. Such a kill is usually the first step of the repair, and it did
+    /// not cause the outage.
+    fn was_killed_outside_cluster(&self, rule_match: &RuleMatch) -> bool {
+        let Some(process) = self.silently_ended_process(rule_match) else { return false };
+        let has_left = process.availability.last().is_some_and(|change| change.state == OperationalState::Disconnected);
+        has_left || (process.provider_loaded.is_some() && process.availability.awaits_first_primary)
     }
 
     /// Returns the last line of a process that ended silently. A killed server cannot log its own end, so the evidence

@@ -9,7 +9,7 @@ use std::ops::{Index, IndexMut};
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_model::burst::Burst;
 use galera_rca_model::cluster::thresholds::DEFAULT_WINDOW_SECONDS;
-use galera_rca_model::cluster::{ClusterModel, Span};
+use galera_rca_model::cluster::{ClusterModel, Moment, Span};
 use galera_rca_model::ids::{BurstId, BurstRef, ClusterId, LogId, bursts_with_ids, logs_with_ids};
 use galera_rca_model::log::Log;
 use galera_rca_rules::schema::{NodeRelation, Role, TimeRelation};
@@ -162,6 +162,12 @@ impl RuleEvaluator<'_> {
         }
         if compiled.rule.cluster_running && !self.model.may_have_running_peer(Span::of_burst(log, candidate).first) {
             trace.cluster_down();
+            return None;
+        }
+        if let Some(must_be_down) = compiled.rule.peers_down
+            && must_be_down != self.model.are_peers_down(process_start(logs, log, candidate))
+        {
+            trace.peers_mismatch(must_be_down);
             return None;
         }
         let mut rule_match = RuleMatch {
@@ -394,6 +400,14 @@ impl RuleMatch {
             }
             self.blamed_logs.sort();
         }
+    }
+}
+
+/// Returns the start line of the server process that logged a burst, or else the burst's first line.
+fn process_start(logs: &[Log], log: LogId, burst: &Burst) -> Moment {
+    match logs[log].process(burst.process).and_then(|process| process.started) {
+        Some(position) => Moment::new(logs, log, position),
+        None => Span::of_burst(log, burst).first,
     }
 }
 

@@ -63,6 +63,12 @@ impl<'a> RuleTrace<'a> {
         debug!("rule {self} rejected: no other node was in service at that time");
     }
 
+    /// Reports that the state of the other nodes is not the one that the rule's `peers_down` asks for.
+    pub(crate) fn peers_mismatch(&self, must_be_down: bool) {
+        let verb = if must_be_down { "do not show" } else { "show" };
+        debug!("rule {self} rejected: the logs {verb} that all other nodes were down at that time");
+    }
+
     /// Reports that the versions in the logs are not among the rule's `releases`.
     pub(crate) fn release_mismatch(&self) {
         debug!("rule {self} rejected: the logs do not show a release that the rule applies to");

@@ -9,7 +9,7 @@ use chrono::NaiveDateTime;
 use galera_rca_document::id::{cluster_key, short_hash};
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck, Effect, Source};
+use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck, Effect, FoldedSymptom, Source};
 use galera_rca_model::cluster::thresholds::MAX_CAUSE_TO_STALL_GAP;
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 
@@ -46,9 +46,11 @@ impl<'a> Fault<'a> {
         self.verified.as_ref().is_some_and(|outcome| outcome.result == result)
     }
 
-    fn add_confirmation(&mut self, check: Finding<'a>) {
+    fn add_confirmation(&mut self, mut check: Finding<'a>) {
         if check.severity >= Severity::Error {
             self.root.observed.resolved = None;
+            // The files show which node is at fault, where the logs only show that two nodes disagree.
+            check.scope.is_root_cause |= check.source == Source::Check && self.root.observed.node.is_none();
         }
         self.root.observed.confidence = self.root.observed.confidence.max(check.observed.confidence);
         self.root.precedence = self.root.precedence.max(check.precedence);
@@ -79,6 +81,14 @@ pub(super) fn fold(findings: Vec<Finding<'_>>, until: Option<NaiveDateTime>) -> 
             && let Some(mut fault) = take_consequences(&mut faults, &finding)
         {
             fault.add_confirmation(finding);
+            faults.push(fault);
+            continue;
+        }
+        let misattributed = Vec::from_iter(faults.extract_if(.., |other| blames_wrong_side(&finding, other)));
+        if !misattributed.is_empty() {
+            finding.role = Some(Role::Cause);
+            let mut fault = Fault::new(finding);
+            misattributed.into_iter().for_each(|symptom| fault.add_symptom(symptom));
             faults.push(fault);
             continue;
         }
@@ -138,6 +148,21 @@ fn confirms(check: &Finding<'_>, logged: &Finding<'_>) -> bool {
         && logged.source == Source::Log
         && is_same_cause
         && check.nodes().any(|node| logged.involves(node))
+}
+
+/// Returns whether an open fault in the logs blames one end of a connection, while `check` has found its cause in the
+/// files of the other end. The logs of a failed TLS handshake look the same whichever node has the wrong file.
+fn blames_wrong_side(check: &Finding<'_>, fault: &Fault<'_>) -> bool {
+    let logged = &fault.root;
+    let is_explained = |rule: &str| check.scope.explains.iter().any(|explained| explained == rule);
+    let is_on_checked_node = |symptom: &FoldedSymptom| check.nodes().any(|node| node == symptom.node);
+    (check.source, logged.source) == (Source::Check, Source::Log)
+        && check.is_open_error()
+        && logged.is_open_error()
+        && fault.confirmations.is_empty()
+        && is_explained(logged.rule)
+        && !confirms(check, logged)
+        && logged.observed.explains.iter().any(|symptom| is_explained(&symptom.rule) && is_on_checked_node(symptom))
 }
 
 /// Returns whether a stall is the cause of an open finding on one of its nodes.

@@ -3,7 +3,7 @@
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckResult, Document, Effect, Source};
-use galera_rca_model::cluster::NodeHistory;
+use galera_rca_model::cluster::{Basis, NodeHistory};
 use galera_rca_model::cluster::incidents::IncidentId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::Role;
@@ -14,6 +14,10 @@ use crate::check::CheckFinding;
 use crate::diagnose::platform_detection::{container_platforms, detect_platform};
 use crate::diagnose::quorum::with_loss_of;
 use crate::diagnose::title::format_name_list;
+
+/// The confidence in an effect as the answer, unless its members were shut down cleanly. The real cause is then something
+/// that the evidence does not show.
+const UNEXPLAINED_CONFIDENCE: f64 = 0.7;
 
 /// A failing member, and its state as the document reports it.
 #[derive(Clone, Copy)]
@@ -33,7 +37,14 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
     let mut result = Vec::new();
     let is_outage_explained = failures.iter().any(|fault| fault.effect >= Some(Effect::ClusterDown));
     let is_cluster_reported = effects.last_of_down_cluster.is_some() && !is_outage_explained;
-    if is_cluster_reported {
+    let is_blamed = |name: &str| failures.iter().any(|fault| fault.root.nodes().any(|node| node == name));
+    let mut dead = members.clone();
+    dead.retain(|member| has_died_unnoticed(member.node) && !is_blamed(&member.status.node));
+    if is_cluster_reported && !dead.is_empty() {
+        let names = format_name_list(&Vec::from_iter(dead.iter().map(|member| member.node.name)));
+        let check = finding_for("member-died-unnoticed", &dead).with_text("node", names);
+        result.extend(to_fault(check, Effect::ClusterDown, &members, effects));
+    } else if is_cluster_reported {
         let last = effects.last_of_down_cluster.map_or("", |node| node.name);
         let check = finding_for("cluster-out-of-service", &members).with_text("last", last);
         result.extend(to_fault(check, Effect::ClusterDown, &members, effects));
@@ -61,6 +72,12 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
         result.extend(to_fault(check, Effect::MemberOut, &group, effects));
     }
     result
+}
+
+/// Returns whether a node's own log ends while it is in service, and only live evidence shows that its server is gone.
+fn has_died_unnoticed(node: &NodeHistory<'_>) -> bool {
+    let [.., logged, observed] = &node.intervals[..] else { return false };
+    logged.basis == Basis::OwnLog && logged.state.is_available() && observed.state == OperationalState::Down
 }
 
 /// Returns whether a failure accounts for the absence of a member. A refuted one does, because `verify` has then seen
@@ -106,6 +123,9 @@ fn to_fault<'a>(
     let starts = members.iter().filter_map(|member| member.node.current()).map(|current| current.start.at);
     let began = starts.min().flatten();
     finding.role = Some(Role::Symptom);
+    if members.iter().any(|member| member.status.state != OperationalState::Stopped) {
+        finding.observed.confidence = finding.observed.confidence.min(UNEXPLAINED_CONFIDENCE);
+    }
     finding.observed.first_seen = members.iter().filter_map(|member| member.status.since).min();
     finding.observed.last_seen = members.iter().filter_map(|member| member.status.since).max();
     (finding.observed.began, finding.observed.latest) = (began, began.zip(began));

@@ -490,7 +490,7 @@ impl Planner<'_> {
                     self.push_fix(fix);
                 }
             }
-            if fault.remedies.iter().any(|remedy| remedy.kind == RemedyKind::ReloadTls) {
+            if fault.changes_tls_files {
                 let keeps_running = |node: &Node| node.condition.is_member() || node.condition == Condition::NonPrimary;
                 for node in self.select(|node| keeps_running(node) && changed.contains(&node.name)) {
                     self.push_fix(steps.reload_tls(&node));

@@ -128,6 +128,8 @@ pub struct Fault {
     /// The commands that confirm it, best first.
     pub checks: Vec<DiagnosisCheck>,
     pub remedies: Vec<Remedy>,
+    /// Whether its fixes may replace a certificate, key or CA file, which a running server must then load.
+    pub changes_tls_files: bool,
 }
 
 /// A remedy step with the nodes on which it is done.
@@ -262,7 +264,10 @@ impl ClusterState {
             }
             remedies.push(remedy);
         }
-        Fault { rank: diagnosis.rank, title: diagnosis.title.clone(), checks, remedies }
+        let needs_restart = remedies.iter().any(|fix| fix.kind == RemedyKind::Fix && fix.risk >= Risk::Restart);
+        let changes_tls_files = remedies.iter().any(|remedy| remedy.kind == RemedyKind::ReloadTls)
+            || (diagnosis.category == "tls" && !needs_restart);
+        Fault { rank: diagnosis.rank, title: diagnosis.title.clone(), checks, remedies, changes_tls_files }
     }
 
     /// Returns whether the fix for a failed transfer is meant for a joiner that is a member. The transfer was then that of

@@ -460,7 +460,8 @@ impl<'a> Steps<'a> {
         let text = "Load the new TLS files without a restart (Galera 26.4.8 and later).";
         let command = self.shell(&node.name).set_provider_option("socket.ssl_reload", "1");
         let step = Step::new(RunbookStage::Fix, Action::ReloadTls, text).on_node(NodeRole::Member, node);
-        step.running([command], Risk::Low).requiring(Precondition::NodeRunning)
+        let outcome = "If the server rejects this, continue. It loads the files at its next start.";
+        step.running([command], Risk::Low).requiring(Precondition::NodeRunning).or_else(outcome, Vec::new())
     }
 
     pub(super) fn reset_desync(self, node: &Node) -> Step {

@@ -3,6 +3,7 @@
 
 use std::io;
 
+use galera_rca_diagnosis::check::gaps::NO_STATUS_PREFIX;
 use galera_rca_node::container::{Container, ContainerState, describe};
 use galera_rca_node::layout::{is_safe_host_name, mentions_database};
 use serde_json::Value;
@@ -149,7 +150,7 @@ impl SelectedContainer {
             Some(Ok(shell)) => collect_node(shell, ShellLocation::Container, Some(&container), options, &mut bundle),
             refused => {
                 let error = refused.and_then(Result::err);
-                bundle.gaps.extend(error.map(|error| format!("cannot query the server's status: {error}")));
+                bundle.gaps.extend(error.map(|error| format!("{NO_STATUS_PREFIX}{error}")));
                 copy_files(engine, &container, options, &mut bundle)?;
             }
         }

@@ -10,6 +10,7 @@ use std::fs::File;
 use std::io::{self, Read as _, Seek as _};
 use std::path::{Path, PathBuf};
 
+use galera_rca_diagnosis::check::gaps::NO_STATUS_PREFIX;
 use galera_rca_diagnosis::check::{NodeConfig, tls};
 use galera_rca_input::open_file;
 use galera_rca_model::identity::id::host_of;
@@ -363,7 +364,7 @@ impl NodeCollector<'_> {
                     self.bundle
                         .append_text(command.file_name, &variables_without_secrets(&read_text(&answer.output)))?;
                 }
-                _ => self.bundle.gaps.push(format!("cannot query the server's status: {}", answer.message)),
+                _ => self.bundle.gaps.push(format!("{NO_STATUS_PREFIX}{}", answer.message)),
             }
             break;
         }

@@ -1,7 +1,7 @@
 //! Determines which members are out of service at the end of the evidence in a way that counts as a failure.
 
 use super::thresholds::{MAX_CONNECT_TIME, MAX_RETRY_TIME, QUIET_PERIOD};
-use super::{ClusterModel, NodeHistory};
+use super::{Basis, ClusterModel, NodeHistory};
 use crate::ids::ClusterId;
 use crate::log::Log;
 use crate::state::OperationalState;
@@ -14,6 +14,7 @@ impl<'a> ClusterModel<'a> {
     pub fn is_failing(&self, node: &NodeHistory<'_>) -> bool {
         let Some(state) = node.present_state() else { return false };
         let is_member = self.log_of(node).is_none_or(|log| log.is_member());
+        let is_unlogged = node.current().is_some_and(|current| current.basis == Basis::Live);
         match state {
             _ if self.log_of(node).is_some_and(|log| log.is_reversed()) && node.live.present.is_none() => false,
             _ if node.live.is_not_running() => is_member,
@@ -25,6 +26,8 @@ impl<'a> ClusterModel<'a> {
             _ if state.has_failed() => true,
             OperationalState::Disconnected if node.live.status().is_some() => true,
             OperationalState::Stopped => is_member && self.is_missing_from_snapshot(node),
+            // Nothing shows that a start which is missing from the log makes progress.
+            OperationalState::Joining if is_unlogged && node.live.status().is_none() => true,
             OperationalState::Joining => {
                 self.current_donor_wait(node)
                     .is_some_and(|wait| wait >= MAX_RETRY_TIME || self.are_donors_still_desynced(node))

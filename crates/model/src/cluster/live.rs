@@ -40,6 +40,8 @@ pub enum LiveFact {
     Status(StatusReport),
     /// The host has no server process.
     NotRunning,
+    /// The host has a server process, which does not listen on its socket.
+    NotListening,
     /// The description of the server's container or pod, taken just before its log was read.
     Container(Box<Container>),
     /// The state of the server's systemd unit. A server can also be started without its unit, so this does not show
@@ -173,6 +175,7 @@ impl<'a> ClusterModel<'a> {
             match &observation.fact {
                 LiveFact::Status(status) => self.observe_status(&mut node, observation, status),
                 LiveFact::NotRunning => self.observe_absence(&mut node, observation),
+                LiveFact::NotListening => self.observe_start(&mut node),
                 LiveFact::Container(container) => {
                     node.live.container = Some(container);
                     if container.is_stopped() {
@@ -216,6 +219,13 @@ impl<'a> ClusterModel<'a> {
         let logged = node.current().map(|current| current.state);
         if logged.is_none_or(|state| !state.has_ended() || state == OperationalState::Unreachable) {
             self.push_live_state(node, OperationalState::Down);
+        }
+    }
+
+    /// Records a start that the log does not show. A server that the log shows in service may only use another socket.
+    fn observe_start(&self, node: &mut NodeHistory<'a>) {
+        if node.log.is_some() && node.current().is_some_and(|current| current.state.has_ended()) {
+            self.push_live_state(node, OperationalState::Joining);
         }
     }
 

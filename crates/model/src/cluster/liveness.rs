@@ -66,6 +66,21 @@ impl<'a> ClusterModel<'a> {
         })
     }
 
+    /// Returns whether the logs of all other data nodes show that none of them could accept a connection from the node
+    /// that logged `line`.
+    pub fn are_peers_down(&self, line: Moment) -> bool {
+        let own_log = &self.logs[line.log];
+        let Some(at) = line.at.filter(|_| self.shows_cluster_outages(own_log.cluster)) else { return false };
+        let peers = Vec::from_iter(self.data_nodes_of(own_log.cluster).filter(|node| node.name != own_log.name()));
+        let is_listening = |node: &NodeHistory<'_>| {
+            let state = node.interval_at(at).map(|interval| interval.state);
+            matches!(state, None | Some(OperationalState::Joining | OperationalState::NonPrimary))
+        };
+        !peers.is_empty()
+            && peers.iter().all(|node| node.log.is_some() && !is_listening(node))
+            && !self.may_have_running_peer(line)
+    }
+
     /// Returns whether the server of `witness` is in the same component as `node`, whose log is `log`.
     fn is_watching(&self, witness: &Log, log: &Log, node: &NodeHistory<'_>) -> bool {
         if std::ptr::eq(witness, log) || witness.cluster != log.cluster {

@@ -10,9 +10,23 @@ settle_seconds=60
 
 trace() { echo "$(date -u +%T) $1" >>$lab/trace; }
 can() { declare -F "$1" >/dev/null; }
-process_of() { server_pid "$1" 2>/dev/null | grep .; }
+# Prints the process ID of a server. It is remembered, because searching the process table for every write and every
+# observation would take more CPU time than the servers do.
+process_of() {
+    local process name
+    if ! { read -r process <"$lab/process-$1" && read -r name <"/proc/$process/comm" && [ "$name" = mariadbd ]; } 2>/dev/null; then
+        process=$(server_pid "$1" 2>/dev/null) || process=''
+        echo "${process:-none}" >"$lab/process-$1"
+    fi
+    [ -n "$process" ] && echo "$process"
+}
 is_running() { process_of "$1" >/dev/null; }
-is_frozen() { ps -o state= -p "$(process_of "$1")" 2>/dev/null | grep -q T; }
+is_frozen() { local state; read -r _ _ state _ 2>/dev/null <"/proc/$(process_of "$1")/stat" && [ "$state" = T ]; }
+running_nodes() { local node; for node in $nodes; do ! is_running "$node" || echo -n "$node "; done; }
+was_running() { [[ " $witnesses " = *" $1 "* ]]; }
+# Succeeds if the archive has files from a node that was running before the action.
+has_witness() { local node; for node in $witnesses; do ! has_evidence "$node" . || return 0; done; false; }
+has_failed_to_join() { server_log "$1" | grep -q 'failed to reach primary view'; }
 is_out() { ! has_state "$1" synced; }
 has_state() { [[ $(observe_node "$1") = "$1 "@($2)" "* ]]; }
 is_any_primary() { observe | grep -qE ' (synced|donor) '; }
@@ -26,12 +40,12 @@ has_evidence() { find $evidence -path "*$1*.node/*" -type f ! -name not-collecte
 observe_node() {
     if ! is_running "$1"; then echo "$1 down 0 - -"; return; fi
     if is_frozen "$1"; then echo "$1 frozen 0 - -"; return; fi
-    { query "$1" "SHOW GLOBAL STATUS LIKE 'wsrep%'" 2>/dev/null || true; } | awk -F '\t' -v node="$1" '
+    { query "$1" "SHOW GLOBAL STATUS LIKE 'wsrep%'; SHOW GLOBAL VARIABLES LIKE 'wsrep_on'" 2>/dev/null || true; } | awk -F '\t' -v node="$1" '
         { status[$1] = $2 }
         END {
             comment = status["wsrep_local_state_comment"]
             if (NR == 0) state = "starting"
-            else if (status["wsrep_provider_name"] !~ /Galera/) state = "standalone"
+            else if (status["wsrep_provider_name"] !~ /Galera/ || status["wsrep_on"] == "OFF") state = "standalone"
             else if (comment == "Inconsistent" || status["wsrep_cluster_status"] == "Disconnected") state = "disconnected"
             else if (status["wsrep_cluster_status"] != "Primary") state = "non-primary"
             else if (comment == "Synced") state = "synced"
@@ -164,7 +178,7 @@ begin_episode() {
         watch_for_stalls >/dev/null 2>&1 &
     fi
     # shellcheck disable=SC2046
-    rm -rf $lab/{old-copies,gone-before-plans,started-without-primary,left-stopped-*} $(saved_data)
+    rm -rf $lab/{old-copies,gone-before-plans,started-without-primary-*,left-stopped-*} $(saved_data)
     : >$lab/written >$lab/stalls >$lab/trace
     date +%s >$lab/began
     # The servers are idle, so these copies are like snapshots of their disks.
@@ -180,15 +194,21 @@ begin_observation() {
     await_quiet 9 $settle_seconds
     pause_writer
     observe >$lab/before
+    list_processes >$lab/processes
 }
+
+list_processes() { local node; for node in $nodes; do echo "$node $(process_of "$node")"; done; }
 
 as_json() { if "$@"; then echo true; else echo false; fi; }
 
 # end_observation ARCHIVE: unpacks the evidence, and prints the truth as JSON; see `Truth` in tests/support/episode.
 end_observation() {
-    local states
+    local states restarted
     observe >$lab/after
-    states=$(join $lab/before $lab/after | awk '{ printf "%s\"%s\": \"%s\"", (NR > 1 ? ", " : ""), $1, ($2 == $6 ? $2 : "changing") }')
+    # In a restart loop, the same state before and after can belong to two processes.
+    restarted=$(list_processes | comm -13 $lab/processes - | cut -d ' ' -f 1 | xargs)
+    states=$(join $lab/before $lab/after | awk -v restarted=" $restarted " '
+        { printf "%s\"%s\": \"%s\"", (NR > 1 ? ", " : ""), $1, ($2 == $6 && !index(restarted, " " $1 " ") ? $2 : "changing") }')
     find_gone_writes
     [ -e $lab/gone-before-plans ] || cp $lab/gone $lab/gone-before-plans
     rm -rf $evidence
@@ -218,7 +238,8 @@ end_episode() {
 
 # start_server NODE: starts a server without waiting for it, as a person would.
 start_server() {
-    is_any_primary || touch $lab/started-without-primary
+    rm -f "$lab/started-without-primary-$1"
+    is_any_primary || touch "$lab/started-without-primary-$1"
     rm -f "$lab/left-stopped-$1"
     launch "$1"
 }

@@ -31,12 +31,14 @@ struct Instance<'a> {
     primitive: &'a Primitive,
     node: String,
     other: String,
+    /// The nodes whose servers were running before the action, separated by spaces.
+    witnesses: String,
 }
 
 impl Instance<'_> {
-    /// Returns `snippet` as a script in which `$node` and `$other` are set.
+    /// Returns `snippet` as a script in which `$node`, `$other` and `$witnesses` are set.
     fn script(&self, snippet: &str) -> String {
-        format!("node={} other={}\n{snippet}", self.node, self.other)
+        format!("node={} other={} witnesses='{}'\n{snippet}", self.node, self.other, self.witnesses)
     }
 
     fn name(&self) -> String {
@@ -86,10 +88,12 @@ pub(super) fn run_episode(lab: &Lab, catalog: &Catalog, episode: &mut Episode, d
 impl<'a> Incident<'a> {
     /// Draws one of `primitives` that the state of the cluster allows, and its nodes.
     fn draw(&mut self, primitives: &'a [Primitive]) -> Option<Instance<'a>> {
+        let witnesses = self.lab.run("running_nodes", &[]).unwrap_or_default();
         for _ in 0..MAX_DRAWS {
             let primitive = self.choices.pick(primitives);
             let nodes = self.choices.shuffled(&self.nodes);
-            let instance = Instance { primitive, node: nodes[0].clone(), other: nodes[1].clone() };
+            let instance =
+                Instance { primitive, node: nodes[0].clone(), other: nodes[1].clone(), witnesses: witnesses.clone() };
             if self.holds(&instance, &primitive.requires) {
                 self.episode.actions.push(instance.name());
                 return Some(instance);
@@ -185,7 +189,8 @@ impl<'a> Incident<'a> {
         self.episode.unseen_nodes.extend(damage.filter(|damage| damage.primitive.hides_node).map(|damage| damage.node));
         let mut consequences = Vec::new();
         for primitive in &catalog.consequence {
-            consequences.push(Instance { primitive, node: String::new(), other: String::new() });
+            let (node, other, witnesses) = Default::default();
+            consequences.push(Instance { primitive, node, other, witnesses });
         }
         for instance in self.performed.iter().chain(&consequences) {
             let Primitive { in_force, rules, shown_by, .. } = instance.primitive;

@@ -5,7 +5,7 @@
 member_count=3
 
 server_pid() { server_process "$1"; }
-query() { nsenter --all --target "$(server_pid "$1")" timeout 15 mariadb -uroot -p"$password" -Ne "$2" </dev/null; }
+query() { nsenter --all --target "$(process_of "$1")" timeout 15 mariadb -uroot -p"$password" -Ne "$2" </dev/null; }
 datadir() { volume "$1"; }
 server_log() { kube logs "$1" --previous 2>&1; kube logs "$1" 2>&1; }
 saved_data() { compgen -G "$desk/*.sql"; compgen -G "$desk/*.tar"; true; }
@@ -19,7 +19,4 @@ read_copy() {
         "${GALERA_RCA_ROOTS:-/var/cache/galera-rca}/systemd-bookworm" $lab "$1"
 }
 
-restart_server() {
-    is_any_primary || touch $lab/started-without-primary
-    kube delete pod "$@" --grace-period=30 --ignore-not-found
-}
+restart_server() { kube delete pod "$@" --grace-period=30 --ignore-not-found; }

@@ -64,7 +64,11 @@ impl Steps<'_> {
                 let host = |node: &Node| {
                     shell_word(&node.name, CaptureType::Host).filter(|_| self.shell(&node.name).is_host())
                 };
-                Some(nodes.iter().map(host).collect::<Option<Vec<String>>>()?.join(" "))
+                // Only a log of its own shows that an arbitrator's name, which is often just garb, can be collected from.
+                let arbitrators = self.state.arbitrators.iter().filter(|node| node.host.is_some()).filter_map(host);
+                let mut hosts = nodes.iter().map(host).collect::<Option<Vec<String>>>()?;
+                hosts.extend(arbitrators);
+                Some(hosts.join(" "))
             }
             Supervisor::Docker if platform.is_outside_compose => {
                 Some(format!("--containers{engine} {}", self.targets()?))

@@ -92,6 +92,7 @@ pub(super) struct Replay<'m, 'a> {
     pub branches: Vec<Branch>,
     /// The branch of each view. Valid for the views that have been applied.
     pub branch_of_view: Vec<usize>,
+    first_view: Option<usize>,
     pub last_view: Option<usize>,
     pub losses: Vec<Loss>,
     pub doubts: BTreeSet<Doubt>,
@@ -102,7 +103,7 @@ impl<'m, 'a> Replay<'m, 'a> {
     pub(super) fn run(model: &'m ClusterModel<'a>, cluster: ClusterId) -> Self {
         let (nodes, node_by_name, views, branches, branch_of_view, losses, doubts) = Default::default();
         let arbitrators = BTreeSet::from([crate::cluster::arbitrator::DEFAULT_NAME]);
-        let last_view = None;
+        let (first_view, last_view) = (None, None);
         let mut replay = Self {
             model,
             cluster,
@@ -112,6 +113,7 @@ impl<'m, 'a> Replay<'m, 'a> {
             views,
             branches,
             branch_of_view,
+            first_view,
             last_view,
             losses,
             doubts,
@@ -134,12 +136,12 @@ impl<'m, 'a> Replay<'m, 'a> {
             replay.doubts.insert(Doubt::UnloggedPeriod);
         }
         replay.branch_of_view = vec![0; views.list.len()];
-        replay.views = views.list;
+        (replay.views, replay.first_view) = (views.list, order.first().copied());
         for view in order {
             replay.apply_view(view);
         }
         for node in 0..replay.nodes.len() {
-            replay.apply_events(node);
+            replay.apply_events_across_gaps(node);
             replay.apply_stored_position(node);
         }
         replay
@@ -168,7 +170,7 @@ impl<'m, 'a> Replay<'m, 'a> {
     fn apply_view(&mut self, index: usize) {
         let mut entries = self.views[index].entries.clone();
         for entry in &entries {
-            self.apply_events(entry.node);
+            self.apply_events_across_gaps(entry.node);
             self.apply_stored_position(entry.node);
         }
         let (branch, is_new) = self.find_branch(index, &entries);
@@ -344,7 +346,7 @@ impl<'m, 'a> Replay<'m, 'a> {
             let (view, branch) = (&self.views[index], self.branch_of_view[index]);
             let node = &mut self.nodes[member];
             let continues = node.has_state && view.parent.is_some() && node.view == view.parent && !is_new_branch;
-            let has_state = continues || view.is_complete || view.synced.contains(&name);
+            let has_state = continues || view.is_complete() || view.synced.contains(&name);
             if !continues && (branch > 0 || !is_new_branch || self.branches[branch].point.is_some()) {
                 self.doubts.insert(Doubt::MissingLog(node.name.clone()));
             }
@@ -359,15 +361,20 @@ impl<'m, 'a> Replay<'m, 'a> {
                 self.nodes[member].data = self.data_of_donor(index, None);
             }
             self.mark_member(member, line);
-            if is_new_branch && self.views[index].is_complete {
+            if is_new_branch && self.views[index].is_complete() {
                 self.mark_if_unverified(member, index);
             }
         }
     }
 
-    /// Returns whether a line of a peer precedes or follows all events of a node.
+    /// Returns whether a line of a peer precedes or follows all events of a node, or falls into a gap between them.
     fn is_outside_log(&mut self, index: usize, line: Moment) -> bool {
         let node = &self.nodes[index];
+        if let Some([.., before, after]) = node.events.get(..=node.next_event)
+            && after.follows_gap
+        {
+            return before.line.at < line.at && line.at <= after.line.at;
+        }
         let times = || node.events.iter().filter_map(|event| event.line.at);
         let (Some(first), Some(last), Some(at)) = (times().next(), times().next_back(), line.at) else {
             return node.events.is_empty();
@@ -392,13 +399,30 @@ impl<'m, 'a> Replay<'m, 'a> {
         }
     }
 
-    /// Applies the events of a node up to its next view.
+    /// Applies the events of a node up to its next view, or up to a gap in its log. The views that its peers logged
+    /// during the gap must be applied first.
     fn apply_events(&mut self, index: usize) {
         while let Some(&event) = self.nodes[index].events.get(self.nodes[index].next_event)
             && !event.is_view
+            && !event.follows_gap
         {
             self.nodes[index].next_event += 1;
             self.apply_event(index, event);
+        }
+    }
+
+    /// Applies all events of a node up to its next view.
+    fn apply_events_across_gaps(&mut self, index: usize) {
+        loop {
+            self.apply_events(index);
+            let node = &mut self.nodes[index];
+            let Some(event) = node.events.get_mut(node.next_event).filter(|event| event.follows_gap) else { return };
+            event.follows_gap = false;
+            self.doubts.insert(Doubt::MissingLog(node.name.clone()));
+            if !node.is_unlogged {
+                (node.is_in_view, node.has_state) = (false, false);
+                node.data = Data { unverified: node.data.unverified, ..Data::default() };
+            }
         }
     }
 
@@ -539,12 +563,22 @@ impl<'m, 'a> Replay<'m, 'a> {
             (self.nodes[index].data, self.nodes[index].stored) = (Data::default(), None);
             return;
         };
+        if node.branch.is_none() && node.data.position().is_none() && self.begins_with_rebuild() {
+            self.doubts.insert(Doubt::MissingLog(node.name.clone()));
+        }
         let donor = node.donor.map(|name| self.node_named(name));
         let data = self.data_of_donor(view, donor);
         let cause = LossCause::Sst { donor: donor.map(|donor| self.nodes[donor].name.clone()) };
         self.replace_data(index, &data.ending_at(UNBOUNDED), cause, line);
         self.nodes[index].data = data;
         self.mark_member(index, line);
+    }
+
+    /// Returns whether the logs begin with a single node that already has data. The other nodes may then have had newer
+    /// data, which was discarded before their logs begin, as when pods are created again.
+    fn begins_with_rebuild(&self) -> bool {
+        let Some(first) = self.first_view.map(|view| &self.views[view]) else { return false };
+        first.seqno > 0 && first.joined <= 1
     }
 
     /// Records that a new data directory was initialized.

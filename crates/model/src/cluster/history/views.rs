@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use chrono::NaiveDateTime;
+use galera_rca_log::file_name::is_of_previous_container;
 use galera_rca_log::parse::event::{Event, GaleraId, ViewMember};
 use galera_rca_log::parse::vocabulary::{ComponentStatus, MemberState, ViewStatus};
 
@@ -29,6 +30,8 @@ pub(super) struct NodeEvent<'a> {
     pub process: Option<&'a ServerProcess>,
     /// The event is the quorum result of a primary view. Its `conf_id` does not show that: it is -1 after `pc.recovery`.
     pub is_view: bool,
+    /// Lines are missing between the previous event and this one, and the server may have been restarted in that time.
+    pub follows_gap: bool,
 }
 
 /// A primary view, with the position at which it began.
@@ -38,8 +41,8 @@ pub(super) struct PrimaryView<'a> {
     pub seqno: i64,
     pub takes_seqno: bool,
     pub size: usize,
-    /// No member needs a state transfer.
-    pub is_complete: bool,
+    /// The number of members that need no state transfer.
+    pub joined: usize,
     /// Empty if no log lists them.
     pub members: &'a [ViewMember],
     /// The quorum result in the log that lists the members.
@@ -73,6 +76,11 @@ pub(super) struct ViewEntry {
 }
 
 impl PrimaryView<'_> {
+    /// Returns whether no member needs a state transfer.
+    pub(super) fn is_complete(&self) -> bool {
+        self.joined == self.size
+    }
+
     /// Returns the seqno that the members have once the view is installed.
     pub(super) fn first_seqno(&self) -> i64 {
         self.seqno.saturating_add(i64::from(self.takes_seqno))
@@ -102,7 +110,10 @@ pub(super) fn node_events<'a>(logs: &'a [Log], own_logs: &[LogId]) -> Vec<NodeEv
         for timed in log.event_log.events.iter() {
             is_new |= timed.time.map(|time| time.utc_or_local()) > covered;
             if is_new {
+                let previous = events.last().filter(|last| (last.line.log, last.process_index) == (id, timed.process));
+                let follows_gap = previous.is_some_and(|last| has_gap(log, last.line.position.file, timed.file));
                 events.push(NodeEvent {
+                    follows_gap,
                     event: &timed.event,
                     line: Moment::new(logs, id, timed.position()),
                     process_index: timed.process,
@@ -116,6 +127,16 @@ pub(super) fn node_events<'a>(logs: &'a [Log], own_logs: &[LogId]) -> Vec<NodeEv
         }
     }
     events
+}
+
+/// Returns whether lines are missing between two files of a log, if the later one does not begin with a server start.
+/// Either a rotated file is missing, or the kubelet has rotated away the start of a container's current run.
+fn has_gap(log: &Log, earlier: usize, later: usize) -> bool {
+    let Some(files) = log.files.get(earlier..=later) else { return false };
+    files.array_windows().any(|[older, newer]| {
+        let name = older.path.rsplit('/').next().unwrap_or_default();
+        is_of_previous_container(name) || older.rotation > newer.rotation + 1
+    })
 }
 
 /// The primary views of a cluster.
@@ -139,6 +160,9 @@ impl<'a> PrimaryViews<'a> {
                 // A log may begin while its server is a member.
                 is_primary = event.process.is_none_or(|process| !process.start_seen);
                 (was_primary, members, formation) = (is_primary, &[], None);
+            }
+            if event.follows_gap {
+                (is_primary, was_primary, members, formation) = (false, true, &[], None);
             }
             match event.event {
                 Event::GcommView { status: ViewStatus::Primary, members: listed, .. } => members = listed,
@@ -217,7 +241,7 @@ impl<'a> PrimaryViews<'a> {
             seqno,
             takes_seqno: protocol.is_none_or(|protocol| protocol >= ORDERED_VIEWS_PROTOCOL),
             size,
-            is_complete: joined == total,
+            joined: *joined as usize,
             members,
             line: event.line,
             entries: Vec::new(),
