@@ -120,7 +120,7 @@ class Page(unittest.TestCase):
     def test_non_log_files_are_reported_and_verdict_is_unknown(self):
         tab = self.tab()
         tab.analyze(self.write("empty.log", b""), self.write("shot.png", b"\x89PNG\0"), self.write("-", b"hello\n"))
-        for expected in ["is empty", "is an image", "no line looks like a database log"]:
+        for expected in ["is empty", "is an image", "does not look like a database log"]:
             expect(tab("#trouble")).to_contain_text(expected)
         expect(tab(".verdict")).to_have_text("UNKNOWN")
 

@@ -168,7 +168,7 @@ fn non_log_input_is_reported_and_never_healthy() {
         ("empty.log", "is empty"),
         ("program.log", "a program, library or core dump"),
         ("noise.log", "binary data"),
-        ("prose.log", "no line looks like a database log"),
+        ("prose.log", "does not look like a database log"),
         ("utf32.log", "UTF-32LE"),
         ("nothing", "no log file in this directory"),
         ("absent.log", "no such file or directory"),

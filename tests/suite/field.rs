@@ -203,7 +203,7 @@ fn agent_log_of_another_host_is_not_the_log_of_a_peer() {
 #[test]
 fn symptom_is_reported_with_its_possible_causes_and_the_deciding_log() {
     let (_, screen) = first_screen("transfer-failed-without-the-donor-log");
-    for expected in ["(symptom only)", "POSSIBLE - ", "MISSING The error log of db2"] {
+    for expected in ["(symptom only)", "POSSIBLE - ", "MISSING Provide the error log of db2"] {
         assert!(screen.contains(expected), "{expected}: {screen}");
     }
 }

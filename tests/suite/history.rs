@@ -229,8 +229,11 @@ fn quorum_loss_has_its_time_and_reason() {
     let losses = history_list(&document, "quorum_losses");
     assert_eq!(losses.len(), 1);
     assert_eq!(losses[0]["at"], "2026-11-24T08:10:09");
-    let arithmetic = format!("{} had weight 1 of 3; {} and {} had weight 2 and stayed Primary", ids[0], ids[1], ids[2]);
-    assert_eq!(losses[0]["reason"], format!("{arithmetic} (assuming the default weight of 1)."));
+    let arithmetic = format!(
+        "{} had a weight of 1 out of 3, too little for quorum. {} and {}, with weight 2, stayed Primary",
+        ids[0], ids[1], ids[2]
+    );
+    assert_eq!(losses[0]["reason"], format!("{arithmetic}. This assumes the default weight of 1."));
     let views = history_list(&document, "views");
     assert_eq!(field_values(views, "id"), ["aaaaaaaa-1111,3", "aaaaaaaa-1111,3", "bbbbbbbb-2222,4"]);
     assert_eq!(field_values(views[0]["confirmed_by"].as_array().expect("an array"), "node"), ["db1", "db2"]);

@@ -207,7 +207,7 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("check", "my.cnf", "--server-version 11.8", Adds("options of MariaDB 11.8.")),
     ("check", "my.cnf", "--brief", Adds("MORE")),
     ("check", "my.cnf", "--diff", Adds("no findings can be fixed by a patch")),
-    ("check", "my.cnf", "--here", Removes("The TLS files of")),
+    ("check", "my.cnf", "--here", Removes("the TLS files of")),
     ("check", "my.cnf", "--downtime 4h", Adds("gcache")),
     ("check", "my.cnf", "--interval 10s", Unchanged),
     ("check", "my.cnf", "--cert db1.pem", Adds("db1.pem")),

@@ -168,7 +168,7 @@ impl ReportWriter<'_> {
                 format!("{}. {with_seqnos} {is} ahead of that position, with {writes}.", describe_point(point))
             }
             (Reason::AheadOfBootstrap, Some(point)) => {
-                format!("{}. {names} {has} no known position, and {is} probably ahead.", describe_point(point))
+                format!("{}. The position of {names} is unknown, but is probably further ahead.", describe_point(point))
             }
             (Reason::OtherComponent, _) if !self.history.sides.is_empty() => {
                 format!("{names} {is} in a second primary component, with {writes}.")
@@ -233,12 +233,11 @@ impl ReportWriter<'_> {
         let history = self.history;
         let point = history.bootstraps.last().filter(|_| history.is_running);
         let last_seqno = history.position.as_ref().map_or(-1, |position| position.seqno);
-        let stopped = history.nodes.iter().filter(|node| !node.is_member && node.exact_seqno().is_some());
-        let stopped: Vec<String> = stopped.map(name_with_seqno).collect();
-        let stopped = format_name_list(&Vec::from_iter(stopped.iter().map(String::as_str)));
+        let most_advanced = history.nodes.iter().rev().max_by_key(|node| node.exact_seqno());
         let text = match point {
             _ if !history.is_running => {
-                format!("the cluster ended at seqno {last_seqno}, and the final positions of {stopped} are known.")
+                let holder = most_advanced.map(name_with_seqno).unwrap_or_default();
+                format!("the cluster stopped at seqno {last_seqno}, and {holder} has all of its transactions.")
             }
             Some(point) => format!("{}, and no node had a later transaction.", describe_point(point)),
             None => format!("the primary component ran without interruption up to seqno {last_seqno}."),
@@ -258,13 +257,16 @@ impl ReportWriter<'_> {
                 _ => groups.push((doubt, Vec::from_iter(doubt.node()))),
             }
         }
-        let needs: Vec<String> = groups.iter().map(|(doubt, names)| describe_need(doubt, names)).collect();
+        let mut needs = groups.iter().map(|(doubt, names)| describe_need(doubt, names));
+        let mut request = format!("To find out, {}.", needs.next().unwrap_or_default());
+        for (need, opening) in needs.zip(["Also", "In addition,"].into_iter().cycle()) {
+            request = format!("{request} {opening} {need}.");
+        }
         let mut names: Vec<&str> = self.history.doubts.iter().filter_map(Doubt::node).collect();
         names.sort_unstable();
         names.dedup();
         let may_be_ahead = self.history.doubts.iter().any(|doubt| matches!(doubt, Doubt::UnknownPosition(_)));
-        let text =
-            format!("the logs do not show whether transactions were lost. To find out, {}.", needs.join(". Also "));
+        let text = format!("the logs do not show whether transactions were lost. {request}");
         self.statement(DataAnswer::Unknown, &names, &text, std::iter::empty(), may_be_ahead || self.is_after_outage())
     }
 
@@ -409,7 +411,7 @@ fn describe_loss(names: &[&str], loss: &Loss) -> String {
         _ => String::new(),
     };
     let extent = match writes {
-        Writes::Proven { .. } => format!(" It had {}.", describe_writes(*writes)),
+        Writes::Proven { .. } => format!(" That data included {}.", describe_writes(*writes)),
         Writes::None | Writes::Possible => String::new(),
     };
     format!("{} {state} when {event}{origin}.{extent}", format_name_list(names))
@@ -417,13 +419,13 @@ fn describe_loss(names: &[&str], loss: &Loss) -> String {
 
 /// Says what would remove a doubt about the nodes called `names`, as an instruction.
 fn describe_need(doubt: &Doubt, names: &[&str]) -> String {
-    let names = format_name_list(names);
+    let (logs, names) = (if names.len() == 1 { "log" } else { "logs" }, format_name_list(names));
     match doubt {
         Doubt::UnknownPosition(_) => format!("run galera_recovery on {names} before starting any node"),
         Doubt::UncomparedData(_) => format!("compare the rows on {names} with those of the cluster before any SST"),
         Doubt::RanStandalone(_) => format!("run `galera-rca compare --rows`, because {names} ran without Galera"),
         Doubt::UnexplainedPosition(_) => format!("provide the earlier logs of {names}"),
-        Doubt::MissingLog(_) => format!("provide the complete log of {names}"),
+        Doubt::MissingLog(_) => format!("provide the complete {logs} of {names}"),
         Doubt::UnknownMembers => "provide the logs of the other members".to_owned(),
         Doubt::UnloggedPeriod => "provide logs that cover the whole period".to_owned(),
     }

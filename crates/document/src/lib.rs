@@ -171,7 +171,7 @@ impl BootstrapAdvice {
         let reason = self.reasons.first().map_or("", String::as_str);
         match &self.node {
             Some(node) => format!("Bootstrap {node}: {reason}. Run `galera-rca bootstrap` for the steps."),
-            None => format!("Do not bootstrap yet: {reason}. `galera-rca bootstrap` lists what is missing."),
+            None => format!("Do not bootstrap yet: {reason}. Run `galera-rca bootstrap` to see what is missing."),
         }
     }
 }
@@ -657,9 +657,9 @@ pub struct MissingEvidence {
 }
 
 impl MissingEvidence {
-    /// Formats the request as a sentence, as in `The error log of db2: db2 was a member of the cluster.`
+    /// Formats the request as a sentence, as in `Provide the error log of db2: db2 was a member of the cluster.`
     pub fn summary(&self) -> String {
-        format!("{}: {}.", prose::capitalized(&self.what), self.why.trim_end_matches('.'))
+        format!("Provide {}: {}.", self.what, self.why.trim_end_matches('.'))
     }
 }
 

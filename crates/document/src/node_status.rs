@@ -177,11 +177,18 @@ impl NodeStatus {
 /// Maximum number of nodes that are named in one group. The others are counted.
 const MAX_NAMED_NODES: usize = 4;
 
-/// Returns the names of `nodes`. If there are more than four, the last entry counts the others.
-pub fn limited_names(nodes: &[&NodeStatus]) -> Vec<String> {
-    let mut names: Vec<String> = nodes.iter().take(MAX_NAMED_NODES).map(|node| node.node.clone()).collect();
-    names.extend((nodes.len() > MAX_NAMED_NODES).then(|| format!("{} more", nodes.len() - MAX_NAMED_NODES)));
+/// Returns the names of `nodes`. If there are more than five, the last entry counts those after the fourth.
+fn limited_names(nodes: &[&NodeStatus]) -> Vec<String> {
+    let named = if nodes.len() > MAX_NAMED_NODES + 1 { MAX_NAMED_NODES } else { nodes.len() };
+    let mut names: Vec<String> = nodes.iter().take(named).map(|node| node.node.clone()).collect();
+    names.extend((nodes.len() > named).then(|| format!("{} others", nodes.len() - named)));
     names
+}
+
+/// Formats the names of `nodes` as a label, such as `node1, node2, node3` or `node1, node2, node3, node4 and 2 others`.
+pub fn join_as_label(nodes: &[&NodeStatus]) -> String {
+    let names = limited_names(nodes);
+    if names.len() < nodes.len() { join_as_prose(nodes) } else { names.join(", ") }
 }
 
 /// Formats the names of `nodes` as `node1, node2 and node3`.

@@ -188,6 +188,7 @@ impl<'a> Collector<'a> {
                 inner: scanned.block.origins.get(inner_start..).unwrap_or_default(),
                 matched_signatures: &[],
             };
+            self.times.observe_envelope(hit, record.inner.first().and_then(|origin| origin.envelope_time));
             let preceding_text = &scanned.block.text[..hit.range.start];
             if let [Event::ServerStart { .. }, ..] = scanned.events[hit.events.clone()] {
                 lifecycle::record_last_output(
@@ -214,7 +215,13 @@ impl<'a> Collector<'a> {
             let text = &scanned.block.text[hit.range.clone()];
             self.log.last_line = Some((file, hit.number, text[..text.len().min(MAX_LINE_BYTES)].to_vec()));
         }
-        self.log.last_time = scanned.last_timestamp.or(self.times.last_hit).or(self.log.last_time);
+        let in_server_zone = |time: Option<Timestamp>| time.map(|time| self.times.in_server_zone(time));
+        self.log.last_time = in_server_zone(scanned.last_timestamp).or(self.times.last_hit).or(self.log.last_time);
+        self.log.local_offset = self.times.local_offset;
+        if let Some(log_file) = self.log.files.get_mut(file) {
+            (log_file.first_time, log_file.last_time) =
+                (in_server_zone(log_file.first_time), in_server_zone(log_file.last_time));
+        }
     }
 
     /// Updates times, processes and bursts for one matching line and its events.

@@ -25,7 +25,7 @@ use super::log::Log;
 use super::process::{EvidenceLine, LinePosition};
 use super::quorum_events;
 use super::state::OperationalState;
-use super::time_zone::{clock_errors, report_zones};
+use super::time_zone::{align_by_zone, clock_errors, report_zones};
 use crate::ids::ClusterId;
 
 /// Finishes all logs: assigns clusters, adds inferred events to the logs they concern, and converts all times to
@@ -136,6 +136,7 @@ fn align_clocks(collectors: &mut [Collector<'_>]) {
     for (collector, clock) in collectors.iter_mut().zip(clocks) {
         collector.log.clock = clock;
     }
+    align_by_zone(&mut Vec::from_iter(collectors.iter_mut().map(|collector| &mut collector.log)));
     let logs: Vec<&Log> = collectors.iter().map(|collector| &collector.log).collect();
     let mut errors = Vec::new();
     for Collector { table, log, .. } in collectors.iter() {

@@ -150,6 +150,8 @@ pub struct Log {
     pub quorum: QuorumLog,
     /// The zone that [`Self::report_time`] converts to, or `None` if all logs of the cluster use one zone.
     pub report_zone: Option<ReportZone>,
+    /// The offset in seconds of the server's local time from UTC, if the envelopes of its lines show it.
+    pub local_offset: Option<i32>,
     /// The offsets that convert the log's timestamps to cluster time.
     pub clock: ClockCorrection,
     /// The last timestamp of the log, as printed.

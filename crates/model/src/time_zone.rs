@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use chrono::TimeDelta;
+use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_log::parse::timestamp::Timestamp;
 
 use super::clock::ClockSegment;
@@ -33,6 +33,15 @@ impl Log {
         Timestamp { time: time.checked_add_signed(shift).unwrap_or(time), offset }
     }
 
+    /// Returns the time of the last line in UTC, or in cluster time if the log does not show its zone.
+    pub fn utc_end_time(&self) -> Option<NaiveDateTime> {
+        let last = self.last_time?;
+        match last.offset.or(self.local_offset) {
+            Some(offset) => Some(Timestamp { offset: Some(offset), ..last }.utc_or_local()),
+            None => self.end_time(),
+        }
+    }
+
     fn utc_offset(&self) -> Option<i32> {
         self.last_time?.offset
     }
@@ -50,6 +59,26 @@ fn zone_difference(offset_seconds: f64) -> i64 {
     let is_zone = nearest.abs() <= MAX_ZONE_DIFFERENCE.as_seconds_f64()
         && (offset_seconds - nearest).abs() <= MAX_ZONE_SKEW.as_seconds_f64();
     if is_zone { nearest as i64 } else { 0 }
+}
+
+/// Returns the UTC offset of a zone whose local time is about this many seconds ahead of UTC, if there is such a zone.
+pub(crate) fn zone_offset(seconds: i64) -> Option<i32> {
+    let zone = zone_difference(seconds as f64);
+    i32::try_from(zone).ok().filter(|_| (seconds - zone).abs() <= MAX_ZONE_SKEW.num_seconds())
+}
+
+/// Corrects the zone of each log that shares no anchor with another, if the envelopes of both show their zones. A short
+/// log, as after a rotation, would otherwise seem to be hours older or newer than the rest.
+pub(crate) fn align_by_zone(logs: &mut [&mut Log]) {
+    let with_zone = logs.iter().filter_map(|log| Some((log.clock.segments.last(), log.local_offset?)));
+    let Some((segment, offset)) = with_zone.min_by_key(|(segment, _)| segment.is_none()) else { return };
+    let cluster_offset = i64::from(offset) + segment.map_or(0, |segment| zone_difference(segment.offset_seconds));
+    for log in logs.iter_mut().filter(|log| log.clock.segments.is_empty()) {
+        let Some(offset) = log.local_offset.filter(|offset| i64::from(*offset) != cluster_offset) else { continue };
+        let offset_seconds = (cluster_offset - i64::from(offset)) as f64;
+        let segment = ClockSegment { from: NaiveDateTime::MIN, offset_seconds, spread_seconds: 0.0, anchor_count: 0 };
+        log.clock.segments.push(segment);
+    }
 }
 
 /// Returns the offsets of a log's clock that its time zone does not explain. `logs` holds all aligned logs, and

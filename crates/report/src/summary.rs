@@ -4,7 +4,7 @@
 use chrono::TimeDelta;
 use galera_rca_diagnosis::diagnose::title::format_name_list;
 use galera_rca_document::history::{Vote, VoteWinner};
-use galera_rca_document::node_status::{NodeStatus, join_as_prose, limited_names};
+use galera_rca_document::node_status::{NodeStatus, join_as_label, join_as_prose};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{ClusterOutage, ConfidenceLevel, Diagnosis, Document, Evidence, RangeEnd, Verdict};
 use galera_rca_model::state::OperationalState;
@@ -63,7 +63,7 @@ fn describe_group(group: &[&NodeStatus], is_worst: bool, logs_end: Option<Report
         && !(latest.state == OperationalState::Stopped && apart > Some(SAME_TIME_WINDOW));
     let in_full = agree && (is_worst || latest.state.has_failed());
     let state = if in_full { latest.describe(logs_end) } else { latest.describe_briefly() };
-    Some(format!("{}: {state}", limited_names(group).join(", ")))
+    Some(format!("{}: {state}", join_as_label(group)))
 }
 
 /// Returns one description per node, with its state and the file and line of the evidence.

@@ -51,8 +51,8 @@ pub struct Rule {
     /// True if the line counts only while another node may be serving clients, and so not after a full outage.
     #[serde(default)]
     pub cluster_running: bool,
-    /// If true, the line counts only if the logs of all other nodes show that their servers were down when this server
-    /// was started. If false, it counts only if they do not.
+    /// If true, the line counts only if the logs of all other nodes show that their servers have been down since this
+    /// server was started. If false, it counts only if they do not.
     #[serde(default)]
     pub peers_down: Option<bool>,
     /// True if the fault keeps a stopped cluster from forming a primary component. While no node is in service, it then

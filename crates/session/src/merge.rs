@@ -298,8 +298,9 @@ impl<'a> LogMerger<'a> {
             if is_kept {
                 let mut origin = source.current_metadata();
                 // Both logs use the same host's clock, and times with and without a zone cannot be compared, so drop
-                // the zone.
+                // the zone. A line with its own timestamp keeps it, because the difference shows the server's zone.
                 if source.origin != SourceOrigin::Server
+                    && !matches!(line, MergeLineKind::Server(Some(_)))
                     && self.last_server_time.is_none_or(|latest| latest.offset.is_none())
                 {
                     origin.envelope_time = origin.envelope_time.map(|timestamp| Timestamp::local(timestamp.time));

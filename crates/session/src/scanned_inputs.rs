@@ -411,8 +411,8 @@ fn interleaved_servers_problem(log: &Log) -> Option<SessionProblem> {
 /// Reports text files without any line of a known form, unless they already have a fatal problem. Optional files are
 /// reported only if there is no database log at all.
 fn non_database_file_problems(logs: &[Collector<'_>], known: &[SessionProblem]) -> Vec<SessionProblem> {
-    const REASON: &str = "no line looks like a database log; pass the server's error log: the log_error file, or the output of \
-         journalctl -u mariadb or kubectl logs --previous";
+    const REASON: &str = "this does not look like a database log; pass the server's error log (the log_error file, or the \
+         output of journalctl -u mariadb or kubectl logs --previous)";
     let all_files = logs.iter().flat_map(|collector| &collector.log.files);
     let has_no_database_log = !all_files.clone().any(has_database_lines);
     let candidates: Vec<&LogFileStats> =

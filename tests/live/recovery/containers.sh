@@ -79,16 +79,16 @@ apply_saved_rows() {
     sql "$2" "USE shop; $(sed -n 's/^INSERT INTO .orders./INSERT IGNORE INTO orders/p' "$1")"
 }
 
-# galera_options PEERS: prints the option file of the cluster.
+# galera_options PEERS [PROVIDER_OPTIONS]: prints the option file of the cluster.
 galera_options() {
     cat <<END
 [mariadbd]
 wsrep_on = ON
 wsrep_provider = /usr/lib/galera/libgalera_smm.so
-wsrep_provider_options = "gcache.size=16M"
+wsrep_provider_options = "${2:-gcache.size=16M}"
 wsrep_cluster_name = shop
 wsrep_cluster_address = gcomm://$1
-wsrep_sst_method = mariabackup
+wsrep_sst_method = ${sst_method:-mariabackup}
 wsrep_sst_auth = root:$password
 binlog_format = ROW
 bind_address = 0.0.0.0

@@ -211,7 +211,7 @@ impl<'a> Operator<'a> {
             let has_fallback = step.own_branches().any(|branch| branch.on_failure);
             let deadline = Instant::now() + if has_fallback { FALLBACK_TIMEOUT } else { POSTCONDITION_TIMEOUT };
             while step.postcondition.as_ref().is_some_and(|postcondition| !self.lab.holds(postcondition, host)) {
-                if Instant::now() > deadline || step.action == Action::Inspect {
+                if Instant::now() > deadline || matches!(step.action, Action::Inspect | Action::MoveDataAside) {
                     return Err(format!("on {host}, it is not true that {}", step.check));
                 }
                 thread::sleep(Duration::from_secs(1));

@@ -96,8 +96,8 @@ struct NodeEvidence {
     /// When the last server process started, by the same clock, if it has never been in a primary component. It has not
     /// changed the data since then.
     waiting_since: Option<NaiveDateTime>,
-    /// Whether the platform says that the container is not running. Its state is newer than its log.
-    has_stopped_container: bool,
+    /// Whether `collect` has found no server process, or a container that is not running. That is newer than the log.
+    was_seen_stopped: bool,
 }
 
 /// Builds the evidence about all nodes from the model and the inputs, leaving out excluded nodes and duplicate inputs.
@@ -151,7 +151,7 @@ pub fn gather_evidence(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>) -
             platform_of_container(container, inputs.containers.iter().map(|(_, other)| *other), &inferred);
         if container.is_stopped() {
             state.node.stopped.get_or_insert_with(|| "its container is not running".to_owned());
-            (state.has_stopped_container, state.may_be_running) = (true, false);
+            (state.was_seen_stopped, state.may_be_running) = (true, false);
         }
     }
 
@@ -276,7 +276,7 @@ fn state_from_logs(model: &ClusterModel<'_>, own_logs: &[LogId]) -> NodeEvidence
     let waiting = last_process.filter(|process| process.is_running() && process.availability.awaits_first_primary);
     NodeEvidence {
         waiting_since: waiting.and_then(|process| Some(process.started.as_ref()?.time?.utc_or_local())),
-        has_stopped_container: false,
+        was_seen_stopped: own_logs.iter().filter_map(|&id| model.node_of_log(id)).any(|own| own.live.is_not_running()),
         may_be_running: node.stopped.is_none(),
         shut_down_cleanly: position.left_cleanly,
         has_failed_start: position.has_failed_start,
@@ -439,8 +439,9 @@ fn merge_source(state: &mut NodeEvidence, source: PositionSource) {
         node.at_most.take_if(|_| is_newly_marked);
         // The log does not explain the contents of the file, so the server may have been started again.
         if is_newly_marked || (state.shut_down_cleanly && !is_from_failed_start) {
-            if state.has_stopped_container {
-                node.position = None;
+            if state.was_seen_stopped {
+                // A recovery at the end of the log has read the data as it is now.
+                node.position.take_if(|_| !state.ends_with_recovery);
             } else {
                 (node.stopped, state.may_be_running) = (None, true);
             }

@@ -172,7 +172,7 @@ impl NodeFiles {
         observed.extend(failures);
         missing.extend(self.gaps.iter().filter(|gap| gap.finding().is_none() && gap.observation().is_none()).map(
             |gap| MissingEvidence {
-                what: printable(format!("more files from {}", gap.node).as_bytes()),
+                what: printable(format!("the files that could not be collected from {}", gap.node).as_bytes()),
                 why: printable(gap.text.as_bytes()),
             },
         ));
@@ -182,7 +182,7 @@ impl NodeFiles {
             missing.extend(unverified);
         }
         let files = self.tls_files(nodes, host_env, missing);
-        match now.or_else(|| Some(logs.iter().filter_map(Log::end_time).max()?.and_utc())) {
+        match now.or_else(|| Some(logs.iter().filter_map(Log::utc_end_time).max()?.and_utc())) {
             Some(now) => findings.extend(tls::nodes::findings(&files, ValidityWindow { now, min_validity: ahead })),
             None => missing.extend(files.first().map(|_| MissingEvidence {
                 what: "the current date".to_owned(),
@@ -432,9 +432,7 @@ fn disambiguate_names(mut nodes: Vec<NodeConfig>) -> Vec<NodeConfig> {
 /// Lists the included option files that were not provided, and whose settings are therefore unknown.
 fn missing_includes(node: &NodeConfig) -> impl Iterator<Item = MissingEvidence> {
     node.configuration.not_provided.iter().map(|path| MissingEvidence {
-        what: printable(format!("{path} on {}", node.name).as_bytes()),
-        why: "this directory is included by an option file and may override the settings found so far, so collect all \
-              of it"
-            .to_owned(),
+        what: printable(format!("everything in {path} on {}", node.name).as_bytes()),
+        why: "an option file includes this path, so it may override the settings found so far".to_owned(),
     })
 }

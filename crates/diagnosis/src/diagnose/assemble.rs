@@ -190,7 +190,8 @@ impl<'a> FindingBuilder<'a> {
             onset: onset.map(ReportTimestamp::from),
             cluster: self.cluster_keys.get(&self.logs[best.log].cluster).cloned(),
             latest,
-            follows_error: rule.follows_error || self.was_killed_outside_cluster(newest),
+            first_lost_contact: self.first_lost_contact(&group.recent),
+            follows_error: rule.follows_error || recent.iter().all(|own| self.was_killed_outside_cluster(own)),
             count: bursts.iter().map(|burst| burst.count).sum::<u64>() + self.evicted_hit_count(&members),
             evidence: self.collect_evidence(&group.recent, &group.older),
             explains: self.summarize_consequences(&members),
@@ -310,6 +311,16 @@ impl<'a> FindingBuilder<'a> {
         let outage = node.and_then(|node| model.outage_of(node, first.span(self.logs)?.first));
         let earliest = from - QUIET_PERIOD;
         Some((outage.map_or(from, |outage| outage.not_before.unwrap_or(earliest).clamp(earliest, from)), to))
+    }
+
+    /// Returns the time of the first loss of contact among the consequences of these matches.
+    fn first_lost_contact(&self, members: &[RuleMatchId]) -> Option<NaiveDateTime> {
+        let is_lost_contact = |id: &&RuleMatchId| {
+            let compiled = self.table.rule(self.rule_matches[**id].rule);
+            compiled.is_some_and(|compiled| compiled.rule.resolved_by == Some(ResolvedBy::Reconnect))
+        };
+        let consequences = members.iter().flat_map(|&member| &self.folded[member]);
+        consequences.filter(is_lost_contact).filter_map(|&id| Some(self.match_period(id)?.0)).min()
     }
 
     /// Describes the fault that these root matches and their consequences show.

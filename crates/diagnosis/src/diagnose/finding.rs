@@ -55,6 +55,8 @@ pub(crate) struct ObservedFault {
     /// Start and end of the most recent occurrence in clock-corrected time.
     pub latest: Option<(NaiveDateTime, NaiveDateTime)>,
     pub follows_error: bool,
+    /// The cluster time at which peers first lost contact because of the fault. A stalled node logs its stall much later.
+    pub first_lost_contact: Option<NaiveDateTime>,
     /// Number of matching lines.
     pub count: u64,
     pub evidence: Vec<Evidence>,

@@ -63,7 +63,12 @@ pub(crate) fn fold(causality: &Causality<'_>, nodes: &LogTopology) -> Vec<Option
                 }
             }
             for effect in effects {
-                if effect != cause && is_better_explanation(table, rule_matches, logs, cause, parents[effect], effect) {
+                // Two matches can explain each other. The better explanation comes first, and remains the cause.
+                let is_circular = explanations(&parents, cause).any(|own| own == effect);
+                if effect != cause
+                    && !is_circular
+                    && is_better_explanation(table, rule_matches, logs, cause, parents[effect], effect)
+                {
                     trace::explained(
                         table,
                         logs,
@@ -77,7 +82,8 @@ pub(crate) fn fold(causality: &Causality<'_>, nodes: &LogTopology) -> Vec<Option
             }
         }
     }
-    let roots: Vec<Option<RuleMatchId>> = RuleMatchId::all(rule_matches).map(|id| root_cause(&parents, id)).collect();
+    let roots: Vec<Option<RuleMatchId>> =
+        RuleMatchId::all(rule_matches).map(|id| explanations(&parents, id).last()).collect();
     trace::folded(table, logs, rule_matches, &roots);
     roots
 }
@@ -212,14 +218,7 @@ fn is_better_explanation(
     key(new) > key(old)
 }
 
-/// Follows the parents of a rule match to the end of the chain. Returns `None` if the rule match has no parent.
-fn root_cause(parents: &[Option<RuleMatchId>], id: RuleMatchId) -> Option<RuleMatchId> {
-    let mut current = parents[id]?;
-    // Rule matches can explain each other, so guard against cycles.
-    let mut visited = Vec::new();
-    while let Some(next) = parents[current].filter(|next| *next != id && !visited.contains(next)) {
-        visited.push(current);
-        current = next;
-    }
-    (current != id).then_some(current)
+/// Iterates from the direct cause of a rule match to its root cause.
+fn explanations(parents: &[Option<RuleMatchId>], id: RuleMatchId) -> impl Iterator<Item = RuleMatchId> {
+    std::iter::successors(parents[id], |&parent| parents[parent])
 }

@@ -34,7 +34,7 @@ pub(super) fn missing_member_logs(logs: &[Log], first: &Diagnosis) -> Vec<Missin
         .into_iter()
         .map(|name| MissingEvidence {
             what: format!("the error log of {name}{span}"),
-            why: format!("{name} was a cluster member, and some causes are logged on only one node"),
+            why: format!("{name} was a cluster member, and the cause may appear only in its log"),
         })
         .collect()
 }

@@ -192,7 +192,10 @@ impl<'a> FaultScope<'a> {
             return own_recovery;
         }
         let others = model.nodes_of(self.cluster).filter(|node| self.at_fault.iter().all(|own| own.name != node.name));
-        let recoveries: Option<Vec<Moment>> = others.map(|node| recovery(&node)).collect();
+        // A node can join a cluster with another history only by SST, which only its own log would show.
+        let rejoin = |node: &NodeHistory<'_>| node.outages_from(self.last).find_map(|outage| outage.end);
+        let recoveries: Option<Vec<Moment>> =
+            others.map(|node| if node.log.is_some() { recovery(&node) } else { rejoin(node) }).collect();
         recoveries?.into_iter().max_by_key(|line| line.at)
     }
 

@@ -165,7 +165,7 @@ impl RuleEvaluator<'_> {
             return None;
         }
         if let Some(must_be_down) = compiled.rule.peers_down
-            && must_be_down != self.model.are_peers_down(process_start(logs, log, candidate))
+            && must_be_down != self.were_peers_down(log, candidate)
         {
             trace.peers_mismatch(must_be_down);
             return None;
@@ -204,6 +204,14 @@ impl RuleEvaluator<'_> {
         }
         trace.matched(rule_match.confidence);
         Some(rule_match)
+    }
+
+    /// Returns whether all other nodes were down both when the server of a burst was started and at its last line.
+    fn were_peers_down(&self, log: LogId, burst: &Burst) -> bool {
+        let logs = self.model.logs();
+        let start = logs[log].process(burst.process).and_then(|process| process.started);
+        self.model.are_peers_down(Span::of_burst(log, burst).last)
+            && start.is_none_or(|position| self.model.are_peers_down(Moment::new(logs, log, position)))
     }
 
     /// Searches for the bursts that a condition asks for around the `candidate` burst. The caller applies the
@@ -400,14 +408,6 @@ impl RuleMatch {
             }
             self.blamed_logs.sort();
         }
-    }
-}
-
-/// Returns the start line of the server process that logged a burst, or else the burst's first line.
-fn process_start(logs: &[Log], log: LogId, burst: &Burst) -> Moment {
-    match logs[log].process(burst.process).and_then(|process| process.started) {
-        Some(position) => Moment::new(logs, log, position),
-        None => Span::of_burst(log, burst).first,
     }
 }
 

@@ -150,6 +150,12 @@ fn ranked_effect(fault: &Fault<'_>, all: &[Fault<'_>]) -> Option<Effect> {
     causes.filter_map(|cause| cause.effect).max().map_or(fault.effect, |worst| fault.effect.min(Some(worst)))
 }
 
+/// Returns when the latest occurrence of a fault first showed, in its own lines or in those of the peers.
+fn first_sign_of(finding: &Finding<'_>) -> Option<NaiveDateTime> {
+    let (began, _) = finding.observed.latest?;
+    Some(finding.observed.first_lost_contact.map_or(began, |lost| lost.min(began)))
+}
+
 /// Returns the key of a fault that ranks by `effect`. `all` has the root and the ranked effect of every fault.
 fn rank_key(
     fault: &Fault<'_>,
@@ -160,7 +166,7 @@ fn rank_key(
     let (root, urgency) = (&fault.root, Urgency::of(&fault.root));
     let incident_start = |finding: &Finding<'_>| incidents.get(finding.scope.incident?).from;
     let (mut newer_incidents, mut is_superseded) = (BTreeSet::new(), false);
-    let (mut first_sign, mut first_other_cause) = (root.observed.latest.map(|(began, _)| began), None);
+    let (mut first_sign, mut first_other_cause) = (first_sign_of(root), None::<NaiveDateTime>);
     // A finding without an incident applies now, so no incident is newer.
     if let Some(start) = incident_start(root) {
         for (other, _) in
@@ -180,7 +186,7 @@ fn rank_key(
             if is_lost_contact && is_same_fault {
                 first_sign = first_sign.min(Some(other_began));
             } else if other.role == Some(Role::Cause) && !other.observed.follows_error {
-                first_other_cause = Some(first_other_cause.map_or(other_began, |known| other_began.min(known)));
+                first_other_cause = first_other_cause.into_iter().chain(first_sign_of(other)).min();
             }
         }
     }

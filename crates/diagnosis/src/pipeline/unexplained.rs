@@ -3,8 +3,8 @@
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckResult, Document, Effect, Source};
-use galera_rca_model::cluster::{Basis, NodeHistory};
 use galera_rca_model::cluster::incidents::IncidentId;
+use galera_rca_model::cluster::{Basis, NodeHistory};
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::Role;
 

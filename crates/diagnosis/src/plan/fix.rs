@@ -124,8 +124,8 @@ fn from_remedy(state: &ClusterState, remedy: &Remedy, planned: &[Step]) -> Optio
         None => remedy.full_text.clone(),
     };
     let mut step = Step { risk: remedy.risk, summary, ..first.on(remedy.role, &remedy.nodes) };
-    // A role alone adds nothing to the text of the rule.
-    if step.nodes.is_empty() {
+    // A role alone adds nothing to the text of the rule, and the outline of a bootstrap concerns the whole cluster.
+    if step.nodes.is_empty() || remedy.kind == RemedyKind::Bootstrap {
         step.on.clear();
     }
     Some(describe(&step, has_one_command))

@@ -676,7 +676,7 @@ impl Planner<'_> {
         if let Some(first) = absent.first() {
             let name = node_argument(&first.name);
             let text = format!(
-                "If a node is permanently lost, run `galera-rca runbook` again with, for example, `--without {name}`."
+                "If a node is permanently lost, run `galera-rca runbook` again and exclude it, as in `--without {name}`."
             );
             wait = wait.unless(text, Vec::new());
         }

@@ -222,7 +222,7 @@ fn describe_gap(gap: &EvidenceGap) -> String {
     match gap {
         EvidenceGap::SeveralClusters { clusters, .. } => {
             let clusters: Vec<String> = clusters.iter().map(|nodes| list(nodes)).collect();
-            format!("The logs are from clusters that have never shared a view or a history: {}.", clusters.join("; "))
+            format!("The logs are from separate clusters: one with {}.", clusters.join(", and another with "))
         }
         EvidenceGap::StaleLog { node } => {
             format!(

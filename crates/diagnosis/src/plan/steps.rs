@@ -294,8 +294,8 @@ impl<'a> Steps<'a> {
         let files: Vec<String> =
             nodes.iter().filter(has_dump).map(|node| self.shell(&node.name).file_name(DUMP_SUFFIX)).collect();
         let (first, others) = files.split_first().filter(|(_, others)| !others.is_empty())?;
-        let text = "Copy the dumps to one host, and find the rows that exist on only one side. The mysql.wsrep_% tables \
-                    always differ.";
+        let text = "Copy the dumps to one host, and find the rows that exist on only one side. Ignore the mysql.wsrep_* \
+                    tables, which always differ.";
         let commands = others.iter().map(|other| format!("diff {first} {other}"));
         let step = Step::new(Rejoin, Action::Compare, text).running(commands, Risk::None);
         Some(step.or_else(
@@ -407,7 +407,7 @@ impl<'a> Steps<'a> {
         let mut text = if self.state.faults.first().is_some_and(|first| first.rank == fault.rank) {
             "Confirm the cause.".to_owned()
         } else {
-            format!("Confirm this additional diagnosis: {}.", fault.title)
+            format!("Confirm the additional diagnosis \"{}\".", fault.title)
         };
         if let Some(program) = optional_program(check) {
             text = format!("{text} Skip this step if {program} is not installed.");
@@ -497,7 +497,7 @@ impl<'a> Steps<'a> {
             let seqno = node.host.as_ref().filter(|host| host.is_seqno_current).and_then(|host| host.seqno);
             let position = seqno.map(|seqno| format!(" (seqno {seqno})")).unwrap_or_default();
             let (name, argument) = (&node.name, node_argument(&node.name));
-            let mut text = format!("`--keep {argument}` keeps the data on {name}{position}.");
+            let mut text = format!("Use `--keep {argument}` to keep the data on {name}{position}.");
             if node.unique.is_some() {
                 text = format!("{text} Note that {}.", describe_divergence(node));
             }
@@ -634,7 +634,7 @@ impl<'a> Steps<'a> {
             Some(EvidenceGap::SeveralClusters { have_same_name, .. }) => {
                 let text = "Collect the logs of one cluster at a time, and run `galera-rca runbook` on them.";
                 let step = Step::new(Rejoin, Action::Collect, text);
-                let merge = "If these nodes are meant to be one cluster, run it with `--keep NODE` for the node with \
+                let merge = "If these nodes are meant to be one cluster, run the command with `--keep NODE` for the node with \
                              the correct data. That plan backs up the data of the other clusters before replacing it.";
                 if *have_same_name { step.unless(merge, Vec::new()) } else { step }
             }
@@ -764,7 +764,7 @@ impl<'a> Steps<'a> {
         let postcondition = Some(self.shell(&node.name).prints(Operation::CheckSpace, "enough")?);
         let text = "Check that the disk has space for a second copy of the data directory.";
         let step = Step::new(stage, Action::Inspect, text).on_node(role_of(node), node);
-        let step = Step { check: "this prints 'enough'".to_owned(), postcondition, ..step };
+        let step = Step { check: "the command prints 'enough'".to_owned(), postcondition, ..step };
         let outcome = if node.unique.is_none() && node.host.as_ref().is_some_and(|host| host.is_data_in_cluster) {
             "If there is not enough space, delete the files instead of moving them, because the cluster has all of \
              their data. Alternatively, add space:"
@@ -780,7 +780,7 @@ impl<'a> Steps<'a> {
         let warning = match node.unique {
             Some(_) => {
                 format!(
-                    "Keep that backup, because this node may have had the only copy of some rows: {}.",
+                    "Keep that backup: this node may have the only copy of some rows, because {}.",
                     describe_divergence(node)
                 )
             }
@@ -803,7 +803,8 @@ impl<'a> Steps<'a> {
         }
         if node.unique.is_some() {
             step.postcondition = shell.prints(Operation::CheckSavedData, "saved");
-            let check = if step.postcondition.is_some() { "this prints 'saved'" } else { "the backup has all files" };
+            let check =
+                if step.postcondition.is_some() { "the command prints 'saved'" } else { "the backup has all files" };
             check.clone_into(&mut step.check);
             step = step.or_else(
                 "If this step fails, do not start the server, because its data has not been backed up:",

@@ -96,7 +96,7 @@ impl<'a> StallAnalysis<'a> {
 fn missing_snapshots(nodes: &[NodeSample], matches: &[StallMatch<'_>], is_inconclusive: bool) -> Vec<MissingEvidence> {
     let mut missing = Vec::new();
     let mut request = |what: &str, node_names: Vec<&str>, why: &str| {
-        let what = escape(&format!("{what} of {}", format_name_list(&node_names)));
+        let what = escape(&format!("{what} from {}", format_name_list(&node_names)));
         missing.extend((!node_names.is_empty()).then(|| MissingEvidence { what, why: escape(why) }));
     };
     let without = |has: fn(&NodeSample) -> bool| {
@@ -115,8 +115,7 @@ fn missing_snapshots(nodes: &[NodeSample], matches: &[StallMatch<'_>], is_inconc
             request("the tables that could not be read", vec![&node.name], error);
         }
     }
-    let twice = "counters accumulate since startup, so only the change between samples shows the current state; take \
-                 two samples 10 s apart";
+    let twice = "the counters accumulate from startup, so only samples taken about 10 s apart show the current rates";
     request("two samples of SHOW GLOBAL STATUS", without(|node| node.interval_secs.is_some()), twice);
     if is_inconclusive {
         request(

@@ -1,9 +1,10 @@
 //! Assigns a time to each matching line of a log, including lines without a timestamp, and detects backward clock
 //! steps.
 
+use chrono::TimeDelta;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::find_short;
-use galera_rca_log::parse::line_prefix::parse_line_prefix;
+use galera_rca_log::parse::line_prefix::{Producer, parse_line_prefix};
 use galera_rca_log::parse::timestamp::{Timestamp, seconds_between};
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_rules::table::MatchId;
@@ -12,6 +13,7 @@ use galera_rca_scan::block::HitLine;
 use crate::cluster::thresholds::MIN_CLOCK_STEP_SECONDS;
 use crate::log::Log;
 use crate::process::ServerProcess;
+use crate::time_zone::zone_offset;
 
 /// Messages that the C and C++ runtimes print before the crash handler runs. They have no timestamp and often come
 /// hours after the preceding line.
@@ -47,6 +49,10 @@ pub(crate) struct TimeTracker {
     pub seconds_back: i64,
     /// The previous block ended with a line that separates two pasted excerpts.
     ends_with_separator: bool,
+    /// Whether the server prints local time without a zone, as MariaDB does. `None` before its first line.
+    is_server_time_local: Option<bool>,
+    /// The offset of that local time from UTC in seconds, if an envelope has shown it.
+    pub local_offset: Option<i32>,
 }
 
 impl TimeTracker {
@@ -59,6 +65,14 @@ impl TimeTracker {
         let last = self.last_hit;
         self.previous_time = last;
         let is_from_server = text.first().is_some_and(u8::is_ascii_digit);
+        let printed = match printed {
+            Some(zoned) if zoned.offset.is_some() => Some(self.resolve_zoned_time(zoned, text)),
+            Some(_) if is_from_server => {
+                self.is_server_time_local = Some(true);
+                printed
+            }
+            _ => printed,
+        };
         let time = match (printed, last) {
             (Some(printed), Some(last)) if printed.offset.is_none() && last.offset.is_some() && !is_from_server => {
                 Some(last)
@@ -68,6 +82,35 @@ impl TimeTracker {
         };
         self.last_hit = time.or(last);
         time
+    }
+
+    /// Returns the time to use for a line whose own timestamp, or that of its envelope, has a zone.
+    fn resolve_zoned_time(&mut self, zoned: Timestamp, text: &[u8]) -> Timestamp {
+        match parse_line_prefix(text).filter(|prefix| prefix.timestamp.is_some()).map(|prefix| prefix.producer) {
+            Some(Producer::Server) => self.is_server_time_local = Some(false),
+            // The entrypoint runs before the server, which is far more often MariaDB than MySQL.
+            Some(Producer::Entrypoint) => self.is_server_time_local = self.is_server_time_local.or(Some(true)),
+            _ => {}
+        }
+        self.in_server_zone(zoned)
+    }
+
+    /// Converts a time with a zone to the server's local time, if that is what the server prints. The lines of systemd
+    /// and of an entrypoint would otherwise be hours away from the server's lines next to them.
+    pub(crate) fn in_server_zone(&self, time: Timestamp) -> Timestamp {
+        let Some(own_offset) = time.offset.filter(|_| self.is_server_time_local == Some(true)) else { return time };
+        let offset = self.local_offset.unwrap_or(own_offset);
+        let local = time.utc_or_local().checked_add_signed(TimeDelta::seconds(offset.into()));
+        local.filter(|_| offset != 0).map_or(time, Timestamp::local)
+    }
+
+    /// Learns the zone of the server's local time from the envelope of one of its lines.
+    pub(crate) fn observe_envelope(&mut self, line: &HitLine, envelope_time: Option<Timestamp>) {
+        let Some(envelope) = envelope_time.filter(|time| time.offset.is_some() && line.level.is_some()) else { return };
+        if let Some(printed) = line.timestamp.filter(|time| time.offset.is_none()) {
+            let seconds = seconds_between(envelope.utc_or_local(), printed.time);
+            self.local_offset = zone_offset(seconds).or(self.local_offset);
+        }
     }
 
     /// Returns `Event::ClockStep` if the server's timestamps go backward within one file, because the clock was set or

@@ -1,5 +1,6 @@
 //! Describes incidents and their totals, in the same words for every format.
 
+use galera_rca_diagnosis::diagnose::title::format_name_list;
 use galera_rca_document::Document;
 use galera_rca_document::data::DataAnswer;
 use galera_rca_document::incident::{Availability, Incident, IncidentKind, NodeOutage};
@@ -138,14 +139,15 @@ pub(crate) fn row(incident: &Incident) -> String {
 
 /// States when an incident began, how long it lasted and what caused it.
 pub(crate) fn summary(document: &Document, incident: &Incident) -> String {
-    let mut sentences = vec![format!("{}.", incident.title)];
+    // A title is a headline in the present tense, so it is quoted rather than used as a sentence about the past.
+    let mut sentences = vec![format!("This incident is recorded as \"{}\".", incident.title)];
     if let Some(from) = incident.from {
-        sentences.push(format!("The incident began at {}{}.", from.format_date_time(), document.time_zone_suffix()));
+        sentences.push(format!("It began at {}{}.", from.format_date_time(), document.time_zone_suffix()));
     }
     let end = incident.to.zip(incident.from).map(|(to, from)| to.format_relative_to(from));
     sentences.push(match (end, incident.seconds) {
         (_, Some(_)) if incident.is_open => {
-            format!("It was still ongoing when the logs ended, so it lasted {}.", duration(incident))
+            format!("It had lasted {} when the logs ended, and was still ongoing.", duration(incident))
         }
         _ if incident.is_open => "It was still ongoing when the logs ended.".to_owned(),
         (Some(end), Some(_)) => format!("It ended at {end} and lasted {}.", duration(incident)),
@@ -166,9 +168,10 @@ pub(crate) fn describe_impact(incident: &Incident) -> String {
             incident.from.map_or_else(|| outage.from.format_date_time(), |start| outage.from.format_relative_to(start));
         sentences.push(match outage.to {
             Some(_) => format!("No node served clients for {}, starting at {from}.", seconds(outage.seconds)),
-            None => format!("No node has served clients since {from}."),
+            None => format!("No node served clients from {from} until the logs ended."),
         });
     }
+    let mut still_out = Vec::new();
     for node in &incident.nodes {
         let outages = Vec::from_iter(incident.outages.iter().filter(|outage| outage.node == *node));
         let length = |outage: &&NodeOutage| Some((outage.to?.instant() - outage.from?.instant()).num_seconds().max(0));
@@ -176,10 +179,15 @@ pub(crate) fn describe_impact(incident: &Incident) -> String {
         sentences.push(match total {
             Some(total) => format!("{node} was out of service for {}.", seconds(total)),
             None if incident.is_open && outages.iter().any(|outage| outage.to.is_none()) => {
-                format!("{node} is still out of service.")
+                still_out.push(node.as_str());
+                continue;
             }
             None => format!("{node} was out of service."),
         });
+    }
+    if !still_out.is_empty() {
+        let verb = if still_out.len() == 1 { "was" } else { "were" };
+        sentences.push(format!("{} {verb} still out of service when the logs ended.", format_name_list(&still_out)));
     }
     if sentences.is_empty() { "No node left service.".to_owned() } else { sentences.join(" ") }
 }

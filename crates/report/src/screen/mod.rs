@@ -379,7 +379,7 @@ impl<'a> SummaryScreen<'a> {
                 .add_section("CHECK", [(Always, self.layout.wrap(TOO_LONG)), (High, command), (High, explained)]);
         }
         if node.state.has_ended() || node.state == OperationalState::Disconnected {
-            self.add_fix(&format!("Nothing needs to be done if {name} was taken out of the cluster intentionally. "));
+            self.add_fix(&format!("If {name} was removed on purpose, it needs no repair. "));
         }
     }
 

@@ -13,6 +13,7 @@ engine=docker
 time_zone=CET-1
 export DOCKER_HOST=unix://$lab/engine.sock CONTAINERS_CONF=$lab/containers.conf CONTAINERS_STORAGE_CONF=$lab/storage.conf
 
+provider_options() { echo gcache.size=16M; }
 on_machine() { "$@"; }
 up() { docker compose --progress quiet --project-directory $desk up -d --no-deps "$1"; }
 in_node() { $engine exec "shop-$1-1" "${@:2}"; }
@@ -84,10 +85,10 @@ END
 start_galera() {
     local node
     {
-        printf 'name: shop\nvolumes: {db1: {}, db2: {}, db3: {}}\nservices:\n'
+        printf 'name: shop\nvolumes: {%s: {}}\nservices:\n' "${nodes// /: \{\}, }"
         for node in $nodes; do
             mkdir -p "$desk/$node"
-            galera_options db1,db2,db3 >"$desk/$node/galera.cnf"
+            galera_options "${nodes// /,}" "$(provider_options "$node")" >"$desk/$node/galera.cnf"
             configure "$node"
             cat <<END
   $node:
@@ -102,13 +103,13 @@ END
     up db1
     retry 400 is_synced db1
     create_schema db1
-    for node in db2 db3; do up $node; retry 400 is_synced $node; done
+    for node in ${nodes#db1}; do up "$node"; retry 400 is_synced "$node"; done
     set_command db1
     recreate db1
     check_cluster
 }
 
-# create_cluster ROOT PROGRAM CGROUP TOOLS: starts the engine and a cluster of three nodes.
+# create_cluster ROOT PROGRAM CGROUP TOOLS: starts the engine and the cluster.
 create_cluster() {
     create_desk "$2" "$4"
     start_engine "$1"

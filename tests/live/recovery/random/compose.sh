@@ -2,7 +2,8 @@
 # The functions of the random incidents for Docker Compose, in addition to those of ../compose/lab.sh. hosts.sh
 # describes them.
 
-member_count=3
+nodes=$(seq -s ' ' -f 'db%g' "$size")
+member_count=$size
 
 server_pid() { pgrep -of "^mariadbd .*--wsrep-node-name=$1"; }
 query() { nsenter --all --target "$(process_of "$1")" timeout 15 mariadb -uroot -p"$password" -Ne "$2" </dev/null; }
@@ -23,4 +24,8 @@ bootstrap() {
 }
 set_option() { if [ -n "${3:-}" ]; then printf '[mariadbd]\n%s\n' "$3" >"$desk/$1/zz-$2.cnf"; else rm -f "$desk/$1/zz-$2.cnf"; fi; }
 has_option() { [ -e "$desk/$1/zz-$2.cnf" ]; }
-provider_options() { echo gcache.size=16M; }
+provider_options() {
+    local weight=1
+    [ "$1" != db1 ] || weight=$first_weight
+    echo "gcache.size=16M;gmcast.segment=$((${1#db} % segments));pc.weight=$weight"
+}

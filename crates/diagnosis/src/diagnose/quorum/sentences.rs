@@ -11,7 +11,8 @@ use galera_rca_model::quorum_log::MemberActivity;
 use crate::diagnose::history::sanitize;
 use crate::diagnose::title::format_name_list;
 
-/// Describes the arithmetic of a loss, as in `db2 and db3 had weight 2 of 7; db1 had weight 5 and was killed.`
+/// Describes the arithmetic of a loss, as in `db2 and db3 had a weight of 2 out of 7, too little for quorum. db1, with
+/// weight 5, was killed.`
 pub(crate) fn quorum_loss(loss: &QuorumLoss<'_>) -> String {
     let remaining = Fate::NonPrimary(0);
     let (names, weight, total) = (group_name(loss, remaining), loss.weight_of(remaining), loss.total_weight);
@@ -19,38 +20,36 @@ pub(crate) fn quorum_loss(loss: &QuorumLoss<'_>) -> String {
     // The default weights cannot be right if they would have given quorum to the other side.
     let are_weights_wrong = loss.kind == LossKind::DecisiveWeight { is_logged: false }
         || (loss.has_surviving_primary() && !is_majority(primary_weight, total));
-    let mut clauses = vec![match &loss.kind {
+    let share = format!("{names} had a weight of {weight} out of {total}");
+    let mut sentences = vec![match &loss.kind {
         _ if are_weights_wrong => {
-            let size = loss.members_with(remaining).count();
-            format!("{names} {} {size} of {} members", by_number(size, "was", "were"), loss.members.len())
+            format!("{} of the {} members remained: {names}.", loss.members_with(remaining).count(), loss.members.len())
         }
-        LossKind::EvenSplit => format!("{names} had weight {weight} of {total}, exactly half"),
-        LossKind::Disagreement(_) => format!("{names} had weight {weight} of {total}, a majority"),
-        _ => format!("{names} had weight {weight} of {total}"),
+        LossKind::EvenSplit => format!("{share}, but quorum requires more than half."),
+        LossKind::Disagreement(_) => format!("{share}, which is a majority."),
+        _ => format!("{share}, too little for quorum."),
     }];
     let fates: BTreeSet<Fate> =
         loss.members.iter().map(|member| member.fate).filter(|fate| *fate != remaining).collect();
     for fate in fates {
         let (names, outcome) = (group_name(loss, fate), describe_fate(fate, loss.members_with(fate).count()));
-        clauses.push(if are_weights_wrong || fate == Fate::LeftGracefully {
-            format!("{names} {outcome}")
+        sentences.push(if are_weights_wrong || fate == Fate::LeftGracefully {
+            format!("{names} {outcome}.")
         } else {
-            format!("{names} had weight {} and {outcome}", loss.weight_of(fate))
+            format!("{names}, with weight {}, {outcome}.", loss.weight_of(fate))
         });
     }
-    let arithmetic = clauses.join("; ");
     let has_unknown_weight = loss.members.iter().any(|member| member.voter.known_weight.is_none());
     let remark = if !are_weights_wrong {
-        if has_unknown_weight { " (assuming the default weight of 1)" } else { "" }
+        has_unknown_weight.then_some("This assumes the default weight of 1.")
     } else if loss.has_surviving_primary() {
-        ", which requires pc.ignore_sb, pc.ignore_quorum or a higher pc.weight than the logs show"
+        Some("That is possible only with pc.ignore_sb, pc.ignore_quorum or a higher pc.weight than the logs show.")
     } else {
-        ", so quorum can only have been lost because some pc.weight differs from what the logs show"
+        Some("With equal weights, quorum would not have been lost, so a pc.weight must differ from what the logs show.")
     };
-    sanitize(&match describe_kind(loss) {
-        Some(reason) => format!("{arithmetic}{remark}. {reason}"),
-        None => format!("{arithmetic}{remark}."),
-    })
+    sentences.extend(remark.map(str::to_owned));
+    sentences.extend(describe_kind(loss));
+    sanitize(&sentences.join(" "))
 }
 
 /// Returns a sentence on why the arithmetic came out as it did, for the kinds of loss that need one.
@@ -111,7 +110,9 @@ fn describe_fate(fate: Fate, count: usize) -> &'static str {
     match fate {
         Fate::NonPrimary(_) => "formed another component",
         Fate::StayedPrimary => "stayed Primary",
-        Fate::LeftGracefully => "left gracefully and did not count",
+        Fate::LeftGracefully => {
+            by_number(count, "left gracefully and was not counted", "left gracefully and were not counted")
+        }
         Fate::LeftUncounted => "left during the view change",
         Fate::Killed => by_number(count, "was killed", "were killed"),
         Fate::Crashed => "crashed",

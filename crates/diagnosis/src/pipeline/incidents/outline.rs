@@ -58,7 +58,7 @@ fn diagnosis_event(diagnosis: &Diagnosis) -> Option<KeyEvent> {
 
 fn state_event(model: &ClusterModel<'_>, node: &NodeHistory<'_>, interval: &StateInterval) -> Option<KeyEvent> {
     let predicate = match interval.state {
-        OperationalState::Killed => "was found to have stopped without a clean shutdown",
+        OperationalState::Killed => "went down without a clean shutdown",
         OperationalState::Crashed => "crashed",
         OperationalState::Aborted => "aborted after an error",
         OperationalState::Unreachable => "became unreachable",

@@ -96,8 +96,11 @@ impl Steps<'_> {
         let run = self.shell(&pod.name).commands(Operation::IsReady).concat();
         let postcondition = Postcondition { run, expected_words: Vec::new(), forbidden_words: vec!["True".to_owned()] };
         let step = Step::new(Confirm, Action::Inspect, text).on_node(NodeRole::Joiner, pod);
-        let step =
-            Step { check: "this prints nothing or False".to_owned(), postcondition: Some(postcondition), ..step };
+        let step = Step {
+            check: "the command prints 'False' or nothing".to_owned(),
+            postcondition: Some(postcondition),
+            ..step
+        };
         step.or_else("If it is Ready, do not continue:", vec![self.collect()])
     }
 
@@ -194,13 +197,13 @@ impl Steps<'_> {
         let text = "Check that no running container uses the same volume, because these steps would also change that \
                     container's files.";
         let step = Step::new(Confirm, Action::Inspect, text).on_node(role_of(node), node);
-        let step = Step { check: "this prints 1".to_owned(), postcondition: Some(postcondition), ..step };
+        let step = Step { check: "the command prints 1".to_owned(), postcondition: Some(postcondition), ..step };
         let own_volume = Step::new(RunbookStage::Fix, Action::Fix, "Give this container a new volume of its own.");
         let own_volume = own_volume.on_node(role_of(node), node);
         let recreate = Step { text: "Recreate the container.".to_owned(), ..own_volume.clone() };
         let stop = self.stop_starting(node, RunbookStage::Fix, "");
         let steps = vec![stop, own_volume, self.applying_changes(recreate, node), self.collect()];
-        Some(step.or_else("Otherwise, do not change or move any file on that volume:", steps))
+        Some(step.or_else("If it prints a higher number, do not change or move any file on that volume:", steps))
     }
 
     /// Returns `None` on a host, where a leftover script may really be running.
