@@ -214,7 +214,7 @@ impl<'a> Operator<'a> {
                 if Instant::now() > deadline || matches!(step.action, Action::Inspect | Action::MoveDataAside) {
                     return Err(format!("on {host}, it is not true that {}", step.check));
                 }
-                thread::sleep(Duration::from_secs(1));
+                thread::sleep(Duration::from_secs(3));
             }
         }
         Ok(())

@@ -21,7 +21,10 @@ process_of() {
     [ -n "$process" ] && echo "$process"
 }
 is_running() { process_of "$1" >/dev/null; }
-is_frozen() { local state; read -r _ _ state _ 2>/dev/null <"/proc/$(process_of "$1")/stat" && [ "$state" = T ]; }
+is_frozen() {
+    local process state
+    is_running "$1" && read -r process <"$lab/process-$1" && read -r _ _ state _ 2>/dev/null <"/proc/$process/stat" && [ "$state" = T ]
+}
 running_nodes() { local node; for node in $nodes; do ! is_running "$node" || echo -n "$node "; done; }
 was_running() { [[ " $witnesses " = *" $1 "* ]]; }
 # Succeeds if the archive has files from a node that was running before the action.
@@ -84,12 +87,12 @@ await_quiet() {
 # Peers drop a silent member after evs.suspect_timeout, which is 5 seconds, and systemd restarts a server after 5 more.
 await_views() { await_quiet 6 0; }
 
-# Writes a row on a node about every two seconds, as an application that respects read_only, and records the commits.
+# Writes a row on a node about every five seconds, as an application that respects read_only, and records the commits.
 write_continuously() {
     local id
-    while sleep 2; do
+    while sleep $((4 + RANDOM % 3)); do
         [ -e $lab/writing ] && is_running "$1" && ! is_frozen "$1" || continue
-        id=$(date +%s%N)
+        id=${EPOCHREALTIME/[.,]/}000
         (
             flock --shared 9
             [ -e $lab/writing ] || exit
@@ -101,10 +104,10 @@ write_continuously() {
 resume_writer() { touch $lab/writing; }
 pause_writer() { rm -f $lab/writing; flock $lab/writer.lock true; }
 
-# Records each time that a sleep of one second took so long that the servers may have dropped each other.
+# Records each time that a sleep of two seconds took so long that the servers may have dropped each other.
 watch_for_stalls() {
     local before
-    while before=$SECONDS; sleep 1; do ((SECONDS - before < 5)) || echo $((SECONDS - before)) >>$lab/stalls; done
+    while before=$SECONDS; sleep 2; do ((SECONDS - before < 6)) || echo $((SECONDS - before)) >>$lab/stalls; done
 }
 # Prints the longest stall of this episode in seconds, and fails if there was none.
 longest_stall() { sort -n $lab/stalls | tail -n 1 | grep .; }
