@@ -81,7 +81,7 @@ View:
 fn plan_says_what_confirms_a_cause() {
     let plan = words(&["runbook", "samples/opt-unknown-key"]);
     assert_contains(&plan, "1. On node3: Confirm the cause. sudo grep");
-    assert_contains(&plan, "Confirmed if wsrep_provider_options contains the option.");
+    assert_contains(&plan, "confirmed if wsrep_provider_options contains the option.");
 }
 
 #[test]

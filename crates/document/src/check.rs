@@ -60,13 +60,18 @@ impl DiagnosisCheck {
     /// Describes the output that refutes the diagnosis, as in `If it prints OK, compare the CA files.` Returns an empty
     /// string if the rule does not describe it.
     pub fn refutation(&self) -> String {
+        self.refutation_with("Ruled out if")
+    }
+
+    /// Works like [`Self::refutation`], but `lead_in` precedes a condition that has no conclusion of its own.
+    pub fn refutation_with(&self, lead_in: &str) -> String {
         // Rules write either a bare condition, `CONDITION; CONCLUSION` or `CONDITION, so CONCLUSION`.
         let text = &self.refutes;
         let separator = ["; ", ", so "].into_iter().filter_map(|separator| Some((text.find(separator)?, separator)));
         match separator.min() {
             _ if text.is_empty() => String::new(),
             Some((at, separator)) => format!("If {}, {}.", &text[..at], &text[at + separator.len()..]),
-            None => format!("Ruled out if {text}."),
+            None => format!("{lead_in} {text}."),
         }
     }
 

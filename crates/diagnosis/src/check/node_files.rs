@@ -432,7 +432,7 @@ fn disambiguate_names(mut nodes: Vec<NodeConfig>) -> Vec<NodeConfig> {
 /// Lists the included option files that were not provided, and whose settings are therefore unknown.
 fn missing_includes(node: &NodeConfig) -> impl Iterator<Item = MissingEvidence> {
     node.configuration.not_provided.iter().map(|path| MissingEvidence {
-        what: printable(format!("everything in {path} on {}", node.name).as_bytes()),
-        why: "an option file includes this path, so it may override the settings found so far".to_owned(),
+        what: printable(format!("all files in {path} on {}", node.name).as_bytes()),
+        why: "an option file loads them, so they may override the settings found so far".to_owned(),
     })
 }

@@ -203,8 +203,10 @@ impl<'a> FindingBuilder<'a> {
         let is_on_stopped_nodes = rule.resolved_by == Some(ResolvedBy::Reconnect)
             && !scope.at_fault.is_empty()
             && scope.at_fault.iter().all(is_stopped);
+        let is_silent_end = self.silently_ended_process(newest).is_some();
         let scope = Scope {
             is_on_stopped_nodes,
+            is_silent_end,
             incident: group.incident,
             nodes_out: nodes_out.into_iter().map(|node| sanitize(node.name)).collect(),
             resolved_by: Some(rule.resolved_by.unwrap_or_default()),
@@ -212,8 +214,7 @@ impl<'a> FindingBuilder<'a> {
             prevents_bootstrap: rule.prevents_bootstrap,
             ..Scope::default()
         };
-        let last_occurrence =
-            LastOccurrence::from_match(self.logs, newest, self.silently_ended_process(newest).is_some());
+        let last_occurrence = LastOccurrence::from_match(self.logs, newest, is_silent_end);
         Some(NodeFinding {
             rule,
             severity,

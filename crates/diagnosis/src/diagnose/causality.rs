@@ -47,6 +47,24 @@ impl<'a> Causality<'a> {
             && !self.is_earlier_fault(cause, effect)
             && !self.is_earlier_loss_of_member(cause, effect)
             && !self.has_ended_before_death(cause, effect)
+            && !self.was_cut_off_before(cause, effect)
+    }
+
+    /// Returns whether `effect` is the loss of contact with a node that left service while the node at fault for
+    /// `cause` was still serving, and before `cause` was logged.
+    fn was_cut_off_before(&self, cause: RuleMatchId, effect: RuleMatchId) -> bool {
+        let is_lost_contact = |rule: &Rule| rule.role == Role::Cause && rule.resolved_by == Some(ResolvedBy::Reconnect);
+        let is_setting = |rule: &Rule| rule.resolved_by == Some(ResolvedBy::Setting);
+        if !self.rule(effect).is_some_and(is_lost_contact) || !self.rule(cause).is_some_and(is_setting) {
+            return false;
+        }
+        let left_at = |id: RuleMatchId| {
+            let (line, name) = (self.span(id)?.first, self.blamed[id].names.as_ref()?.iter().next()?);
+            let node = self.model.node(self.model.logs()[line.log].cluster, name)?;
+            self.model.outage_of(node, line)?.start.at
+        };
+        let cause_began = left_at(cause).min(self.span(cause).and_then(|span| span.first.at));
+        cause_began.zip(left_at(effect)).is_some_and(|(cause_began, cut_off)| cause_began - cut_off > CLOCK_SKEW)
     }
 
     /// Returns whether `cause` is a server's silent death, and `effect` is a failure of other nodes whose last line was

@@ -91,6 +91,8 @@ pub(crate) struct Scope<'a> {
     pub is_retried: bool,
     /// The fault is a loss of contact, and its nodes have since been shut down cleanly.
     pub is_on_stopped_nodes: bool,
+    /// The fault is the silent end of a server, which is dated by the last line before it.
+    pub is_silent_end: bool,
     /// The fault keeps a stopped cluster from forming a primary component.
     pub prevents_bootstrap: bool,
     /// The ids of the rules from other sources whose findings this one confirms or causes.

@@ -102,7 +102,7 @@ impl Step {
     /// Returns the words that precede `check`. The check of a cause describes the fault, which nobody should wait for.
     pub fn check_lead_in(&self) -> &'static str {
         let confirms_cause = self.stage == RunbookStage::Confirm && self.action == Action::Inspect;
-        if confirms_cause && self.postcondition.is_none() { "Confirmed if" } else { "Continue when" }
+        if confirms_cause && self.postcondition.is_none() { "The cause is confirmed if" } else { "Continue when" }
     }
 
     /// Iterates over the branches that are specific to this step.

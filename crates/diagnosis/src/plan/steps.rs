@@ -172,7 +172,7 @@ fn describe_divergence(node: &Node) -> &'static str {
         Divergence::Ahead => "it is ahead of the position from which the cluster was bootstrapped",
         Divergence::MayBeAhead => "it may be ahead of the position from which the cluster was bootstrapped",
         Divergence::UnknownHistory => "it joined without a position or a state transfer",
-        Divergence::Unexplained => "its log does not show how it reached its current position",
+        Divergence::Unexplained => "it has applied changes that its log does not account for",
         Divergence::Outvoted => "it was found to be inconsistent and left the cluster",
         Divergence::DisputedVote => "its data may be correct even though it lost an inconsistency vote",
         Divergence::Differs => "its data differs from that of the other members",
@@ -434,7 +434,7 @@ impl<'a> Steps<'a> {
         }
         let outcome = format!(
             "{} If the cause is not confirmed, skip its fix and see the other causes in `galera-rca --full`.",
-            check.refutation()
+            check.refutation_with("The cause is ruled out if")
         );
         step.or_else(outcome, Vec::new())
     }
@@ -754,7 +754,7 @@ impl<'a> Steps<'a> {
     /// Waits until a member is no longer the donor of an aborted transfer. Its script does not notice that the joiner was
     /// stopped, and would send its backup into the next transfer.
     pub(super) fn wait_for_donor(self, member: &Node) -> Step {
-        let text = "Wait until any SST from a failed start has ended, because it would disrupt the next one.";
+        let text = "If an SST from a failed start is still running, wait for it to end. It would disrupt the next SST.";
         let step = Step::new(Rejoin, Action::Wait, text).on_node(NodeRole::Member, member);
         step.until_synced(&self.shell(&member.name))
     }
@@ -769,7 +769,7 @@ impl<'a> Steps<'a> {
             "If there is not enough space, delete the files instead of moving them, because the cluster has all of \
              their data. Alternatively, add space:"
         } else {
-            "If there is not enough space, free or add some, and do not start the server until its data has been \
+            "If there is not enough space, free up or add space first, and do not start the server until its data has been \
              backed up:"
         };
         Some(step.or_else(outcome, vec![Step { stage, ..self.collect() }]))
@@ -778,12 +778,10 @@ impl<'a> Steps<'a> {
     pub(super) fn move_data_aside(self, node: &Node) -> Step {
         let shell = self.shell(&node.name);
         let warning = match node.unique {
-            Some(_) => {
-                format!(
-                    "Keep that backup: this node may have the only copy of some rows, because {}.",
-                    describe_divergence(node)
-                )
-            }
+            Some(_) => format!(
+                "Keep that backup. This node may have rows that no other node has: {}.",
+                describe_divergence(node)
+            ),
             None => "Keep that backup until the cluster is verified.".to_owned(),
         };
         let backup = if shell.is_host() { "a backup directory" } else { "a backup" };

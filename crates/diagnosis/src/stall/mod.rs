@@ -109,7 +109,7 @@ fn missing_snapshots(nodes: &[NodeSample], matches: &[StallMatch<'_>], is_inconc
     let reporter =
         nodes.iter().find(|node| node.has_counters() && metric::unsampled_member_count(node, nodes) > Some(0.0));
     let unsampled = reporter.map(|node| unsampled_hosts(node, nodes)).unwrap_or_default();
-    request("snapshots", unsampled, "each node shows only its own locks and pauses; run galera-rca stall on that node");
+    request("snapshots", unsampled, "each node shows only its own locks and pauses, so run galera-rca stall there");
     for node in nodes {
         if let Some(error) = node.activity.statement_errors.first() {
             request("the tables that could not be read", vec![&node.name], error);
