@@ -289,7 +289,7 @@ fn invalid_options_and_refused_connections_are_diagnosed() {
     case.node().stop();
 
     case.cluster.nodes[0].stop();
-    case.assert_cluster_fault("peers-refuse-connection", |cluster| {
+    case.assert_cluster_fault("no-primary-to-join", |cluster| {
         cluster.nodes[0].bootstrap();
         cluster.nodes[0].wait_until_synced();
     });

@@ -47,7 +47,7 @@ const EXPECTATIONS: [(&str, Expectation, Expectation); 30] = [
     ("tls-options-incomplete", ("is missing", Lacks("ssl_key=")), ("both are set", Matches("ssl_cert=.*ssl_key="))),
     ("tls-own-key-too-small", ("(1024 bit)' or less", Matches(r"\(512 bit")), ("or id-ecPublicKey", Matches("id-ecPublicKey"))),
     ("peers-do-not-answer", ("times out", Matches("(?i)timed? ?out")), ("connects", Matches("succeeded|open|Connected"))),
-    ("peers-refuse-connection", ("no process is listening", Lacks("NODE1:4567")), ("mariadbd is listening", Matches("NODE1:4567"))),
+    ("no-primary-to-join", ("no node reports Primary", Lacks("\tPrimary")), ("a node reports Primary", Matches("\tPrimary"))),
     ("cluster-name-mismatch", ("names differ", Matches("=life\n.*=live|=live\n.*=life")), ("are the same", Matches("=live\n.*=live"))),
     ("all-peer-names-unresolved", ("does not resolve", Lacks(".")), ("resolve", WithReplacement("db1.galera.invalid", "localhost", &Matches("localhost")))),
     ("cluster-address-without-scheme", ("not begin with gcomm://", Matches("address = 127")), ("begins with gcomm://", Matches("= gcomm://"))),
