@@ -45,9 +45,14 @@ impl CollectionGap {
         (1..=MAX_GAPS).zip(text.lines()).map(gap).collect()
     }
 
+    /// Returns whether the server was not queried because it is not running.
+    pub fn is_server_stopped(&self) -> bool {
+        self.text.contains(NO_SERVER_PROCESS) || self.text.contains(SERVER_STOPPED)
+    }
+
     /// Returns the observation that the node's server is not running or not listening, if that is why it was not queried.
     pub fn observation(&self) -> Option<LiveObservation> {
-        let fact = if self.text.contains(NO_SERVER_PROCESS) || self.text.contains(SERVER_STOPPED) {
+        let fact = if self.is_server_stopped() {
             LiveFact::NotRunning
         } else if self.text.strip_prefix(NO_STATUS_PREFIX).is_some_and(|error| error.starts_with(CONNECTION_ERROR)) {
             LiveFact::NotListening

@@ -170,12 +170,12 @@ impl NodeFiles {
         };
         observed.extend(self.gaps.iter().filter(|gap| !has_never_run(&gap.node)).filter_map(CollectionGap::finding));
         observed.extend(failures);
-        missing.extend(self.gaps.iter().filter(|gap| gap.finding().is_none() && gap.observation().is_none()).map(
-            |gap| MissingEvidence {
+        for gap in self.gaps.iter().filter(|gap| gap.finding().is_none() && !gap.is_server_stopped()) {
+            missing.push(MissingEvidence {
                 what: printable(format!("the files that could not be collected from {}", gap.node).as_bytes()),
                 why: printable(gap.text.as_bytes()),
-            },
-        ));
+            });
+        }
         if let Some(release) = self.options.upgrade_to {
             let (obstacles, unverified) = upgrade::findings(release, nodes, logs, snapshots);
             findings.extend(obstacles);

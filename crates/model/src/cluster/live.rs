@@ -40,7 +40,7 @@ pub enum LiveFact {
     Status(StatusReport),
     /// The host has no server process.
     NotRunning,
-    /// The host has a server process, which does not listen on its socket.
+    /// Nothing listens on the server's socket. Any server process on the host may belong to another instance.
     NotListening,
     /// The description of the server's container or pod, taken just before its log was read.
     Container(Box<Container>),
@@ -160,7 +160,10 @@ impl StatusReport {
 impl<'a> ClusterModel<'a> {
     /// Adds observations of hosts and servers. A node that no log mentions becomes a node of the first cluster.
     pub fn observe(&mut self, observations: &'a [LiveObservation]) {
-        for observation in observations {
+        // What a closed socket means depends on the state of the unit, so it is applied last.
+        let (closed_sockets, others): (Vec<_>, Vec<_>) =
+            observations.iter().partition(|observation| matches!(observation.fact, LiveFact::NotListening));
+        for observation in others.into_iter().chain(closed_sockets) {
             let name = observation.node.as_str();
             let key = self.nodes.keys().copied().find(|(_, known)| *known == name);
             let key = key.unwrap_or((ClusterId::MAIN, self.display_name(ClusterId::MAIN, name)));
@@ -175,7 +178,7 @@ impl<'a> ClusterModel<'a> {
             match &observation.fact {
                 LiveFact::Status(status) => self.observe_status(&mut node, observation, status),
                 LiveFact::NotRunning => self.observe_absence(&mut node, observation),
-                LiveFact::NotListening => self.observe_start(&mut node),
+                LiveFact::NotListening => self.observe_closed_socket(&mut node),
                 LiveFact::Container(container) => {
                     node.live.container = Some(container);
                     if container.is_stopped() {
@@ -222,9 +225,11 @@ impl<'a> ClusterModel<'a> {
         }
     }
 
-    /// Records a start that the log does not show. A server that the log shows in service may only use another socket.
-    fn observe_start(&self, node: &mut NodeHistory<'a>) {
-        if node.log.is_some() && node.current().is_some_and(|current| current.state.has_ended()) {
+    /// Records a start that the log does not show, if the node's unit is active. A server that the log shows in service
+    /// may only use another socket.
+    fn observe_closed_socket(&self, node: &mut NodeHistory<'a>) {
+        let is_unit_active = node.live.unit.is_some_and(|(unit, _)| unit.is_active);
+        if is_unit_active && node.log.is_some() && node.current().is_some_and(|current| current.state.has_ended()) {
             self.push_live_state(node, OperationalState::Joining);
         }
     }
