@@ -236,3 +236,28 @@ fn servers_under_pacemaker_are_started_only_in_maintenance_mode() {
         assert_in_order(&steps, &["maintenance-mode=true", "pkill", "systemctl start", "maintenance-mode=false"]);
     }
 }
+
+#[test]
+fn an_earlier_archive_does_not_hide_a_failed_backup() {
+    let steps = runbook("two-containers-share-a-volume", &[]).steps;
+    let step = steps.iter().find(|step| step.action == Action::MoveDataAside).expect("a backup step");
+    let check = &step.postcondition.as_ref().expect("a check").run;
+    let sandbox = Sandbox::new();
+    // This function stands in for Docker: it runs the command that follows the image.
+    let docker = r#"docker() {
+        [ "$1" = run ] || { echo image; return; }
+        while [ "$1" != --entrypoint= ]; do shift; done
+        shift 2; "$@"
+    }"#;
+    let run = |command: &str| {
+        let command = command.replace("<container>", "db3").replace("/var/lib/mysql", "volume");
+        let script = format!("{docker}\n{command}");
+        let output = Command::new("sh").args(["-c", &script]).current_dir(sandbox.path("")).output().expect("sh");
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    };
+    sandbox.write("volume/mysql/db.MAD", "old rows");
+    run(&step.run.join("\n"));
+    assert_eq!(run(check), "saved\n");
+    sandbox.write("volume/mysql/db.MAD", "rows that no archive has");
+    assert_eq!(run(check), "");
+}
