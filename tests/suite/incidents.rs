@@ -225,3 +225,11 @@ fn warning_that_recurs_in_separate_outages_is_the_cause_of_each() {
     let rules = Vec::from_iter(list(&sandbox, &["db1.log"]).iter().map(|incident| incident["rule"].clone()));
     assert_eq!(rules, ["state-file-missing"; 2]);
 }
+
+#[test]
+fn the_death_of_an_idle_server_is_dated_by_its_peers() {
+    // The last line of node1 is from 11:30:24, and it was killed at 11:30:40.
+    let output = Sandbox::new().run_at_root(&["incidents", "--json", "tests/outages/idle-server-killed"]).json();
+    let incident = output["incidents"].as_array().and_then(|incidents| incidents.last()).expect("an incident");
+    assert_eq!(incident["from"], "2026-12-27T11:30:42");
+}

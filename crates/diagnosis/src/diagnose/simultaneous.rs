@@ -44,8 +44,6 @@ pub(crate) struct LastOccurrence {
     at: Option<NaiveDateTime>,
     /// The largest time difference at which another occurrence is the same event.
     tolerance: TimeDelta,
-    /// The finding reports a log that stops without a shutdown.
-    is_silent_end: bool,
     /// The last view of a server that ended without logging its end. The last lines of idle servers can be hours apart,
     /// but servers that share their last view never saw each other leave and therefore died together.
     view_at_death: Option<(GaleraId, u64)>,
@@ -62,13 +60,7 @@ impl LastOccurrence {
             burst.map(|burst| burst.process).filter(has_died).and_then(|process| log.last_view(process));
         // A surviving peer would notice a death within the suspect timeout.
         let tolerance = if is_silent_end { EvsTimeouts::of(log).suspect } else { SAME_EVENT_WINDOW };
-        Self {
-            cluster: log.cluster,
-            at: burst.and_then(|burst| burst.first.instant()),
-            tolerance,
-            is_silent_end,
-            view_at_death,
-        }
+        Self { cluster: log.cluster, at: burst.and_then(|burst| burst.first.instant()), tolerance, view_at_death }
     }
 
     /// Returns whether both are the same event: in one cluster, and in the same last view or, if a view is unknown,
@@ -103,7 +95,7 @@ pub(super) fn merge<'a>(mut findings: Vec<NodeFinding<'a>>, answers: &Rc<QuorumA
             let is_past_fault = first.observed.resolved.is_some() && first.severity > Severity::Info;
             let is_other_incident = is_past_fault && first.scope.incident != finding.scope.incident;
             // Servers that died together remain one event even if only some of them have been restarted.
-            let has_same_status = finding.last_occurrence.is_silent_end
+            let has_same_status = finding.scope.is_silent_end
                 || (first.observed.resolved.is_some() == finding.observed.resolved.is_some()
                     && !is_other_incident
                     && (first.severity == Severity::Info) == (finding.severity == Severity::Info));

@@ -289,6 +289,13 @@ impl<'a> ClusterModel<'a> {
         found
     }
 
+    /// Returns the earliest time at which a server can have died, if a peer noticed its death at the start of `outage`.
+    /// An idle server can die long after its last line, but a peer excludes it once its suspect timeout has passed.
+    pub fn earliest_death(&self, node: &NodeHistory<'_>, outage: &Outage) -> Option<NaiveDateTime> {
+        let noticed = outage.start.at.filter(|_| node.log != Some(outage.start.log))?;
+        Some(noticed - EvsTimeouts::of(&self.logs[outage.start.log]).suspect)
+    }
+
     /// Records that the host or a message reported the end of a node's last server process at `line`, which must follow
     /// everything that the server logged about its state. `reason` is the text of that line.
     pub fn record_exit(&mut self, node: NodeKey<'a>, state: OperationalState, line: Moment, reason: String) {

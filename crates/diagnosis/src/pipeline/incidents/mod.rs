@@ -10,7 +10,7 @@ use galera_rca_document::incident::{Incident, IncidentKind, NodeOutage};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{ClusterOutage, Diagnosis, Source};
 use galera_rca_model::cluster::incidents::IncidentId;
-use galera_rca_model::cluster::thresholds::{CLOCK_SKEW, EvsTimeouts, MAX_CONNECT_TIME};
+use galera_rca_model::cluster::thresholds::{CLOCK_SKEW, MAX_CONNECT_TIME};
 use galera_rca_model::cluster::{ClusterModel, NodeHistory, Outage};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_rules::schema::Severity;
@@ -62,12 +62,11 @@ pub(super) fn list<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>]) -> Ve
         incident.is_open |= fault.effect.is_some();
         // A cause precedes its outage, and the lines of an open fault continue after the outage has begun.
         if let Some((first, last)) = root.observed.latest.filter(|_| root.severity >= Severity::Error) {
-            // An idle server can die long after its last line, but its peers notice that within the suspect timeout.
-            let was_noticed = root.scope.is_silent_end && root.observed.first_lost_contact.is_some();
-            let noticed =
-                incident.outages.iter().filter_map(|(_, outage)| outage.start.at).min().filter(|_| was_noticed);
-            let not_before = noticed.map(|noticed| noticed - EvsTimeouts::DEFAULT.suspect);
-            incident.from = incident.from.min(Some(first).max(root.observed.began).max(not_before));
+            let first_outage = incident.outages.iter().min_by_key(|(_, outage)| outage.start.at);
+            let earliest_death = first_outage
+                .filter(|_| root.scope.is_silent_end)
+                .and_then(|(node, outage)| effects.model.earliest_death(node, outage));
+            incident.from = incident.from.min(Some(first).max(root.observed.began).max(earliest_death));
             incident.to = incident.to.max(Some(last));
         }
     }
