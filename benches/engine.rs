@@ -16,7 +16,7 @@ use galera_rca_scan::block::ScanScratch;
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::Session;
 
-const SAMPLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/samples/tls-untrusted-ca/node3.log");
+const SAMPLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../samples/tls-untrusted-ca/node3.log");
 
 fn sample_log() -> Vec<u8> {
     std::fs::read(SAMPLE).expect("a sample")
@@ -77,7 +77,7 @@ fn bench_matching(criterion: &mut Criterion) {
 /// Concatenates the logs of all sample incidents, so that the rules of every area have matches.
 fn all_sample_logs() -> Vec<u8> {
     let mut paths = Vec::new();
-    for incident in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/samples")).expect("samples").flatten() {
+    for incident in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../samples")).expect("samples").flatten() {
         let Ok(files) = std::fs::read_dir(incident.path()) else { continue };
         paths.extend(files.flatten().map(|file| file.path()));
     }

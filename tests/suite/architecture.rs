@@ -4,8 +4,10 @@
 //! The rules apply to `src/` and `crates/*/src/`. Tests, build scripts and `xtask/` are exempt. All paths are relative
 //! to the repository root, and a path in a list stands for a directory or a file, with or without `.rs`.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use regex::Regex;
 
@@ -13,6 +15,7 @@ use crate::support::repo_root;
 
 /// The library crates, from the lowest layer to the highest. Each may depend only on those before it.
 const CRATE_ORDER: &[&str] = &[
+    "features",
     "log",
     "rules",
     "builtin",
@@ -152,11 +155,27 @@ fn each_crate_depends_only_on_lower_layers() {
     }
 }
 
+/// Otherwise `cargo test` would compile most crates again after `cargo run`.
+#[test]
+fn development_dependencies_enable_no_further_features() {
+    let packages = |edges: &str| {
+        let mut tree = Command::new(env!("CARGO"));
+        tree.args(["tree", "--frozen", "--prefix=none", "--format={p} {f}", "--edges", edges]);
+        let output = tree.current_dir(repo_root()).output().expect("cargo runs");
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let text = String::from_utf8_lossy(&output.stdout).into_owned();
+        BTreeSet::from_iter(text.lines().map(|line| line.trim_end_matches(" (*)").to_owned()))
+    };
+    let (program, tests) = (packages("normal,build"), packages("normal,build,dev"));
+    let changed = Vec::from_iter(program.difference(&tests));
+    assert!(changed.is_empty(), "the tests enable more features of {changed:?}; add them to crates/features");
+}
+
 #[test]
 fn modules_of_the_diagnosis_crate_have_no_import_cycle() {
     let root = PathBuf::from("crates/diagnosis/src");
     let import = Regex::new(r"(?m)^[^/\n]*\bcrate::(\w+)").expect("a pattern");
-    let mut imports = std::collections::BTreeSet::new();
+    let mut imports = BTreeSet::new();
     for file in rust_files(&root) {
         let module = file.strip_prefix(&root).expect("inside the crate").with_extension("");
         let module = module.iter().next().expect("a name").to_string_lossy().into_owned();
