@@ -279,7 +279,7 @@ fn provider_file_faults_and_busy_port_are_diagnosed() {
 
 #[test]
 #[ignore = "needs root and MariaDB"]
-fn invalid_options_and_refused_connections_are_diagnosed() {
+fn invalid_options_and_a_start_without_peers_are_diagnosed() {
     let mut cluster = TestCluster::new(2);
     // The last fault stops the server only after it has joined. The extra weight keeps node1 from losing quorum then.
     cluster.nodes[0].set_provider_option("pc.weight", "3");

@@ -257,11 +257,7 @@ impl ReportWriter<'_> {
                 _ => groups.push((doubt, Vec::from_iter(doubt.node()))),
             }
         }
-        let mut needs = groups.iter().map(|(doubt, names)| describe_need(doubt, names));
-        let mut request = format!("To find out, {}.", needs.next().unwrap_or_default());
-        for (need, opening) in needs.zip(["Also", "In addition,"].into_iter().cycle()) {
-            request = format!("{request} {opening} {need}.");
-        }
+        let request = describe_needs(groups.iter().map(|(doubt, names)| need_for(doubt, names)));
         let mut names: Vec<&str> = self.history.doubts.iter().filter_map(Doubt::node).collect();
         names.sort_unstable();
         names.dedup();
@@ -417,16 +413,45 @@ fn describe_loss(names: &[&str], loss: &Loss) -> String {
     format!("{} {state} when {event}{origin}.{extent}", format_name_list(names))
 }
 
-/// Says what would remove a doubt about the nodes called `names`, as an instruction.
-fn describe_need(doubt: &Doubt, names: &[&str]) -> String {
+/// What would remove a doubt.
+enum Need {
+    /// An instruction, such as `run galera_recovery on db1`.
+    Action(String),
+    /// A noun phrase, such as `the earlier logs of db1`.
+    Logs(String),
+}
+
+/// Asks for each action in a sentence of its own, and then for all logs in one sentence.
+fn describe_needs(needs: impl Iterator<Item = Need>) -> String {
+    let (mut instructions, mut logs) = (Vec::new(), Vec::new());
+    for need in needs {
+        match need {
+            Need::Action(instruction) => instructions.push(instruction),
+            Need::Logs(phrase) => logs.push(phrase),
+        }
+    }
+    match logs.split_last() {
+        Some((only, [])) => instructions.push(format!("provide {only}")),
+        Some((last, leading)) => instructions.push(format!("provide {}, as well as {last}", leading.join(", "))),
+        None => {}
+    }
+    format!("To find out, {}.", instructions.join(". Also "))
+}
+
+/// Returns what would remove a doubt about the nodes called `names`.
+fn need_for(doubt: &Doubt, names: &[&str]) -> Need {
     let (logs, names) = (if names.len() == 1 { "log" } else { "logs" }, format_name_list(names));
     match doubt {
-        Doubt::UnknownPosition(_) => format!("run galera_recovery on {names} before starting any node"),
-        Doubt::UncomparedData(_) => format!("compare the rows on {names} with those of the cluster before any SST"),
-        Doubt::RanStandalone(_) => format!("run `galera-rca compare --rows`, because {names} ran without Galera"),
-        Doubt::UnexplainedPosition(_) => format!("provide the earlier logs of {names}"),
-        Doubt::MissingLog(_) => format!("provide the complete {logs} of {names}"),
-        Doubt::UnknownMembers => "provide the logs of the other members".to_owned(),
-        Doubt::UnloggedPeriod => "provide logs that cover the whole period".to_owned(),
+        Doubt::UnknownPosition(_) => Need::Action(format!("run galera_recovery on {names} before starting any node")),
+        Doubt::UncomparedData(_) => {
+            Need::Action(format!("compare the rows on {names} with those of the cluster before an SST replaces them"))
+        }
+        Doubt::RanStandalone(_) => {
+            Need::Action(format!("run `galera-rca compare --rows`, because {names} ran without Galera"))
+        }
+        Doubt::UnexplainedPosition(_) => Need::Logs(format!("the earlier logs of {names}")),
+        Doubt::MissingLog(_) => Need::Logs(format!("the complete {logs} of {names}")),
+        Doubt::UnknownMembers => Need::Logs("the logs of the other members".to_owned()),
+        Doubt::UnloggedPeriod => Need::Logs("logs that cover the whole period".to_owned()),
     }
 }

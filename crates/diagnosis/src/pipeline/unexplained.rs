@@ -15,8 +15,8 @@ use crate::diagnose::platform_detection::{container_platforms, detect_platform};
 use crate::diagnose::quorum::with_loss_of;
 use crate::diagnose::title::format_name_list;
 
-/// The confidence in an effect as the answer, unless its members were shut down cleanly. The real cause is then something
-/// that the evidence does not show.
+/// The highest confidence of a diagnosis that reports only an effect, because its real cause is not in the evidence. It
+/// does not apply to members that were shut down cleanly.
 const UNEXPLAINED_CONFIDENCE: f64 = 0.7;
 
 /// A failing member, and its state as the document reports it.
@@ -37,16 +37,17 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
     let mut result = Vec::new();
     let is_outage_explained = failures.iter().any(|fault| fault.effect >= Some(Effect::ClusterDown));
     let is_cluster_reported = effects.last_of_down_cluster.is_some() && !is_outage_explained;
-    let is_blamed = |name: &str| failures.iter().any(|fault| fault.root.nodes().any(|node| node == name));
-    let mut dead = members.clone();
-    dead.retain(|member| has_died_unnoticed(member.node) && !is_blamed(&member.status.node));
-    if is_cluster_reported && !dead.is_empty() {
-        let names = format_name_list(&Vec::from_iter(dead.iter().map(|member| member.node.name)));
-        let check = finding_for("member-died-unnoticed", &dead).with_text("node", names);
-        result.extend(to_fault(check, Effect::ClusterDown, &members, effects));
-    } else if is_cluster_reported {
-        let last = effects.last_of_down_cluster.map_or("", |node| node.name);
-        let check = finding_for("cluster-out-of-service", &members).with_text("last", last);
+    if is_cluster_reported {
+        let is_blamed = |name: &str| failures.iter().any(|fault| fault.root.nodes().any(|node| node == name));
+        let mut dead = members.clone();
+        dead.retain(|member| has_died_unnoticed(member.node) && !is_blamed(&member.status.node));
+        let check = if dead.is_empty() {
+            let last = effects.last_of_down_cluster.map_or("", |node| node.name);
+            finding_for("cluster-out-of-service", &members).with_text("last", last)
+        } else {
+            let names = format_name_list(&Vec::from_iter(dead.iter().map(|member| member.node.name)));
+            finding_for("member-died-unnoticed", &dead).with_text("node", names)
+        };
         result.extend(to_fault(check, Effect::ClusterDown, &members, effects));
     }
     let mut groups: Vec<Vec<FailingMember<'_>>> = Vec::new();

@@ -181,7 +181,7 @@ fn prevention(diagnosis: &Diagnosis) -> Option<FirstFix> {
     let text = match of_kind(RemedyKind::Fix) {
         Some(fix) => {
             let step = fix.detail.then.as_ref().map_or(&fix.step, |then| &then.fix_text);
-            format!("{step} This prevents a recurrence, if it has not been done already.")
+            format!("To prevent a recurrence, make sure that the following has been done: {step}")
         }
         None => "Nothing is left to repair.".to_owned(),
     };

@@ -243,7 +243,7 @@ impl ClusterState {
         let (name, reason) =
             self.nodes.iter().find_map(|node| Some((&node.name, node.reason_not_to_join_unseen_cluster()?)))?;
         Some(format!(
-            "{name} {reason}, and nothing shows that a running cluster has its data. An SST would replace that data."
+            "{name} {reason}, and it is not known whether a running cluster has its data. An SST would replace that data."
         ))
     }
 

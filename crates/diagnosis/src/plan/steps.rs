@@ -172,7 +172,7 @@ fn describe_divergence(node: &Node) -> &'static str {
         Divergence::Ahead => "it is ahead of the position from which the cluster was bootstrapped",
         Divergence::MayBeAhead => "it may be ahead of the position from which the cluster was bootstrapped",
         Divergence::UnknownHistory => "it joined without a position or a state transfer",
-        Divergence::Unexplained => "it has applied changes that its log does not account for",
+        Divergence::Unexplained => "its log does not explain where its current data came from",
         Divergence::Outvoted => "it was found to be inconsistent and left the cluster",
         Divergence::DisputedVote => "its data may be correct even though it lost an inconsistency vote",
         Divergence::Differs => "its data differs from that of the other members",
@@ -294,8 +294,8 @@ impl<'a> Steps<'a> {
         let files: Vec<String> =
             nodes.iter().filter(has_dump).map(|node| self.shell(&node.name).file_name(DUMP_SUFFIX)).collect();
         let (first, others) = files.split_first().filter(|(_, others)| !others.is_empty())?;
-        let text = "Copy the dumps to one host, and find the rows that exist on only one side. Ignore the mysql.wsrep_* \
-                    tables, which always differ.";
+        let text = "Copy the dumps to one host, and find the rows that exist on only one side. Ignore the \
+                    mysql.wsrep_* tables, which always differ.";
         let commands = others.iter().map(|other| format!("diff {first} {other}"));
         let step = Step::new(Rejoin, Action::Compare, text).running(commands, Risk::None);
         Some(step.or_else(
@@ -634,8 +634,9 @@ impl<'a> Steps<'a> {
             Some(EvidenceGap::SeveralClusters { have_same_name, .. }) => {
                 let text = "Collect the logs of one cluster at a time, and run `galera-rca runbook` on them.";
                 let step = Step::new(Rejoin, Action::Collect, text);
-                let merge = "If these nodes are meant to be one cluster, run the command with `--keep NODE` for the node with \
-                             the correct data. That plan backs up the data of the other clusters before replacing it.";
+                let merge = "If these nodes are meant to be one cluster, run the command with `--keep NODE` for the \
+                             node with the correct data. That plan backs up the data of the other clusters before \
+                             replacing it.";
                 if *have_same_name { step.unless(merge, Vec::new()) } else { step }
             }
             Some(EvidenceGap::TimeWindow) => {
@@ -754,7 +755,8 @@ impl<'a> Steps<'a> {
     /// Waits until a member is no longer the donor of an aborted transfer. Its script does not notice that the joiner was
     /// stopped, and would send its backup into the next transfer.
     pub(super) fn wait_for_donor(self, member: &Node) -> Step {
-        let text = "If an SST from a failed start is still running, wait for it to end. It would disrupt the next SST.";
+        let text = "If an SST from a failed start is still running, wait for it to end, so that it does not \
+                    interfere with the next one.";
         let step = Step::new(Rejoin, Action::Wait, text).on_node(NodeRole::Member, member);
         step.until_synced(&self.shell(&member.name))
     }
@@ -769,8 +771,8 @@ impl<'a> Steps<'a> {
             "If there is not enough space, delete the files instead of moving them, because the cluster has all of \
              their data. Alternatively, add space:"
         } else {
-            "If there is not enough space, free up or add space first, and do not start the server until its data has been \
-             backed up:"
+            "If there is not enough space, free up or add space first, and do not start the server until its data \
+             has been backed up:"
         };
         Some(step.or_else(outcome, vec![Step { stage, ..self.collect() }]))
     }

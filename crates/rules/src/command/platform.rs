@@ -119,7 +119,7 @@ const HOST_QUERIES: &[HostQuery] = &[
         keywords: &["Out of memory", "Killed process"],
         expected_output: Some((
             "the state is OOMKilled or the exit code is 137",
-            "the state and the exit code are different; the container has since been replaced or restarted",
+            "the output shows neither OOMKilled nor 137; the container has since been replaced or restarted",
         )),
         ..query("journalctl", Operation::ServiceStatus)
     },

@@ -23,7 +23,7 @@ pub(crate) fn quorum_loss(loss: &QuorumLoss<'_>) -> String {
     let share = format!("{names} had a weight of {weight} out of {total}");
     let mut sentences = vec![match &loss.kind {
         _ if are_weights_wrong => {
-            format!("{} of the {} members remained: {names}.", loss.members_with(remaining).count(), loss.members.len())
+            format!("Of the {} members, {names} remained.", loss.members.len())
         }
         LossKind::EvenSplit => format!("{share}, but quorum requires more than half."),
         LossKind::Disagreement(_) => format!("{share}, which is a majority."),

@@ -64,7 +64,7 @@ impl Steps<'_> {
                 let host = |node: &Node| {
                     shell_word(&node.name, CaptureType::Host).filter(|_| self.shell(&node.name).is_host())
                 };
-                // Only a log of its own shows that an arbitrator's name, which is often just garb, can be collected from.
+                // An arbitrator's name is often just garb. It is known to be a host only if its log was collected.
                 let arbitrators = self.state.arbitrators.iter().filter(|node| node.host.is_some()).filter_map(host);
                 let mut hosts = nodes.iter().map(host).collect::<Option<Vec<String>>>()?;
                 hosts.extend(arbitrators);
