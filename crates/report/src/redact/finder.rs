@@ -17,7 +17,7 @@ const TEXT_PREFIX_BYTES: usize = 32;
 const MIN_TRUNCATED_BYTES: usize = 3;
 
 /// No host, schema or table name is longer than this.
-const MAX_NAME_BYTES: usize = 320;
+pub(super) const MAX_NAME_BYTES: usize = 320;
 
 /// A line of this length may have been truncated without an ellipsis. Evidence, excerpts and the output of checks are cut
 /// at this length or later.
@@ -92,7 +92,8 @@ impl SecretFinder {
         }
         let is_small = literals.iter().map(|literal| literal.len()).sum::<usize>() <= MAX_DFA_LITERAL_BYTES;
         let kind = is_small.then_some(AhoCorasickKind::DFA);
-        let search = AhoCorasick::builder().ascii_case_insensitive(true).kind(kind).build(&literals);
+        // Names consist of common letters, so a prefilter would stop at nearly every position.
+        let search = AhoCorasick::builder().ascii_case_insensitive(true).prefilter(false).kind(kind).build(&literals);
         // Panicking is safer than continuing without a searcher, which would leave every secret in the output.
         let search = search.expect("known values are fewer than a search can hold");
         Self { automaton: search, patterns, addresses, pseudonyms: map.pseudonyms(), names, texts }
@@ -122,9 +123,9 @@ impl SecretFinder {
                 None => {}
             }
         }
-        let tables: Vec<Replacement<'_>> =
-            spans.iter().filter_map(|span| self.match_qualified_name(text, span.end)).collect();
-        spans.extend(tables);
+        for index in 0..spans.len() {
+            spans.extend(self.match_qualified_name(text, spans[index].end));
+        }
         let line_end = (text.len() >= MIN_CUT_LINE_BYTES).then_some(text.len());
         let ellipses =
             memchr::memchr_iter("…".as_bytes()[0], text).filter(|at| text[*at..].starts_with("…".as_bytes()));

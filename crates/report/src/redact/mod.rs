@@ -20,12 +20,13 @@ mod pseudonym_map;
 pub mod scan;
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::io;
 use std::sync::OnceLock;
 
 use common_words::is_generic_name;
-use finder::{Replacement, SecretFinder, apply_replacements};
+use finder::{MAX_NAME_BYTES, Replacement, SecretFinder, apply_replacements};
+use foldhash::fast::RandomState;
 use galera_rca_document::printable::{printable, printable_cow};
 use galera_rca_log::format::json_strings::{JsonStringValue, find_strings, rewrite};
 use galera_rca_log::format::spans::{EnvelopeSpans, envelope_spans, starts_with_envelope};
@@ -40,6 +41,12 @@ use scan::{FoundSecrets, ScanState};
 
 use crate::ticket::ReplacementCount;
 
+/// The list of recently learned names is emptied when it has this many entries.
+const MAX_RECENT_NAMES: usize = 16 << 10;
+
+/// The number of known names in a line with which each sensitive span is compared.
+const MAX_COMPARED_NAMES: usize = 16;
+
 /// Learns sensitive values from inputs and replaces them with pseudonyms.
 #[derive(Clone, Debug, Default)]
 pub struct Redactor {
@@ -48,6 +55,8 @@ pub struct Redactor {
     /// Whether names stay visible, so that only SQL statements, row values and passwords are redacted.
     keeps_names: bool,
     map: PseudonymMap,
+    /// The kinds under which each recent name has been learned. Nearly all names in a log are repetitions.
+    recent_names: HashMap<Box<[u8]>, Vec<NameKind>, RandomState>,
     /// What the lines learned so far imply for the next one.
     pub scan_state: ScanState,
     /// The pseudonyms of the secrets that were still present in the last redacted JSON value.
@@ -166,12 +175,30 @@ impl Redactor {
 
     /// Records a sensitive name, unless names are kept.
     fn add(&mut self, kind: NameKind, value: &[u8]) {
+        if self.keeps_names || self.is_repetition(kind, value) {
+            return;
+        }
         let value = printable_cow(value);
         let (kind, value) = normalize_host(kind, &value);
-        if !self.keeps_names && !self.map.contains(kind, value) {
+        if !self.map.contains(kind, value) {
             self.map.add(kind, value);
             self.finder.take();
         }
+    }
+
+    /// Returns whether this name was learned recently, and remembers it.
+    fn is_repetition(&mut self, kind: NameKind, value: &[u8]) -> bool {
+        if value.len() > MAX_NAME_BYTES {
+            return false;
+        }
+        if self.recent_names.get(value).is_some_and(|kinds| kinds.contains(&kind)) {
+            return true;
+        }
+        if self.recent_names.len() >= MAX_RECENT_NAMES {
+            self.recent_names.clear();
+        }
+        self.recent_names.entry(value.into()).or_default().push(kind);
+        false
     }
 
     /// Records an SQL statement, row value or password.
@@ -263,8 +290,14 @@ impl Redactor {
     fn replace_secrets<'a>(&self, text: &'a [u8], parts: &[SensitiveSpan], origin: TextOrigin) -> Cow<'a, [u8]> {
         let finder = self.finder();
         let mut spans = finder.find(text);
+        // The search has usually found a name already, and its replacement would take precedence. A long line can have
+        // thousands of names, so only the first are compared.
+        let found_count = if origin == TextOrigin::Log { spans.len().min(MAX_COMPARED_NAMES) } else { 0 };
         for part in parts {
-            self.add_replacements(text, *part, origin, &mut spans);
+            let is_same_range = |found: &Replacement<'_>| (found.start, found.end) == (part.start, part.end);
+            if !(matches!(part.kind, SpanKind::Named(_)) && spans[..found_count].iter().any(is_same_range)) {
+                self.add_replacements(text, *part, origin, &mut spans);
+            }
         }
         if origin != TextOrigin::Log {
             spans.retain(|span| !own_text::is_own_wording(text, span.start..span.end));

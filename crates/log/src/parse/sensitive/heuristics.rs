@@ -2,9 +2,12 @@
 //! directories, and UUIDs.
 
 use core::net::Ipv6Addr;
+use std::cell::RefCell;
+use std::collections::HashMap;
 use std::ops::Range;
 use std::sync::LazyLock;
 
+use foldhash::fast::RandomState;
 use regex::bytes::Regex;
 
 use super::allowlist::is_vendor_domain;
@@ -63,6 +66,17 @@ static HINT_REGEX: LazyLock<Regex> = LazyLock::new(|| Regex::new(HINT).expect("t
 static HINT_OR_UUID_REGEX: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(&format!("{HINT}|[0-9a-fA-F]{{8}}-")).expect("the hint is a valid regex"));
 
+/// Longer words are not cached.
+const MAX_CACHED_WORD_BYTES: usize = 64;
+
+/// The cache of a thread is emptied when it has this many words.
+const MAX_CACHED_WORDS: usize = 16 << 10;
+
+thread_local! {
+    /// The spans in recent words, as offsets in the word and without UUIDs. A log repeats the same few addresses.
+    static SPANS_BY_WORD: RefCell<HashMap<Box<[u8]>, Vec<SensitiveSpan>, RandomState>> = RefCell::default();
+}
+
 /// Returns the spans of `text` that look like sensitive values, in order. UUIDs are reported only if `include_uuids` is
 /// set.
 pub fn find_spans(text: &[u8], include_uuids: bool) -> Vec<SensitiveSpan> {
@@ -75,9 +89,31 @@ pub fn find_spans(text: &[u8], include_uuids: bool) -> Vec<SensitiveSpan> {
         // No value contains a space.
         let start = memchr::memrchr(b' ', &text[..hint_end]).map_or(0, |space| space + 1);
         end = memchr::memchr(b' ', &text[hint_end..]).map_or(text.len(), |space| hint_end + space);
-        find_spans_in_word(text, start..end, include_uuids, &mut spans);
+        // What follows `version` is no address. Otherwise, the spans in a word do not depend on its neighbors.
+        if include_uuids || end - start > MAX_CACHED_WORD_BYTES || is_preceded_by(text, start, b"version") {
+            find_spans_in_word(text, start..end, include_uuids, &mut spans);
+        } else {
+            append_cached_spans(&text[start..end], start, &mut spans);
+        }
     }
     spans
+}
+
+/// Appends the spans in `word`, which begins at `offset` of its line.
+fn append_cached_spans(word: &[u8], offset: usize, spans: &mut Vec<SensitiveSpan>) {
+    let in_line = |span: &SensitiveSpan| SensitiveSpan { start: offset + span.start, end: offset + span.end, ..*span };
+    SPANS_BY_WORD.with_borrow_mut(|cache| {
+        if let Some(known) = cache.get(word) {
+            return spans.extend(known.iter().map(in_line));
+        }
+        if cache.len() >= MAX_CACHED_WORDS {
+            cache.clear();
+        }
+        let mut found = Vec::new();
+        find_spans_in_word(word, 0..word.len(), false, &mut found);
+        spans.extend(found.iter().map(in_line));
+        cache.insert(word.into(), found);
+    });
 }
 
 /// Appends the spans within the range `word` of `text`.
@@ -236,6 +272,13 @@ mod tests {
         ] {
             assert_eq!(detect(harmless), [], "{harmless}");
         }
+    }
+
+    #[test]
+    fn a_cached_word_keeps_its_position_and_context() {
+        let starts = |text: &str| Vec::from_iter(find_spans(text.as_bytes(), false).iter().map(|span| span.start));
+        assert_eq!(starts("'5.7.44.1' and '5.7.44.1'"), [1, 16]);
+        assert_eq!(starts("5.7.44.1, version 5.7.44.1, host 5.7.44.1,"), [0, 33]);
     }
 
     #[test]
