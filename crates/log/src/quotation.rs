@@ -7,7 +7,8 @@ use std::ops::Range;
 use std::sync::LazyLock;
 
 use aho_corasick::{AhoCorasick, MatchKind};
-use memchr::memmem;
+
+use crate::parse::{find_short, rfind_short};
 
 /// Programs that log the commands of users, or that forward or analyze the logs of others.
 const QUOTING_PROGRAMS: [&str; 32] = [
@@ -127,8 +128,8 @@ impl<'a> Quotations<'a> {
             let length = match MARKERS[marker.pattern().as_usize()].1 {
                 End::WholeLine => return whole_line(),
                 End::Line => None,
-                End::First(text) => memmem::find(rest, text.as_bytes()),
-                End::Last(text) => memmem::rfind(rest, text.as_bytes()),
+                End::First(text) => find_short(rest, text.as_bytes()),
+                End::Last(text) => rfind_short(rest, text.as_bytes()),
                 End::ErrorCode => error_code_start(rest).and_then(|code| memchr::memrchr(b'\'', &rest[..code])),
                 End::ExitStatus => exit_status_start(rest),
             };
@@ -185,5 +186,5 @@ pub(crate) fn error_code_start(line: &[u8]) -> Option<usize> {
 
 /// Returns the offset of `: 32 (Broken pipe)` behind a command line.
 fn exit_status_start(text: &[u8]) -> Option<usize> {
-    memmem::rfind(text, b": ").filter(|colon| text.get(colon + 2).is_some_and(u8::is_ascii_digit))
+    rfind_short(text, b": ").filter(|colon| text.get(colon + 2).is_some_and(u8::is_ascii_digit))
 }

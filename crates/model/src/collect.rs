@@ -188,7 +188,9 @@ impl<'a> Collector<'a> {
                 inner: scanned.block.origins.get(inner_start..).unwrap_or_default(),
                 matched_signatures: &[],
             };
-            self.times.observe_envelope(hit, record.inner.first().and_then(|origin| origin.envelope_time));
+            if let Some(origin) = record.inner.first() {
+                self.times.observe_envelope(hit, origin.envelope_time);
+            }
             let preceding_text = &scanned.block.text[..hit.range.start];
             if let [Event::ServerStart { .. }, ..] = scanned.events[hit.events.clone()] {
                 lifecycle::record_last_output(

@@ -21,6 +21,8 @@ pub struct Prefilter {
     pub literals: Vec<String>,
     /// True if every line that contains a literal also matches, so the regex need not run.
     pub exact: bool,
+    /// Another text that occurs in every match. A line without it is rejected before the regex is compiled or run.
+    pub second_literal: Option<String>,
 }
 
 /// The reason why a regex has no usable literals.
@@ -63,9 +65,22 @@ pub(crate) fn build_prefilter(regex: &str, frequencies: &NgramFrequencies) -> Re
         Some(shortest) if shortest.len() < MIN_LITERAL_BYTES => Err(PrefilterError::TooShort(shortest.clone())),
         Some(_) => {
             let exact = is_exact(&hir, &literals);
-            Ok(Prefilter { literals, exact })
+            let is_other = |text: &&str| literals.iter().all(|literal| !literal.contains(text));
+            let others = required_texts(&hir).into_iter().filter(is_other);
+            let second_literal = others.min_by_key(|text| (text.len() < MIN_LITERAL_BYTES, frequencies.cost(text)));
+            Ok(Prefilter { second_literal: second_literal.map(str::to_owned), literals, exact })
         }
         None => Err(PrefilterError::NoRequiredLiteral),
+    }
+}
+
+/// Returns the literal parts of a regex that are outside all alternations and repetitions.
+fn required_texts(hir: &Hir) -> Vec<&str> {
+    match hir.kind() {
+        HirKind::Literal(Literal(bytes)) => Vec::from_iter(str::from_utf8(bytes)),
+        HirKind::Capture(capture) => required_texts(&capture.sub),
+        HirKind::Concat(parts) => parts.iter().flat_map(required_texts).collect(),
+        _ => Vec::new(),
     }
 }
 
@@ -234,5 +249,13 @@ mod tests {
     #[test]
     fn short_literals_are_rejected() {
         assert_eq!(error(r"out\d+"), Some(PrefilterError::TooShort("out".into())));
+    }
+
+    #[test]
+    fn the_second_literal_occurs_in_every_match() {
+        let second = |regex| build_prefilter(regex, &NgramFrequencies::default()).unwrap_or_default().second_literal;
+        assert_eq!(second(r"Access denied for user \S+(?<end>@db)").as_deref(), Some("@db"));
+        assert_eq!(second(r"Access denied for user \S+(?:@db)?"), None);
+        assert_eq!(second(r"Access denied for user \S+(?:@db|#x)"), None);
     }
 }

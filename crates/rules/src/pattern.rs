@@ -1,62 +1,39 @@
 //! The two kinds of text tests in rules: regexes for log lines, and `where` filters for the fields of typed events.
 
-use std::ops::Range;
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
+use memchr::memmem::Finder;
 use regex::bytes::{Regex, RegexBuilder};
-use regex_automata::util::syntax;
-use regex_automata::{Input, meta};
 use serde::{Deserialize, Serialize};
 
 /// The size limit of one compiled regex. It bounds the memory that a user's rule can take.
 const MAX_COMPILED_BYTES: usize = 1 << 20;
 
-/// A pattern gets a DFA after it has searched this many bytes. Building the DFA costs about as much as those searches.
-const DFA_AFTER_BYTES: usize = 16 << 10;
-
-/// At most this many patterns get a DFA. The patterns that run most often are the first to qualify.
-const MAX_DFAS: usize = 100;
-
-/// The number of patterns in this process that have qualified for a DFA.
-static DFA_REQUESTS: AtomicUsize = AtomicUsize::new(0);
-
 /// A rule's regular expression, compiled on first use.
 ///
 /// The literal prefilter selects only a few patterns for a given log, so most are never compiled. A pattern that does
 /// not compile matches nothing; `rules lint` reports it.
-///
-/// A pattern is first compiled to an NFA of about 10 KiB. A lazy DFA is several times as fast, but needs about 80 KiB,
-/// so only the patterns that run often get one. Both give the same results.
 #[derive(Debug, Default, Deserialize, Serialize)]
-pub struct LazyRegex {
+pub struct RuleRegex {
     /// The expression as written in the rule file.
     pub source: String,
+    /// A text that occurs in every match, if one is known. Searching for it is cheaper than running the regex.
+    required_text: Option<String>,
     #[serde(skip)]
-    nfa: OnceLock<Option<meta::Regex>>,
+    finder: OnceLock<Finder<'static>>,
     #[serde(skip)]
-    dfa: OnceLock<Option<Regex>>,
-    /// Set once the pattern has qualified for a DFA. It is false if [`MAX_DFAS`] was reached before.
-    #[serde(skip)]
-    uses_dfa: OnceLock<bool>,
-    /// The total length of the texts that [`Self::is_match`] was given before the pattern qualified.
-    #[serde(skip)]
-    searched_bytes: AtomicUsize,
+    compiled: OnceLock<Option<Regex>>,
 }
 
-/// The byte ranges of the first match of a [`LazyRegex`].
-#[derive(Debug, PartialEq, Eq)]
-pub struct PatternMatch<'a> {
-    /// The range of the entire match.
-    pub whole: Range<usize>,
-    /// The name and range of each named group that participated in the match.
-    pub groups: Vec<(&'a str, Range<usize>)>,
-}
-
-impl LazyRegex {
+impl RuleRegex {
     /// Creates a pattern without compiling or validating it.
     pub fn new(source: &str) -> Self {
         Self { source: source.to_owned(), ..Self::default() }
+    }
+
+    /// Sets a text that occurs in every match, so that [`Self::is_match`] can reject most other texts early.
+    pub(crate) fn requiring(self, required_text: Option<String>) -> Self {
+        Self { required_text, ..self }
     }
 
     /// Returns true if the regex has named capture groups.
@@ -64,62 +41,33 @@ impl LazyRegex {
         self.source.contains("(?<") || self.source.contains("(?P<")
     }
 
-    /// Returns the regex with a lazy DFA, however rarely it runs. Returns `None` if it is invalid or exceeds the size
-    /// limit, which `rules lint` reports.
+    /// Returns the compiled regex, or `None` if it is invalid or exceeds the size limit.
     pub fn compiled(&self) -> Option<&Regex> {
-        self.dfa.get_or_init(|| compile(&self.source).ok()).as_ref()
+        self.compiled.get_or_init(|| compile(&self.source).ok()).as_ref()
     }
 
     /// Returns true if the regex matches anywhere in `text`.
     pub fn is_match(&self, text: &[u8]) -> bool {
-        if self.should_use_dfa(text.len())
-            && let Some(regex) = self.compiled()
+        if let Some(required) = &self.required_text
+            && self.finder.get_or_init(|| Finder::new(required).into_owned()).find(text).is_none()
         {
-            return regex.is_match(text);
+            return false;
         }
-        self.nfa().is_some_and(|nfa| nfa.search_with(&mut nfa.create_cache(), &Input::new(text)).is_some())
-    }
-
-    /// Returns the first match in `text`, with its named groups.
-    pub fn find(&self, text: &[u8]) -> Option<PatternMatch<'_>> {
-        let nfa = self.nfa()?;
-        let mut captures = nfa.create_captures();
-        nfa.search_captures_with(&mut nfa.create_cache(), &Input::new(text), &mut captures);
-        let whole = captures.get_match()?.range();
-        let names = nfa.group_info().all_names().filter_map(|(_, _, name)| name);
-        let groups = names.filter_map(|name| Some((name, captures.get_group_by_name(name)?.range()))).collect();
-        Some(PatternMatch { whole, groups })
+        self.compiled().is_some_and(|regex| regex.is_match(text))
     }
 
     /// Returns the name and text of each named group that took part in the first match. The list is empty if there is
     /// no match.
     pub fn captures(&self, text: &[u8]) -> Vec<(String, String)> {
-        let groups = self.find(text).map(|matched| matched.groups).unwrap_or_default();
-        groups.into_iter().map(|(name, range)| (name.into(), String::from_utf8_lossy(&text[range]).into())).collect()
-    }
-
-    /// Returns the pattern without a DFA, or `None` if it is invalid. Search it with a temporary cache, because its own
-    /// caches would stay allocated, one for each thread.
-    fn nfa(&self) -> Option<&meta::Regex> {
-        let compile = || {
-            let engines = meta::Config::new().hybrid(false).onepass(false);
-            meta::Builder::new()
-                .configure(engines.utf8_empty(false).nfa_size_limit(Some(MAX_COMPILED_BYTES)))
-                .syntax(syntax::Config::new().unicode(false).utf8(false))
-                .build(&self.source)
-                .ok()
-        };
-        self.nfa.get_or_init(compile).as_ref()
-    }
-
-    /// Counts a search of `text_bytes` bytes, and returns whether it should use the DFA.
-    fn should_use_dfa(&self, text_bytes: usize) -> bool {
-        if let Some(uses_dfa) = self.uses_dfa.get() {
-            return *uses_dfa;
+        let Some(regex) = self.compiled() else { return Vec::new() };
+        let Some(captures) = regex.captures(text) else { return Vec::new() };
+        let mut groups = Vec::new();
+        for name in regex.capture_names().flatten() {
+            if let Some(group) = captures.name(name) {
+                groups.push((name.to_owned(), String::from_utf8_lossy(group.as_bytes()).into_owned()));
+            }
         }
-        let searched_bytes = self.searched_bytes.fetch_add(text_bytes, Ordering::Relaxed) + text_bytes;
-        searched_bytes >= DFA_AFTER_BYTES
-            && *self.uses_dfa.get_or_init(|| DFA_REQUESTS.fetch_add(1, Ordering::Relaxed) < MAX_DFAS)
+        groups
     }
 }
 
@@ -146,7 +94,7 @@ pub enum FieldFilter {
     /// `<5`: the field is a number below the limit.
     Below(Option<f64>),
     /// `~regex`: the regex matches anywhere in the field. Its named groups become captures.
-    Regex(Box<LazyRegex>),
+    Regex(Box<RuleRegex>),
 }
 
 impl FieldFilter {
@@ -155,7 +103,7 @@ impl FieldFilter {
         if text == "*" {
             Self::Present
         } else if let Some(regex) = text.strip_prefix('~') {
-            Self::Regex(Box::new(LazyRegex::new(regex)))
+            Self::Regex(Box::new(RuleRegex::new(regex)))
         } else if let Some(limit) = text.strip_prefix(">=") {
             Self::AtLeast(limit.trim().parse().ok())
         } else if let Some(limit) = text.strip_prefix('<') {
@@ -213,17 +161,14 @@ impl FieldFilter {
 
 #[cfg(test)]
 mod tests {
-    use super::{DFA_AFTER_BYTES, FieldFilter, LazyRegex};
+    use super::{FieldFilter, RuleRegex};
 
     #[test]
-    fn results_do_not_change_when_a_pattern_gets_its_dfa() {
-        let regex = LazyRegex::new(r"\bcode (?<code>\d+)(?: in (?<file>\S+))?$");
-        while regex.uses_dfa.get().is_none() {
-            assert!(regex.is_match(b"\xff code 7 in \xfe") && !regex.is_match(b"errorcode 7"));
-        }
+    fn patterns_match_bytes_and_invalid_ones_match_nothing() {
+        let regex = RuleRegex::new(r"\bcode (?<code>\d+)(?: in (?<file>\S+))?$");
         assert!(regex.is_match(b"\xff code 7 in \xfe") && !regex.is_match(b"errorcode 7"));
         assert_eq!(regex.captures(b"exit code 7"), [("code".to_owned(), "7".to_owned())]);
-        assert!(!LazyRegex::new("(").is_match(&vec![b'('; DFA_AFTER_BYTES]));
+        assert!(!RuleRegex::new("(").is_match(b"("));
     }
 
     #[test]

@@ -15,7 +15,7 @@ use super::error::{RuleError, RuleFileError};
 use super::grams::{GramIndex, LiteralError};
 use super::literal::Prefilter;
 use super::packed::{LazyList, PackedSlices, saturating_u32};
-use super::pattern::{FieldFilter, LazyRegex};
+use super::pattern::{FieldFilter, RuleRegex};
 use super::read::LoadedRule;
 use super::schema::{Condition, Explains, Match, NodeRelation, Role, Rule, Threshold, TimeRelation};
 
@@ -142,7 +142,7 @@ pub enum SignatureMatcher {
     /// No further test is needed, because the literals are the complete texts.
     Text,
     /// The regex must match the line.
-    Regex(Box<LazyRegex>),
+    Regex(Box<RuleRegex>),
 }
 
 /// An event kind with filters on its fields, from a rule's match or condition.
@@ -237,10 +237,10 @@ impl RuleTable {
         let Some(rule) = self.rules.get_mut(match_id.index()) else { return };
         let first = self.signatures.len();
         let (matches, prefilters) = (rule.rule.matches.clone(), rule.prefilters.clone());
-        for (entry, Prefilter { mut literals, exact }) in matches.into_iter().zip(prefilters) {
+        for (entry, Prefilter { mut literals, exact, second_literal }) in matches.into_iter().zip(prefilters) {
             let Match { text, texts, regex, event, fields, errno, level: levels, source: _ } = entry;
             let matcher = match (regex, event) {
-                (Some(regex), _) => SignatureMatcher::Regex(Box::new(LazyRegex::new(&regex))),
+                (Some(regex), _) => SignatureMatcher::Regex(Box::new(RuleRegex::new(&regex).requiring(second_literal))),
                 (None, Some(kind)) => {
                     self.events.push(EventSignature { match_id, kind, fields: parse_filters(&fields), levels });
                     continue;

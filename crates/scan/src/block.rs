@@ -237,7 +237,9 @@ impl<'a> BlockScan<'a> {
         self.add_event(&candidates.triggers, &quotations, &mut line);
         // TLS errors, errnos and exit codes are found anywhere in a line, so their parsers must not see quotations.
         let unquoted_text;
-        if !quotations.is_empty() {
+        let is_explained = explained || self.events.len() > first_event;
+        let has_failure_marker = candidates.tls_pattern.is_some() || candidates.exit_pattern.is_some();
+        if !quotations.is_empty() && (has_failure_marker || candidates.may_have_errno(&mut line, is_explained)) {
             unquoted_text = quotations.unquoted_text();
             line = LazyLine::new(&unquoted_text);
         }
@@ -313,8 +315,7 @@ impl<'a> BlockScan<'a> {
         {
             self.events.push(event);
         }
-        if (candidates.has_errno_marker
-            || (candidates.has_level_marker && (!is_explained || line.level() == Some(Level::Error))))
+        if candidates.may_have_errno(line, is_explained)
             && let Some(event) = syscall::parse_failure(text, line.prefix(), is_explained)
             && self.scanner.has_matching_rule(&event, line)
         {
@@ -428,6 +429,11 @@ struct LineCandidates {
 }
 
 impl LineCandidates {
+    /// Returns whether the line must be searched for a failed system call.
+    fn may_have_errno(&self, line: &mut LazyLine<'_>, is_explained: bool) -> bool {
+        self.has_errno_marker || (self.has_level_marker && (!is_explained || line.level() == Some(Level::Error)))
+    }
+
     fn add_signature(&mut self, index: u32) {
         if let Err(position) = self.signatures.binary_search(&index) {
             self.signatures.insert(position, index);

@@ -51,7 +51,6 @@ fn extend_to_reason<'a>(text: &'a str, fragment: &str, reason: &str) -> &'a str 
 fn matched_text(signal: &Signature, text: &str) -> Option<String> {
     let literal = signal.literals.iter().find(|literal| text.contains(*literal))?;
     let SignatureMatcher::Regex(regex) = &signal.matcher else { return Some(literal.clone()) };
-    regex
-        .find(text.as_bytes())
-        .map(|regex_match| String::from_utf8_lossy(&text.as_bytes()[regex_match.whole]).into_owned())
+    let matched = regex.compiled()?.find(text.as_bytes())?;
+    Some(String::from_utf8_lossy(matched.as_bytes()).into_owned())
 }

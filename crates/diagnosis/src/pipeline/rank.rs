@@ -199,7 +199,7 @@ fn rank_key(
         Some(_) => RoleOrder::Symptom,
         None => RoleOrder::Check,
     };
-    let check = config_check(root.rule).filter(|_| root.source == Source::Check);
+    let check = if root.source == Source::Check { config_check(root.rule) } else { None };
     let logged_symptoms = root.observed.explains.iter().filter(|symptom| symptom.count > 0).count();
     RankKey {
         is_refuted: fault.has_check_result(CheckResult::Refuted),

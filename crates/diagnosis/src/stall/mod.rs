@@ -10,13 +10,14 @@ pub mod metric;
 pub mod sample;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use builder::{StallDiagnosisBuilder, escape, unsampled_hosts};
 use evaluator::{StallEvaluator, StallMatch};
 use galera_rca_document::{Document, MissingEvidence};
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::Role;
-use galera_rca_rules::tables::stall::{SUFFICIENT_DATA_INDICATOR, StallScope};
+use galera_rca_rules::tables::stall::{SUFFICIENT_DATA_INDICATOR, StallRuleSet, StallScope};
 use galera_rca_rules::tables::stalls;
 use sample::NodeSample;
 
@@ -38,7 +39,14 @@ pub(crate) struct StallAnalysis<'a> {
 impl<'a> StallAnalysis<'a> {
     /// Evaluates the stall rules of `files` on the samples that were taken from them.
     pub(crate) fn new(files: &'a NodeFiles, nodes: &'a [NodeSample], containers: BTreeMap<String, Platform>) -> Self {
-        let evaluator = StallEvaluator::new(files.stalls.as_deref().unwrap_or_else(|| stalls()), nodes);
+        // Parsing the built-in rules takes longer than analyzing a short log, and without samples none can match.
+        static NO_RULES: LazyLock<StallRuleSet> = LazyLock::new(StallRuleSet::default);
+        let rules = match files.stalls.as_deref() {
+            Some(customized) => customized,
+            None if nodes.is_empty() => &NO_RULES,
+            None => stalls(),
+        };
+        let evaluator = StallEvaluator::new(rules, nodes);
         let matches = evaluator.matching_rules();
         let mut sampled = nodes.iter().filter(|node| node.has_counters() || node.activity.has_server_data());
         let is_undecided = sampled.any(|node| evaluator.evaluate_indicator(SUFFICIENT_DATA_INDICATOR, node).is_none());

@@ -216,6 +216,12 @@ pub fn find_short(text: &[u8], needle: &[u8]) -> Option<usize> {
     memchr::memchr_iter(*first, text).find(|offset| text[*offset..].starts_with(needle))
 }
 
+/// Works like [`find_short`], but returns the offset of the last occurrence.
+pub(crate) fn rfind_short(text: &[u8], needle: &[u8]) -> Option<usize> {
+    let Some(first) = needle.first() else { return Some(text.len()) };
+    memchr::memrchr_iter(*first, text).find(|offset| text[*offset..].starts_with(needle))
+}
+
 /// Splits `bytes` at the first occurrence of `separator` and returns the parts before and after it.
 pub(super) fn split_first<'a>(bytes: &'a [u8], separator: &[u8]) -> Option<(&'a [u8], &'a [u8])> {
     let offset = find_short(bytes, separator)?;

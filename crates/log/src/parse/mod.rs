@@ -23,3 +23,4 @@ pub mod vocabulary;
 pub mod wsrep;
 
 pub use fields::find_short;
+pub(crate) use fields::rfind_short;

@@ -7,6 +7,7 @@ use chrono::{NaiveDateTime, TimeDelta};
 use compact_str::CompactString;
 use galera_rca_log::parse::event::Event;
 
+use crate::hash::HashMap;
 use crate::identity::id::looks_like_ip_address;
 
 /// Maximum number of hosts that are tracked. A cluster has only a few proxies.
@@ -18,12 +19,15 @@ const MIN_CHECKS: i32 = 3;
 /// The hosts that have abandoned logins since the server started.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BlockedHostDetector {
-    hosts: Vec<CheckingHost>,
+    /// The hosts that are logged by name.
+    names: Vec<CheckingHost>,
+    /// For each host that is logged by address, the value of `line_count` at its last login.
+    addresses: HashMap<CompactString, u64>,
     /// Number of abandoned logins so far. It orders the lines within one second.
     line_count: u64,
 }
 
-/// A series of abandoned logins under one name or address.
+/// A series of abandoned logins under one name.
 #[derive(Clone, Debug)]
 struct CheckingHost {
     host: CompactString,
@@ -33,7 +37,7 @@ struct CheckingHost {
     /// The values of `line_count` at the last login and at the one before it.
     last_line: u64,
     previous_line: u64,
-    /// For a name, the address that first appeared when the name's next check was due.
+    /// The address that first appeared when the name's next check was due.
     successor: Option<CompactString>,
 }
 
@@ -53,7 +57,8 @@ impl BlockedHostDetector {
         match event {
             Event::LoginAbandoned { host } => self.record(host, at?).then(|| Event::HostBlocked { host: host.clone() }),
             Event::ServerStart { .. } => {
-                self.hosts.clear();
+                self.names.clear();
+                self.addresses.clear();
                 None
             }
             _ => None,
@@ -63,30 +68,19 @@ impl BlockedHostDetector {
     /// Records an abandoned login, and returns whether its host is blocked.
     fn record(&mut self, host: &CompactString, at: NaiveDateTime) -> bool {
         self.line_count += 1;
-        let mut previous_line = 0;
-        if let Some(known) = self.hosts.iter_mut().find(|known| known.host == *host) {
-            previous_line = known.last_line;
-            (known.previous_line, known.last_line) = (previous_line, self.line_count);
-            (known.count, known.last_at, known.successor) = (known.count.saturating_add(1), at, None);
-        } else if self.hosts.len() < MAX_HOSTS {
-            let (host, last_line, successor) = (host.clone(), self.line_count, None);
-            self.hosts.push(CheckingHost {
-                host,
-                count: 1,
-                first_at: at,
-                last_at: at,
-                last_line,
-                previous_line,
-                successor,
-            });
-        }
+        let is_full = self.names.len() + self.addresses.len() >= MAX_HOSTS;
         if !looks_like_ip_address(host) {
+            self.record_name(host, at, is_full);
             return false;
         }
+        let mut previous_line = 0;
+        if let Some(last_line) = self.addresses.get_mut(host) {
+            previous_line = std::mem::replace(last_line, self.line_count);
+        } else if !is_full {
+            self.addresses.insert(host.clone(), self.line_count);
+        }
         let mut is_blocked = false;
-        for name in
-            self.hosts.iter_mut().filter(|known| known.count >= MIN_CHECKS && !looks_like_ip_address(&known.host))
-        {
+        for name in self.names.iter_mut().filter(|known| known.count >= MIN_CHECKS) {
             // An address that was logged in turns with the name belongs to another host.
             if name.successor.is_none() && previous_line < name.previous_line && at <= name.overdue_at() {
                 name.successor = Some(host.clone());
@@ -94,5 +88,23 @@ impl BlockedHostDetector {
             is_blocked |= name.successor.as_ref() == Some(host) && at > name.overdue_at();
         }
         is_blocked
+    }
+
+    /// Records an abandoned login under a host name. A new name is ignored if the detector `is_full`.
+    fn record_name(&mut self, host: &CompactString, at: NaiveDateTime, is_full: bool) {
+        if let Some(known) = self.names.iter_mut().find(|known| known.host == *host) {
+            (known.previous_line, known.last_line) = (known.last_line, self.line_count);
+            (known.count, known.last_at, known.successor) = (known.count.saturating_add(1), at, None);
+        } else if !is_full {
+            self.names.push(CheckingHost {
+                host: host.clone(),
+                count: 1,
+                first_at: at,
+                last_at: at,
+                last_line: self.line_count,
+                previous_line: 0,
+                successor: None,
+            });
+        }
     }
 }

@@ -323,7 +323,11 @@ impl Platform {
         if !text.contains('{') {
             return text;
         }
-        let mut insert = |name: &str, value: &str| text = text.replace(&format!("{{{name}}}"), value);
+        let mut insert = |name: &str, value: &str| {
+            if text.contains(name) {
+                text = text.replace(&format!("{{{name}}}"), value);
+            }
+        };
         // A known service takes precedence over the fragment that looks it up.
         if let Some(service) = &self.compose_service {
             insert("compose_service", service);

@@ -232,11 +232,19 @@ fn compiled_pattern(index: usize) -> &'static CompiledPattern {
 /// Returns whether the line matches a pattern that captures a password or an SQL statement. `lower` is the line in
 /// lowercase.
 pub(super) fn may_contain_secret(line: &str, lower: &str) -> bool {
-    PATTERNS.iter().enumerate().any(|(index, (triggers, expression))| {
-        (expression.contains("<password") || expression.contains("<sql"))
-            && triggers.split('|').any(|trigger| lower.contains(trigger))
-            && compiled_pattern(index).regex.is_match(line.as_bytes())
-    })
+    /// Each trigger of such a pattern, with the index of that pattern.
+    static TRIGGERS: LazyLock<Vec<(&str, usize)>> = LazyLock::new(|| {
+        let mut found = Vec::new();
+        for (index, (triggers, expression)) in PATTERNS.iter().enumerate() {
+            if expression.contains("<password") || expression.contains("<sql") {
+                found.extend(triggers.split('|').map(|trigger| (trigger, index)));
+            }
+        }
+        found
+    });
+    TRIGGERS
+        .iter()
+        .any(|&(trigger, index)| lower.contains(trigger) && compiled_pattern(index).regex.is_match(line.as_bytes()))
 }
 
 fn compile_pattern(expression: &str) -> CompiledPattern {
