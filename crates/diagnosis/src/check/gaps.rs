@@ -1,7 +1,9 @@
 //! Parses the list of things that `collect` could not fetch from a node. The list is stored in the archive, so that a
 //! later analysis can report it too.
 
+use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::live::{Citation, LiveFact, LiveObservation};
+use galera_rca_model::state::OperationalState;
 
 use super::finding::CheckFinding;
 
@@ -23,6 +25,9 @@ pub const NO_STATUS_PREFIX: &str = "cannot query the server's status: ";
 
 /// The start of the client's message if nothing listens on the socket (`CR_CONNECTION_ERROR`).
 const CONNECTION_ERROR: &str = "ERROR 2002 ";
+
+/// The end of the client's message if the connection was accepted, but the server's greeting timed out (`ETIMEDOUT`).
+const GREETING_TIMEOUT: &str = "reading initial communication packet', system error: 110";
 
 /// The reason after [`UNREACHABLE_PREFIX`] for a pod that does not exist.
 pub const POD_NOT_CREATED: &str = "the StatefulSet has not created this pod";
@@ -61,6 +66,15 @@ impl CollectionGap {
         };
         let citation = Citation { input: self.input.clone(), line: self.line, text: self.text.clone() };
         Some(LiveObservation { node: self.node.clone(), fact, citation: Some(citation) })
+    }
+
+    /// Returns a finding if the node's server did not greet the client, and its peers have lost it. A server that is
+    /// starting does not greet clients either.
+    pub(crate) fn frozen_server(&self, model: &ClusterModel<'_>) -> Option<CheckFinding> {
+        let has_timed_out = self.text.starts_with(NO_STATUS_PREFIX) && self.text.ends_with(GREETING_TIMEOUT);
+        let node = model.nodes().find(|node| has_timed_out && node.name == self.node)?;
+        let finding = CheckFinding::new("server-frozen", &self.node).with_evidence(&self.input, self.line, &self.text);
+        (node.present_state() == Some(OperationalState::Unreachable)).then_some(finding)
     }
 
     /// Returns a finding if the node was unreachable or its log is missing. Other gaps return `None` and are reported

@@ -317,7 +317,8 @@ impl<'a> DataLineage<'a> {
     fn update_times(&mut self, timed: &'a TimedEvent, at: NaiveDateTime) {
         let mut continues_previous = false;
         if let Some(span) = self.spans.last_mut().filter(|span| span.is_open) {
-            if span.process == timed.process {
+            // The startup script prints the recovered position before the next start, and possibly long after a crash.
+            if span.process == timed.process && !matches!(timed.event, Event::RecoveredPosition { .. }) {
                 (span.to, continues_previous) = (at, true);
             } else {
                 span.is_open = false;
