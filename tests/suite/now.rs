@@ -387,7 +387,9 @@ fn lines_dropped_by_journald_hide_the_state_until_the_next_state_change() {
         let log = synced.clone() + &suppression_notice(unit);
         let document = analyze_json(&[&log]);
         assert_eq!(json!([document["verdict"], document["now"][0]["suppressed_lines"]]), json!(["unknown", 22580]));
-        assert_eq!(document["missing_evidence"][0]["what"], "22580 lines of db1 before 2026-11-24 08:05:00");
+        let missing = &document["missing_evidence"][0];
+        assert_eq!(missing["what"], "another log of db1, such as a syslog file");
+        assert_eq!(missing["why"], "journald's rate limit suppressed 22580 lines before 2026-11-24 08:05:00");
         let text = run(&[&log], "--brief").text();
         assert!(text.contains("suppressed 22580") && !text.contains("killed"), "{text}");
     }

@@ -350,12 +350,12 @@ fn name_with_seqno(node: &NodeData) -> String {
     }
 }
 
-/// Describes write-sets as a noun phrase, such as `28 transactions (seqnos 24 to 53) that the cluster lacks`.
+/// Describes write-sets as a noun phrase, such as `28 transactions (seqnos 24 to 53) that the cluster does not have`.
 fn describe_writes(writes: Writes) -> String {
     match writes {
-        Writes::Proven { count: 1, first, .. } => format!("1 transaction (seqno {first}) that the cluster lacks"),
+        Writes::Proven { count: 1, first, .. } => format!("1 transaction (seqno {first}) that the cluster does not have"),
         Writes::Proven { count, first, last } => {
-            format!("{count} transactions (seqnos {first} to {last}) that the cluster lacks")
+            format!("{count} transactions (seqnos {first} to {last}) that the cluster does not have")
         }
         Writes::None | Writes::Possible => "data that the cluster may lack".to_owned(),
     }
@@ -403,14 +403,14 @@ fn describe_loss(names: &[&str], loss: &Loss) -> String {
         (_, None) => "had an unknown position".to_owned(),
     };
     let origin = match point {
-        Some(point) if *reason == Reason::AheadOfBootstrap => format!(", after {}", describe_point(point)),
+        Some(point) if *reason == Reason::AheadOfBootstrap => format!(" Before that, {}.", describe_point(point)),
         _ => String::new(),
     };
     let extent = match writes {
-        Writes::Proven { .. } => format!(" That data included {}.", describe_writes(*writes)),
+        Writes::Proven { .. } => format!(" The lost data included {}.", describe_writes(*writes)),
         Writes::None | Writes::Possible => String::new(),
     };
-    format!("{} {state} when {event}{origin}.{extent}", format_name_list(names))
+    format!("{} {state} when {event}.{extent}{origin}", format_name_list(names))
 }
 
 /// What would remove a doubt.

@@ -67,7 +67,7 @@ impl BootstrapDecision {
         let position = best.and_then(|node| node.position.as_ref());
         let justification = position.map(|position| {
             format!(
-                "all nodes are down, and no other node is further ahead (seqno {}, from {})",
+                "all nodes are down, and none is ahead of its seqno, {} (see {})",
                 position.seqno, position.proof
             )
         });

@@ -82,10 +82,8 @@ pub(crate) fn suppressed(gaps: &[LogGaps<'_>]) -> Vec<MissingEvidence> {
                 format!(" before {}", ReportTimestamp::from(timestamp).truncated_to_second())
             });
             missing.push(MissingEvidence {
-                what: format!("{total} lines of {}{before}", printable(log.name().as_bytes())),
-                why: "journald's rate limit suppressed them; check the logs of the other nodes, any syslog files and \
-                      the node's status"
-                    .to_owned(),
+                what: format!("another log of {}, such as a syslog file", printable(log.name().as_bytes())),
+                why: format!("journald's rate limit suppressed {total} lines{before}"),
             });
         }
     }

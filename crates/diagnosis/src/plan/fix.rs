@@ -105,7 +105,9 @@ fn describe(step: &Step, with_commands: bool) -> FirstFix {
     let names_its_nodes = !step.nodes.is_empty() && step.nodes.iter().all(|node| mentions(text, node));
     let text = if step.on.is_empty() || names_its_nodes { text.clone() } else { format!("On {}: {text}", step.on) };
     let lines = step.run.iter().map(String::as_str).chain(step.paste.lines()).filter(|_| with_commands);
-    FirstFix { text, risk: step.risk, lines: lines.map(str::to_owned).collect() }
+    // Starting a stopped server interrupts nothing, so it is not labeled as a restart.
+    let risk = if step.action == Action::Start && step.risk == Risk::Restart { Risk::Low } else { step.risk };
+    FirstFix { text, risk, lines: lines.map(str::to_owned).collect() }
 }
 
 /// Returns whether `name` occurs in `text` other than as the beginning of a longer name.
@@ -181,7 +183,7 @@ fn prevention(diagnosis: &Diagnosis) -> Option<FirstFix> {
     let text = match of_kind(RemedyKind::Fix) {
         Some(fix) => {
             let step = fix.detail.then.as_ref().map_or(&fix.step, |then| &then.fix_text);
-            format!("To prevent a recurrence, make sure that the following has been done: {step}")
+            format!("If the cause has not been fixed yet: {step}")
         }
         None => "Nothing is left to repair.".to_owned(),
     };

@@ -594,7 +594,7 @@ impl<'a> Steps<'a> {
             format!("If {names} cannot be brought back, run `galera-rca runbook` again with `{}`.", options.join(" "));
         let step = Step::new(Rejoin, Action::Decide, text.clone()).summarized(format!("{text} {lost}"));
         step.unless(lost, Vec::new())
-            .unless("Otherwise, start the server on that host, and then do the following:", vec![self.collect()])
+            .unless("When the host is back, start its server, and then do the following:", vec![self.collect()])
     }
 
     /// Ends a plan that cannot choose a node to bootstrap, because there may be nodes that the inputs do not show.

@@ -140,7 +140,7 @@ pub(crate) fn row(incident: &Incident) -> String {
 /// States when an incident began, how long it lasted and what caused it.
 pub(crate) fn summary(document: &Document, incident: &Incident) -> String {
     // A title is a headline in the present tense, so it is quoted rather than used as a sentence about the past.
-    let mut sentences = vec![format!("This incident is recorded as \"{}\".", incident.title)];
+    let mut sentences = vec![format!("This report covers the incident \"{}\".", incident.title)];
     if let Some(from) = incident.from {
         sentences.push(format!("It began at {}{}.", from.format_date_time(), document.time_zone_suffix()));
     }
