@@ -161,7 +161,7 @@ fn a_plan_does_not_wait_for_pods_that_are_never_created() {
         let plan = Sandbox::new().run_at_root(&["runbook", evidence(case).as_str()]).text();
         assert!(!plan.contains("-o cluster.tar.gz"), "{plan}");
         let screen = collapse_whitespace(&Sandbox::new().run_at_root(&["--brief", evidence(case).as_str()]).text());
-        assert!(screen.contains("recover the position of each volume"), "{screen}");
+        assert!(screen.contains("recover the Galera position from each volume"), "{screen}");
     }
 }
 
@@ -238,7 +238,7 @@ fn servers_under_pacemaker_are_started_only_in_maintenance_mode() {
 }
 
 #[test]
-fn an_earlier_archive_does_not_hide_a_failed_backup() {
+fn data_is_deleted_and_called_saved_only_after_a_real_backup() {
     let steps = runbook("two-containers-share-a-volume", &[]).steps;
     let step = steps.iter().find(|step| step.action == Action::MoveDataAside).expect("a backup step");
     let check = &step.postcondition.as_ref().expect("a check").run;
@@ -259,5 +259,9 @@ fn an_earlier_archive_does_not_hide_a_failed_backup() {
     run(&step.run.join("\n"));
     assert_eq!(run(check), "saved\n");
     sandbox.write("volume/mysql/db.MAD", "rows that no archive has");
-    assert_eq!(run(check), "");
+    assert_eq!(run(check), "", "an earlier archive does not hide a failed backup");
+    // The operator's current directory is on the volume. GNU tar would sometimes notice that by itself.
+    let backup = step.run.join("\n").replace("/var/lib/mysql", ".");
+    run(&format!("cd volume; tar() {{ command tar \"$@\" || true; }}\n{backup}"));
+    assert!(sandbox.path("volume/mysql/db.MAD").exists());
 }

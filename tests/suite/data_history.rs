@@ -40,8 +40,8 @@ fn sst_from_a_paused_node_may_have_lost_transactions() {
     let document = analyze("paused-donor", &NODES);
     assert_eq!(outcome(&document), ["failure", "transactions-may-be-lost", "may-be-lost"]);
     assert_eq!(document["diagnoses"][0]["node"], "db3");
-    let expected = "Data may have been lost: db1 and db2 had an unknown position when an SST from db3 overwrote them, \
-                    after pc.recovery restored the cluster from db3 at seqno 92, where it had been paused.";
+    let expected = "Data may have been lost: db1 and db2 had an unknown position when an SST from db3 overwrote them. \
+                    Before that, pc.recovery restored the cluster from db3 at seqno 92, where it had been paused.";
     assert!(statements(&document)[0].starts_with(expected), "{:?}", statements(&document));
 }
 

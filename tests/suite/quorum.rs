@@ -269,7 +269,7 @@ fn graceful_leave_lowers_the_total() {
 #[test]
 fn weight_that_no_log_shows_is_not_invented() {
     let document = after_view_of(3, &[view(9, ("NON_PRIM", 3), &[1, 2], &[], &[3])]);
-    assert_loss(&document, "decisive-weight", "Of the 3 members, node2 and node3 remained");
+    assert_loss(&document, "decisive-weight", "Of the 3 members, db1 and db2 in segment 1 remained");
     assert_eq!(last_loss(&document)["members"][2]["weight"], Value::Null);
 }
 

@@ -353,7 +353,9 @@ fn name_with_seqno(node: &NodeData) -> String {
 /// Describes write-sets as a noun phrase, such as `28 transactions (seqnos 24 to 53) that the cluster does not have`.
 fn describe_writes(writes: Writes) -> String {
     match writes {
-        Writes::Proven { count: 1, first, .. } => format!("1 transaction (seqno {first}) that the cluster does not have"),
+        Writes::Proven { count: 1, first, .. } => {
+            format!("1 transaction (seqno {first}) that the cluster does not have")
+        }
         Writes::Proven { count, first, last } => {
             format!("{count} transactions (seqnos {first} to {last}) that the cluster does not have")
         }

@@ -119,7 +119,7 @@ pub struct HostFacts {
     pub datadir: Option<String>,
     /// The absolute path of the directory with `grastate.dat`, which `wsrep_data_home_dir` can move elsewhere.
     pub state_dir: Option<String>,
-    /// The directories outside the data directory that contain InnoDB files.
+    /// The directories outside the data directory that contain InnoDB or Aria files.
     pub other_directories: Vec<String>,
     /// Whether the server is new enough to have the wsrep provider plugin, or its version is unknown.
     pub may_have_provider_plugin: bool,

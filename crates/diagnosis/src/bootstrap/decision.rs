@@ -66,10 +66,7 @@ impl BootstrapDecision {
         let best = self.nodes.iter().find(|node| Some(&node.name) == self.bootstrap.as_ref());
         let position = best.and_then(|node| node.position.as_ref());
         let justification = position.map(|position| {
-            format!(
-                "all nodes are down, and none is ahead of its seqno, {} (see {})",
-                position.seqno, position.proof
-            )
+            format!("all nodes are down, and none is ahead of its seqno, {} (see {})", position.seqno, position.proof)
         });
         let reasons = justification.iter().chain(self.refusals.iter().map(|refusal| &refusal.doubt));
         BootstrapAdvice { node: self.bootstrap.as_ref().map(escape), reasons: reasons.map(escape).collect() }

@@ -81,7 +81,7 @@ impl Shell {
 
     /// Returns the relative file name `NODE-SUFFIX`, in which all special characters of the node's name are replaced.
     pub(crate) fn file_name(&self, suffix: &str) -> String {
-        let plain = |letter: char| if letter.is_ascii_alphanumeric() { letter } else { '-' };
+        let plain = |letter: char| if letter.is_ascii_alphanumeric() || letter == '_' { letter } else { '-' };
         let name: String = self.host.node.chars().map(plain).collect();
         format!("{name}-{suffix}").trim_start_matches('-').to_owned()
     }

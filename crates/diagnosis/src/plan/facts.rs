@@ -28,9 +28,9 @@ use crate::diagnose::history::sanitize;
 use crate::diagnose::operations::usable_directory;
 use crate::diagnose::platform_detection::detect_platform;
 
-/// The options that put InnoDB files outside the data directory.
-const INNODB_DIRECTORY_OPTIONS: [&str; 3] =
-    ["innodb_data_home_dir", "innodb_log_group_home_dir", "innodb_undo_directory"];
+/// The options that put InnoDB or Aria files outside the data directory. An SST deletes those files too.
+const ENGINE_DIRECTORY_OPTIONS: [&str; 4] =
+    ["aria_log_dir_path", "innodb_data_home_dir", "innodb_log_group_home_dir", "innodb_undo_directory"];
 
 /// Everything besides the model that the facts are gathered from.
 pub struct FactSources<'a> {
@@ -195,11 +195,10 @@ fn host_facts(
     let options = sources.configurations.iter().find(|configuration| configuration.name == log.name());
     let option = |name: &str| options?.server.value(name);
     let datadir = option("datadir").or(log.facts.get(LogFact::TableDir)).and_then(usable_directory);
-    let mut other_directories: Vec<String> =
-        INNODB_DIRECTORY_OPTIONS.iter().filter_map(|name| usable_directory(option(name)?)).collect();
-    other_directories.retain(|other| {
-        datadir.as_ref().is_none_or(|datadir| !format!("{other}/").starts_with(&format!("{datadir}/")))
-    });
+    let mut other_directories = Vec::new();
+    for path in ENGINE_DIRECTORY_OPTIONS.into_iter().filter_map(option) {
+        other_directories.extend(directory_outside(datadir.as_deref(), path));
+    }
     other_directories.dedup();
 
     let candidate =
@@ -300,4 +299,28 @@ fn latest_snapshot_with(files: &NodeFiles, node: &str, name: &str) -> Option<Sta
     let inputs = files.statuses.iter().filter(|status| status.node.as_deref() == Some(node));
     let mut snapshots = inputs.flat_map(|status| parse_snapshots(&status.text));
     snapshots.rfind(|snapshot| snapshot.text(name).is_some())
+}
+
+/// Returns the absolute form of the directory `path`, unless it is in the data directory, to which it may be relative.
+fn directory_outside(datadir: Option<&str>, path: &str) -> Option<String> {
+    let Some(datadir) = datadir else { return usable_directory(path) };
+    if path.starts_with("../") {
+        // The parent is left to the kernel to resolve, because the data directory may be a symbolic link.
+        usable_directory(&format!("/{}", path.trim_start_matches("../")))?;
+        return Some(format!("{datadir}/{}", path.trim_end_matches('/')));
+    }
+    usable_directory(path).filter(|other| !format!("{other}/").starts_with(&format!("{datadir}/")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::directory_outside;
+
+    #[test]
+    fn relative_directories_can_be_outside_the_data_directory() {
+        let outside = |path| directory_outside(Some("/srv/mysql"), path);
+        assert_eq!(outside("../innodb").as_deref(), Some("/srv/mysql/../innodb"));
+        assert_eq!(outside("/srv/mysql-logs/").as_deref(), Some("/srv/mysql-logs"));
+        assert_eq!([outside("./"), outside("/srv/mysql/undo")], [None, None]);
+    }
 }

@@ -868,7 +868,7 @@ fn offer_to_give_up(step: Step, node: &Node) -> Step {
 fn describe_other_directories(shell: &Shell) -> String {
     match &shell.host.other_directories[..] {
         [] => String::new(),
-        directories => format!(" Do the same with the InnoDB files in {}.", list(directories)),
+        directories => format!(" Do the same with the InnoDB and Aria files in {}.", list(directories)),
     }
 }
 

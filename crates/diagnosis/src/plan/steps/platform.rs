@@ -203,7 +203,10 @@ impl Steps<'_> {
         let recreate = Step { text: "Recreate the container.".to_owned(), ..own_volume.clone() };
         let stop = self.stop_starting(node, RunbookStage::Fix, "");
         let steps = vec![stop, own_volume, self.applying_changes(recreate, node), self.collect()];
-        Some(step.or_else("If the command prints more than 1, leave the files on that volume alone, and do this instead:", steps))
+        Some(step.or_else(
+            "If the command prints more than 1, leave the files on that volume alone, and do this instead:",
+            steps,
+        ))
     }
 
     /// Returns `None` on a host, where a leftover script may really be running.
