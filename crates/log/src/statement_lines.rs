@@ -10,8 +10,8 @@
 use std::ops::Range;
 use std::sync::LazyLock;
 
-use aho_corasick::{AhoCorasick, Input, MatchKind};
 use memchr::memmem;
+use regex::bytes::Regex;
 
 use crate::block::Block;
 use crate::parse::line_prefix::parse_line_prefix;
@@ -76,11 +76,12 @@ impl StatementJoiner {
 /// Joins the lines of each message in `block`. Stops at the first message that may continue behind the block, and
 /// returns its offset.
 fn join_messages(block: &mut Block, at_eof: bool) -> Option<usize> {
-    static SEARCHER: LazyLock<Option<AhoCorasick>> =
-        LazyLock::new(|| AhoCorasick::builder().match_kind(MatchKind::LeftmostFirst).build(OPENINGS).ok());
+    // For these words, `regex` chooses a vectorized search, whereas `aho_corasick` would stop at two common letters.
+    static SEARCHER: LazyLock<Option<Regex>> =
+        LazyLock::new(|| Regex::new(&OPENINGS.map(regex::escape).join("|")).ok());
     let text = &block.text;
     let (mut messages, mut undecided, mut position) = (Vec::new(), None, 0);
-    while let Some(opening) = SEARCHER.as_ref()?.find(Input::new(text).range(position..)) {
+    while let Some(opening) = SEARCHER.as_ref()?.find_at(text, position) {
         let start = memchr::memrchr(b'\n', &text[..opening.start()]).map_or(0, |newline| newline + 1);
         let first_line = start..line_end(text, opening.start());
         let line = &text[first_line.clone()];

@@ -69,7 +69,7 @@ pub fn gather(model: &ClusterModel<'_>, sources: &FactSources<'_>, choices: &Ope
     let clusters = clusters(model, choices);
     let ballots = if model.nodes().all(is_serving) { Vec::new() } else { model.votes() };
     for (cluster, history) in &histories {
-        let evidence = ClusterEvidence { model, cluster: *cluster, history, ballots: &ballots, files: sources.files };
+        let evidence = ClusterEvidence::new(model, *cluster, history, &ballots, sources.files);
         // A node that has moved on to another cluster is judged there.
         if clusters.is_empty() || clusters.iter().any(|known| known.id == *cluster) {
             facts.unique_data.extend(unique_data(&evidence));

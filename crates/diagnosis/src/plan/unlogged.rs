@@ -22,9 +22,27 @@ pub(super) struct ClusterEvidence<'a> {
     pub history: &'a DataHistory,
     pub ballots: &'a [Ballot<'a>],
     pub files: &'a NodeFiles,
+    /// The data nodes that are in service.
+    members: Vec<&'a NodeHistory<'a>>,
+    /// A node outside the cluster was the last member of its primary component. A primary component ends with its last
+    /// member, so one that runs without that node has been bootstrapped since.
+    lacks_last_member: bool,
 }
 
-impl ClusterEvidence<'_> {
+impl<'a> ClusterEvidence<'a> {
+    pub(super) fn new(
+        model: &'a ClusterModel<'a>,
+        cluster: ClusterId,
+        history: &'a DataHistory,
+        ballots: &'a [Ballot<'a>],
+        files: &'a NodeFiles,
+    ) -> Self {
+        let (members, others): (Vec<_>, Vec<_>) = model.data_nodes_of(cluster).partition(|node| is_serving(node));
+        let lacks_last_member =
+            others.iter().any(|other| was_last_member(model, other, files) && !is_contained(history, other.name));
+        Self { model, cluster, history, ballots, files, members, lacks_last_member }
+    }
+
     /// Returns why a node may have writes that the cluster lacks, although the history does not say so.
     pub(super) fn unlogged_divergence(&self, node: &NodeHistory<'_>) -> Option<Divergence> {
         if is_serving(node) {
@@ -33,20 +51,13 @@ impl ClusterEvidence<'_> {
         if let Some(lost_vote) = self.lost_vote(node) {
             return Some(lost_vote);
         }
-        let members: Vec<_> = self.model.data_nodes_of(self.cluster).filter(|node| is_serving(node)).collect();
-        if members.is_empty() || is_contained(self.history, node.name) {
+        if self.members.is_empty() || is_contained(self.history, node.name) {
             return None;
         }
-        if let Some(difference) = self.compare_with_snapshots(node, &members) {
+        if let Some(difference) = self.compare_with_snapshots(node, &self.members) {
             return Some(difference);
         }
-        // A primary component ends with its last member. One that runs without that node has been bootstrapped since.
-        let is_passed_over = |other: &NodeHistory<'_>| {
-            !is_serving(other)
-                && !is_contained(self.history, other.name)
-                && was_last_member(self.model, other, self.files)
-        };
-        if self.model.data_nodes_of(self.cluster).any(is_passed_over) {
+        if self.lacks_last_member {
             return Some(Divergence::MayBeAhead);
         }
         // The usual reason for a running server to leave its cluster is that its data differs.

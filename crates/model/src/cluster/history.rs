@@ -19,6 +19,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::lineage::ongoing_splits;
+use super::positions::FinalPosition;
 use super::{Basis, ClusterModel, Moment};
 use crate::facts::LogFact;
 use crate::identity::id::is_nil_uuid;
@@ -410,7 +411,8 @@ impl Replay<'_, '_> {
         for index in 0..self.nodes.len() {
             if self.nodes[index].data.position().is_none()
                 && !self.nodes[index].is_empty
-                && let Some(logged) = self.model.final_position(&self.nodes[index].logs).at_shutdown
+                && let (FinalPosition { at_shutdown: Some(logged), .. }, _) =
+                    self.model.own_final_position(&self.nodes[index].logs)
             {
                 self.set_position(index, &logged.gtid, logged.line);
             }

@@ -47,6 +47,9 @@ pub struct FinalPosition {
     is_synced: bool,
 }
 
+/// The UUID and sequence number of a view, after the log that contains it.
+type LoggedView<'a> = (&'a Log, (GaleraId, u64));
+
 /// Proof that the last server process of a node has ended.
 #[derive(Clone, Copy, Debug)]
 pub struct ServerExit {
@@ -59,6 +62,16 @@ pub struct ServerExit {
 impl ClusterModel<'_> {
     /// Returns the final position of the node that wrote `own_logs`.
     pub fn final_position(&self, own_logs: &[LogId]) -> FinalPosition {
+        let (mut position, last_primary_view) = self.own_final_position(own_logs);
+        if position.at_most.is_none() {
+            position.at_most = last_primary_view.and_then(|(log, view)| self.seqno_at_departure(log, view));
+        }
+        position
+    }
+
+    /// Works like [`Self::final_position`], but does not search the logs of other nodes for `at_most`. Also returns the
+    /// node's last primary view.
+    pub(super) fn own_final_position(&self, own_logs: &[LogId]) -> (FinalPosition, Option<LoggedView<'_>>) {
         let mut position = FinalPosition::default();
         let mut last_primary_view = None;
         for &id in own_logs {
@@ -78,10 +91,7 @@ impl ClusterModel<'_> {
                 position.left_cleanly = last.ending == ProcessEnding::Shutdown;
             }
         }
-        if position.at_most.is_none() {
-            position.at_most = last_primary_view.and_then(|(log, view)| self.seqno_at_departure(log, view));
-        }
-        position
+        (position, last_primary_view)
     }
 
     /// Returns the proof that the last server process in `own_logs` has ended, or `None` if it may still be running. A
