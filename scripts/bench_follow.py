@@ -146,11 +146,23 @@ class LatencyFixture:
     """The logs of three nodes with earlier incidents, and `samples` incidents that can be appended to the first log."""
 
     def __init__(self, directory, binaries, samples):
-        self.cases = list(itertools.islice(itertools.cycle(incidents(directory, binaries)), samples))
+        cases = list(incidents(directory, binaries))
         self.logs = [directory / f"{node}.log" for node in ("node1", "node2", "node3")]
         for log in self.logs:
             log.write_bytes(history(log.stem))
         self.first_node_history = self.logs[0].read_bytes()
+        # The earlier incidents are from another cluster, whose logs can contradict a diagnosis.
+        cases = [case for case in cases if all(self.is_diagnosed(binary, *case) for binary in binaries)]
+        self.cases = list(itertools.islice(itertools.cycle(cases), samples))
+
+    def is_diagnosed(self, binary, rule, lines):
+        """Returns whether `analyze` reports the rule after the earlier incidents, on one and on three nodes."""
+        self.logs[0].write_bytes(self.first_node_history + b"".join(lines))
+        for logs in (self.logs[:1], self.logs):
+            output = subprocess.run([binary, "--format", "json", *logs], capture_output=True, check=False).stdout
+            if not any(diagnosis["rule"] == rule for diagnosis in json.loads(output)["diagnoses"]):
+                return False
+        return True
 
     def latency(self, binary, case, nodes, wrapper=()):
         """Returns the latency in milliseconds when `nodes` nodes have earlier incidents (0 means one short log)."""
