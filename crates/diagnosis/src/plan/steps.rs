@@ -422,7 +422,7 @@ impl<'a> Steps<'a> {
         condition.clone_into(&mut step.check);
         if check.spec.source.template.misses_arguments {
             return step.or_else(
-                "Continue regardless of the result, because the container's command can set the option.",
+                "Continue regardless of the result, because the option may be set on the container's command line.",
                 Vec::new(),
             );
         }

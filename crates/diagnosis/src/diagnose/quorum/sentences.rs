@@ -179,7 +179,7 @@ pub(super) fn donor_wait(wait: &DonorWait<'_>) -> Option<String> {
     let mut clauses = Vec::new();
     for (activity, state) in [
         (Some(MemberActivity::Desynced), "desynced"),
-        (Some(MemberActivity::Donating), "serving another joiner"),
+        (Some(MemberActivity::Donating), "in the Donor state"),
         (Some(MemberActivity::Joining), "still joining"),
         (None, "not Synced"),
     ] {
