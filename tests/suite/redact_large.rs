@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use galera_rca_log::parse::sensitive::{detect_spans, find_sensitive_spans};
+use galera_rca_log::parse::sensitive::{ShapedLine, detect_spans, heuristics};
 use galera_rca_report::redact::Redactor;
 use proptest::prelude::*;
 use regex::{Captures, Regex};
@@ -17,10 +17,13 @@ backup -p123 -p12 -p'123' -print0
 db1-bin.000001,db2-bin.000002
 socat TCP4:db1:4444 tcp5:db2:4444
 Query (0x7f12): SELECT 1
-grant select (c1) on shop.t1 to app";
+grant select (c1) on shop.t1 to app
+7:48:40 10.0.0.7:4567 10.0.0.256 [fd00::2] version 5.7.44.1 ip-10-0-3-4 db1.example.com 12345678-1234";
 
 fn assert_cache_is_exact(line: &str) {
-    assert_eq!(find_sensitive_spans(line.as_bytes()), detect_spans(line.as_bytes()), "{line}");
+    let shaped = ShapedLine::new(line.as_bytes());
+    assert_eq!(shaped.sensitive_spans(), detect_spans(line.as_bytes()), "{line}");
+    assert_eq!(shaped.heuristic_spans(false), heuristics::find_spans(line.as_bytes(), false), "{line}");
 }
 
 #[test]
@@ -44,6 +47,34 @@ proptest! {
         let change = |old: &Captures<'_>| numbers.next().cloned().flatten().unwrap_or_else(|| old[0].to_owned());
         let text = Regex::new("[0-9]+").expect("a valid regex").replace_all(DIGIT_DEPENDENT_LINES, change);
         text.lines().for_each(assert_cache_is_exact);
+    }
+}
+
+#[test]
+fn lines_of_one_shape_lose_only_the_values_that_are_known() {
+    let mut redactor = Redactor::new(false);
+    redactor.learn_from_text("[Warning] Access denied for user 'batch17'@'10.0.0.7'");
+    assert_eq!(redactor.redact("seen: BATCH17 10.0.0.7"), "seen: user-1 ip-1");
+    for unknown in ["seen: BATCH1 10.0.0.70", "seen: BATCH170 110.0.0.7", "seen: BATCH18 10.0.0.8"] {
+        assert_eq!(redactor.redact(unknown), unknown);
+    }
+    // The thread has cached that this shape contains no known value.
+    assert_eq!(redactor.redact("seen: report5"), "seen: report5");
+    redactor.learn_from_text("[Warning] Access denied for user 'report5'@'10.0.0.7'");
+    assert_eq!(redactor.redact("seen: report5"), "seen: user-2");
+}
+
+#[test]
+fn a_known_statement_is_found_wherever_its_numbers_are() {
+    // For some of the lengths, the prefix by which the statement is searched ends inside the number.
+    for length in 1..24 {
+        let statement = format!("UPDATE {} SET a = 1234567890 WHERE b", "t".repeat(length));
+        let mut redactor = Redactor::new(false);
+        redactor.learn_from_text(&format!("2026-11-24  7:43:17 9 [Note] WSREP: query: {statement}"));
+        for padding in [0, 10_000] {
+            let redacted = redactor.redact(&format!("{} 2026 x{{{statement}}}", "-".repeat(padding)));
+            assert!(!redacted.contains("1234567890"), "{length}: {}", &redacted[padding..]);
+        }
     }
 }
 

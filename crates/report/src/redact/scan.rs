@@ -4,7 +4,7 @@
 use galera_rca_log::format::json_strings::find_strings;
 use galera_rca_log::parse::sensitive::statement::SqlContinuation;
 use galera_rca_log::parse::sensitive::{
-    NameKind, SensitiveSpan, SpanKind, find_sensitive_spans, heuristics, secret_kind,
+    NameKind, SensitiveSpan, ShapedLine, SpanKind, find_sensitive_spans, secret_kind,
 };
 
 use super::{MAX_NESTING_DEPTH, OpenStatement, is_name, is_time, sensitive_envelope_spans, text_before_strings};
@@ -51,13 +51,15 @@ impl FoundSecrets {
             return self.scan_server_line(line, state);
         }
         let (envelope, inner) = line.split_at(envelope_len);
-        self.add_spans(envelope, &parts);
-        self.scan_patterns(envelope);
+        if !envelope.is_empty() {
+            self.add_spans(envelope, &parts);
+            self.scan_patterns(&ShapedLine::new(envelope));
+        }
         let Some(strings) = find_strings(inner).filter(|_| depth > 0) else {
             self.scan_server_line(inner, state);
             return state.statement.note_wrapping(envelope_len > 0 || depth < MAX_NESTING_DEPTH);
         };
-        self.scan_patterns(text_before_strings(inner, &strings));
+        self.scan_patterns(&ShapedLine::new(text_before_strings(inner, &strings)));
         for string in &strings {
             if is_name(string) {
                 self.add(SpanKind::Named(NameKind::Host), &string.text);
@@ -73,14 +75,15 @@ impl FoundSecrets {
             return;
         }
         self.scan_vertical_variable(line, state);
-        let parts = find_sensitive_spans(line);
+        let shaped = ShapedLine::new(line);
+        let parts = shaped.sensitive_spans();
         if state.statement.continuation.consume_line(line) {
             self.add(SpanKind::Sql, line);
         } else if let Some(open) = SqlContinuation::after_line(line, &parts) {
             state.statement.continuation = open;
         }
         self.add_spans(line, &parts);
-        self.scan_patterns(line);
+        self.scan_patterns(&shaped);
     }
 
     fn scan_vertical_variable(&mut self, line: &[u8], state: &mut ScanState) {
@@ -106,8 +109,8 @@ impl FoundSecrets {
     }
 
     /// Adds the values that are recognizable by their syntax alone, such as IP addresses.
-    pub(super) fn scan_patterns(&mut self, text: &[u8]) {
-        self.add_spans(text, &heuristics::find_spans(text, self.includes_uuids));
+    pub(super) fn scan_patterns(&mut self, line: &ShapedLine<'_>) {
+        self.add_spans(line.text(), &line.heuristic_spans(self.includes_uuids));
     }
 
     fn add_spans(&mut self, line: &[u8], spans: &[SensitiveSpan]) {
