@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use galera_rca_log::parse::sensitive::{ShapedLine, detect_spans, heuristics};
+use galera_rca_log::parse::sensitive::{detect_spans, find_sensitive_spans};
 use galera_rca_report::redact::Redactor;
 use proptest::prelude::*;
 use regex::{Captures, Regex};
@@ -21,9 +21,7 @@ grant select (c1) on shop.t1 to app
 7:48:40 10.0.0.7:4567 10.0.0.256 [fd00::2] version 5.7.44.1 ip-10-0-3-4 db1.example.com 12345678-1234";
 
 fn assert_cache_is_exact(line: &str) {
-    let shaped = ShapedLine::new(line.as_bytes());
-    assert_eq!(shaped.sensitive_spans(), detect_spans(line.as_bytes()), "{line}");
-    assert_eq!(shaped.heuristic_spans(false), heuristics::find_spans(line.as_bytes(), false), "{line}");
+    assert_eq!(find_sensitive_spans(line.as_bytes()), detect_spans(line.as_bytes()), "{line}");
 }
 
 #[test]
@@ -58,7 +56,7 @@ fn lines_of_one_shape_lose_only_the_values_that_are_known() {
     for unknown in ["seen: BATCH1 10.0.0.70", "seen: BATCH170 110.0.0.7", "seen: BATCH18 10.0.0.8"] {
         assert_eq!(redactor.redact(unknown), unknown);
     }
-    // The thread has cached that this shape contains no known value.
+    // A value that is learned later is also replaced in a line that was seen before.
     assert_eq!(redactor.redact("seen: report5"), "seen: report5");
     redactor.learn_from_text("[Warning] Access denied for user 'report5'@'10.0.0.7'");
     assert_eq!(redactor.redact("seen: report5"), "seen: user-2");

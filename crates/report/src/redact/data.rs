@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use galera_rca_document::id::short_hash;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_log::parse::sensitive::{NameKind, ShapedLine};
+use galera_rca_log::parse::sensitive;
+use galera_rca_log::parse::sensitive::NameKind;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -135,8 +136,7 @@ impl Redactor {
     /// as `<ip-1>` for the user to fill in.
     fn redact_report_text(&self, text: &str, as_placeholders: bool) -> String {
         let origin = if as_placeholders { TextOrigin::Command } else { TextOrigin::Report };
-        let line = ShapedLine::new(text.as_bytes());
-        let redacted = self.replace_secrets(&line, &line.sensitive_spans(), origin);
+        let redacted = self.replace_secrets(text.as_bytes(), &sensitive::find_sensitive_spans(text.as_bytes()), origin);
         String::from_utf8_lossy(&redacted).into_owned()
     }
 

@@ -1,10 +1,10 @@
 //! Finds all known sensitive values in a text in one pass, and replaces them.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use aho_corasick::{AhoCorasick, AhoCorasickKind};
 use foldhash::fast::RandomState;
-use galera_rca_log::parse::sensitive::{ShapeSearcher, ShapedLine};
 
 use super::common_words::is_common_word;
 use super::pseudonym_map::{MAX_TEXT_BYTES, PseudonymMap, SecretTextKind};
@@ -23,6 +23,10 @@ pub(super) const MAX_NAME_BYTES: usize = 320;
 /// at this length or later.
 const MIN_CUT_LINE_BYTES: usize = 1000;
 
+/// Up to this total length of the literals, they are searched with a DFA. It is several times as fast as the default
+/// automaton, but needs up to 256 bytes for each byte of a typical literal.
+const MAX_DFA_LITERAL_BYTES: usize = 32 << 10;
+
 /// The words that precede a row value in rule text.
 const ROW_VALUE_LABELS: &[&str] = &["entry "];
 
@@ -34,34 +38,23 @@ pub(crate) struct Replacement<'a> {
     pub text: Cow<'a, str>,
 }
 
-/// What a match of a shape may be. Known values that differ only in their numbers, such as all IPv4 addresses, have the
-/// same shape.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum SecretPattern {
-    /// A sensitive name.
-    Name,
-    /// The first [`TEXT_PREFIX_BYTES`] of an SQL statement, row value or password.
-    TextPrefix,
-}
-
-/// A sensitive name. One that is also a common word only matches if it is quoted or follows one of the `labels`.
+/// What a literal of the search automaton stands for.
 #[derive(Clone, Debug)]
-struct KnownName {
-    index: usize,
-    labels: &'static [&'static str],
-    is_common_word: bool,
+enum SecretPattern {
+    /// A sensitive name. One that is also a common word only matches if it is quoted or follows one of the `labels`.
+    Name { name_index: usize, labels: &'static [&'static str], is_common_word: bool },
+    /// The prefix of one or more SQL statements, row values or passwords.
+    Text,
 }
 
 /// A searcher for the values of a `PseudonymMap`.
 #[derive(Clone, Debug)]
 pub(crate) struct SecretFinder {
-    searcher: ShapeSearcher,
-    /// The meaning of each shape in `searcher`, by index.
+    automaton: AhoCorasick,
+    /// The meaning of each literal in `automaton`, by pattern id.
     patterns: Vec<SecretPattern>,
-    /// The names by their lower-case text.
-    known_names: HashMap<Box<[u8]>, KnownName, RandomState>,
-    /// The first [`TEXT_PREFIX_BYTES`] of each of the `texts`.
-    text_prefixes: HashSet<Box<[u8]>, RandomState>,
+    /// The index of each IPv4 address. A log can have a great many, which would make the automaton large and slow.
+    addresses: HashMap<Box<[u8]>, usize, RandomState>,
     pseudonyms: Vec<String>,
     /// The index of each lower-case name, sorted so that a truncated name can be found by its prefix.
     names: BTreeMap<String, usize>,
@@ -72,28 +65,38 @@ pub(crate) struct SecretFinder {
 impl SecretFinder {
     /// Builds a searcher for the current contents of `map`.
     pub(crate) fn new(map: &PseudonymMap) -> Self {
+        let mut literals: Vec<&str> = Vec::new();
+        let mut patterns = Vec::new();
         let names: BTreeMap<String, usize> =
             map.values().map(|(value, name_index)| (value.to_owned(), name_index)).collect();
+        let mut addresses = HashMap::default();
+        for (value, &name_index) in &names {
+            if dotted_quad_end(value.as_bytes(), 0) == Some(value.len()) {
+                addresses.insert(value.as_bytes().into(), name_index);
+                continue;
+            }
+            literals.push(value);
+            patterns.push(SecretPattern::Name {
+                name_index,
+                labels: map.kind(name_index).context_labels(),
+                is_common_word: is_common_word(value),
+            });
+        }
         let texts: BTreeMap<String, SecretTextKind> =
             map.texts().map(|(text, kind)| (text.to_ascii_lowercase(), kind)).collect();
-        let mut shapes = BTreeSet::new();
-        let mut known_names = HashMap::default();
-        for (value, &index) in &names {
-            shapes.insert((SecretPattern::Name, ShapeSearcher::shape(value)));
-            let labels = map.kind(index).context_labels();
-            let name = KnownName { index, labels, is_common_word: is_common_word(value) };
-            known_names.insert(value.as_bytes().into(), name);
+        let prefixes: BTreeSet<&str> =
+            texts.keys().map(|text| &text[..text.floor_char_boundary(TEXT_PREFIX_BYTES)]).collect();
+        for prefix in prefixes {
+            literals.push(prefix);
+            patterns.push(SecretPattern::Text);
         }
-        let mut text_prefixes = HashSet::default();
-        for text in texts.keys() {
-            let prefix = &text[..text.floor_char_boundary(TEXT_PREFIX_BYTES)];
-            shapes.insert((SecretPattern::TextPrefix, ShapeSearcher::shape(prefix)));
-            text_prefixes.insert(prefix.as_bytes().into());
-        }
-        let (patterns, shapes): (Vec<_>, Vec<_>) = shapes.iter().map(|(pattern, shape)| (*pattern, &shape[..])).unzip();
+        let is_small = literals.iter().map(|literal| literal.len()).sum::<usize>() <= MAX_DFA_LITERAL_BYTES;
+        let kind = is_small.then_some(AhoCorasickKind::DFA);
+        // Names consist of common letters, so a prefilter would stop at nearly every position.
+        let search = AhoCorasick::builder().ascii_case_insensitive(true).prefilter(false).kind(kind).build(&literals);
         // Panicking is safer than continuing without a searcher, which would leave every secret in the output.
-        let searcher = ShapeSearcher::new(&shapes).expect("known values are fewer than a search can hold");
-        Self { searcher, patterns, known_names, text_prefixes, pseudonyms: map.pseudonyms(), names, texts }
+        let search = search.expect("known values are fewer than a search can hold");
+        Self { automaton: search, patterns, addresses, pseudonyms: map.pseudonyms(), names, texts }
     }
 
     /// Returns the pseudonym of the name with this index in the `PseudonymMap`.
@@ -101,20 +104,25 @@ impl SecretFinder {
         self.pseudonyms.get(name_index).map_or("", String::as_str)
     }
 
-    /// Returns a replacement for each known value in `line`. They are unordered and may overlap.
-    pub(crate) fn find(&self, line: &ShapedLine<'_>) -> Vec<Replacement<'_>> {
-        let text = line.text();
-        let mut spans = Vec::new();
-        line.for_each_match(&self.searcher, |index, range| match self.patterns[index] {
-            SecretPattern::Name => spans.extend(self.match_name(text, range.start, range.end)),
-            SecretPattern::TextPrefix => {
-                // The range includes the whole of its last number, inside which the prefix may end.
-                let prefix = &text[range.start..range.end.min(range.start + TEXT_PREFIX_BYTES)];
-                if self.text_prefixes.contains(&*ascii_lowercase(prefix)) {
-                    spans.extend(self.match_text_at(text, range.start));
+    /// Returns a replacement for each known value in `text`. They are unordered and may overlap.
+    pub(crate) fn find(&self, text: &[u8]) -> Vec<Replacement<'_>> {
+        let mut spans = self.match_addresses(text);
+        for hit in self.automaton.find_overlapping_iter(text) {
+            let (start, end) = (hit.start(), hit.end());
+            match self.patterns.get(hit.pattern().as_usize()) {
+                Some(SecretPattern::Name { name_index, labels, is_common_word }) => {
+                    let is_match = is_at_word_boundaries(text, start, end)
+                        && (!is_common_word || is_marked_as_name(text, start, end, labels));
+                    spans.extend(is_match.then(|| Replacement {
+                        start,
+                        end,
+                        text: self.pseudonym(*name_index).into(),
+                    }));
                 }
+                Some(SecretPattern::Text) => spans.extend(self.match_text_at(text, start)),
+                None => {}
             }
-        });
+        }
         for index in 0..spans.len() {
             spans.extend(self.match_qualified_name(text, spans[index].end));
         }
@@ -128,14 +136,19 @@ impl SecretFinder {
         spans
     }
 
-    /// Matches a known name that is exactly this range of `text`.
-    fn match_name(&self, text: &[u8], start: usize, end: usize) -> Option<Replacement<'_>> {
-        if !is_at_word_boundaries(text, start, end) {
-            return None;
+    /// Matches the known IPv4 addresses.
+    fn match_addresses(&self, text: &[u8]) -> Vec<Replacement<'_>> {
+        let mut spans = Vec::new();
+        for dot in memchr::memchr_iter(b'.', text) {
+            let start = dot - text[..dot].iter().rev().take_while(|byte| byte.is_ascii_digit()).count();
+            if let Some(end) = dotted_quad_end(text, start)
+                && is_at_word_boundaries(text, start, end)
+                && let Some(name_index) = self.addresses.get(&text[start..end])
+            {
+                spans.push(Replacement { start, end, text: self.pseudonym(*name_index).into() });
+            }
         }
-        let name = self.known_names.get(&*ascii_lowercase(&text[start..end]))?;
-        let is_match = !name.is_common_word || is_marked_as_name(text, start, end, name.labels);
-        is_match.then(|| Replacement { start, end, text: self.pseudonym(name.index).into() })
+        spans
     }
 
     /// Matches the longest known text at `start`, or the part of it that precedes a truncation.
@@ -182,7 +195,7 @@ impl SecretFinder {
         neighbors.max_by_key(|(length, ..)| *length)
     }
 
-    /// Matches the start of a known text at the end of the truncated `text`, if it is too short for the searcher.
+    /// Matches the start of a known text at the end of the truncated `text`, if it is too short for the automaton.
     fn match_truncated_text(&self, text: &[u8]) -> Option<Replacement<'_>> {
         let end = text.len();
         for start in end.saturating_sub(TEXT_PREFIX_BYTES)..=end.checked_sub(MIN_TRUNCATED_BYTES)? {
@@ -220,8 +233,20 @@ fn common_prefix_len(text: &[u8], known: &str) -> usize {
     text.iter().zip(known.as_bytes()).take_while(|(left, right)| left.eq_ignore_ascii_case(right)).count()
 }
 
-fn ascii_lowercase(text: &[u8]) -> Cow<'_, [u8]> {
-    if text.iter().any(u8::is_ascii_uppercase) { text.to_ascii_lowercase().into() } else { text.into() }
+/// Returns the end of the four dot-separated numbers that begin at `start`, or `None` if there are none.
+fn dotted_quad_end(text: &[u8], start: usize) -> Option<usize> {
+    let number_end = |from: usize| {
+        let digits = text[from..].iter().take_while(|byte| byte.is_ascii_digit()).count();
+        (digits > 0).then_some(from + digits)
+    };
+    let mut end = number_end(start)?;
+    for _ in 0..3 {
+        if text.get(end) != Some(&b'.') {
+            return None;
+        }
+        end = number_end(end + 1)?;
+    }
+    Some(end)
 }
 
 fn is_part_of_name(byte: u8) -> bool {

@@ -33,7 +33,7 @@ use galera_rca_log::format::spans::{EnvelopeSpans, envelope_spans, starts_with_e
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_log::parse::sensitive::allowlist::is_allowlisted;
 use galera_rca_log::parse::sensitive::statement::SqlContinuation;
-use galera_rca_log::parse::sensitive::{self, SensitiveSpan, ShapedLine, SpanKind, heuristics};
+use galera_rca_log::parse::sensitive::{self, SensitiveSpan, SpanKind, heuristics};
 use galera_rca_log::parse::timestamp;
 use galera_rca_model::identity::id;
 use pseudonym_map::{PseudonymMap, SecretTextKind};
@@ -156,7 +156,7 @@ impl Redactor {
     /// Learns the values that are recognizable by their syntax alone, such as IP addresses.
     fn learn_from_patterns(&mut self, text: &[u8]) {
         let mut found = FoundSecrets::new(self.redact_uuids);
-        found.scan_patterns(&ShapedLine::new(text));
+        found.scan_patterns(text);
         self.learn(&found);
     }
 
@@ -239,7 +239,7 @@ impl Redactor {
         if envelope.is_empty() {
             return inner;
         }
-        Cow::Owned([self.replace_secrets(&ShapedLine::new(envelope), &parts, TextOrigin::Log), inner].concat())
+        Cow::Owned([self.replace_secrets(envelope, &parts, TextOrigin::Log), inner].concat())
     }
 
     /// Redacts the decoded contents of the quoted `strings` in `line`, and writes them back in place.
@@ -254,7 +254,7 @@ impl Redactor {
         let rewritten = rewrite(line, strings, |string| {
             if is_name(string) {
                 let host = SensitiveSpan { start: 0, end: string.text.len(), kind: SpanKind::Named(NameKind::Host) };
-                return self.replace_secrets(&ShapedLine::new(&string.text), &[host], TextOrigin::Log).into_owned();
+                return self.replace_secrets(&string.text, &[host], TextOrigin::Log).into_owned();
             }
             if is_time(string) {
                 return string.text.clone();
@@ -263,7 +263,7 @@ impl Redactor {
                 string.text.split(|byte| *byte == b'\n').map(|line| self.redact_nested(line, statement, depth - 1));
             lines.collect::<Vec<_>>().join(&b'\n')
         });
-        match self.replace_secrets(&ShapedLine::new(before), &[], TextOrigin::Log) {
+        match self.replace_secrets(before, &[], TextOrigin::Log) {
             Cow::Borrowed(_) => rewritten,
             Cow::Owned(redacted) => Cow::Owned([&redacted, &rewritten[before.len()..]].concat()),
         }
@@ -279,18 +279,17 @@ impl Redactor {
                 vec![Replacement { start, end: start + text.len(), text: placeholder.into() }],
             ));
         }
-        let shaped = ShapedLine::new(line);
-        let parts = shaped.sensitive_spans();
+        let parts = sensitive::find_sensitive_spans(line);
         if let Some(open) = SqlContinuation::after_line(line, &parts) {
             statement.continuation = open;
         }
-        self.replace_secrets(&shaped, &parts, TextOrigin::Log)
+        self.replace_secrets(line, &parts, TextOrigin::Log)
     }
 
-    /// Replaces all known values in `line`, and the sensitive spans in `parts`.
-    fn replace_secrets<'a>(&self, line: &ShapedLine<'a>, parts: &[SensitiveSpan], origin: TextOrigin) -> Cow<'a, [u8]> {
-        let text = line.text();
-        let mut spans = self.finder().find(line);
+    /// Replaces all known values in `text`, and the sensitive spans in `parts`.
+    fn replace_secrets<'a>(&self, text: &'a [u8], parts: &[SensitiveSpan], origin: TextOrigin) -> Cow<'a, [u8]> {
+        let finder = self.finder();
+        let mut spans = finder.find(text);
         // The search has usually found a name already, and its replacement would take precedence. A long line can have
         // thousands of names, so only the first are compared.
         let found_count = if origin == TextOrigin::Log { spans.len().min(MAX_COMPARED_NAMES) } else { 0 };

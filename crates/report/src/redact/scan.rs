@@ -4,7 +4,7 @@
 use galera_rca_log::format::json_strings::find_strings;
 use galera_rca_log::parse::sensitive::statement::SqlContinuation;
 use galera_rca_log::parse::sensitive::{
-    NameKind, SensitiveSpan, ShapedLine, SpanKind, find_sensitive_spans, secret_kind,
+    NameKind, SensitiveSpan, SpanKind, find_sensitive_spans, heuristics, secret_kind,
 };
 
 use super::{MAX_NESTING_DEPTH, OpenStatement, is_name, is_time, sensitive_envelope_spans, text_before_strings};
@@ -51,15 +51,13 @@ impl FoundSecrets {
             return self.scan_server_line(line, state);
         }
         let (envelope, inner) = line.split_at(envelope_len);
-        if !envelope.is_empty() {
-            self.add_spans(envelope, &parts);
-            self.scan_patterns(&ShapedLine::new(envelope));
-        }
+        self.add_spans(envelope, &parts);
+        self.scan_patterns(envelope);
         let Some(strings) = find_strings(inner).filter(|_| depth > 0) else {
             self.scan_server_line(inner, state);
             return state.statement.note_wrapping(envelope_len > 0 || depth < MAX_NESTING_DEPTH);
         };
-        self.scan_patterns(&ShapedLine::new(text_before_strings(inner, &strings)));
+        self.scan_patterns(text_before_strings(inner, &strings));
         for string in &strings {
             if is_name(string) {
                 self.add(SpanKind::Named(NameKind::Host), &string.text);
@@ -75,15 +73,14 @@ impl FoundSecrets {
             return;
         }
         self.scan_vertical_variable(line, state);
-        let shaped = ShapedLine::new(line);
-        let parts = shaped.sensitive_spans();
+        let parts = find_sensitive_spans(line);
         if state.statement.continuation.consume_line(line) {
             self.add(SpanKind::Sql, line);
         } else if let Some(open) = SqlContinuation::after_line(line, &parts) {
             state.statement.continuation = open;
         }
         self.add_spans(line, &parts);
-        self.scan_patterns(&shaped);
+        self.scan_patterns(line);
     }
 
     fn scan_vertical_variable(&mut self, line: &[u8], state: &mut ScanState) {
@@ -109,8 +106,8 @@ impl FoundSecrets {
     }
 
     /// Adds the values that are recognizable by their syntax alone, such as IP addresses.
-    pub(super) fn scan_patterns(&mut self, line: &ShapedLine<'_>) {
-        self.add_spans(line.text(), &line.heuristic_spans(self.includes_uuids));
+    pub(super) fn scan_patterns(&mut self, text: &[u8]) {
+        self.add_spans(text, &heuristics::find_spans(text, self.includes_uuids));
     }
 
     fn add_spans(&mut self, line: &[u8], spans: &[SensitiveSpan]) {

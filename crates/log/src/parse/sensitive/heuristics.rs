@@ -80,14 +80,8 @@ thread_local! {
 /// Returns the spans of `text` that look like sensitive values, in order. UUIDs are reported only if `include_uuids` is
 /// set.
 pub fn find_spans(text: &[u8], include_uuids: bool) -> Vec<SensitiveSpan> {
-    find_spans_in_words(text, hinted_words(text, include_uuids).into_iter(), include_uuids)
-}
-
-/// Returns the byte ranges of the words that contain a match of [`HINT`], or the start of a UUID. Without
-/// `include_uuids`, the values and lengths of numbers do not affect which words these are.
-pub(super) fn hinted_words(text: &[u8], include_uuids: bool) -> Vec<Range<usize>> {
     let hints = if include_uuids { &HINT_OR_UUID_REGEX } else { &HINT_REGEX };
-    let mut words = Vec::new();
+    let mut spans = Vec::new();
     let mut end = 0;
     while end < text.len()
         && let Some(hint_end) = hints.shortest_match_at(text, end)
@@ -95,24 +89,11 @@ pub(super) fn hinted_words(text: &[u8], include_uuids: bool) -> Vec<Range<usize>
         // No value contains a space.
         let start = memchr::memrchr(b' ', &text[..hint_end]).map_or(0, |space| space + 1);
         end = memchr::memchr(b' ', &text[hint_end..]).map_or(text.len(), |space| hint_end + space);
-        words.push(start..end);
-    }
-    words
-}
-
-/// Returns the spans in the given `words` of `text`, in order.
-pub(super) fn find_spans_in_words(
-    text: &[u8],
-    words: impl Iterator<Item = Range<usize>>,
-    include_uuids: bool,
-) -> Vec<SensitiveSpan> {
-    let mut spans = Vec::new();
-    for word in words {
         // What follows `version` is no address. Otherwise, the spans in a word do not depend on its neighbors.
-        if include_uuids || word.len() > MAX_CACHED_WORD_BYTES || is_preceded_by(text, word.start, b"version") {
-            find_spans_in_word(text, word, include_uuids, &mut spans);
+        if include_uuids || end - start > MAX_CACHED_WORD_BYTES || is_preceded_by(text, start, b"version") {
+            find_spans_in_word(text, start..end, include_uuids, &mut spans);
         } else {
-            append_cached_spans(&text[word.clone()], word.start, &mut spans);
+            append_cached_spans(&text[start..end], start, &mut spans);
         }
     }
     spans

@@ -16,7 +16,6 @@ pub mod statement;
 mod variables;
 
 pub use secrets::{SecretKind, first_secret_keyword, secret_kind};
-pub use shape::{ShapeSearcher, ShapedLine};
 pub use span::{NameKind, SensitiveSpan, SpanKind, name_kind_for_field};
 
 /// Returns whether a line contains a password, or an SQL statement that could contain one.
@@ -52,7 +51,7 @@ pub fn first_password(text: &str) -> Option<usize> {
 /// Returns the names, values, statements and passwords in a line. The spans are unordered and may overlap. The
 /// `heuristics` detector is not included; callers run it separately.
 pub fn find_sensitive_spans(line: &[u8]) -> Vec<SensitiveSpan> {
-    ShapedLine::new(line).sensitive_spans()
+    shape::find_spans(line)
 }
 
 /// Runs the detectors of [`find_sensitive_spans`] without its cache. Tests compare the results of both functions.
