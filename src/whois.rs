@@ -5,6 +5,7 @@ use std::net::Ipv6Addr;
 
 use anyhow::Result;
 use clap::Args;
+use galera_rca_model::event_log;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_report::json;
 use galera_rca_report::whois::print as whois;
@@ -47,8 +48,11 @@ const MAX_SUGGESTIONS: usize = 5;
 
 /// Runs the command. Returns exit status 0 if the node is known, 1 if it is not, and 2 if an input could not be read.
 pub(crate) fn run(options: &WhoisArgs) -> Result<u8> {
-    let analysis = options.logs.clone().into_analysis_args().analyze()?;
-    let result = build(&analysis.scanned.logs, &normalize_query(&options.who));
+    let (analysis, result) = options.logs.clone().into_analysis_args().analyze_and_query(
+        event_log::DIAGNOSIS_LIMITS,
+        InputArgs::or_local_log,
+        |_, _, model| build(model, &normalize_query(&options.who)),
+    )?;
     let mut out = BufWriter::new(io::stdout().lock());
     match options.format.selected() {
         RowsFormat::Text => whois::write_text(&mut out, &result, terminal::text_options(&options.terminal))?,

@@ -307,3 +307,17 @@ fn every_test_file_is_a_module_of_the_integration_binary() {
         assert!(is_declared, "{} is not compiled; add `{declaration}` to its parent module", path.display());
     }
 }
+
+#[test]
+fn layers_of_the_model_import_only_downward() {
+    let imports = |layers: &str| Regex::new(&format!(r"\b(crate|super)::({layers})\b")).expect("a valid pattern");
+    let (imports_cluster, imports_higher_layer) = (imports("cluster"), imports("compare|cluster"));
+    for file in source_files().iter().filter(|file| file.is_in(&["crates/model"])) {
+        if file.is_in(&["crates/model/src/cluster"]) {
+            continue;
+        }
+        let forbidden =
+            if file.is_in(&["crates/model/src/compare"]) { &imports_cluster } else { &imports_higher_layer };
+        assert!(!forbidden.is_match(&file.code), "{} imports a higher layer", file.path.display());
+    }
+}

@@ -420,10 +420,11 @@ fn supplied_files_strategy() -> impl Strategy<Value = SuppliedFiles> {
     ]
 }
 
+static SCANNER: LazyLock<Scanner> =
+    LazyLock::new(|| Scanner::new(galera_rca_builtin::rule_table(&[]).expect("built-in rules")).expect("a search"));
+
 /// Scans logs, given as `(path, node name, text)`, the same way as the program.
 fn scan_logs(texts: &[(String, Option<String>, String)]) -> Vec<Log> {
-    static SCANNER: LazyLock<Scanner> =
-        LazyLock::new(|| Scanner::new(galera_rca_builtin::rule_table(&[]).expect("built-in rules")).expect("a search"));
     let read = |(path, node_name, text): &(String, Option<String>, String)| {
         let file = LogFileStats { path: path.clone(), ..LogFileStats::default() };
         let stem = path.trim_end_matches(".log").to_owned();
@@ -471,7 +472,7 @@ fn decide_from_files(world: &mut SimulatedCluster, inputs: &[SuppliedFiles]) -> 
     let node_files =
         BootstrapInputs { state_files: saved, cluster_size: Some(inputs.len()), ..BootstrapInputs::default() };
     let log_dump = texts.into_iter().map(|(path, _, text)| format!("==> {path} <==\n{text}")).collect();
-    (decide(gathered(&ClusterModel::new(&logs), &node_files)), log_dump)
+    (decide(gathered(&ClusterModel::new(&SCANNER.table, &logs, &[]), &node_files)), log_dump)
 }
 
 proptest! {

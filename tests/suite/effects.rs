@@ -179,6 +179,16 @@ fn no_state_contradicts_a_newer_snapshot() {
 }
 
 #[test]
+fn no_check_reports_a_snapshot_that_is_older_than_the_log() {
+    let log = healthy() + &at("08:30:00", &["[Note] WSREP: Shifting JOINED -> SYNCED (TO: 500)"]);
+    let files = [("db1.log", log), ("db1-status.txt", snapshot("db1", "non-Primary", "Initialized", 1, 1))];
+    let (_, document) = analyze_files(&files, &[]);
+    assert!(document["missing_evidence"].to_string().contains("assumes that the log is more recent"));
+    assert_ne!(document["verdict"], "failure");
+    assert!(!document["diagnoses"].to_string().contains("status-non-primary"), "{}", document["diagnoses"]);
+}
+
+#[test]
 fn snapshot_resolves_a_crash_only_if_it_is_known_to_be_newer() {
     let (log, status) = (healthy() + &at("08:30:00", &[CRASH]), snapshot("db1", "Primary", "Synced", 100, 3));
     let (code, document) = analyze_files(&[("db1.log", log.clone()), ("db1-status.txt", status.clone())], &[]);

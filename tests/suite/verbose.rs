@@ -124,3 +124,13 @@ fn help_warns_that_the_output_is_not_redacted() {
     let words: Vec<&str> = help.split_whitespace().collect();
     assert_eq!(words.join(" ").matches("This output is not redacted.").count(), 2, "{help}");
 }
+
+#[test]
+fn one_analysis_builds_one_model() {
+    let sandbox = Sandbox::new();
+    let sample = crate::support::repo_root().join("samples/incons-two-node");
+    for command in ["analyze", "runbook", "bootstrap", "timeline", "incidents"] {
+        let stderr = sandbox.run(&[command, "--debug", &sample.to_string_lossy()]).stderr;
+        assert_eq!(stderr.matches("building the cluster model").count(), 1, "{command}:\n{stderr}");
+    }
+}

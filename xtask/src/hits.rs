@@ -7,6 +7,8 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Args;
 use galera_rca::{RuleDirArgs, load_rule_table};
+use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::ids::logs_with_ids;
 use galera_rca_rules::directory;
 use galera_rca_rules::schema::Rule;
 use galera_rca_rules::table::{MatchId, RuleTable};
@@ -53,8 +55,11 @@ fn collect_matches(scanner: &Scanner, case: PathBuf, matched: &mut BTreeSet<Matc
     let mut session = Session::new(scanner);
     session.read(&[case], &[], 1, &|_, _| {});
     let scanned = session.finish();
-    for log in &scanned.logs {
-        matched.extend(log.bursts.keys().chain(log.count_only_hits.keys()));
+    let saved_positions = scanned.saved_positions();
+    let model = ClusterModel::new(&scanner.table, &scanned.logs, &saved_positions);
+    for (id, log) in logs_with_ids(&scanned.logs) {
+        matched.extend(model.match_ids(id));
+        matched.extend(log.count_only_hits.keys());
     }
     for problem in &scanned.problems {
         print_message(&problem.text);

@@ -7,8 +7,7 @@ use galera_rca_document::incident::{Incident, IncidentKind};
 use galera_rca_document::prose::capitalized;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_model::cluster::history::{
-    BootstrapPoint, DataAnswer, DataHistory, Divergence, Doubt, Formation, Loss, LossCause, NodeData, Reason,
-    SavedPosition, Writes,
+    BootstrapPoint, DataAnswer, DataHistory, Divergence, Doubt, Formation, Loss, LossCause, NodeData, Reason, Writes,
 };
 use galera_rca_model::cluster::{ClusterModel, Moment};
 use galera_rca_model::facts::LogFact;
@@ -27,21 +26,17 @@ const NONE_LOST_IN_INCIDENT: &str =
 
 /// Returns the report for the cluster with the most urgent answer, or `None` if the evidence shows no position at all.
 /// Also gives each of `incidents` its own answer.
-pub(crate) fn data_report(
-    model: &ClusterModel<'_>,
-    saved: &[SavedPosition],
-    incidents: &mut [Incident],
-) -> Option<DataReport> {
-    let histories = model.data_histories(saved);
-    for (cluster, history) in &histories {
+pub(crate) fn data_report(model: &ClusterModel<'_>, incidents: &mut [Incident]) -> Option<DataReport> {
+    let histories = model.data_histories();
+    for (cluster, history) in histories {
         let own = incidents.iter_mut().filter(|incident| incident.cluster == *cluster);
         ReportWriter { model, cluster: *cluster, history }.answer_incidents(own);
     }
-    let (cluster, history) = histories.into_iter().min_by_key(|(_, history)| {
+    let (cluster, history) = histories.iter().min_by_key(|(_, history)| {
         // Another cluster's "unknown" must not displace the answer for the main one.
         history.answer().min(DataAnswer::Unknown)
     })?;
-    let writer = ReportWriter { model, cluster, history: &history };
+    let writer = ReportWriter { model, cluster: *cluster, history };
     let positions: Vec<DataPosition> = history.nodes.iter().filter_map(|node| writer.position(node)).collect();
     let mut statements = writer.risks();
     statements.extend(writer.losses().into_iter().take(MAX_LOSSES));

@@ -6,8 +6,8 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use crate::cluster::thresholds::MAX_BURST_GAP_SECONDS;
 use crate::retention::RetentionFactor;
+use crate::thresholds::MAX_BURST_GAP_SECONDS;
 use chrono::NaiveDateTime;
 use compact_str::CompactString;
 use galera_rca_log::parse::event::Event;
@@ -72,9 +72,9 @@ pub struct BorrowedHit<'a> {
 }
 
 impl BorrowedHit<'_> {
-    fn to_hit(self, captures: CaptureSource) -> Hit {
+    fn to_hit(self, at: Option<NaiveDateTime>, captures: CaptureSource) -> Hit {
         let mut hit = Hit::default();
-        hit.overwrite(self, captures);
+        hit.overwrite(self, at, captures);
         hit
     }
 }
@@ -97,9 +97,9 @@ impl Hit {
     }
 
     #[inline(always)]
-    fn set_line(&mut self, hit: BorrowedHit<'_>) {
+    fn set_line(&mut self, hit: BorrowedHit<'_>, at: Option<NaiveDateTime>) {
         (self.file, self.line, self.time) = (hit.file, hit.line, hit.time);
-        self.at = hit.time.map(|timestamp| timestamp.utc_or_local());
+        self.at = at;
         // Reuse the buffer only if it wastes little space, because thousands of hits are kept.
         if !(hit.text.len()..hit.text.len() + 64).contains(&self.text.capacity()) {
             self.text = Vec::with_capacity(hit.text.len().next_multiple_of(8));
@@ -109,8 +109,8 @@ impl Hit {
     }
 
     #[inline(always)]
-    fn overwrite(&mut self, hit: BorrowedHit<'_>, captures: CaptureSource) {
-        self.set_line(hit);
+    fn overwrite(&mut self, hit: BorrowedHit<'_>, at: Option<NaiveDateTime>, captures: CaptureSource) {
+        self.set_line(hit, at);
         (self.captures, self.pending) = match captures {
             CaptureSource::None => (None, None),
             CaptureSource::Ready(captures) => (compact_captures(&captures), None),
@@ -173,9 +173,9 @@ impl Burst {
 
     /// Restarts this burst with a single hit, reusing its allocations.
     #[inline(always)]
-    fn reset(&mut self, process: usize, hit: BorrowedHit<'_>, captures: CaptureSource) {
+    fn reset(&mut self, process: usize, hit: BorrowedHit<'_>, at: Option<NaiveDateTime>, captures: CaptureSource) {
         (self.process, self.count, self.meets_threshold, self.precedes_next_start) = (process, 1, false, false);
-        self.first.overwrite(hit, captures);
+        self.first.overwrite(hit, at, captures);
         self.samples.clear();
     }
 }
@@ -248,7 +248,20 @@ impl Bursts {
 
     /// Adds a hit to the latest burst, or starts a new burst. `captures` is called only if the captures are kept.
     pub fn add(&mut self, phase: Phase, hit: BorrowedHit<'_>, captures: impl FnOnce() -> CaptureSource) {
-        let (policy, time) = (self.policy, hit.time.map(|timestamp| timestamp.utc_or_local()));
+        self.add_at(phase, hit, hit.time.map(|timestamp| timestamp.utc_or_local()), captures);
+    }
+
+    /// Works like [`Self::add`] for a hit whose comparable time is `time`. After the clocks have been aligned, that is
+    /// the cluster time.
+    #[inline(always)]
+    pub(crate) fn add_at(
+        &mut self,
+        phase: Phase,
+        hit: BorrowedHit<'_>,
+        time: Option<NaiveDateTime>,
+        captures: impl FnOnce() -> CaptureSource,
+    ) {
+        let policy = self.policy;
         self.needs_finish = true;
         let captures = || if policy.keep_captures { captures() } else { CaptureSource::None };
         let is_split_by_losses = policy.is_cause && policy.threshold.is_none();
@@ -261,12 +274,12 @@ impl Bursts {
                 burst.count += u64::from(burst.last().position() != (hit.file, hit.line));
                 if policy.keep_samples && burst.samples.len() < MAX_SAMPLES {
                     burst.samples.reserve_exact(1);
-                    burst.samples.push(hit.to_hit(captures()));
+                    burst.samples.push(hit.to_hit(time, captures()));
                 }
                 burst
                     .last
                     .get_or_insert_default()
-                    .set_line(BorrowedHit { text: if policy.keep_samples { hit.text } else { &[] }, ..hit });
+                    .set_line(BorrowedHit { text: if policy.keep_samples { hit.text } else { &[] }, ..hit }, time);
                 burst.meets_threshold
             }
             _ => {
@@ -274,7 +287,7 @@ impl Bursts {
                 if previous_phase.process != phase.process {
                     self.recent_times.clear();
                 }
-                self.allocate_burst().reset(phase.process, hit, captures());
+                self.allocate_burst().reset(phase.process, hit, time, captures());
                 false
             }
         };
@@ -305,7 +318,7 @@ impl Bursts {
     }
 
     #[inline(always)]
-    fn latest_mut(&mut self) -> Option<&mut Burst> {
+    pub(crate) fn latest_mut(&mut self) -> Option<&mut Burst> {
         if self.ring_start == 0 { self.list.last_mut() } else { self.list.get_mut(self.ring_start) }
     }
 

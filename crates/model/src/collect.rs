@@ -35,12 +35,11 @@ use vote_outcome::VoteOutcome;
 
 use super::burst::{BorrowedHit, Bursts, CaptureSource, PendingCaptures, RetentionPolicy};
 use super::copy_on_write::CopyOnWrite;
-use super::data_events::{HistoryLine, is_history_line};
 use super::event_log;
+use super::history_line::{HistoryLine, is_history_line};
 use super::identity::{self, id};
 use super::log::{Log, LogFileStats, UnexplainedGroup};
 use super::process::{EvidenceLine, LinePosition, ServerProcess, SetupRun};
-use super::quorum_events::DerivedEvent;
 use super::quorum_log::EventSource;
 use super::template::template;
 use crate::retention::RetentionFactor;
@@ -67,7 +66,7 @@ pub struct TimeWindow {
 }
 
 impl TimeWindow {
-    fn contains(&self, time: Option<Timestamp>) -> bool {
+    pub(crate) fn contains(&self, time: Option<Timestamp>) -> bool {
         let Some(time) = time.map(|timestamp| timestamp.time) else { return true };
         self.since.is_none_or(|since| time >= since) && self.until.is_none_or(|until| time <= until)
     }
@@ -103,7 +102,6 @@ impl<'a> EventRecord<'a> {
 #[derive(Clone, Debug)]
 pub struct Collector<'a> {
     pub(crate) table: &'a RuleTable,
-    window: TimeWindow,
     /// How many events the event log keeps.
     event_limits: event_log::EventLimits,
     times: TimeTracker,
@@ -123,10 +121,10 @@ impl<'a> Collector<'a> {
     /// Creates a collector that fills `log`, starting with a placeholder for the process that was running when the log
     /// begins.
     pub fn new(table: &'a RuleTable, window: TimeWindow, mut log: Log) -> Self {
+        log.window = window;
         log.processes.push(ServerProcess::before_log());
         Self {
             table,
-            window,
             event_limits: event_log::DIAGNOSIS_LIMITS,
             times: TimeTracker::default(),
             votes: VoteTracker::default(),
@@ -159,7 +157,7 @@ impl<'a> Collector<'a> {
             ..LogFileStats::default()
         };
         let log = Log { stem, files: self.log.files.iter().map(empty_copy).collect(), ..Log::default() };
-        let mut sibling = Self { shares_files: true, ..Self::new(self.table, self.window, log) };
+        let mut sibling = Self { shares_files: true, ..Self::new(self.table, self.log.window, log) };
         sibling.set_limits(self.event_limits);
         sibling
     }
@@ -240,7 +238,7 @@ impl<'a> Collector<'a> {
         let time = self.times.resolve_time(line.timestamp, text);
         let is_server_start = matches!(events, [Event::ServerStart { .. }, ..]);
         self.times.assign_time_to_undated(&mut self.log, line, time, is_server_start);
-        let in_window = self.window.contains(time);
+        let in_window = self.log.window.contains(time);
         if let Some(step) = self
             .times
             .detect_clock_step(&mut self.log, file, line, preceding_text, self.shares_files)
@@ -437,25 +435,8 @@ impl<'a> Collector<'a> {
             signatures: SmallVec::new(),
             events: 0..0,
         };
-        if self.window.contains(time) {
+        if self.log.window.contains(time) {
             self.match_event(position.0, &line, event, time, text);
-        }
-    }
-
-    /// Records an event that the cluster model derived. Unlike in [`Self::add_inferred_event`], its line may belong to
-    /// an earlier server process or outage.
-    pub(crate) fn add_derived_event(&mut self, DerivedEvent { phase, line, event, .. }: &DerivedEvent) {
-        let (table, LinePosition { file, line: number, time }) = (self.table, line.position);
-        if !self.window.contains(time) {
-            return;
-        }
-        for signature in table.event_signatures(event.kind()).filter(|signature| event_matches(signature, event, None))
-        {
-            let match_id = signature.match_id;
-            let bursts =
-                self.log.bursts.entry(match_id).or_insert_with(|| empty_bursts(table, match_id, self.log.retention));
-            let hit = BorrowedHit { file, line: number, time, text: &line.text };
-            bursts.add(*phase, hit, || CaptureSource::Ready(event_captures(signature, event)));
         }
     }
 
@@ -505,7 +486,9 @@ impl<'a> Collector<'a> {
         }
         let hit = BorrowedHit { file, line, time, text: &text[..text.len().min(MAX_LINE_BYTES)] };
         let bursts =
-            self.log.bursts.entry(match_id).or_insert_with(|| empty_bursts(self.table, match_id, self.log.retention));
+            self.log.bursts.entry(match_id).or_insert_with(|| {
+                CopyOnWrite::Owned(Box::new(empty_bursts(self.table, match_id, self.log.retention)))
+            });
         bursts.add(phase, hit, captures);
         let is_cause = bursts.policy.is_cause;
         self.times.record_undated(&self.log, match_id, line, text, is_cause);
@@ -528,7 +511,7 @@ impl<'a> Collector<'a> {
 
 /// Creates an empty burst list whose retention policy follows from the rule of `match_id`.
 #[cold]
-pub(crate) fn empty_bursts(table: &RuleTable, match_id: MatchId, factor: RetentionFactor) -> CopyOnWrite<Box<Bursts>> {
+pub(crate) fn empty_bursts(table: &RuleTable, match_id: MatchId, factor: RetentionFactor) -> Bursts {
     let policy = table.rule(match_id).map(|compiled| RetentionPolicy {
         is_cause: compiled.rule.role == Role::Cause,
         threshold: compiled.threshold,
@@ -536,9 +519,7 @@ pub(crate) fn empty_bursts(table: &RuleTable, match_id: MatchId, factor: Retenti
         keep_captures: true,
         factor,
     });
-    CopyOnWrite::Owned(Box::new(Bursts::new(
-        policy.unwrap_or(RetentionPolicy { factor, ..RetentionPolicy::default() }),
-    )))
+    Bursts::new(policy.unwrap_or(RetentionPolicy { factor, ..RetentionPolicy::default() }))
 }
 
 /// Extracts all deferred captures and orders the bursts. More blocks can be added afterward.

@@ -1,35 +1,37 @@
 //! Compares the logs of all nodes to find what no single log shows.
 //!
 //! Takes the collectors and returns their logs, grouped into clusters, with aligned clocks and with inferred events
-//! such as a clock offset, a node that went silent, a duplicate address or a split brain.
+//! such as a clock offset, a duplicate address or a split brain.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod alignment;
+mod duplicate_bootstrap;
+pub mod grouping;
+pub mod lineage;
+mod non_members;
+pub mod resolve;
+mod union_find;
+mod zones;
+
+use std::collections::BTreeSet;
 
 use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::Event;
-use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
-use galera_rca_log::parse::vocabulary::{ClockDirection, ProcessEnding};
-use galera_rca_rules::table::RuleTable;
+use galera_rca_log::parse::vocabulary::ClockDirection;
 
-use super::burst::Burst;
-use super::clock::align;
-use super::cluster::ClusterModel;
-use super::cluster::lineage::{DataLineage, OngoingSplit, SplitBrain, find_split_brains, ongoing_splits};
-use super::cluster::thresholds::{CLOCK_SKEW, EvsTimeouts, MAX_CONNECT_TIME};
-use super::collect::{Collector, extract_captures};
-use super::data_events::add_data_events;
-use super::duplicate_bootstrap::{DuplicateBootstrap, find_duplicate_bootstraps};
-use super::grouping::{disambiguate_names, group_logs};
-use super::hash::HashMap;
-use super::log::Log;
-use super::process::{EvidenceLine, LinePosition};
-use super::quorum_events;
-use super::state::OperationalState;
-use super::time_zone::{align_by_zone, clock_errors, report_zones};
+use crate::collect::{Collector, extract_captures};
+use crate::hash::HashMap;
 use crate::ids::ClusterId;
+use crate::log::Log;
+use crate::process::{EvidenceLine, LinePosition};
+use crate::thresholds::{CLOCK_SKEW, MAX_CONNECT_TIME};
+use alignment::align;
+use duplicate_bootstrap::{DuplicateBootstrap, find_duplicate_bootstraps};
+use grouping::{disambiguate_names, group_logs};
+use lineage::{DataLineage, OngoingSplit, SplitBrain, find_split_brains, ongoing_splits};
+use zones::{align_by_zone, clock_errors, report_zones};
 
 /// Finishes all logs: assigns clusters, adds inferred events to the logs they concern, and converts all times to
-/// cluster time.
+/// cluster time. The [`crate::cluster::ClusterModel`] only reads the result.
 pub fn compare(mut collectors: Vec<Collector<'_>>) -> Vec<Log> {
     let labels: BTreeSet<Option<String>> =
         collectors.iter().map(|collector| collector.log.cluster_label.clone()).collect();
@@ -61,68 +63,15 @@ fn compare_all(mut collectors: Vec<Collector<'_>>) -> Vec<Log> {
     align_clocks(&mut collectors);
     group_logs(&mut collectors.iter_mut().map(|collector| &mut collector.log).collect::<Vec<_>>());
     merge_duplicate_bootstraps(&mut collectors);
-    // The model needs the logs in one slice, so they are lent to it.
-    let logs: Vec<Log> = collectors.iter_mut().map(|collector| std::mem::take(&mut collector.log)).collect();
-    let is_needed = logs.len() > 1 || logs.iter().any(quorum_events::has_records);
-    let model = ClusterModel::new(if is_needed { &logs } else { &[] });
-    let (silent_logs, deaths) = (find_silent_logs(&model), find_silent_deaths(&model));
-    let derived = quorum_events::derive_events(&model);
-    let zones = report_zones(&logs);
-    for (collector, log) in collectors.iter_mut().zip(logs) {
-        collector.log = Log { report_zone: zones.get(&log.cluster).cloned(), ..log };
-    }
-    for event in &derived {
-        collectors[event.log.index()].add_derived_event(event);
-    }
-    infer_events(&mut collectors, silent_logs);
+    infer_events(&mut collectors);
     extract_captures(&mut collectors);
-    let table = collectors.first().map(|collector| collector.table);
     let mut logs: Vec<Log> = collectors.into_iter().map(|collector| collector.log).collect();
-    logs.iter_mut().for_each(Log::correct_times);
-    if let Some(table) = table {
-        date_silent_deaths(table, &mut logs, &deaths);
-        add_data_events(table, &mut logs, &[]);
+    let zones = report_zones(&logs);
+    for log in &mut logs {
+        log.report_zone = zones.get(&log.cluster).cloned();
+        log.correct_times();
     }
     logs
-}
-
-/// A server that ended without logging it, long after its last line.
-struct SilentDeath {
-    /// Index of the server's log.
-    log: usize,
-    /// The cluster time of its last line.
-    last_line: NaiveDateTime,
-    /// The cluster time at which a peer lost it.
-    noticed: NaiveDateTime,
-}
-
-/// Finds the servers that had been idle for some time when their peers lost them.
-fn find_silent_deaths(model: &ClusterModel<'_>) -> Vec<SilentDeath> {
-    let mut deaths = Vec::new();
-    for node in model.nodes() {
-        let Some((id, log)) = node.log.zip(model.log_of(node)) else { continue };
-        for interval in node.intervals.iter().filter(|interval| interval.state.has_ended()) {
-            if let Some((last_line, noticed)) = interval.not_before.zip(interval.start.at)
-                && noticed - last_line > EvsTimeouts::of(log).impact_window()
-            {
-                deaths.push(SilentDeath { log: id.index(), last_line, noticed });
-            }
-        }
-    }
-    deaths
-}
-
-/// Moves each inferred end of a process to the time at which peers noticed it, so that rules find the peers' lines near
-/// it. The printed time of the evidence stays that of the server's last line.
-fn date_silent_deaths(table: &RuleTable, logs: &mut [Log], deaths: &[SilentDeath]) {
-    for death in deaths {
-        for signature in table.event_signatures("process-ended") {
-            let Some(bursts) = logs[death.log].bursts.get_mut(&signature.match_id) else { continue };
-            for at in bursts.list.iter_mut().flat_map(Burst::times_mut).filter(|at| **at == Some(death.last_line)) {
-                *at = Some(death.noticed);
-            }
-        }
-    }
 }
 
 /// Minimum number of anchors that a clock offset must be based on to be reported.
@@ -180,26 +129,8 @@ fn merge_duplicate_bootstraps(collectors: &mut [Collector<'_>]) {
     }
 }
 
-/// Adds events for silent nodes, duplicate addresses and concurrent primary components.
-/// `silent_logs` is the result of [`find_silent_logs`].
-fn infer_events(collectors: &mut [Collector<'_>], silent_logs: Vec<(usize, bool)>) {
-    let ongoing = ongoing_splits(&collectors.iter().map(|collector| &collector.log).collect::<Vec<_>>());
-    for (index, died) in silent_logs {
-        // A forced bootstrap lists the other component as lost, which does not show that its servers died.
-        let died = died && !ongoing.iter().any(|split| split.older == index);
-        let log = &collectors[index].log;
-        if let Some((file, line, text)) = log.last_line.clone() {
-            let event = Event::ProcessEnded { how: ProcessEnding::Silent };
-            let time = log.last_time;
-            if let Some(process) = collectors[index].log.processes.last_mut() {
-                (process.ending, process.ended) = (ProcessEnding::Silent, Some(LinePosition { file, line, time }));
-                process.lost_by_peers = died;
-            }
-            if died {
-                collectors[index].add_inferred_event(&event, (file, line), time, &text);
-            }
-        }
-    }
+/// Adds events for duplicate addresses and concurrent primary components.
+fn infer_events(collectors: &mut [Collector<'_>]) {
     for (index, peer, address, EvidenceLine { position, text }) in find_duplicate_addresses(collectors) {
         let event = Event::DuplicateAddress { address: address.into(), peer: peer.into() };
         collectors[index].add_inferred_event(&event, (position.file, position.line), position.time, &text);
@@ -212,7 +143,7 @@ fn infer_events(collectors: &mut [Collector<'_>], silent_logs: Vec<(usize, bool)
             (log, Event::TwoPrimaries { peer: peer.into(), seconds: Some(seconds) }, proof)
         })
         .collect();
-    add_ongoing_splits(&logs, &ongoing, &mut divergences);
+    add_ongoing_splits(&logs, &ongoing_splits(&logs, &lineages), &mut divergences);
     for (log, event, EvidenceLine { position, text }) in divergences {
         collectors[log].add_inferred_event(&event, (position.file, position.line), position.time, &text);
     }
@@ -238,41 +169,6 @@ fn add_ongoing_splits(logs: &[&Log], ongoing: &[OngoingSplit], found: &mut Vec<(
             found.push((split.younger, event, EvidenceLine::new(position, text)));
         }
     }
-}
-
-/// Finds logs whose last process has no recorded end while the logs of its peers continue. Returns each log's index and
-/// whether peers lost the node after its last line.
-///
-/// A log that ends with an error is not counted as silent: that server aborted, even if it did not log so.
-fn find_silent_logs(model: &ClusterModel<'_>) -> Vec<(usize, bool)> {
-    let mut cluster_ends: BTreeMap<ClusterId, Option<NaiveDateTime>> = BTreeMap::new();
-    // The log of a host or of Pacemaker continues while a server is idle, so only server logs are compared.
-    let is_server_log =
-        |log: &&Log| log.last_process().is_some() || log.files.iter().any(|file| file.prefixed_lines > 0);
-    for log in model.nodes().filter_map(|node| model.log_of(node)).filter(is_server_log) {
-        let end = cluster_ends.entry(log.cluster).or_default();
-        *end = log.end_time().max(*end);
-    }
-    let mut silent = Vec::new();
-    for node in model.nodes() {
-        let Some((id, log)) = node.log.zip(model.log_of(node)) else { continue };
-        let Some((process, log_end)) = log.processes.last().zip(log.end_time()) else { continue };
-        let is_running = process.is_running() && process.availability.last().is_some();
-        let last_level = log.last_line.as_ref().and_then(|(_, _, text)| parse_line_prefix(text)?.level);
-        if !is_running || log.is_growing || last_level == Some(Level::Error) {
-            continue;
-        }
-        let mut later =
-            node.intervals.iter().rev().take_while(|interval| interval.start.at > Some(log_end + CLOCK_SKEW));
-        let is_lost =
-            later.any(|interval| interval.state.has_ended() || interval.state == OperationalState::Disconnected);
-        let cluster_end = cluster_ends.get(&log.cluster).copied().flatten();
-        let peers_continue = cluster_end >= Some(log_end + EvsTimeouts::of(log).suspect * 2);
-        if is_lost || peers_continue {
-            silent.push((id.index(), is_lost));
-        }
-    }
-    silent
 }
 
 /// Finds addresses that two nodes of one cluster advertise. The node that used the address later is assumed to have

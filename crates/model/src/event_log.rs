@@ -15,8 +15,8 @@ use super::clock::ClockAnchor;
 use super::copy_on_write::{CopyOnWrite, PagedQueue};
 use super::hash::{HashSet, fingerprint};
 use super::process::LinePosition;
-use crate::cluster::thresholds::MAX_DEDUP_GAP_SECONDS;
 use crate::retention::RetentionFactor;
+use crate::thresholds::MAX_DEDUP_GAP_SECONDS;
 
 /// How many of the latest events an [`EventLog`] keeps. Each event takes about 400 bytes.
 #[derive(Clone, Copy, Debug, Default)]

@@ -4,7 +4,6 @@ use std::ops::Index;
 
 use galera_rca_rules::table::MatchId;
 
-use super::burst::Burst;
 use super::log::Log;
 
 /// The position of a log among the logs that are analyzed together. `logs[id]` returns that log, and panics if the id
@@ -66,12 +65,7 @@ impl ClusterId {
 
 /// The position of a burst among the bursts that one log has for one match id. Later bursts have greater ids.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct BurstId(usize);
-
-/// Iterates over the bursts that a log has for a match id, oldest first, with their ids.
-pub fn bursts_with_ids(log: &Log, match_id: MatchId) -> impl Iterator<Item = (BurstId, &Burst)> {
-    log.bursts_of(match_id).iter().enumerate().map(|(index, burst)| (BurstId(index), burst))
-}
+pub struct BurstId(pub(crate) usize);
 
 /// Identifies one burst among all analyzed logs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,11 +74,4 @@ pub struct BurstRef {
     /// The rule or event that the lines of the burst matched.
     pub match_id: MatchId,
     pub burst: BurstId,
-}
-
-impl BurstRef {
-    /// Returns the burst, or `None` if `logs` does not contain it.
-    pub fn resolve(self, logs: &[Log]) -> Option<&Burst> {
-        logs.get(self.log.0)?.bursts_of(self.match_id).get(self.burst.0)
-    }
 }

@@ -4,19 +4,21 @@
 //! The code does no I/O and works incrementally on blocks that arrive in order. Memory use is bounded by fixed limits,
 //! not by the size of the input.
 //!
-//! 1. A [`collect::Collector`] takes the scanned blocks of one log and fills a [`log::Log`] with [`burst`]s of matching
-//!    lines, server [`process`]es, timeline events and the [`identity`] of the node and its peers.
-//! 2. [`compare::compare`] takes all collectors and returns the finished logs. It assigns them to clusters
-//!    ([`grouping`]), aligns their [`clock`]s, and infers what no single log shows, such as a split brain.
-//! 3. A [`cluster::ClusterModel`] combines the logs into the state history of each node. It is the only source of node
-//!    states for all commands.
-//! 4. A [`resolve::NodeResolver`] maps UUIDs and addresses to node names, and [`ids`] refer to logs and bursts.
+//! The crate has three layers, and each imports only from those before it.
+//!
+//! 1. One log, in the modules at the top level. A [`collect::Collector`] takes the scanned blocks of one log and fills a
+//!    [`log::Log`] with [`burst`]s of matching lines, server [`process`]es, timeline events and the [`identity`] of the
+//!    node and its peers.
+//! 2. Logs compared. [`compare::compare`] takes all collectors and returns the logs, which do not change afterward. It
+//!    assigns them to clusters, aligns their clocks, and infers what no single log shows, such as a split brain.
+//! 3. The cluster. A [`cluster::ClusterModel`] combines the logs into the state history of each node. It is the only
+//!    source of node states for all commands.
 //!
 //! Nothing here returns an error: a value that the logs do not show is `None`.
 //!
 //! ```
 //! use galera_rca_model::log::Log;
-//! use galera_rca_model::resolve::NodeResolver;
+//! use galera_rca_model::compare::resolve::NodeResolver;
 //!
 //! // A log that does not name its node is named after its file.
 //! let logs = ["db1", "db2"].map(|stem| Log { stem: stem.to_owned(), ..Log::default() }).to_vec();
@@ -31,26 +33,21 @@ pub mod cluster;
 pub mod collect;
 pub mod compare;
 mod copy_on_write;
-pub mod data_events;
-mod duplicate_bootstrap;
 pub mod event_log;
 pub mod facts;
-pub mod grouping;
 pub mod hash;
+pub mod history_line;
 pub mod identity;
 pub mod ids;
 pub mod layout;
 pub mod log;
 pub mod membership;
 pub mod mixed;
-mod non_members;
 pub mod process;
-mod quorum_events;
 pub mod quorum_log;
 pub mod recent;
-pub mod resolve;
 pub mod retention;
 pub mod state;
 pub mod template;
+pub mod thresholds;
 pub mod time_zone;
-mod union_find;

@@ -2,24 +2,24 @@
 
 use std::collections::BTreeMap;
 
-use chrono::NaiveDateTime;
+use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_log::index::BlockIndex;
 use galera_rca_log::parse::event::{Event, GaleraId};
-use galera_rca_log::parse::line_prefix::Level;
+use galera_rca_log::parse::line_prefix::{Level, Producer, parse_line_prefix};
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_rules::table::MatchId;
 
 use super::availability::StateChange;
 use super::burst::{Burst, Bursts, Phase};
 use super::clock::ClockCorrection;
+use super::collect::TimeWindow;
 use super::copy_on_write::{CopyOnWrite, PagedQueue};
-use super::data_events::HistoryLine;
 use super::event_log::{EventLog, TimedEvent};
-use super::facts::LogFacts;
+use super::facts::{LogFact, LogFacts};
 use super::hash::HashMap;
+use super::history_line::HistoryLine;
 use super::identity::LogIdentities;
 use super::membership::Membership;
-use super::non_members::has_galera_lines;
 use super::process::{EvidenceLine, LinePosition, ServerProcess};
 use super::quorum_log::QuorumLog;
 use super::recent::RecentLines;
@@ -105,6 +105,8 @@ pub struct Log {
     /// A generated name that distinguishes the node from others with the same name, or the name that its host gives to
     /// an unnamed node.
     pub label: Option<String>,
+    /// The time range to which findings are restricted.
+    pub window: TimeWindow,
     /// The cluster that the node belongs to.
     pub cluster: ClusterId,
     /// The server is an asynchronous source or replica next to the cluster. See [`Self::is_member`].
@@ -278,6 +280,35 @@ impl Log {
         process.suppressed.filter(|_| !is_from_log_file)
     }
 
+    /// Returns whether this is the log of an arbitrator.
+    pub fn is_arbitrator(&self) -> bool {
+        let last = self.last_line.as_ref().and_then(|(_, _, text)| parse_line_prefix(text));
+        last.is_some_and(|prefix| prefix.producer == Producer::Garbd)
+    }
+
+    /// Returns whether this is the log of an arbitrator whose last run logged a fatal error. garbd may then close its
+    /// connection as it does for a signal, and even exit with status 0.
+    pub fn has_arbitrator_failed(&self) -> bool {
+        let start = self.quorum.options.last().map(|options| (options.position.file, options.position.line));
+        let is_fatal = |error: &EvidenceLine| {
+            let is_in_last_run = Some((error.position.file, error.position.line)) > start;
+            is_in_last_run && memchr::memmem::find(&error.text, b" FATAL: ").is_some()
+        };
+        self.is_arbitrator() && self.errors.iter().any(is_fatal)
+    }
+
+    /// Returns how long the last server process had been trying to connect to a primary component when the log ends, or
+    /// `None` if it has reached one or has stopped. Only this log counts, because a copy that is older than the other
+    /// logs ends early.
+    pub(crate) fn primary_component_wait(&self) -> Option<TimeDelta> {
+        let process = self.last_process()?;
+        if !process.availability.awaits_first_primary || process.has_ended() || process.stopping {
+            return None;
+        }
+        let connecting = self.last_process_events().find(|timed| matches!(timed.event, Event::Connecting { .. }))?;
+        Some(self.end_time()? - self.cluster_time(connecting.time)?)
+    }
+
     /// Returns the part of the log that the next line belongs to.
     pub(crate) fn current_phase(&self) -> Phase {
         let Membership { sync_count, loss_count, .. } = self.membership;
@@ -330,4 +361,12 @@ impl Log {
         }
         self.event_log.events.iter_mut().map(|timed| &mut timed.at).for_each(correct);
     }
+}
+
+/// Returns whether any server process of the log ran with a Galera provider.
+pub(crate) fn has_galera_lines(log: &Log) -> bool {
+    let has_fact = [LogFact::Provider, LogFact::ProviderVersion, LogFact::ClusterName, LogFact::Seqno]
+        .into_iter()
+        .any(|fact| log.facts.get(fact).is_some());
+    has_fact || log.identity.own_name().is_some() || log.identity.own_ids().next().is_some()
 }

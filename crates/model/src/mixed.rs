@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::identity::history::IdentityFact;
 use super::log::Log;
-use crate::cluster::thresholds::CLOCK_SKEW;
+use crate::thresholds::CLOCK_SKEW;
 
 /// Returns two names or two UUIDs that the log reports as its own during the same period, or `None` if it looks like
 /// the log of a single node.

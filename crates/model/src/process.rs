@@ -5,7 +5,7 @@ use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::{MemberState, ProcessEnding};
 
 use super::availability::Availability;
-use crate::cluster::thresholds::DUPLICATE_SHUTDOWN_SECONDS;
+use crate::thresholds::DUPLICATE_SHUTDOWN_SECONDS;
 
 /// The location and time of a line in a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,8 +70,6 @@ pub struct ServerProcess {
     /// The line that shows how the process ended. For a kill, this is the next start line with the last known time of
     /// this process.
     pub ended: Option<LinePosition>,
-    /// Peers reported losing the node after its last line.
-    pub lost_by_peers: bool,
     /// Number of the signal that the process crashed with.
     pub signal: Option<u32>,
     /// File and line of a failed assertion.
@@ -115,7 +113,6 @@ impl ServerProcess {
             connected: None,
             synced_at: None,
             ended: None,
-            lost_by_peers: false,
             signal: None,
             assertion: None,
             query: None,

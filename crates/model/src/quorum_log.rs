@@ -2,7 +2,7 @@
 //! timeouts in effect, and what the node or another member is waiting for.
 //!
 //! This runs while the log is read, because a waiting node repeats its messages every second and would displace the
-//! views from the retained events. [`crate::cluster::quorum`] and [`crate::cluster::waiting`] combine all logs.
+//! views from the retained events. The cluster model combines all logs.
 
 use std::collections::BTreeMap;
 
@@ -12,11 +12,11 @@ use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::ViewStatus;
 
 use super::burst::Phase;
-use super::cluster::thresholds::{EvsTimeouts, SAME_REQUEST_WINDOW, SAME_VIEW_CHANGE_WINDOW};
 use super::copy_on_write::PagedQueue;
 use super::identity::id::is_same_id;
 use super::process::{EvidenceLine, LinePosition, ServerProcess};
 use crate::retention::RetentionFactor;
+use crate::thresholds::{EvsTimeouts, SAME_REQUEST_WINDOW, SAME_VIEW_CHANGE_WINDOW};
 
 /// Number of the latest records of each kind that are kept per log.
 const MAX_RECORDS: usize = 100;

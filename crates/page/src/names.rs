@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use galera_rca_document::printable::printable;
+use galera_rca_model::compare::resolve::{NodeResolver, name_of_host};
 use galera_rca_model::identity::id::is_specific_host;
 use galera_rca_model::ids::LogId;
 use galera_rca_model::log::Log;
-use galera_rca_model::resolve::{NodeResolver, name_of_host};
 use galera_rca_report::line_reader::DisplayLine;
 
 /// Returns the byte range of each such identifier in a line of `logs[log]`, with the name of the node that it referred

@@ -227,7 +227,6 @@ impl<'a> Session<'a> {
         ScannedInputs::new(collectors, settings.window, node_files, texts, problems)
             .with_discovered(discovered)
             .with_platforms(&scanner.table)
-            .with_saved_positions(&scanner.table)
     }
 
     /// Reads files, directories, archives or `-` (standard input) to their ends. `named` holds further paths, each with

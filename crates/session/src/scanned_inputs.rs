@@ -27,9 +27,8 @@ use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::history::SavedPosition;
 use galera_rca_model::collect::{Collector, TimeWindow};
 use galera_rca_model::compare::compare;
-use galera_rca_model::data_events::add_data_events;
+use galera_rca_model::compare::grouping::{disambiguate_names, has_unrelated_clusters_in_one_input};
 use galera_rca_model::facts::LogFact;
-use galera_rca_model::grouping::{disambiguate_names, has_unrelated_clusters_in_one_input};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::{Log, LogFileStats};
 use galera_rca_model::mixed::find_conflicting_identities;
@@ -137,15 +136,6 @@ impl ScannedInputs {
         self
     }
 
-    /// Derives the events about lost and diverged data again, now that the state files are known.
-    pub(super) fn with_saved_positions(mut self, table: &RuleTable) -> Self {
-        let saved = self.saved_positions();
-        if !saved.is_empty() {
-            add_data_events(table, &mut self.logs, &saved);
-        }
-        self
-    }
-
     /// Returns the positions in the state files. They are current, so none applies to a time range that has an end.
     pub fn saved_positions(&self) -> Vec<SavedPosition> {
         let files = self.node_files.state_files.iter().filter(|_| self.window.until.is_none());
@@ -224,9 +214,10 @@ impl ScannedInputs {
         query: impl FnOnce(&Document, &ClusterModel<'_>) -> T,
     ) -> (Document, T) {
         let env = DiscoveredFilesEnv { discovered: &self.discovered, fallback: env };
-        let nodes = NodeEvidence::new(&self.node_files, &self.logs, &env);
-        let configurations = Vec::from_iter(nodes.configurations().iter().chain(&self.local_configuration).cloned());
         let saved_positions = self.saved_positions();
+        let mut model = ClusterModel::new(table, &self.logs, &saved_positions);
+        let nodes = NodeEvidence::new(&self.node_files, &model, &env);
+        let configurations = Vec::from_iter(nodes.configurations().iter().chain(&self.local_configuration).cloned());
         let inputs = AnalysisInputs {
             nodes: &nodes,
             read: ReadSummary {
@@ -237,11 +228,9 @@ impl ScannedInputs {
             },
             other_inputs: self.other_inputs(),
             configurations: &configurations,
-            saved_positions: &saved_positions,
             options: &self.options,
             detail,
         };
-        let mut model = ClusterModel::new(&self.logs);
         let mut document = pipeline::analyze(table, &mut model, &inputs);
         if !self.discovered.is_empty() {
             // A patch must apply to the original files, but collected copies may lack their comments and passwords.
@@ -308,7 +297,6 @@ impl ScannedInputs {
         let sources = FactSources {
             files: &self.node_files,
             configurations: inputs.configurations,
-            saved_positions: inputs.saved_positions,
             decision: decision.as_ref(),
             has_time_window: self.window.since.or(self.window.until).is_some() || self.options.incident.is_some(),
         };

@@ -16,8 +16,8 @@ use galera_rca_input::{CompressionFormat, LogSource, MergeSource, SeekableFile, 
 use galera_rca_log::context::{last_server_time, may_affect_state, next_server_line, server_time};
 use galera_rca_log::decode::{DecodeOptions, decode_all};
 use galera_rca_log::format::LogFormat;
-use galera_rca_model::cluster::thresholds::MIN_CLOCK_STEP_SECONDS;
 use galera_rca_model::log::Log;
+use galera_rca_model::thresholds::MIN_CLOCK_STEP_SECONDS;
 
 /// This much text directly before the window is always read, because a fault in the window often has a history.
 const MARGIN_BYTES: u64 = 2 << 20;

@@ -24,7 +24,11 @@ fn histories(world: &SimulatedCluster, with_log: &[bool]) -> Vec<DataHistory> {
         saved.push(SavedPosition { node, gtid: Gtid { uuid: CLUSTER_UUID.into(), seqno: server.state.seqno } });
     }
     let logs = scan_logs(&texts);
-    ClusterModel::new(&logs).data_histories(&saved).into_iter().map(|(_, history)| history).collect()
+    ClusterModel::new(&super::SCANNER.table, &logs, &saved)
+        .data_histories()
+        .iter()
+        .map(|(_, history)| history.clone())
+        .collect()
 }
 
 /// Returns the history of three nodes after these actions.

@@ -14,9 +14,9 @@ use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::arbitrator;
 use galera_rca_model::cluster::history::SavedPosition;
 use galera_rca_model::cluster::sightings::PeerSighting;
-use galera_rca_model::cluster::thresholds::STALE_LOG_MARGIN;
 use galera_rca_model::ids::{LogId, logs_with_ids};
 use galera_rca_model::log::Log;
+use galera_rca_model::thresholds::STALE_LOG_MARGIN;
 use galera_rca_node::container::Container;
 use galera_rca_node::state_file::{NIL_STATE_UUID, SavedState};
 use galera_rca_rules::command::platform::Platform;
@@ -87,8 +87,8 @@ struct NodeEvidence {
     has_failed_start: bool,
     /// Whether the log ends with a position recovery, which reads the data but does not update the state file.
     ends_with_recovery: bool,
-    /// Whether the node was the only member of its last primary component.
-    was_last_member: bool,
+    /// See [`FinalPosition::was_only_member`].
+    was_only_member: bool,
     /// The position that the node logged at its clean shutdown. It is used if no source has a position.
     shutdown_position: Option<ProvenPosition>,
     /// Time of the last log line by the clock of the node's own host.
@@ -184,11 +184,13 @@ pub fn gather_evidence(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>) -
 
     let mut nodes = Vec::new();
     let mut last_members = BTreeSet::new();
-    for NodeEvidence { mut node, shutdown_position, was_last_member, .. } in states.into_values() {
+    for NodeEvidence { mut node, shutdown_position, .. } in states.into_values() {
         if node.position.is_none() && node.contradiction.is_none() && node.stopped.is_some() {
             node.position = shutdown_position;
         }
-        last_members.extend(was_last_member.then(|| node.name.clone()));
+        if by_name.get(&node.name).is_some_and(|own_logs| model.was_last_data_node(own_logs)) {
+            last_members.insert(node.name.clone());
+        }
         nodes.push(node);
     }
     let no_logs = Vec::new();
@@ -201,7 +203,7 @@ pub fn gather_evidence(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>) -
         let gtid = Gtid { uuid: position.uuid.as_str().into(), seqno: position.seqno };
         saved.push(SavedPosition { node: name.to_owned(), gtid });
     }
-    let histories = model.data_histories(&saved);
+    let histories = model.data_histories_with(&saved);
     let mut candidates = Vec::new();
     for node in &nodes {
         let own_logs = by_name.get(&node.name).unwrap_or(&no_logs);
@@ -273,7 +275,9 @@ fn state_from_logs(model: &ClusterModel<'_>, own_logs: &[LogId]) -> NodeEvidence
     let node = candidate_from_logs(model, own_logs, &position);
     let end_times = own_logs.iter().filter_map(|&id| model.logs()[id].last_time);
     let last_process = own_logs.last().and_then(|&id| model.logs()[id].last_process());
-    let waiting = last_process.filter(|process| process.is_running() && process.availability.awaits_first_primary);
+    let is_silent = own_logs.last().is_some_and(|&id| model.silent_end(id).is_some());
+    let waiting =
+        last_process.filter(|process| !is_silent && process.is_running() && process.availability.awaits_first_primary);
     NodeEvidence {
         waiting_since: waiting.and_then(|process| Some(process.started.as_ref()?.time?.utc_or_local())),
         was_seen_stopped: own_logs.iter().filter_map(|&id| model.node_of_log(id)).any(|own| own.live.is_not_running()),
@@ -281,7 +285,7 @@ fn state_from_logs(model: &ClusterModel<'_>, own_logs: &[LogId]) -> NodeEvidence
         shut_down_cleanly: position.left_cleanly,
         has_failed_start: position.has_failed_start,
         ends_with_recovery: model.server_exit(own_logs).is_some_and(|exit| exit.ending == ProcessEnding::Recovery),
-        was_last_member: position.was_last_member,
+        was_only_member: position.was_only_member,
         shutdown_position: position.at_shutdown.as_ref().map(|logged| proven_position(model, logged)),
         end_local_time: end_times.map(|time| time.utc_or_local()).max(),
         node,
@@ -430,7 +434,7 @@ fn merge_source(state: &mut NodeEvidence, source: PositionSource) {
             state.has_failed_start && has_same_uuid && node.marked_safe == source_node.marked_safe;
         // The provider sets the flag only in a primary component with one member, which the log would have to show.
         let is_newly_marked =
-            source_node.marked_safe == Some(true) && node.marked_safe != Some(true) && !state.was_last_member;
+            source_node.marked_safe == Some(true) && node.marked_safe != Some(true) && !state.was_only_member;
         // An all-zero UUID may mean that the data was replaced after the position was logged. A recovery settles that.
         node.position.take_if(|_| saved_uuid.as_deref() == Some(NIL_STATE_UUID) && !state.ends_with_recovery);
         node.marked_safe = source_node.marked_safe.or(node.marked_safe);

@@ -12,8 +12,8 @@ use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::ViewStatus;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::history::{Fork, NodeData, Reason};
-use galera_rca_model::cluster::lineage::DataLineage;
 use galera_rca_model::cluster::sightings::PeerSighting;
+use galera_rca_model::compare::lineage::DataLineage;
 use galera_rca_model::ids::LogId;
 use galera_rca_model::log::Log;
 
@@ -100,7 +100,7 @@ pub(crate) fn suspected_split_refusals(
     model: &ClusterModel<'_>,
     sightings: &BTreeMap<String, PeerSighting>,
 ) -> Vec<Refusal> {
-    let logs: Vec<(&Log, DataLineage<'_>)> = candidates
+    let logs: Vec<(&Log, &DataLineage<'_>)> = candidates
         .iter()
         .flat_map(|candidate| candidate.logs)
         .map(|log| (&model.logs()[*log], model.lineage(*log)))
@@ -137,7 +137,7 @@ pub(crate) fn suspected_split_refusals(
             lineage.last_sst.is_some() || first_seqnos.any(|first| first <= after)
         };
         let is_explained = candidate.data.is_none_or(|data| !data.is_unexplained)
-            && model.current_lineages(candidate.logs).iter().any(explains_position);
+            && model.current_lineages(candidate.logs).into_iter().any(explains_position);
         if position.seqno > after && !is_explained {
             refusals.push(Refusal::new(
                 format!(

@@ -152,7 +152,15 @@ impl NodeFiles {
         findings.extend(divergence::findings(nodes));
         findings.extend(container::risks(model, nodes));
         let stopped = if snapshots.is_empty() { Vec::new() } else { self.stopped_positions(model) };
-        let mut observed = status::findings(snapshots, &stopped);
+        // The model has found these snapshots to be older than the log, so they do not show a present fault.
+        let is_outdated = |snapshot: &&StatusSnapshot| {
+            let mut conflicts =
+                model.nodes().filter(|node| node.name == snapshot.node).filter_map(|node| node.live.conflict);
+            conflicts.any(|conflict| !conflict.is_snapshot_newer)
+        };
+        let current: Vec<StatusSnapshot> =
+            snapshots.iter().filter(|snapshot| !is_outdated(snapshot)).cloned().collect();
+        let mut observed = status::findings(&current, &stopped);
         // Logs that show this UUID also show whether the nodes have received an SST since, which a snapshot does not.
         if !model.has_view_without_position() {
             observed.extend(status::cluster::check_nil_state_uuid(snapshots));

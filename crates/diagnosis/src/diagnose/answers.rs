@@ -14,11 +14,11 @@ use galera_rca_document::{AlternativeCause, CheckOutcome, CheckResult, DecidedAl
 use galera_rca_log::block::file_line_number;
 use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
 use galera_rca_log::parse::sensitive::may_contain_password;
-use galera_rca_model::cluster::thresholds::{RELATED_LINE_WINDOW, UNRELATED_LINE_DISTANCE};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::LogId;
 use galera_rca_model::log::Log;
 use galera_rca_model::recent::MAX_LOGS;
+use galera_rca_model::thresholds::{RELATED_LINE_WINDOW, UNRELATED_LINE_DISTANCE};
 use galera_rca_rules::command::search::LogSearch;
 use galera_rca_rules::schema::SettledBy;
 

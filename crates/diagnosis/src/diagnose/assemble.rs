@@ -12,14 +12,15 @@ use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Evidence, EvidenceRole, FoldedSymptom};
 use galera_rca_log::block::file_line_number;
 use galera_rca_model::burst::Hit;
+use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::{IncidentId, Incidents};
-use galera_rca_model::cluster::thresholds::{INCIDENT_GAP, QUIET_PERIOD};
 use galera_rca_model::cluster::{NodeHistory, Span};
 use galera_rca_model::facts::LogFact;
-use galera_rca_model::ids::{ClusterId, LogId, bursts_with_ids};
+use galera_rca_model::ids::{ClusterId, LogId};
 use galera_rca_model::log::Log;
 use galera_rca_model::process::ServerProcess;
 use galera_rca_model::state::OperationalState;
+use galera_rca_model::thresholds::{INCIDENT_GAP, QUIET_PERIOD};
 use galera_rca_rules::placeholder::generic_title;
 use galera_rca_rules::schema::{Maturity, ResolvedBy, Role, Rule, Severity};
 use galera_rca_rules::table::{CompiledRule, MatchId, RuleTable};
@@ -59,7 +60,15 @@ pub(crate) fn log_findings<'a>(
             None => roots.entry((rule_match.rule, &causality.blamed[id])).or_default().push(id),
         }
     }
-    let builder = FindingBuilder { causality, table, logs, rule_matches, folded, cluster_keys: cluster_keys(logs) };
+    let builder = FindingBuilder {
+        causality,
+        table,
+        model: causality.model,
+        logs,
+        rule_matches,
+        folded,
+        cluster_keys: cluster_keys(logs),
+    };
     let groups = builder.group_by_incident(roots.into_values(), incidents);
     let (groups, scopes): (Vec<_>, Vec<_>) =
         groups.into_iter().filter_map(|group| builder.scope(&group.recent).map(|scope| (group, scope))).unzip();
@@ -86,6 +95,7 @@ struct MatchGroup {
 struct FindingBuilder<'a> {
     causality: &'a Causality<'a>,
     table: &'a RuleTable,
+    model: &'a ClusterModel<'a>,
     logs: &'a [Log],
     rule_matches: &'a [RuleMatch],
     /// For each rule match, the ids of the matches that are folded under it.
@@ -167,17 +177,17 @@ impl<'a> FindingBuilder<'a> {
             *end = resolved.at.max(*end);
         }
 
-        let bursts = Vec::from_iter(members.iter().filter_map(|&id| rule_matches[id].burst(self.logs)));
+        let bursts = Vec::from_iter(members.iter().filter_map(|&id| rule_matches[id].burst(self.model)));
         let mut observed_by =
             Vec::from_iter(members.iter().map(|&id| sanitize(self.logs[rule_matches[id].log].name())));
         observed_by.sort();
         observed_by.dedup();
-        let spans = || members.iter().filter_map(|&id| rule_matches[id].span(self.logs));
+        let spans = || members.iter().filter_map(|&id| rule_matches[id].span(self.model));
         let lines = || spans().flat_map(|span| [span.first, span.last]).filter(|line| line.position.time.is_some());
         let (first, last) = (lines().min_by_key(|line| line.at), lines().max_by_key(|line| line.at));
         let onset =
-            recent.iter().filter_map(|rule_match| rule_match.span(self.logs)?.first.report_time(self.logs)).min();
-        let values = MatchPlaceholders::new(model.names(), self.logs, compiled, best, blamed, &observed_by);
+            recent.iter().filter_map(|rule_match| rule_match.span(self.model)?.first.report_time(self.logs)).min();
+        let values = MatchPlaceholders::new(model, compiled, best, blamed, &observed_by);
         let (confidence, maturity) = self.confidence(compiled, best, lacks_member_log);
         let observed = ObservedFault {
             confidence,
@@ -214,7 +224,7 @@ impl<'a> FindingBuilder<'a> {
             prevents_bootstrap: rule.prevents_bootstrap,
             ..Scope::default()
         };
-        let last_occurrence = LastOccurrence::from_match(self.logs, newest, is_silent_end);
+        let last_occurrence = LastOccurrence::from_match(self.model, newest, is_silent_end);
         Some(NodeFinding {
             rule,
             severity,
@@ -233,7 +243,7 @@ impl<'a> FindingBuilder<'a> {
         let mut lines = Vec::new();
         for &id in members.iter().chain(members.iter().flat_map(|&member| &self.folded[member])) {
             let rule_match = &self.rule_matches[id];
-            if let Some((compiled, span)) = self.table.rule(rule_match.rule).zip(rule_match.span(self.logs)) {
+            if let Some((compiled, span)) = self.table.rule(rule_match.rule).zip(rule_match.span(self.model)) {
                 lines.push(RuleLines { rule: &compiled.rule, span });
             }
         }
@@ -265,7 +275,7 @@ impl<'a> FindingBuilder<'a> {
 
     /// Returns whether the first line of a match is the one at which its server reported a fatal signal.
     fn is_crash_line(&self, rule_match: &RuleMatch) -> bool {
-        let Some(burst) = rule_match.burst(self.logs) else { return false };
+        let Some(burst) = rule_match.burst(self.model) else { return false };
         let crashed = self.logs[rule_match.log].process(burst.process).filter(|process| process.signal.is_some());
         crashed.and_then(|process| process.ended).is_some_and(|end| (end.file, end.line) == burst.first.position())
     }
@@ -276,7 +286,7 @@ impl<'a> FindingBuilder<'a> {
         members.sort_by_key(|&member| self.match_period(member).map(|(from, _)| from));
         let (mut occurrences, mut latest) = (Vec::<Vec<RuleMatchId>>::new(), None::<Span>);
         for member in members {
-            let span = self.rule_matches[member].span(self.logs);
+            let span = self.rule_matches[member].span(self.model);
             let is_separate = latest.zip(span).is_some_and(|(latest, span)| {
                 let has_gap =
                     span.first.at.zip(latest.last.at).is_some_and(|(from, until)| from - until > INCIDENT_GAP);
@@ -295,7 +305,7 @@ impl<'a> FindingBuilder<'a> {
 
     /// Returns the times of the first and last line of the match with this id, if both are known.
     fn match_period(&self, rule_match: RuleMatchId) -> Option<(NaiveDateTime, NaiveDateTime)> {
-        self.rule_matches[rule_match].burst(self.logs)?.period()
+        self.rule_matches[rule_match].burst(self.model)?.period()
     }
 
     /// Returns the period in which these matches and their consequences were logged.
@@ -309,7 +319,7 @@ impl<'a> FindingBuilder<'a> {
         let to = all.filter_map(|&id| self.match_period(id)).map(|(_, to)| to).max()?;
         let model = self.causality.model;
         let node = model.node_of_log(first.log).filter(|_| rule.role != Role::Cause);
-        let outage = node.and_then(|node| model.outage_of(node, first.span(self.logs)?.first));
+        let outage = node.and_then(|node| model.outage_of(node, first.span(self.model)?.first));
         let earliest = from - QUIET_PERIOD;
         Some((outage.map_or(from, |outage| outage.not_before.unwrap_or(earliest).clamp(earliest, from)), to))
     }
@@ -334,9 +344,10 @@ impl<'a> FindingBuilder<'a> {
     fn evicted_hit_count(&self, members: &[RuleMatchId]) -> u64 {
         let mut count = 0;
         for rule_match in members.iter().map(|&id| &self.rule_matches[id]) {
-            let log = &self.logs[rule_match.log];
-            let is_oldest = bursts_with_ids(log, rule_match.rule).next().is_some_and(|(id, _)| id == rule_match.burst);
-            count += log.bursts.get(&rule_match.rule).filter(|_| is_oldest).map_or(0, |bursts| bursts.dropped_hits);
+            let oldest = self.model.bursts_with_ids(rule_match.log, rule_match.rule).next();
+            if oldest.is_some_and(|(id, _)| id == rule_match.burst) {
+                count += self.model.bursts(rule_match.log, rule_match.rule).map_or(0, |bursts| bursts.dropped_hits);
+            }
         }
         count
     }
@@ -346,10 +357,11 @@ impl<'a> FindingBuilder<'a> {
     fn silently_ended_process(&self, rule_match: &RuleMatch) -> Option<&ServerProcess> {
         let signals = self.table.events_by_kind.get("process-ended")?;
         signals.iter().find(|&&signal| self.table.events[signal].match_id == rule_match.rule)?;
-        let burst = rule_match.burst(self.logs)?;
-        let ends_here =
-            |process: &&ServerProcess| process.ended.is_some_and(|end| (end.file, end.line) == burst.last().position());
-        self.logs[rule_match.log].process(burst.process).filter(ends_here)
+        let burst = rule_match.burst(self.model)?;
+        let log = &self.logs[rule_match.log];
+        let (_, end) = self.model.process_end(rule_match.log, burst.process.checked_sub(log.dropped_processes)?);
+        let ends_here = end.is_some_and(|end| (end.file, end.line) == burst.last().position());
+        if ends_here { log.process(burst.process) } else { None }
     }
 
     /// Returns whether a match reports the end of a server that had already left the cluster, as after a lost vote, or
@@ -397,7 +409,7 @@ impl<'a> FindingBuilder<'a> {
     fn cite_matches(&self, lines: &mut Vec<Evidence>, group: &[&RuleMatch]) {
         let existing_count = lines.len();
         for rule_match in group {
-            let decisive = rule_match.burst(self.logs).into_iter().flat_map(galera_rca_model::burst::Burst::hits);
+            let decisive = rule_match.burst(self.model).into_iter().flat_map(galera_rca_model::burst::Burst::hits);
             self.add_lines(lines, rule_match.log, decisive, EvidenceRole::Decisive);
         }
         for rule_match in group {
@@ -405,7 +417,7 @@ impl<'a> FindingBuilder<'a> {
                 [(&rule_match.supports, EvidenceRole::Supports), (&rule_match.contradicts, EvidenceRole::Contradicts)]
             {
                 for burst_ref in list {
-                    let first_hit = burst_ref.resolve(self.logs).map(|burst| &burst.first);
+                    let first_hit = self.model.burst(*burst_ref).map(|burst| &burst.first);
                     self.add_lines(lines, burst_ref.log, first_hit.into_iter(), role);
                 }
             }
@@ -453,7 +465,7 @@ impl<'a> FindingBuilder<'a> {
         let mut counts: BTreeMap<(MatchId, &str), (u64, RuleMatchId)> = BTreeMap::new();
         for &id in members.iter().flat_map(|&member| &self.folded[member]) {
             let rule_match = &self.rule_matches[id];
-            let count = rule_match.burst(self.logs).map_or(0, |burst| burst.count);
+            let count = rule_match.burst(self.model).map_or(0, |burst| burst.count);
             counts.entry((rule_match.rule, self.logs[rule_match.log].name())).or_insert((0, id)).0 += count;
         }
         counts
@@ -477,7 +489,7 @@ impl<'a> FindingBuilder<'a> {
     fn first_line_evidence(&self, rule_match: RuleMatchId) -> Option<Box<(Option<NaiveDateTime>, Evidence)>> {
         let (rule_match, mut lines) = (&self.rule_matches[rule_match], Vec::new());
         let log = Some(&self.logs[rule_match.log]).filter(|log| log.index.row_count() > 0)?;
-        let hit = &rule_match.burst(self.logs)?.first;
+        let hit = &rule_match.burst(self.model)?.first;
         self.add_lines(&mut lines, rule_match.log, std::iter::once(hit), EvidenceRole::Supports);
         Some(Box::new((log.cluster_time(hit.time), lines.pop()?)))
     }

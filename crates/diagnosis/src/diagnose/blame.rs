@@ -2,10 +2,10 @@
 
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::compare::resolve::name_of_host;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_model::ids::LogId;
 use galera_rca_model::log::Log;
-use galera_rca_model::resolve::name_of_host;
 use galera_rca_rules::schema::{Blame, CaptureType};
 use galera_rca_rules::table::RuleTable;
 
@@ -36,7 +36,7 @@ pub(crate) fn node_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_ma
         Blame::Peer => peer_at_fault(model, table, rule_match),
         Blame::Joiner => {
             let joiner =
-                rule_match.burst(logs).and_then(|burst| TransferPeers::at_burst(&logs[rule_match.log], burst).joiner);
+                rule_match.burst(model).and_then(|burst| TransferPeers::at_burst(&logs[rule_match.log], burst).joiner);
             joiner.map_or(observer, |name| BlamedNode::named(model, name))
         }
     }
@@ -47,7 +47,7 @@ pub(crate) fn node_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_ma
 fn peer_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_match: &RuleMatch) -> BlamedNode {
     let logs = model.logs();
     let captured = captured_peer(model, table, rule_match);
-    let lost = rule_match.span(logs).map(|span| model.members_lost_after(span.first)).unwrap_or_default();
+    let lost = rule_match.span(model).map(|span| model.members_lost_after(span.first)).unwrap_or_default();
     if let Some(name) = captured.as_deref().filter(|name| lost.contains(name)) {
         return BlamedNode::named(model, name);
     }
@@ -59,22 +59,22 @@ fn peer_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_match: &RuleM
         return BlamedNode { names: Some(names.into_iter().collect()), log };
     }
     let only_lost = lost.first().filter(|_| lost.len() == 1).map(|name| (*name).to_owned());
-    let name = captured.or_else(|| transfer_counterpart(table, logs, rule_match)).or(only_lost);
+    let name = captured.or_else(|| transfer_counterpart(table, model, rule_match)).or(only_lost);
     name.map(|name| BlamedNode::named(model, &name)).unwrap_or_default()
 }
 
 /// Returns the other side of the state transfer that the logging node took part in. Applies to SST and IST rules only.
-fn transfer_counterpart(table: &RuleTable, logs: &[Log], rule_match: &RuleMatch) -> Option<String> {
+fn transfer_counterpart(table: &RuleTable, model: &ClusterModel<'_>, rule_match: &RuleMatch) -> Option<String> {
     table.rule(rule_match.rule).filter(|compiled| compiled.rule.transfer)?;
-    let log = &logs[rule_match.log];
-    TransferPeers::at_burst(log, rule_match.burst(logs)?).counterpart(log.name()).map(str::to_owned)
+    let log = &model.logs()[rule_match.log];
+    TransferPeers::at_burst(log, rule_match.burst(model)?).counterpart(log.name()).map(str::to_owned)
 }
 
 /// Returns the name of the peer that the matched lines identify by node name, UUID or address.
 pub(crate) fn captured_peer(model: &ClusterModel<'_>, table: &RuleTable, rule_match: &RuleMatch) -> Option<String> {
     let (logs, names) = (model.logs(), model.names());
     let types = &table.rule(rule_match.rule)?.rule.captures;
-    let burst = rule_match.burst(logs)?;
+    let burst = rule_match.burst(model)?;
     let moment = burst.first.instant();
     let captures = burst.hits().flat_map(|hit| hit.captures());
     let log = &logs[rule_match.log];

@@ -1,7 +1,7 @@
 //! Relates rule matches to the cluster model: which nodes each one is about, and which can be the cause of another.
 
-use galera_rca_model::cluster::thresholds::{CLOCK_SKEW, EARLY_SYMPTOM};
 use galera_rca_model::cluster::{ClusterModel, Moment, Span};
+use galera_rca_model::thresholds::{CLOCK_SKEW, EARLY_SYMPTOM};
 use galera_rca_rules::schema::{Blame, ResolvedBy, Role, Rule, Severity};
 use galera_rca_rules::table::RuleTable;
 
@@ -31,7 +31,7 @@ impl<'a> Causality<'a> {
         for rule_match in rule_matches {
             blamed.push(blame::node_at_fault(model, table, rule_match));
             let is_transfer = table.rule(rule_match.rule).is_some_and(|compiled| compiled.rule.transfer);
-            let burst = rule_match.burst(logs).filter(|_| is_transfer);
+            let burst = rule_match.burst(model).filter(|_| is_transfer);
             transfers
                 .push(burst.map(|burst| TransferPeers::at_burst(&logs[rule_match.log], burst)).unwrap_or_default());
         }
@@ -75,7 +75,7 @@ impl<'a> Causality<'a> {
             return false;
         }
         let log = &logs[rule_match.log];
-        let last_output = rule_match.burst(logs).and_then(|burst| log.process(burst.process)?.last_output());
+        let last_output = rule_match.burst(self.model).and_then(|burst| log.process(burst.process)?.last_output());
         let alive_at = last_output.and_then(|line| log.cluster_time(line.position.time));
         let ended = self.last_line(effect).and_then(|line| line.at);
         let is_earlier = alive_at.zip(ended).is_some_and(|(alive_at, ended)| alive_at - ended > CLOCK_SKEW);
@@ -107,7 +107,7 @@ impl<'a> Causality<'a> {
         let is_elsewhere = self.observer(effect) != self.observer(cause) || self.blamed[effect] != self.blamed[cause];
         let log = &logs[rule_match.log];
         let started =
-            rule_match.burst(logs).and_then(|burst| log.cluster_time(log.process(burst.process)?.started?.time));
+            rule_match.burst(self.model).and_then(|burst| log.cluster_time(log.process(burst.process)?.started?.time));
         let began = self.span(effect).and_then(|span| span.first.at);
         let (Some(began), Some(started)) = (began, started) else {
             return false; // Without timestamps, the effect cannot be shown to be older.
@@ -132,7 +132,7 @@ impl<'a> Causality<'a> {
             }
             Some(ResolvedBy::History) => cause_span.first.may_precede(effect_span.last),
             Some(ResolvedBy::Restart) => {
-                let burst = |id: RuleMatchId| self.rule_matches[id].burst(self.model.logs());
+                let burst = |id: RuleMatchId| self.rule_matches[id].burst(self.model);
                 let is_same_process =
                     burst(cause).zip(burst(effect)).is_some_and(|(own, other)| own.shares_process(other));
                 self.rule_matches[cause].log == self.rule_matches[effect].log && is_same_process
@@ -174,7 +174,7 @@ impl<'a> Causality<'a> {
     /// Returns whether both rule matches name the same seqno. All members log the votes of all others on a write-set.
     fn concerns_same_write_set(&self, cause: RuleMatchId, effect: RuleMatchId) -> bool {
         let seqno = |rule_match: RuleMatchId| {
-            let captures = self.rule_matches[rule_match].burst(self.model.logs())?.first.captures();
+            let captures = self.rule_matches[rule_match].burst(self.model)?.first.captures();
             captures.iter().find(|(name, _)| name == "seqno").map(|(_, value)| value)
         };
         seqno(cause).is_some_and(|own| seqno(effect) == Some(own))
@@ -187,7 +187,7 @@ impl<'a> Causality<'a> {
         // The order of lines within one second is known only for the log of the node at fault.
         let is_own = |id: RuleMatchId| self.blamed[id].log == Some(self.rule_matches[id].log);
         let last = *members.iter().max_by_key(|&&id| (self.last_line(id).and_then(|line| line.at), is_own(id)))?;
-        let burst = self.rule_matches[last].burst(logs)?;
+        let burst = self.rule_matches[last].burst(self.model)?;
         let cluster = logs[self.rule_matches[last].log].cluster;
         let node = |name| self.model.node(cluster, name);
 
@@ -217,7 +217,7 @@ impl<'a> Causality<'a> {
     }
 
     fn span(&self, rule_match: RuleMatchId) -> Option<Span> {
-        self.rule_matches[rule_match].span(self.model.logs())
+        self.rule_matches[rule_match].span(self.model)
     }
 
     fn last_line(&self, rule_match: RuleMatchId) -> Option<Moment> {

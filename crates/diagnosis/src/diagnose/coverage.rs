@@ -8,7 +8,7 @@ use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Document, MissingEvidence, Source};
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::gaps::LogGaps;
-use galera_rca_model::cluster::thresholds::LATE_LOG_START;
+use galera_rca_model::thresholds::LATE_LOG_START;
 use galera_rca_rules::schema::{Blame, NodeRelation, Severity};
 use galera_rca_rules::table::CompiledRule;
 

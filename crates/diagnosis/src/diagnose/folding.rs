@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 
 use chrono::TimeDelta;
 use galera_rca_model::burst::Burst;
+use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::ids::LogId;
-use galera_rca_model::log::Log;
 use galera_rca_rules::schema::{NodeRelation, Role};
 use galera_rca_rules::table::{CompiledExplains, MatchId, RuleTable};
 
@@ -18,28 +18,28 @@ use super::causality::Causality;
 use super::interval_index::{IntervalIndex, VisitAction};
 use super::rule_match::{LogScope, LogTopology, RuleMatch, RuleMatchId};
 use super::trace;
-use galera_rca_model::cluster::thresholds::{DEFAULT_WINDOW_SECONDS, EARLY_SYMPTOM, SAME_LOG_WINDOW_SECONDS};
+use galera_rca_model::thresholds::{DEFAULT_WINDOW_SECONDS, EARLY_SYMPTOM, SAME_LOG_WINDOW_SECONDS};
 
 /// Returns, for each rule match, the id of its root cause (not of its direct cause), or `None` if nothing explains it.
 pub(crate) fn fold(causality: &Causality<'_>, nodes: &LogTopology) -> Vec<Option<RuleMatchId>> {
-    let (table, logs, rule_matches) = (causality.table, causality.model.logs(), causality.rule_matches);
-    let match_index = MatchIndex::new(logs, rule_matches);
+    let (table, model, rule_matches) = (causality.table, causality.model, causality.rule_matches);
+    let match_index = MatchIndex::new(model, rule_matches);
     let mut parents: Vec<Option<RuleMatchId>> = vec![None; rule_matches.len()];
     // A rule can explain hundreds of rules, of which few have rule matches. Those few are computed once per rule.
     let mut explained_rules: Vec<Option<Vec<Vec<MatchId>>>> = vec![None; match_index.by_rule.len()];
     // Process the best explanations first, so that an effect in another log can be removed from the index once it has
     // been visited.
     let mut causes: Vec<RuleMatchId> = RuleMatchId::all(rule_matches).collect();
-    causes.sort_by_cached_key(|&cause| (Reverse(explanation_score(table, logs, &rule_matches[cause])), cause));
+    causes.sort_by_cached_key(|&cause| (Reverse(explanation_score(table, model, &rule_matches[cause])), cause));
     let mut interval_cache: BTreeMap<(MatchId, LogScope), IntervalIndex<RuleMatchId>> = BTreeMap::new();
     for cause in causes {
         let rule_match = &rule_matches[cause];
-        let Some((rule, burst)) = table.rule(rule_match.rule).zip(rule_match.burst(logs)) else { continue };
+        let Some((rule, burst)) = table.rule(rule_match.rule).zip(rule_match.burst(model)) else { continue };
         let rule_groups = explained_rules[rule_match.rule.index()].get_or_insert_with(|| {
             rule.explains.iter().map(|explains| match_index.rules_with_matches(table.group(explains.group))).collect()
         });
         for (explains, rules) in rule.explains.iter().zip(rule_groups) {
-            let mut effects = effects_in_same_log(logs, rule_matches, &match_index, rule_match, explains, rules);
+            let mut effects = effects_in_same_log(model, rule_matches, &match_index, rule_match, explains, rules);
             effects.retain(|&effect| causality.can_explain(cause, effect));
             let scope = nodes.scope(rule_match.log, explains.node);
             let span = burst.period();
@@ -49,7 +49,7 @@ pub(crate) fn fold(causality: &Causality<'_>, nodes: &LogTopology) -> Vec<Option
                 for &rule in &*rules {
                     let intervals = interval_cache
                         .entry((rule, scope))
-                        .or_insert_with(|| match_index.intervals(logs, rule_matches, nodes, rule, scope));
+                        .or_insert_with(|| match_index.intervals(model, rule_matches, nodes, rule, scope));
                     intervals.visit(from - window, to + window, |effect| {
                         let log = rule_matches[effect].log;
                         let is_peer = nodes.are_peers(log, rule_match.log);
@@ -67,11 +67,11 @@ pub(crate) fn fold(causality: &Causality<'_>, nodes: &LogTopology) -> Vec<Option
                 let is_circular = explanations(&parents, cause).any(|own| own == effect);
                 if effect != cause
                     && !is_circular
-                    && is_better_explanation(table, rule_matches, logs, cause, parents[effect], effect)
+                    && is_better_explanation(table, rule_matches, model, cause, parents[effect], effect)
                 {
                     trace::explained(
                         table,
-                        logs,
+                        model,
                         &rule_matches[effect],
                         rule_match,
                         explains,
@@ -84,7 +84,7 @@ pub(crate) fn fold(causality: &Causality<'_>, nodes: &LogTopology) -> Vec<Option
     }
     let roots: Vec<Option<RuleMatchId>> =
         RuleMatchId::all(rule_matches).map(|id| explanations(&parents, id).last()).collect();
-    trace::folded(table, logs, rule_matches, &roots);
+    trace::folded(table, model, rule_matches, &roots);
     roots
 }
 
@@ -99,12 +99,12 @@ struct MatchIndex<'a> {
 }
 
 impl<'a> MatchIndex<'a> {
-    fn new(logs: &'a [Log], rule_matches: &[RuleMatch]) -> Self {
+    fn new(model: &'a ClusterModel<'_>, rule_matches: &[RuleMatch]) -> Self {
         let rule_count = rule_matches.iter().map(|rule_match| rule_match.rule.index() + 1).max().unwrap_or_default();
-        let bursts = rule_matches.iter().map(|rule_match| rule_match.burst(logs)).collect();
+        let bursts = rule_matches.iter().map(|rule_match| rule_match.burst(model)).collect();
         let mut match_index = Self { bursts, by_rule: vec![Vec::new(); rule_count], by_process: BTreeMap::new() };
         for (id, rule_match) in RuleMatchId::all(rule_matches).zip(rule_matches) {
-            let process = rule_match.burst(logs).map_or(0, |burst| burst.process);
+            let process = rule_match.burst(model).map_or(0, |burst| burst.process);
             match_index.by_rule[rule_match.rule.index()].push(id);
             match_index.by_process.entry((rule_match.log, process)).or_default().push(id);
         }
@@ -134,7 +134,7 @@ impl<'a> MatchIndex<'a> {
     /// Builds a time index of the rule matches of a rule in the logs of a scope.
     fn intervals(
         &self,
-        logs: &[Log],
+        model: &ClusterModel<'_>,
         rule_matches: &[RuleMatch],
         nodes: &LogTopology,
         rule: MatchId,
@@ -142,7 +142,7 @@ impl<'a> MatchIndex<'a> {
     ) -> IntervalIndex<RuleMatchId> {
         let in_scope = nodes.logs(scope).iter().flat_map(|&log| self.for_rule(rule_matches, rule, log));
         IntervalIndex::new(in_scope.filter_map(|&id| {
-            let burst = rule_matches[id].burst(logs)?;
+            let burst = rule_matches[id].burst(model)?;
             Some((burst.first.instant()?, burst.last().instant()?, id))
         }))
     }
@@ -150,14 +150,14 @@ impl<'a> MatchIndex<'a> {
 
 /// Returns the rule matches in the cause's own log that one of its `explains` entries covers. `rules` must be sorted.
 fn effects_in_same_log(
-    logs: &[Log],
+    model: &ClusterModel<'_>,
     rule_matches: &[RuleMatch],
     match_index: &MatchIndex<'_>,
     cause: &RuleMatch,
     explains: &CompiledExplains,
     rules: &[MatchId],
 ) -> Vec<RuleMatchId> {
-    let Some(burst) = cause.burst(logs) else { return Vec::new() };
+    let Some(burst) = cause.burst(model) else { return Vec::new() };
     let is_in_window = effect_window_filter(burst, explains);
     let can_be_effect = |effect: &RuleMatchId| match_index.bursts[*effect].is_some_and(&is_in_window);
     match explains.node {
@@ -193,10 +193,10 @@ fn effect_window_filter(cause: &Burst, explains: &CompiledExplains) -> impl Fn(&
 
 /// Returns a key that is greater for better explanations: causes beat symptoms, then higher confidence wins, then the
 /// earlier start.
-fn explanation_score(table: &RuleTable, logs: &[Log], rule_match: &RuleMatch) -> (bool, i64, Option<i64>) {
+fn explanation_score(table: &RuleTable, model: &ClusterModel<'_>, rule_match: &RuleMatch) -> (bool, i64, Option<i64>) {
     let is_cause = table.rule(rule_match.rule).is_some_and(|rule| rule.rule.role == Role::Cause);
     let confidence = (rule_match.confidence * 1000.0) as i64;
-    let first = rule_match.burst(logs).and_then(|burst| burst.first.instant()).map(|time| -time.and_utc().timestamp());
+    let first = rule_match.burst(model).and_then(|burst| burst.first.instant()).map(|time| -time.and_utc().timestamp());
     (is_cause, confidence, first)
 }
 
@@ -205,14 +205,14 @@ fn explanation_score(table: &RuleTable, logs: &[Log], rule_match: &RuleMatch) ->
 fn is_better_explanation(
     table: &RuleTable,
     rule_matches: &[RuleMatch],
-    logs: &[Log],
+    model: &ClusterModel<'_>,
     new: RuleMatchId,
     old: Option<RuleMatchId>,
     effect: RuleMatchId,
 ) -> bool {
     let Some(old) = old else { return true };
     let key = |id: RuleMatchId| {
-        let (cause, confidence, first) = explanation_score(table, logs, &rule_matches[id]);
+        let (cause, confidence, first) = explanation_score(table, model, &rule_matches[id]);
         (cause, rule_matches[id].log == rule_matches[effect].log, confidence, first)
     };
     key(new) > key(old)

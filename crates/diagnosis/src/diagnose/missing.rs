@@ -9,9 +9,9 @@ use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, MissingEvidence};
 use galera_rca_model::cluster::arbitrator::is_arbitrator;
 use galera_rca_model::cluster::gaps::LogGaps;
-use galera_rca_model::cluster::thresholds::LOG_REQUEST_MARGIN_MINUTES;
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::{Log, LogFileStats};
+use galera_rca_model::thresholds::LOG_REQUEST_MARGIN_MINUTES;
 
 /// Returns the escaped names of the cluster members whose log is not among the inputs, except the arbitrator.
 pub(super) fn absent_members(logs: &[Log]) -> Vec<String> {

@@ -15,12 +15,12 @@ use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_model::burst::Hit;
 use galera_rca_model::cluster::live::{ProcessProbe, UnitState};
-use galera_rca_model::cluster::thresholds::STOP_SIGNAL_WINDOW;
 use galera_rca_model::cluster::{Basis, ClusterModel, Moment, NodeHistory, NodeKey, StateInterval};
 use galera_rca_model::ids::{LogId, logs_with_ids};
 use galera_rca_model::log::Log;
 use galera_rca_model::process::ServerProcess;
 use galera_rca_model::state::OperationalState;
+use galera_rca_model::thresholds::STOP_SIGNAL_WINDOW;
 use galera_rca_rules::command::platform::Supervisor;
 use galera_rca_rules::schema::{Blame, ExitCause, ResolvedBy, Role, Rule, Severity};
 use galera_rca_rules::table::RuleTable;
@@ -32,28 +32,30 @@ use super::progress::is_fatal;
 use super::rule_match::RuleMatch;
 
 /// A line that shows who or what ended a server.
-pub(crate) struct ExitEvidence<'a> {
+pub(crate) struct ExitEvidence {
     cause: ExitCause,
     log: LogId,
-    hit: &'a Hit,
+    hit: Hit,
 }
 
 /// The exit evidence of each node.
-pub(crate) type ExitsByNode<'a> = BTreeMap<NodeKey<'a>, Vec<ExitEvidence<'a>>>;
+pub(crate) type ExitsByNode<'a> = BTreeMap<NodeKey<'a>, Vec<ExitEvidence>>;
 
 /// Collects the lines of rules that declare how a server ended. Lines of a process that is no longer retained, or that
 /// a later start has already marked as killed, are skipped.
 pub(crate) fn collect_exit_evidence<'a>(
     table: &RuleTable,
-    logs: &'a [Log],
+    model: &ClusterModel<'a>,
     rule_matches: &[RuleMatch],
 ) -> ExitsByNode<'a> {
+    let logs = model.logs();
     let mut bursts: Vec<_> =
-        rule_matches.iter().map(|rule_match| (rule_match.rule, rule_match.log, rule_match.burst(logs))).collect();
-    for (id, log) in logs_with_ids(logs) {
+        rule_matches.iter().map(|rule_match| (rule_match.rule, rule_match.log, rule_match.burst(model))).collect();
+    for (id, _) in logs_with_ids(logs) {
         let is_context = |subject: &_| table.rule(*subject).is_some_and(|compiled| compiled.rule.role == Role::Context);
-        let context_rules = log.match_ids().into_iter().filter(is_context);
-        bursts.extend(context_rules.map(|subject| (subject, id, log.bursts_of(subject).last())));
+        for subject in model.match_ids(id).into_iter().filter(is_context) {
+            bursts.push((subject, id, model.bursts(id, subject).and_then(|bursts| bursts.list.last())));
+        }
     }
     let mut exits = ExitsByNode::new();
     for (subject, id, burst) in bursts {
@@ -70,7 +72,7 @@ pub(crate) fn collect_exit_evidence<'a>(
             exits.entry((log.cluster, log.name())).or_default().push(ExitEvidence {
                 cause,
                 log: id,
-                hit: burst.last(),
+                hit: burst.last().clone(),
             });
         }
     }
@@ -177,12 +179,7 @@ fn status_from_observation(node: &NodeHistory<'_>, state: OperationalState) -> N
 }
 
 /// Returns the last state of a node whose server log is `log`.
-fn status_with_log(
-    model: &ClusterModel<'_>,
-    node: &NodeHistory<'_>,
-    log: &Log,
-    exits: &[ExitEvidence<'_>],
-) -> NodeStatus {
+fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, exits: &[ExitEvidence]) -> NodeStatus {
     let Some(current) = node.current().filter(|current| !log.is_reversed() || current.basis == Basis::Live) else {
         return NodeStatus::new(sanitize(node.name), OperationalState::Unknown, None);
     };
@@ -238,11 +235,11 @@ fn with_shutdown_initiator(
     node: NodeStatus,
     process: &ServerProcess,
     request: Moment,
-    exits: &[ExitEvidence<'_>],
+    exits: &[ExitEvidence],
 ) -> NodeStatus {
     let is_near =
         |hit: &Hit| hit.instant().zip(request.at).is_some_and(|(sent, at)| (at - sent).abs() <= STOP_SIGNAL_WINDOW);
-    let was_sent_by = |by| exits.iter().any(|exit| exit.cause == by && is_near(exit.hit));
+    let was_sent_by = |by| exits.iter().any(|exit| exit.cause == by && is_near(&exit.hit));
     let account = process.stopped_by.as_deref().filter(|by| !matches!(*by, "unknown" | "signal" | "<via user signal>"));
     let stopped_by = match account {
         Some(_) => Some(ShutdownInitiator::Operator),

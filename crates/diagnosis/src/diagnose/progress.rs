@@ -4,9 +4,9 @@ use galera_rca_document::Resolution;
 use galera_rca_log::parse::line_prefix::{Level, Producer, parse_line_prefix};
 use galera_rca_model::burst::Hit;
 use galera_rca_model::cluster::operations::{OperationKind, OperationOutcome};
-use galera_rca_model::cluster::thresholds::MAX_RETRY_TIME;
 use galera_rca_model::cluster::{ClusterModel, Moment};
 use galera_rca_model::state::OperationalState;
+use galera_rca_model::thresholds::MAX_RETRY_TIME;
 use galera_rca_rules::schema::{ResolvedBy, Severity};
 use galera_rca_rules::table::RuleTable;
 
@@ -44,7 +44,7 @@ pub(super) fn progress<'m>(
     };
     let (mut succeeded_at, mut is_in_progress, mut has_fatal_line) = (None::<Moment>, false, false);
     for rule_match in roots.iter().copied().chain(consequences.filter(is_error)) {
-        let Some((burst, span)) = rule_match.burst(model.logs()).zip(rule_match.span(model.logs())) else { continue };
+        let Some((burst, span)) = rule_match.burst(model).zip(rule_match.span(model)) else { continue };
         let has_lasted = burst.period().is_some_and(|(from, to)| to - from >= MAX_RETRY_TIME);
         let Some(operation) = model.operation_at(span.last, burst.process) else { return Progress::None };
         // A pause has no joiner, so an error of a transfer is left over from an earlier one.

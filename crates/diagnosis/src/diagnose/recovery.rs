@@ -8,10 +8,10 @@ use std::collections::BTreeSet;
 
 use galera_rca_document::Resolution;
 use galera_rca_model::cluster::incidents::{IncidentId, Incidents};
-use galera_rca_model::cluster::thresholds::QUIET_PERIOD;
 use galera_rca_model::cluster::{ClusterModel, Moment, NodeHistory, NodeKey, Outage};
 use galera_rca_model::ids::{ClusterId, logs_with_ids};
 use galera_rca_model::process::ServerProcess;
+use galera_rca_model::thresholds::QUIET_PERIOD;
 use galera_rca_rules::schema::{ResolvedBy, Role, Rule, Severity};
 
 use super::finding::Resolved;

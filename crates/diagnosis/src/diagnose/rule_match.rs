@@ -8,10 +8,10 @@ use std::ops::{Index, IndexMut};
 
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_model::burst::Burst;
-use galera_rca_model::cluster::thresholds::DEFAULT_WINDOW_SECONDS;
 use galera_rca_model::cluster::{ClusterModel, Moment, Span};
-use galera_rca_model::ids::{BurstId, BurstRef, ClusterId, LogId, bursts_with_ids, logs_with_ids};
+use galera_rca_model::ids::{BurstId, BurstRef, ClusterId, LogId, logs_with_ids};
 use galera_rca_model::log::Log;
+use galera_rca_model::thresholds::DEFAULT_WINDOW_SECONDS;
 use galera_rca_rules::schema::{NodeRelation, Role, TimeRelation};
 use galera_rca_rules::table::{CompiledCondition, MatchGroupId, MatchId, RuleTable};
 
@@ -78,14 +78,14 @@ pub struct RuleMatch {
 }
 
 impl RuleMatch {
-    /// Returns the burst on which the rule fired, or `None` if `logs` does not contain it.
-    pub fn burst<'a>(&self, logs: &'a [Log]) -> Option<&'a Burst> {
-        BurstRef { log: self.log, match_id: self.rule, burst: self.burst }.resolve(logs)
+    /// Returns the burst on which the rule fired, or `None` if the match belongs to another model.
+    pub fn burst<'a>(&self, model: &'a ClusterModel<'_>) -> Option<&'a Burst> {
+        model.burst(BurstRef { log: self.log, match_id: self.rule, burst: self.burst })
     }
 
     /// Returns the first and the last line of that burst.
-    pub fn span(&self, logs: &[Log]) -> Option<Span> {
-        Some(Span::of_burst(self.log, self.burst(logs)?))
+    pub fn span(&self, model: &ClusterModel<'_>) -> Option<Span> {
+        Some(Span::of_burst(self.log, self.burst(model)?))
     }
 }
 
@@ -108,8 +108,8 @@ struct RuleEvaluator<'a> {
 pub fn evaluate_rules(table: &RuleTable, model: &ClusterModel<'_>, nodes: &LogTopology) -> Vec<RuleMatch> {
     let logs = model.logs();
     let mut logs_by_subject: BTreeMap<MatchId, Vec<LogId>> = BTreeMap::new();
-    for (log, entry) in logs_with_ids(logs) {
-        for &subject in entry.bursts.keys() {
+    for (log, _) in logs_with_ids(logs) {
+        for subject in model.match_ids(log) {
             logs_by_subject.entry(subject).or_default().push(log);
         }
     }
@@ -135,10 +135,10 @@ pub fn evaluate_rules(table: &RuleTable, model: &ClusterModel<'_>, nodes: &LogTo
 
 impl RuleEvaluator<'_> {
     fn evaluate_rule(&mut self, rule: MatchId) -> Vec<RuleMatch> {
-        let logs = self.logs;
+        let model = self.model;
         let mut rule_matches = Vec::new();
         for log in self.logs_by_subject.get(&rule).cloned().unwrap_or_default() {
-            for (burst, _) in bursts_with_ids(&logs[log], rule) {
+            for (burst, _) in model.bursts_with_ids(log, rule) {
                 rule_matches.extend(self.evaluate_burst(rule, log, burst));
             }
         }
@@ -149,7 +149,7 @@ impl RuleEvaluator<'_> {
     fn evaluate_burst(&mut self, rule: MatchId, log: LogId, burst: BurstId) -> Option<RuleMatch> {
         let (table, logs) = (self.table, self.logs);
         let compiled = table.rule(rule)?;
-        let candidate = BurstRef { log, match_id: rule, burst }.resolve(logs)?;
+        let candidate = self.model.burst(BurstRef { log, match_id: rule, burst })?;
         let trace = RuleTrace { compiled, log: &logs[log], burst: candidate };
         if compiled.threshold.is_some() && !candidate.meets_threshold {
             trace.below_threshold();
@@ -222,12 +222,11 @@ impl RuleEvaluator<'_> {
         candidate: &Burst,
         condition: &CompiledCondition,
     ) -> ConditionOutcome {
-        let (table, logs) = (self.table, self.logs);
-        let subjects = table.group(condition.group);
+        let subjects = self.table.group(condition.group);
         let mut matches = ConditionMatches { nodes: BTreeSet::new(), count: 0, bursts: Vec::new() };
         if condition.node != NodeRelation::Peer {
             for (order, &subject) in subjects.iter().enumerate() {
-                for (burst, other) in bursts_with_ids(&logs[own_log], subject) {
+                for (burst, other) in self.model.bursts_with_ids(own_log, subject) {
                     let burst_ref = ConditionBurstRef { log: own_log, subject_index: order, burst };
                     let is_same_outage = || {
                         condition.within.is_none()
@@ -274,7 +273,7 @@ impl RuleEvaluator<'_> {
             let interval = candidate.first.instant().and_then(|time| node.interval_at(time));
             let was_in_service =
                 interval.is_some_and(|interval| interval.state.is_available() && interval.start.log == log);
-            let mut bursts = subjects.iter().filter_map(|subject| self.logs[log].bursts.get(subject));
+            let mut bursts = subjects.iter().filter_map(|subject| self.model.bursts(log, *subject));
             if was_in_service
                 && !self.logs[log].is_arbitrator()
                 && !matches.nodes.contains(&self.nodes.node_of_log[log.index()])
@@ -294,12 +293,13 @@ impl RuleEvaluator<'_> {
         condition: &CompiledCondition,
         matches: &mut ConditionMatches,
     ) {
-        let (logs, nodes, subjects) = (self.logs, self.nodes, self.table.group(condition.group));
+        let (model, nodes, subjects) = (self.model, self.nodes, self.table.group(condition.group));
         let scope = nodes.scope(own_log, condition.node);
         let span = candidate.period();
         let Some(span) = span.filter(|_| nodes.logs(scope).len() > 1) else { return };
         let entry = self.interval_cache.entry((condition.group, scope));
-        let intervals = entry.or_insert_with(|| IntervalIndex::new(burst_intervals(logs, nodes.logs(scope), subjects)));
+        let intervals =
+            entry.or_insert_with(|| IntervalIndex::new(burst_intervals(model, nodes.logs(scope), subjects)));
         let (since, until) = search_window(span, condition.when, condition.within);
         let limit = if condition.absent && !condition.on_some_peer { 1 } else { MAX_SUPPORTING_BURSTS };
         intervals.visit(since, until, |burst_ref| {
@@ -310,7 +310,7 @@ impl RuleEvaluator<'_> {
             let is_eligible = burst_ref.log != own_log && (is_peer || condition.node != NodeRelation::Peer);
             let other_ref = burst_ref.to_burst_ref(subjects);
             if is_eligible
-                && let Some(other) = other_ref.resolve(logs)
+                && let Some(other) = model.burst(other_ref)
                 && (condition.across_outages
                     || !self
                         .model
@@ -350,14 +350,14 @@ impl ConditionBurstRef {
 
 /// Returns the start, end and reference of each timestamped burst of these subjects in these logs.
 fn burst_intervals(
-    logs: &[Log],
+    model: &ClusterModel<'_>,
     log_ids: &[LogId],
     subjects: &[MatchId],
 ) -> impl Iterator<Item = (NaiveDateTime, NaiveDateTime, ConditionBurstRef)> {
     let mut intervals = Vec::new();
     for &log in log_ids {
         for (subject_index, &subject) in subjects.iter().enumerate() {
-            for (burst_id, burst) in bursts_with_ids(&logs[log], subject) {
+            for (burst_id, burst) in model.bursts_with_ids(log, subject) {
                 if let Some((from, to)) = burst.period() {
                     intervals.push((from, to, ConditionBurstRef { log, subject_index, burst: burst_id }));
                 }

@@ -9,9 +9,9 @@ use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::{Diagnosis, DiagnosisCheck, Source};
 use galera_rca_log::parse::event::GaleraId;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
-use galera_rca_model::cluster::thresholds::{EvsTimeouts, SAME_EVENT_WINDOW};
+use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::ids::ClusterId;
-use galera_rca_model::log::Log;
+use galera_rca_model::thresholds::{EvsTimeouts, SAME_EVENT_WINDOW};
 use galera_rca_rules::schema::{Blame, CaptureType, Maturity, Rule, Severity};
 
 use super::commands::{Placeholders, build_checks};
@@ -51,8 +51,8 @@ pub(crate) struct LastOccurrence {
 
 impl LastOccurrence {
     /// Describes a rule match. `is_silent_end` means that it reports a log that stops without a shutdown.
-    pub(crate) fn from_match(logs: &[Log], rule_match: &RuleMatch, is_silent_end: bool) -> Self {
-        let (log, burst) = (&logs[rule_match.log], rule_match.burst(logs));
+    pub(crate) fn from_match(model: &ClusterModel<'_>, rule_match: &RuleMatch, is_silent_end: bool) -> Self {
+        let (log, burst) = (&model.logs()[rule_match.log], rule_match.burst(model));
         let has_died = |number: &usize| {
             is_silent_end && log.process(*number).is_some_and(|process| process.ending != ProcessEnding::Unknown)
         };

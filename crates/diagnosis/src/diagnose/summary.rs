@@ -9,10 +9,10 @@ use galera_rca_document::{
     BenignCount, ClusterInfo, ClusterOutage, Document, InputSummary, NodeInfo, ToolInfo, UnexplainedSummary,
 };
 use galera_rca_log::block::file_line_number;
-use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::ClusterId;
+use galera_rca_model::ids::{LogId, logs_with_ids};
 use galera_rca_model::log::Log;
 use galera_rca_model::time_zone::ReportZone;
 use galera_rca_rules::placeholder::generic_title;
@@ -30,7 +30,7 @@ pub(crate) fn describe_logs(table: &RuleTable, model: &ClusterModel<'_>) -> Docu
     let logs = model.logs();
     Document {
         inputs: summarize_inputs(logs),
-        cluster: summarize_cluster(logs),
+        cluster: summarize_cluster(model),
         cluster_outage: cluster_outage(model),
         unexplained: collect_unexplained(logs),
         benign: count_benign(table, logs),
@@ -76,17 +76,17 @@ fn summarize_inputs(logs: &[Log]) -> Vec<InputSummary> {
 }
 
 /// Describes the cluster and each node that has a log.
-pub(crate) fn summarize_cluster(logs: &[Log]) -> ClusterInfo {
+pub(crate) fn summarize_cluster(model: &ClusterModel<'_>) -> ClusterInfo {
+    let logs = model.logs();
     let mut names: Vec<&str> = logs.iter().filter_map(|log| log.facts.get(LogFact::ClusterName)).collect();
     names.sort();
     names.dedup();
     // The backup program writes separate logs, so its version is looked up by node name.
     let backups: BTreeMap<&str, &str> =
         logs.iter().filter_map(|log| Some((log.name(), log.facts.get(LogFact::BackupVersion)?))).collect();
-    let mut nodes: Vec<NodeInfo> = logs
-        .iter()
-        .filter(|log| log.is_member())
-        .map(|log| summarize_node(log, backups.get(log.name()).copied()))
+    let mut nodes: Vec<NodeInfo> = logs_with_ids(logs)
+        .filter(|(_, log)| log.is_member())
+        .map(|(id, log)| summarize_node(model, id, backups.get(log.name()).copied()))
         .collect();
     nodes.sort_by(|left, right| left.name.cmp(&right.name));
     let label = logs.first().and_then(|log| log.cluster_label.as_deref());
@@ -103,7 +103,8 @@ pub(crate) fn summarize_cluster(logs: &[Log]) -> ClusterInfo {
     }
 }
 
-fn summarize_node(log: &Log, backup: Option<&str>) -> NodeInfo {
+fn summarize_node(model: &ClusterModel<'_>, id: LogId, backup: Option<&str>) -> NodeInfo {
+    let log = &model.logs()[id];
     let fact = |fact| log.facts.get(fact).map(sanitize);
     NodeInfo {
         name: sanitize(log.name()),
@@ -113,7 +114,7 @@ fn summarize_node(log: &Log, backup: Option<&str>) -> NodeInfo {
         backup_version: backup.map(sanitize),
         address: fact(LogFact::ListenAddress),
         starts: log.dropped_starts + log.processes.iter().filter(|process| process.start_seen).count(),
-        last_ending: log.processes.last().map_or(ProcessEnding::Running, |process| process.ending),
+        last_ending: model.process_end(id, log.processes.len().saturating_sub(1)).0,
         host: log.files.iter().find_map(|file| file.host.as_deref().map(sanitize)),
         uuids: recent_uuids(log),
     }

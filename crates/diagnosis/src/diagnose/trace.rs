@@ -7,6 +7,7 @@ use std::fmt;
 
 use galera_rca_log::block::file_line_number;
 use galera_rca_model::burst::Burst;
+use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::log::Log;
 use galera_rca_rules::schema::{Condition, NodeRelation, TimeRelation};
 use galera_rca_rules::table::{CompiledExplains, CompiledRule, RuleTable};
@@ -22,11 +23,11 @@ pub(crate) struct RuleTrace<'a> {
 }
 
 impl<'a> RuleTrace<'a> {
-    fn from_match(table: &'a RuleTable, logs: &'a [Log], rule_match: &RuleMatch) -> Option<Self> {
+    fn from_match(table: &'a RuleTable, model: &'a ClusterModel<'_>, rule_match: &RuleMatch) -> Option<Self> {
         Some(Self {
             compiled: table.rule(rule_match.rule)?,
-            log: &logs[rule_match.log],
-            burst: rule_match.burst(logs)?,
+            log: &model.logs()[rule_match.log],
+            burst: rule_match.burst(model)?,
         })
     }
 
@@ -98,15 +99,15 @@ impl fmt::Display for RuleTrace<'_> {
 /// `replaces_other` means that `effect` already had a weaker explanation.
 pub(crate) fn explained(
     table: &RuleTable,
-    logs: &[Log],
+    model: &ClusterModel<'_>,
     effect: &RuleMatch,
     cause: &RuleMatch,
     explains: &CompiledExplains,
     replaces_other: bool,
 ) {
     if tracing::enabled!(Level::DEBUG)
-        && let Some(effect) = RuleTrace::from_match(table, logs, effect)
-        && let Some(cause) = RuleTrace::from_match(table, logs, cause)
+        && let Some(effect) = RuleTrace::from_match(table, model, effect)
+        && let Some(cause) = RuleTrace::from_match(table, model, cause)
     {
         let node = describe_node(explains.node);
         let window = explains.within.map_or_else(|| "the default window".to_owned(), |seconds| format!("{seconds} s"));
@@ -116,14 +117,19 @@ pub(crate) fn explained(
 }
 
 /// Reports each rule match that was folded. `roots` holds the id of each rule match's root cause, if it has one.
-pub(crate) fn folded(table: &RuleTable, logs: &[Log], rule_matches: &[RuleMatch], roots: &[Option<RuleMatchId>]) {
+pub(crate) fn folded(
+    table: &RuleTable,
+    model: &ClusterModel<'_>,
+    rule_matches: &[RuleMatch],
+    roots: &[Option<RuleMatchId>],
+) {
     if !tracing::enabled!(Level::INFO) {
         return;
     }
     for (rule_match, root) in rule_matches.iter().zip(roots) {
         if let Some(root) = *root
-            && let Some(effect) = RuleTrace::from_match(table, logs, rule_match)
-            && let Some(cause) = RuleTrace::from_match(table, logs, &rule_matches[root])
+            && let Some(effect) = RuleTrace::from_match(table, model, rule_match)
+            && let Some(cause) = RuleTrace::from_match(table, model, &rule_matches[root])
         {
             info!("rule {effect} folded under {cause}");
         }

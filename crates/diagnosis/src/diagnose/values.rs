@@ -8,13 +8,14 @@ use std::collections::BTreeSet;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::run_on_label;
 use galera_rca_log::parse::version::Version;
+use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::arbitrator::is_arbitrator;
+use galera_rca_model::compare::resolve::{NodeResolver, first_peer_host, host_of_node, name_of_host};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_model::ids::LogId;
 use galera_rca_model::log::Log;
 use galera_rca_model::recent::MAX_LOGS;
-use galera_rca_model::resolve::{NodeResolver, first_peer_host, host_of_node, name_of_host};
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::placeholder::{FACTS, TemplateSegment, parse_template};
 use galera_rca_rules::schema::{Blame, CaptureType, RunOn};
@@ -32,6 +33,7 @@ use super::transfer_peers::TransferPeers;
 /// The placeholder values for one diagnosis of a log rule.
 pub(super) struct MatchPlaceholders<'a> {
     names: &'a NodeResolver<'a>,
+    model: &'a ClusterModel<'a>,
     logs: &'a [Log],
     compiled: &'a CompiledRule,
     rule_match: &'a RuleMatch,
@@ -119,18 +121,26 @@ impl Placeholders for MatchPlaceholders<'_> {
 impl<'a> MatchPlaceholders<'a> {
     /// Creates the values from `rule match`, which represents the rule matches of all `observers`.
     pub(crate) fn new(
-        names: &'a NodeResolver<'a>,
-        logs: &'a [Log],
+        model: &'a ClusterModel<'a>,
         compiled: &'a CompiledRule,
         rule_match: &'a RuleMatch,
         blamed: &'a BlamedNode,
         observers: &[String],
     ) -> Self {
         let transfer = rule_match
-            .burst(logs)
-            .map(|burst| TransferPeers::at_burst(&logs[rule_match.log], burst))
+            .burst(model)
+            .map(|burst| TransferPeers::at_burst(&model.logs()[rule_match.log], burst))
             .unwrap_or_default();
-        Self { names, logs, compiled, rule_match, blamed, observers: observers.join(", "), transfer }
+        Self {
+            names: model.names(),
+            model,
+            logs: model.logs(),
+            compiled,
+            rule_match,
+            blamed,
+            observers: observers.join(", "),
+            transfer,
+        }
     }
 
     /// Returns whether the cause of the rule shows the same values for both, apart from the names of the two nodes. A
@@ -222,7 +232,7 @@ impl<'a> MatchPlaceholders<'a> {
         let from_capture =
             self.typed_capture("peer").filter(|(_, kind)| *kind == CaptureType::Node).map(|(name, _)| name);
         let at_address = || {
-            let (host, burst) = (host_of(self.capture("peer_address")?), self.rule_match.burst(self.logs)?);
+            let (host, burst) = (host_of(self.capture("peer_address")?), self.rule_match.burst(self.model)?);
             name_of_host(self.names, self.logs, self.rule_match.log, host, burst.first.instant())
         };
         let opposite = self.transfer.counterpart(self.observer()).filter(|_| self.compiled.rule.transfer);
@@ -234,7 +244,7 @@ impl<'a> MatchPlaceholders<'a> {
     fn log_file(&self, log: LogId) -> Option<String> {
         let files = &self.logs[log].files;
         let file = if log == self.rule_match.log {
-            files.get(self.rule_match.burst(self.logs)?.first.file)
+            files.get(self.rule_match.burst(self.model)?.first.file)
         } else {
             files.iter().rfind(|file| !file.is_optional || file.prefixed_lines > 0)
         };
@@ -245,7 +255,7 @@ impl<'a> MatchPlaceholders<'a> {
         Some(RunningVersions {
             logs: self.logs,
             log: &self.logs[self.rule_match.log],
-            burst: self.rule_match.burst(self.logs)?,
+            burst: self.rule_match.burst(self.model)?,
         })
     }
 
@@ -273,7 +283,7 @@ impl<'a> MatchPlaceholders<'a> {
 
     /// Returns the first value of a capture in the rule match's burst. A group member is reduced to its node name.
     fn capture(&self, name: &str) -> Option<&str> {
-        let burst = self.rule_match.burst(self.logs)?;
+        let burst = self.rule_match.burst(self.model)?;
         let captures = burst.hits().flat_map(|hit| hit.captures());
         let mut values = captures.filter(|(capture, _)| capture == name).map(|(_, value)| value.as_str());
         let mut value = values.next()?;

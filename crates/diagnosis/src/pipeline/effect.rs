@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_document::{CheckResult, Effect, Source};
 use galera_rca_model::cluster::incidents::Incidents;
-use galera_rca_model::cluster::thresholds::{INCIDENT_GAP, SAME_EVENT_WINDOW};
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
+use galera_rca_model::thresholds::{INCIDENT_GAP, SAME_EVENT_WINDOW};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 
 use super::ReadSummary;

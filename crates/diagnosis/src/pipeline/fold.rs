@@ -10,7 +10,7 @@ use galera_rca_document::id::{cluster_key, short_hash};
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck, Effect, FoldedSymptom, Source};
-use galera_rca_model::cluster::thresholds::MAX_CAUSE_TO_STALL_GAP;
+use galera_rca_model::thresholds::MAX_CAUSE_TO_STALL_GAP;
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 
 use crate::diagnose::finding::Finding;

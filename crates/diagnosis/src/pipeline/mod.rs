@@ -27,7 +27,6 @@ use galera_rca_document::{
     ClusterOutage, DiagnosisCheck, Document, InputCoverage, InputSummary, RangeEnd, ToolInfo, Verdict,
 };
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_model::cluster::history::SavedPosition;
 use galera_rca_model::cluster::incidents::Incidents;
 use galera_rca_model::log::Log;
 use galera_rca_rules::schema::Severity;
@@ -89,8 +88,6 @@ pub struct AnalysisInputs<'a> {
     pub other_inputs: Vec<InputSummary>,
     /// The option files from which commands take the values that the logs lack.
     pub configurations: &'a [NodeConfig],
-    /// The positions in the `grastate.dat` files.
-    pub saved_positions: &'a [SavedPosition],
     pub options: &'a AnalysisOptions,
     pub detail: Detail,
 }
@@ -98,8 +95,8 @@ pub struct AnalysisInputs<'a> {
 impl<'a> AnalysisInputs<'a> {
     /// Returns the inputs of a full analysis in which everything could be read.
     fn new(nodes: &'a NodeEvidence<'a>, options: &'a AnalysisOptions) -> Self {
-        let (read, other_inputs, saved_positions, detail) = Default::default();
-        Self { nodes, read, other_inputs, configurations: &nodes.configurations, saved_positions, options, detail }
+        let (read, other_inputs, detail) = Default::default();
+        Self { nodes, read, other_inputs, configurations: &nodes.configurations, options, detail }
     }
 }
 
@@ -109,7 +106,7 @@ pub fn analyze<'a>(table: &RuleTable, model: &mut ClusterModel<'a>, inputs: &Ana
     let (logs, read) = (model.logs(), inputs.read);
     let topology = LogTopology::new(logs);
     let rule_matches = evaluate_rules(table, model, &topology);
-    let exits = node_state::collect_exit_evidence(table, logs, &rule_matches);
+    let exits = node_state::collect_exit_evidence(table, model, &rule_matches);
     node_state::record_exits(model, &exits);
     model.observe(&inputs.nodes.observations);
 
@@ -152,14 +149,15 @@ fn restrict_to_range(document: &mut Document, model: &ClusterModel<'_>, read: Re
 /// Analyzes logs without other inputs.
 pub fn analyze_logs(table: &RuleTable, logs: &[Log]) -> Document {
     let (files, options) = (NodeFiles::default(), AnalysisOptions::default());
-    let nodes = NodeEvidence::new(&files, logs, &UnknownHost);
-    analyze(table, &mut ClusterModel::new(logs), &AnalysisInputs::new(&nodes, &options))
+    let mut model = ClusterModel::new(table, logs, &[]);
+    let nodes = NodeEvidence::new(&files, &model, &UnknownHost);
+    analyze(table, &mut model, &AnalysisInputs::new(&nodes, &options))
 }
 
 /// Analyzes option files, certificates and status snapshots without a log, and therefore without log rules.
 pub fn analyze_node_files(files: &NodeFiles, host_env: &dyn HostEnv, options: &AnalysisOptions) -> Document {
-    let nodes = NodeEvidence::new(files, &[], host_env);
-    let mut model = ClusterModel::new(&[]);
+    let mut model = ClusterModel::without_logs();
+    let nodes = NodeEvidence::new(files, &model, host_env);
     model.observe(&nodes.observations);
     let mut document = Document::empty(ToolInfo::with_rules(0));
     document.now = node_state::node_states(&model, &BTreeMap::new());
@@ -169,7 +167,7 @@ pub fn analyze_node_files(files: &NodeFiles, host_env: &dyn HostEnv, options: &A
 
 /// Ranks findings that need no model, and writes them into `document`, which describes their inputs.
 pub(crate) fn conclude(document: Document, findings: Vec<Finding<'_>>, options: &AnalysisOptions) -> Document {
-    let model = ClusterModel::new(&[]);
+    let model = ClusterModel::without_logs();
     let incidents = model.incidents();
     let effects = ClusterEffects::new(&model, &incidents, ReadSummary::default(), &options.without);
     with_headline(decide_and_write(document, findings, &effects, options))

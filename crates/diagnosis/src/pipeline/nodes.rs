@@ -1,7 +1,7 @@
 //! Parses the inputs other than logs once, for the model, the checks and the stall rules.
 
+use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::live::LiveObservation;
-use galera_rca_model::log::Log;
 
 use crate::check::NodeConfig;
 use crate::check::gaps::CollectionGap;
@@ -24,9 +24,9 @@ pub struct NodeEvidence<'a> {
 
 impl<'a> NodeEvidence<'a> {
     /// Parses `files`. `host_env` supplies what the checks need from the host.
-    pub fn new(files: &'a NodeFiles, logs: &[Log], host_env: &'a dyn HostEnv) -> Self {
-        let configurations = files.configured_nodes(logs, host_env);
-        let logged_nodes = if files.statuses.is_empty() { Vec::new() } else { summarize_cluster(logs).nodes };
+    pub fn new(files: &'a NodeFiles, model: &ClusterModel<'_>, host_env: &'a dyn HostEnv) -> Self {
+        let configurations = files.configured_nodes(model.logs(), host_env);
+        let logged_nodes = if files.statuses.is_empty() { Vec::new() } else { summarize_cluster(model).nodes };
         let mut statuses = files.status_by_node(&logged_nodes, &configurations);
         let samples = NodeSample::take_all(&mut statuses, files.options.interval);
         let mut observations = files.observations.clone();

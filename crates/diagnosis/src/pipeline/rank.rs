@@ -7,7 +7,7 @@ use chrono::NaiveDateTime;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::{CheckResult, Effect, Source};
 use galera_rca_model::cluster::incidents::Incidents;
-use galera_rca_model::cluster::thresholds::{CLOCK_SKEW, INCIDENT_GAP};
+use galera_rca_model::thresholds::{CLOCK_SKEW, INCIDENT_GAP};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 use galera_rca_rules::tables::{StartupOutcome, config_check};
 

@@ -113,7 +113,7 @@ pub(super) fn write_details(
         return;
     }
     document.history = build_history(model);
-    document.data = data_report(model, inputs.saved_positions, &mut document.incidents);
+    document.data = data_report(model, &mut document.incidents);
     for incident in &mut document.incidents {
         incidents::add_recovery(incident, &document.history.transfers);
     }

@@ -6,14 +6,14 @@ use galera_rca_document::recovery::{Divergence, EvidenceGap, HostFacts, Operator
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::version::Version;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
-use galera_rca_model::cluster::history::{DataHistory, SavedPosition};
+use galera_rca_model::cluster::history::DataHistory;
 use galera_rca_model::cluster::live::ProcessProbe;
-use galera_rca_model::cluster::thresholds::STALE_LOG_MARGIN;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::{ClusterId, LogId, logs_with_ids};
 use galera_rca_model::log::Log;
 use galera_rca_model::state::OperationalState;
+use galera_rca_model::thresholds::STALE_LOG_MARGIN;
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
 
@@ -37,7 +37,6 @@ pub struct FactSources<'a> {
     pub files: &'a NodeFiles,
     pub configurations: &'a [NodeConfig],
     /// The positions in the `grastate.dat` files.
-    pub saved_positions: &'a [SavedPosition],
     /// Needed only if no node is serving.
     pub decision: Option<&'a BootstrapDecision>,
     /// Whether `--since` or `--until` has excluded lines.
@@ -47,7 +46,7 @@ pub struct FactSources<'a> {
 /// Gathers the facts about the cluster and each of its nodes.
 pub fn gather(model: &ClusterModel<'_>, sources: &FactSources<'_>, choices: &OperatorChoices) -> RecoveryFacts {
     let mut facts = RecoveryFacts { choices: choices.clone(), ..RecoveryFacts::default() };
-    let histories = model.data_histories(sources.saved_positions);
+    let histories = model.data_histories();
     for node in model.nodes() {
         let name = sanitize(node.name);
         let data = histories.iter().find(|(cluster, _)| *cluster == node.cluster).map(|(_, history)| history);
@@ -68,7 +67,7 @@ pub fn gather(model: &ClusterModel<'_>, sources: &FactSources<'_>, choices: &Ope
 
     let clusters = clusters(model, choices);
     let ballots = if model.nodes().all(is_serving) { Vec::new() } else { model.votes() };
-    for (cluster, history) in &histories {
+    for (cluster, history) in histories {
         let evidence = ClusterEvidence::new(model, *cluster, history, &ballots, sources.files);
         // A node that has moved on to another cluster is judged there.
         if clusters.is_empty() || clusters.iter().any(|known| known.id == *cluster) {
@@ -206,7 +205,7 @@ fn host_facts(
     let stopped = candidate.filter(|candidate| candidate.stopped.is_some());
     let stored_seqno = stopped.and_then(|candidate| candidate.position.as_ref()).map(|position| position.seqno);
     let saved_seqno = || {
-        let saved = sources.saved_positions.iter().find(|saved| saved.node == log.name())?;
+        let saved = model.saved_positions().iter().find(|saved| saved.node == log.name())?;
         Some(saved.gtid.seqno).filter(|seqno| *seqno >= 0)
     };
     let final_seqno = history.live.status().and_then(|status| status.seqno).or(stored_seqno).or_else(saved_seqno);
@@ -222,7 +221,9 @@ fn host_facts(
 
     let mut runs = log.processes.iter().rev().filter(|process| !process.is_auxiliary());
     let (last_run, previous_run) = (runs.next(), runs.next());
-    let current_start = last_run.filter(|run| run.start_seen && !run.synced && run.ending == ProcessEnding::Running);
+    let is_silent = history.log.is_some_and(|id| model.silent_end(id).is_some());
+    let current_start =
+        last_run.filter(|run| run.start_seen && !run.synced && run.ending == ProcessEnding::Running && !is_silent);
     let has_crashed = |ending| !matches!(ending, ProcessEnding::Shutdown | ProcessEnding::Abort);
     // Lines before the first start line, such as those of an entrypoint, do not show that a member ran.
     let has_restored_view = log.last_process_events().any(|timed| matches!(timed.event, Event::ViewRestored));

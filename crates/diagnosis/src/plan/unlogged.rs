@@ -5,11 +5,11 @@
 
 use galera_rca_document::recovery::Divergence;
 use galera_rca_model::cluster::history::{DataHistory, Standing};
-use galera_rca_model::cluster::thresholds::VOTE_TRIGGER_WINDOW;
 use galera_rca_model::cluster::votes::Ballot;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
+use galera_rca_model::thresholds::VOTE_TRIGGER_WINDOW;
 use galera_rca_node::state_file::{NIL_STATE_UUID, SavedState};
 
 use super::facts::latest_status;
@@ -124,10 +124,7 @@ pub(super) fn was_last_member(model: &ClusterModel<'_>, node: &NodeHistory<'_>, 
     if saved_state(files, node.name).is_some_and(|saved| saved.safe_to_bootstrap == Some(true)) {
         return true;
     }
-    let Some(log) = model.log_of(node) else { return false };
-    let Some((_, view)) = log.membership.views().rfind(|(_, view)| view.is_primary) else { return false };
-    let arbitrators = view.names.iter().filter(|(_, name)| model.is_arbitrator(node.cluster, name));
-    view.members.len() == 1 + arbitrators.count()
+    model.was_last_data_node(node.log.as_slice())
 }
 
 /// Returns the node's `grastate.dat`, unless it has no history. A new one has the all-zero UUID and is marked as safe.

@@ -4,12 +4,10 @@
 //! inconsistencies, so it is neither a cluster nor one side of a split brain by itself. It does stay Primary when all
 //! data nodes have left, and then does not join a cluster that is bootstrapped beside it (Galera 26.4.23).
 
-use galera_rca_log::parse::line_prefix::{Producer, parse_line_prefix};
-
 use super::{ClusterModel, Moment, NodeHistory};
 use crate::ids::{ClusterId, LogId};
 use crate::log::Log;
-use crate::process::{EvidenceLine, LinePosition};
+use crate::process::LinePosition;
 
 /// The name under which `garbd` joins unless it is given `--name` (`garb/garb_config.cpp`).
 pub const DEFAULT_NAME: &str = "garb";
@@ -18,25 +16,6 @@ pub const DEFAULT_NAME: &str = "garb";
 /// is recognized by the default name.
 pub fn is_arbitrator(name: &str, log: Option<&Log>) -> bool {
     log.map_or(name == DEFAULT_NAME, Log::is_arbitrator)
-}
-
-impl Log {
-    /// Returns whether this is the log of an arbitrator.
-    pub fn is_arbitrator(&self) -> bool {
-        let last = self.last_line.as_ref().and_then(|(_, _, text)| parse_line_prefix(text));
-        last.is_some_and(|prefix| prefix.producer == Producer::Garbd)
-    }
-
-    /// Returns whether this is the log of an arbitrator whose last run logged a fatal error. garbd may then close its
-    /// connection as it does for a signal, and even exit with status 0.
-    pub fn has_arbitrator_failed(&self) -> bool {
-        let start = self.quorum.options.last().map(|options| (options.position.file, options.position.line));
-        let is_fatal = |error: &EvidenceLine| {
-            let is_in_last_run = Some((error.position.file, error.position.line)) > start;
-            is_in_last_run && memchr::memmem::find(&error.text, b" FATAL: ").is_some()
-        };
-        self.is_arbitrator() && self.errors.iter().any(is_fatal)
-    }
 }
 
 /// An arbitrator whose log ends in a primary component without any data node.

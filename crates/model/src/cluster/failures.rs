@@ -1,10 +1,10 @@
 //! Determines which members are out of service at the end of the evidence in a way that counts as a failure.
 
-use super::thresholds::{MAX_CONNECT_TIME, MAX_RETRY_TIME, QUIET_PERIOD};
 use super::{Basis, ClusterModel, NodeHistory};
 use crate::ids::ClusterId;
 use crate::log::Log;
 use crate::state::OperationalState;
+use crate::thresholds::{MAX_CONNECT_TIME, MAX_RETRY_TIME, QUIET_PERIOD};
 
 impl<'a> ClusterModel<'a> {
     /// Returns whether a member is out of service at the end of the evidence, and should not be.

@@ -8,7 +8,9 @@ use galera_rca_rules::schema::{Role, Severity};
 use galera_rca_rules::table::RuleTable;
 
 use super::ClusterModel;
+use crate::ids::logs_with_ids;
 use crate::log::Log;
+use crate::process::ServerProcess;
 
 /// Limits the missing rotation numbers per log, because a file name can contain any number.
 const MAX_MISSING_ROTATIONS: usize = 8;
@@ -32,21 +34,22 @@ pub struct LogGaps<'a> {
 impl<'a> ClusterModel<'a> {
     /// Returns the gaps of each log, in the order of the logs.
     pub fn gaps(&self) -> Vec<LogGaps<'a>> {
-        self.logs.iter().map(LogGaps::new).collect()
+        logs_with_ids(self.logs).map(|(id, log)| LogGaps::new(log, self.silent_end(id).is_some())).collect()
     }
 
     /// Returns the cluster time before which server processes or the lines of errors were discarded to limit memory use,
     /// or `None` if all are retained.
     pub fn forgotten_until(&self, table: &RuleTable) -> Option<NaiveDateTime> {
         let mut until = None;
-        for log in self.logs {
+        for (log_id, log) in logs_with_ids(self.logs) {
             let oldest_process = log.processes.first().filter(|_| log.dropped_processes > 0);
             until = until.max(log.cluster_time(oldest_process.and_then(|process| process.started?.time)));
-            for (id, _) in log.bursts.iter().filter(|(_, bursts)| bursts.dropped_hits > 0) {
-                let rule = table.rule(*id).map(|compiled| &compiled.rule);
+            for id in self.match_ids(log_id) {
+                let Some(bursts) = self.bursts(log_id, id).filter(|bursts| bursts.dropped_hits > 0) else { continue };
+                let rule = table.rule(id).map(|compiled| &compiled.rule);
                 // The first burst is always kept, so the gap ends at the second.
                 if rule.is_some_and(|rule| rule.role == Role::Cause && rule.severity >= Severity::Error) {
-                    until = until.max(log.bursts_of(*id).get(1).and_then(|burst| burst.first.instant()));
+                    until = until.max(bursts.list.get(1).and_then(|burst| burst.first.instant()));
                 }
             }
         }
@@ -55,10 +58,11 @@ impl<'a> ClusterModel<'a> {
 }
 
 impl<'a> LogGaps<'a> {
-    fn new(log: &'a Log) -> Self {
-        let starts_mid_run = log.dropped_processes == 0
-            && log.processes.first().is_some_and(|process| process.synced || process.ending != ProcessEnding::Running);
-        let is_silent = log.processes.last().is_some_and(|process| process.ending == ProcessEnding::Silent);
+    fn new(log: &'a Log, is_silent: bool) -> Self {
+        let is_first_silent = is_silent && log.processes.len() == 1;
+        let was_running = |process: &ServerProcess| process.synced || process.ending != ProcessEnding::Running;
+        let starts_mid_run =
+            log.dropped_processes == 0 && (is_first_silent || log.processes.first().is_some_and(was_running));
         let rotations: Vec<u32> = log.files.iter().map(|file| file.rotation).collect();
         let span = rotations.iter().copied().min().unwrap_or(0)..rotations.iter().copied().max().unwrap_or(0);
         let (mut suppressed_lines, mut last_suppression) = (0_u64, None);

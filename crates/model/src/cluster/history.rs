@@ -1,6 +1,6 @@
 //! Answers whether transactions were lost, and which nodes hold writes that the cluster lacks.
 //!
-//! [`ClusterModel::data_history`] follows the state UUID and seqno of each node's data through every start, bootstrap,
+//! [`ClusterModel::data_histories`] follows the state UUID and seqno of each node's data through every start, bootstrap,
 //! `pc.bootstrap`, IST and SST, and compares it with the data of the main primary component. Diagnoses, `bootstrap` and
 //! the recovery planner all use this result. See `docs/internals/data-history.md` for the method.
 
@@ -18,13 +18,11 @@ use replay::{NodeState, Replay};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::lineage::ongoing_splits;
 use super::positions::FinalPosition;
 use super::{Basis, ClusterModel, Moment};
 use crate::facts::LogFact;
 use crate::identity::id::is_nil_uuid;
-use crate::ids::ClusterId;
-use crate::log::Log;
+use crate::ids::{ClusterId, LogId};
 
 /// The position in the `grastate.dat` of a node.
 #[derive(Clone, Debug)]
@@ -322,7 +320,7 @@ impl ClusterModel<'_> {
     ///
     /// `saved` holds the positions in the `grastate.dat` files of its nodes. A file has no timestamp, so it is ignored if
     /// its node is a member or has logged a higher seqno.
-    pub fn data_history(&self, cluster: ClusterId, saved: &[SavedPosition]) -> DataHistory {
+    fn data_history(&self, cluster: ClusterId, saved: &[SavedPosition]) -> DataHistory {
         let mut replay = Replay::run(self, cluster);
         let sides = self.sides(cluster);
         for name in sides.iter().flatten() {
@@ -335,9 +333,15 @@ impl ClusterModel<'_> {
         replay.finish(main_view, sides, &with_file)
     }
 
-    /// Returns the index and the history of each cluster that has a member's log. A state file belongs to the cluster
-    /// that has a node of its name, or else to the only cluster.
-    pub fn data_histories(&self, saved: &[SavedPosition]) -> Vec<(ClusterId, DataHistory)> {
+    /// Returns the id and the history of each cluster that has a member's log. It is replayed on first use, and again
+    /// only after the model has received more evidence.
+    pub fn data_histories(&self) -> &[(ClusterId, DataHistory)] {
+        self.data_histories.get_or_init(|| self.data_histories_with(self.saved_positions))
+    }
+
+    /// Replays the histories with the positions in `saved` instead of those that the model was built with. A position
+    /// belongs to the cluster that has a node of its name, or else to the only cluster.
+    pub fn data_histories_with(&self, saved: &[SavedPosition]) -> Vec<(ClusterId, DataHistory)> {
         let clusters: BTreeSet<ClusterId> =
             self.logs.iter().filter(|log| log.is_member()).map(|log| log.cluster).collect();
         let mut histories = Vec::new();
@@ -351,17 +355,19 @@ impl ClusterModel<'_> {
 
     /// Returns the nodes of each primary component if several are running, the main one first.
     fn sides(&self, cluster: ClusterId) -> Vec<Vec<String>> {
-        let may_run = |log: &Log| {
+        let may_run = |index: usize| {
+            let log = &self.logs[index];
+            if log.cluster != cluster || self.silent_end(LogId::new(index)).is_some_and(|end| end.is_lost_by_peers) {
+                return false;
+            }
             let current = self.node(cluster, log.name()).and_then(|node| node.current());
             // The other side of a split lists a node as lost, which does not show that it has stopped.
             current.is_none_or(|current| current.basis == Basis::PeerLog || !current.state.has_ended())
         };
-        let logs: Vec<&Log> = self.logs.iter().filter(|log| log.cluster == cluster).collect();
-        let mut splits = ongoing_splits(&logs);
-        splits.retain(|split| may_run(logs[split.older]) && may_run(logs[split.younger]));
+        let splits = self.ongoing_splits.iter().filter(|split| may_run(split.older) && may_run(split.younger));
         let mut components: Vec<(_, _, BTreeSet<&str>)> = Vec::new();
-        for index in splits.iter().flat_map(|split| [split.older, split.younger]) {
-            let log = logs[index];
+        for index in splits.flat_map(|split| [split.older, split.younger]) {
+            let log = &self.logs[index];
             let Some((record, view)) = log.membership.views().next_back() else { continue };
             let members = view.members.iter().filter_map(|member| self.name_of_id(log, member));
             let names: BTreeSet<&str> = members.map(|name| self.display_name(cluster, name)).collect();

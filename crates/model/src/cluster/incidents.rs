@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 
 use chrono::NaiveDateTime;
 
-use super::thresholds::{CLOCK_SKEW, EARLY_SYMPTOM, INCIDENT_GAP};
 use super::{ClusterModel, NodeHistory, NodeKey, Outage};
 use crate::ids::ClusterId;
+use crate::thresholds::{CLOCK_SKEW, EARLY_SYMPTOM, INCIDENT_GAP};
 
 /// Identifies an incident among the [`Incidents`] of one model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -192,6 +192,7 @@ impl<'a> ClusterModel<'a> {
                 LiveFact::Probe(probe) => node.live.probe = Some(*probe),
             }
             self.nodes.insert(key, node);
+            self.data_histories.take();
         }
     }
 

@@ -10,12 +10,12 @@ use galera_rca_log::parse::event::GaleraId;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 
 use super::node::NodeHistory;
-use super::thresholds::{CLOCK_SKEW, EvsTimeouts};
 use super::{ClusterModel, Moment};
 use crate::ids::ClusterId;
 use crate::log::Log;
 use crate::membership::{MembershipRecord, View};
 use crate::state::OperationalState;
+use crate::thresholds::{CLOCK_SKEW, EvsTimeouts};
 
 impl<'a> ClusterModel<'a> {
     /// Returns the nodes of which a running peer would have logged the loss.

@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
 
-use super::thresholds::EvsTimeouts;
 use super::{ClusterModel, NodeHistory, NodeKey, StateInterval};
 use crate::identity::id::first_group;
 use crate::log::Log;
 use crate::membership::View;
+use crate::thresholds::EvsTimeouts;
 
 impl<'a> ClusterModel<'a> {
     /// Fills `deduced_names`. `own_intervals` holds the states that each node logged itself.

@@ -1,11 +1,12 @@
 //! The model of a cluster that every command queries: which node was in which state at which time, and why.
 //!
-//! [`ClusterModel::new`] builds it in three steps:
+//! [`ClusterModel::new`] builds it in four steps:
 //!
 //! 1. Each node's own logs give its state intervals, from the provider's state machine ([`crate::availability`]).
 //! 2. The views and messages of its peers ([`crate::membership`]) fill in what its own logs cannot show.
 //! 3. The intervals in which a node is out of service form its [`Outage`]s. A fault belongs to an outage, and the end
 //!    of an outage separates the evidence before it from the evidence after it.
+//! 4. The events that follow from all logs together, such as a lost quorum, are matched against the rules.
 //!
 //! [`ClusterModel::observe`] then adds the [`live`] evidence from hosts and servers.
 //!
@@ -16,12 +17,12 @@
 
 pub mod arbitrator;
 mod current;
+mod derived;
 mod events;
 mod failures;
 pub mod gaps;
 pub mod history;
 pub mod incidents;
-pub mod lineage;
 pub mod live;
 mod liveness;
 mod member_names;
@@ -33,26 +34,31 @@ mod peers;
 pub mod positions;
 pub mod quorum;
 pub mod sightings;
-pub mod thresholds;
+pub mod silence;
 pub mod transfers;
 pub mod views;
 pub mod votes;
 pub mod waiting;
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
+use crate::compare::lineage::{DataLineage, OngoingSplit, ongoing_splits};
+use crate::thresholds::{self, EvsTimeouts};
 use chrono::NaiveDateTime;
 pub use events::LoggedEvent;
+use galera_rca_rules::table::RuleTable;
+use history::{DataHistory, SavedPosition};
 pub use moment::{Moment, Span};
 pub use node::{Basis, NodeHistory, Outage, StateInterval};
-use thresholds::EvsTimeouts;
+use silence::SilentEnd;
 
+use crate::compare::resolve::NodeResolver;
 use crate::hash::HashMap;
 use crate::identity::id::first_group;
 use crate::ids::{ClusterId, LogId, logs_with_ids};
 use crate::log::Log;
 use crate::membership::DepartureKind;
-use crate::resolve::NodeResolver;
 use crate::state::OperationalState;
 
 /// Identifies a node by its cluster and its display name.
@@ -70,6 +76,15 @@ pub struct ClusterModel<'a> {
     deduced_names: HashMap<NodeKey<'a>, &'a str>,
     /// For each cluster, the sorted times at which any of its nodes returned to service.
     recoveries: BTreeMap<ClusterId, Vec<NaiveDateTime>>,
+    /// The positions in the `grastate.dat` files.
+    saved_positions: &'a [SavedPosition],
+    /// The lineage of each log.
+    lineages: Vec<DataLineage<'a>>,
+    ongoing_splits: Vec<OngoingSplit>,
+    silent_ends: BTreeMap<LogId, SilentEnd>,
+    derived_bursts: derived::DerivedBursts,
+    /// The result of [`Self::data_histories`]. New evidence about a node's state clears it.
+    data_histories: OnceCell<Vec<(ClusterId, DataHistory)>>,
 }
 
 /// A period in which no node of a cluster served clients.
@@ -84,8 +99,23 @@ pub struct ClusterOutage {
 }
 
 impl<'a> ClusterModel<'a> {
-    /// Builds the model from logs whose clusters and clocks [`crate::compare::compare`] has determined.
-    pub fn new(logs: &'a [Log]) -> Self {
+    /// Builds the model from logs whose clusters and clocks [`crate::compare::compare`] has determined, and from
+    /// the positions in the `grastate.dat` files. `table` must be the one with which the logs were collected.
+    pub fn new(table: &RuleTable, logs: &'a [Log], saved_positions: &'a [SavedPosition]) -> Self {
+        tracing::debug!("building the cluster model from {} logs", logs.len());
+        let mut model = Self::with_node_histories(logs, saved_positions);
+        model.silent_ends = model.find_silent_ends();
+        model.derived_bursts = model.match_derived_events(table);
+        model
+    }
+
+    /// Creates a model without nodes, for an analysis that has no logs.
+    pub fn without_logs() -> Self {
+        Self::with_node_histories(&[], &[])
+    }
+
+    fn with_node_histories(logs: &'a [Log], saved_positions: &'a [SavedPosition]) -> Self {
+        let lineages: Vec<DataLineage<'a>> = logs.iter().map(DataLineage::from_log).collect();
         let display_names = logs.iter().filter_map(|log| Some(((log.cluster, log.identity.own_name()?), log.name())));
         let mut model = Self {
             logs,
@@ -94,6 +124,12 @@ impl<'a> ClusterModel<'a> {
             display_names: display_names.collect(),
             deduced_names: HashMap::default(),
             recoveries: BTreeMap::new(),
+            saved_positions,
+            ongoing_splits: ongoing_splits(&Vec::from_iter(logs), &lineages),
+            lineages,
+            silent_ends: BTreeMap::new(),
+            derived_bursts: Vec::new(),
+            data_histories: OnceCell::new(),
         };
         let mut own_intervals = BTreeMap::new();
         for (key @ (cluster, name), own_logs) in logs_by_node(logs) {
@@ -129,6 +165,30 @@ impl<'a> ClusterModel<'a> {
     /// Returns the logs from which the model was built.
     pub fn logs(&self) -> &'a [Log] {
         self.logs
+    }
+
+    /// Returns the positions in the `grastate.dat` files with which the model was built.
+    pub fn saved_positions(&self) -> &'a [SavedPosition] {
+        self.saved_positions
+    }
+
+    /// Returns the primary components that the node's data went through according to one log.
+    pub fn lineage(&self, log: LogId) -> &DataLineage<'a> {
+        &self.lineages[log.index()]
+    }
+
+    /// Returns the lineage of each of a node's logs, which must be ordered oldest first. The logs before its last SST
+    /// are left out, because the SST replaced their data.
+    pub fn current_lineages(&self, own_logs: &[LogId]) -> Vec<&DataLineage<'a>> {
+        let mut lineages = Vec::new();
+        for &log in own_logs {
+            let lineage = self.lineage(log);
+            if lineage.last_sst.is_some() {
+                lineages.clear();
+            }
+            lineages.push(lineage);
+        }
+        lineages
     }
 
     /// Returns the index of node names, IDs and addresses.
@@ -300,6 +360,7 @@ impl<'a> ClusterModel<'a> {
     /// everything that the server logged about its state. `reason` is the text of that line.
     pub fn record_exit(&mut self, node: NodeKey<'a>, state: OperationalState, line: Moment, reason: String) {
         let Some(node) = self.nodes.get_mut(&node) else { return };
+        self.data_histories.take();
         // The peers only noticed what this line explains.
         let noticed = node.intervals.pop_if(|current| current.basis == Basis::PeerLog && !current.state.is_available());
         let not_before = noticed.and_then(|interval| interval.not_before).or(line.at).min(line.at);

@@ -3,11 +3,11 @@
 use chrono::NaiveDateTime;
 use galera_rca_log::parse::timestamp::Timestamp;
 
-use super::thresholds::CLOCK_SKEW;
 use crate::burst::{Burst, Hit};
 use crate::ids::LogId;
 use crate::log::Log;
 use crate::process::LinePosition;
+use crate::thresholds::CLOCK_SKEW;
 
 /// A log line and its time. Many lines share one second, so lines of the same log are ordered by their position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use super::live::LiveEvidence;
 use super::moment::Moment;
-use super::thresholds::{CLOCK_SKEW, EvsTimeouts};
 use crate::ids::{ClusterId, LogId};
 use crate::state::OperationalState;
+use crate::thresholds::{CLOCK_SKEW, EvsTimeouts};
 
 /// Where the knowledge of a state comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -6,11 +6,11 @@
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::TransferOutcome;
 
-use super::thresholds::MAX_RETRY_TIME;
 use super::{ClusterModel, Moment, NodeHistory};
 use crate::log::Log;
 use crate::process::LinePosition;
 use crate::state::OperationalState;
+use crate::thresholds::MAX_RETRY_TIME;
 
 /// A period in which a server works toward being Synced.
 #[derive(Clone, Copy, Debug)]

@@ -10,13 +10,13 @@ use chrono::NaiveDateTime;
 
 use super::moment::Moment;
 use super::node::{Basis, NodeHistory, StateInterval};
-use super::thresholds::{CLOCK_SKEW, EvsTimeouts};
 use super::{ClusterModel, NodeKey};
 use crate::identity::id::is_same_id;
 use crate::ids::{LogId, logs_with_ids};
 use crate::log::Log;
 use crate::membership::{Departure, DepartureKind, MembershipChange, View};
 use crate::state::OperationalState;
+use crate::thresholds::{CLOCK_SKEW, EvsTimeouts};
 
 /// What a peer logged about a node.
 #[derive(Clone, Copy, Debug)]

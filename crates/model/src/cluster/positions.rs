@@ -41,8 +41,9 @@ pub struct FinalPosition {
     pub left_cleanly: bool,
     /// A later process opened `grastate.dat` without joining. That resets the seqno in the file to -1.
     pub has_failed_start: bool,
-    /// The node was the only member of its last primary component.
-    pub was_last_member: bool,
+    /// The node's last primary component had no other member, not even an arbitrator. Only then does the provider set
+    /// `safe_to_bootstrap`. [`ClusterModel::was_last_data_node`] says whether it had the last data.
+    pub was_only_member: bool,
     /// The node is Synced or a donor at the current event, so it receives every write-set of the group.
     is_synced: bool,
 }
@@ -84,7 +85,7 @@ impl ClusterModel<'_> {
                 );
                 if let Event::GcommView { status: ViewStatus::Primary, id: view_id, seq, members, .. } = &timed.event {
                     last_primary_view = view_id.zip(*seq).map(|view| (log, view));
-                    position.was_last_member = members.len() == 1;
+                    position.was_only_member = members.len() == 1;
                 }
             }
             if let Some(last) = log.processes.iter().rfind(|process| was_member(process)) {
@@ -92,6 +93,18 @@ impl ClusterModel<'_> {
             }
         }
         (position, last_primary_view)
+    }
+
+    /// Returns whether the node that wrote `own_logs` was the only data node of its last primary component. An
+    /// arbitrator may have been a member too.
+    pub fn was_last_data_node(&self, own_logs: &[LogId]) -> bool {
+        for &id in own_logs.iter().rev() {
+            let log = &self.logs[id];
+            let Some((_, view)) = log.membership.views().rfind(|(_, view)| view.is_primary) else { continue };
+            let arbitrators = view.names.iter().filter(|(_, name)| self.is_arbitrator(log.cluster, name));
+            return view.members.len() == 1 + arbitrators.count();
+        }
+        false
     }
 
     /// Returns the proof that the last server process in `own_logs` has ended, or `None` if it may still be running. A

@@ -12,7 +12,6 @@ use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::GaleraId;
 use galera_rca_rules::tables::value::parse_duration_seconds;
 
-use super::thresholds::{CLOCK_SKEW, SUCCESSIVE_LOSS_GAP};
 use super::{Basis, ClusterModel, Moment, NodeHistory};
 use crate::identity::id::is_same_id;
 use crate::ids::{ClusterId, LogId, logs_with_ids};
@@ -21,6 +20,7 @@ use crate::log::Log;
 use crate::membership::DepartureKind;
 use crate::quorum_log::{CitedLine, LossRecord, QuorumOptions, SegmentMember, ViewChange, contains_id};
 use crate::state::OperationalState;
+use crate::thresholds::{CLOCK_SKEW, SUCCESSIVE_LOSS_GAP};
 
 /// The end of a primary view in which at least one component was left without quorum.
 #[derive(Clone, Debug)]

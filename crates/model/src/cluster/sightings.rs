@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use chrono::NaiveDateTime;
 
 use super::ClusterModel;
-use super::lineage::PrimarySpan;
+use crate::compare::lineage::PrimarySpan;
 use crate::identity::id::is_same_id;
 use crate::ids::LogId;
 use crate::membership::MembershipChange;

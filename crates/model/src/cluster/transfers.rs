@@ -11,12 +11,12 @@ use galera_rca_log::block::file_line_number;
 use galera_rca_log::parse::event::{Event, Gtid};
 use galera_rca_log::parse::vocabulary::{ScriptStep, SstMethod, TransferKind, TransferOutcome, TransferRole};
 
-use super::thresholds::{SAME_REQUEST_WINDOW, TRANSFER_PREPARATION};
 use super::{ClusterModel, LoggedEvent};
 use crate::event_log::TimedEvent;
 use crate::ids::LogId;
 use crate::log::Log;
 use crate::process::EvidenceLine;
+use crate::thresholds::{SAME_REQUEST_WINDOW, TRANSFER_PREPARATION};
 
 /// A state transfer, with the events of both its ends.
 #[derive(Debug)]

@@ -9,11 +9,11 @@ use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::{Event, ViewMember};
 use galera_rca_log::parse::vocabulary::ViewStatus;
 
-use super::thresholds::SAME_VIEW_CHANGE_WINDOW;
 use super::{ClusterModel, LoggedEvent};
 use crate::event_log::TimedEvent;
 use crate::ids::{LogId, logs_with_ids};
 use crate::log::Log;
+use crate::thresholds::SAME_VIEW_CHANGE_WINDOW;
 
 /// A view, merged from all logs that contain it. Members are listed by name, or by UUID if no log names them.
 #[derive(Debug)]

@@ -10,8 +10,8 @@ use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::{Event, GaleraId, Gtid};
 
 use super::ClusterModel;
-use super::thresholds::VOTE_TRIGGER_WINDOW;
 use crate::ids::LogId;
+use crate::thresholds::VOTE_TRIGGER_WINDOW;
 
 /// One inconsistency vote, merged from all logs.
 #[derive(Debug)]

@@ -7,9 +7,7 @@
 use std::collections::BTreeMap;
 
 use chrono::{NaiveDateTime, TimeDelta};
-use galera_rca_log::parse::event::Event;
 
-use super::thresholds::{CLOCK_SKEW, SAME_REQUEST_WINDOW};
 use super::{ClusterModel, Moment, NodeHistory, Span};
 use crate::identity::id::first_group;
 use crate::ids::{ClusterId, LogId, logs_with_ids};
@@ -17,6 +15,7 @@ use crate::log::Log;
 use crate::process::EvidenceLine;
 use crate::quorum_log::{CitedLine, MemberActivity, PrimaryView, RecoveryRecord, RefusalRecord};
 use crate::state::OperationalState;
+use crate::thresholds::{CLOCK_SKEW, SAME_REQUEST_WINDOW};
 
 /// A node whose log ends while it waits for the members of the view in its `gvwstate.dat`.
 #[derive(Clone, Debug)]
@@ -85,20 +84,6 @@ impl<'a> DonorWait<'a> {
     /// Returns the names of the candidates with this activity.
     pub fn candidates_with(&self, activity: Option<MemberActivity>) -> Vec<&'a str> {
         self.candidates.iter().filter(|(_, own)| *own == activity).map(|(name, _)| *name).collect()
-    }
-}
-
-impl Log {
-    /// Returns how long the last server process had been trying to connect to a primary component when the log ends, or
-    /// `None` if it has reached one or has stopped. Only this log counts, because a copy that is older than the other
-    /// logs ends early.
-    pub(crate) fn primary_component_wait(&self) -> Option<TimeDelta> {
-        let process = self.last_process()?;
-        if !process.availability.awaits_first_primary || process.has_ended() || process.stopping {
-            return None;
-        }
-        let connecting = self.last_process_events().find(|timed| matches!(timed.event, Event::Connecting { .. }))?;
-        Some(self.end_time()? - self.cluster_time(connecting.time)?)
     }
 }
 

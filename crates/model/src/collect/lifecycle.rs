@@ -7,9 +7,9 @@ use galera_rca_log::parse::server;
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 
-use crate::cluster::thresholds::{MAX_EARLY_WARNING_SECONDS, MAX_SHORT_RUN_SECONDS};
 use crate::log::Log;
 use crate::process::{EvidenceLine, LinePosition, ServerProcess};
+use crate::thresholds::{MAX_EARLY_WARNING_SECONDS, MAX_SHORT_RUN_SECONDS};
 
 /// Number of the latest `ERROR` lines kept per log.
 const MAX_ERRORS: usize = 200;

@@ -10,9 +10,9 @@ use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_rules::table::MatchId;
 use galera_rca_scan::block::HitLine;
 
-use crate::cluster::thresholds::MIN_CLOCK_STEP_SECONDS;
 use crate::log::Log;
 use crate::process::ServerProcess;
+use crate::thresholds::MIN_CLOCK_STEP_SECONDS;
 use crate::time_zone::zone_offset;
 
 /// Messages that the C and C++ runtimes print before the crash handler runs. They have no timestamp and often come

@@ -3,7 +3,7 @@
 //! The most frequent result wins a vote, whether it is success or an error (`gcs/src/gcs_group.cpp`). If an error wins,
 //! the members that logged it stay, and the members that applied the write-set leave.
 
-use crate::cluster::thresholds::MAX_LEAVE_AFTER_VOTE;
+use crate::thresholds::MAX_LEAVE_AFTER_VOTE;
 use chrono::NaiveDateTime;
 use compact_str::CompactString;
 use galera_rca_log::parse::event::{Event, Gtid};

@@ -2,8 +2,8 @@
 
 use galera_rca_log::parse::event::{Event, ViewMember};
 use galera_rca_log::parse::vocabulary::ViewStatus;
+use galera_rca_model::compare::resolve::NodeResolver;
 use galera_rca_model::log::Log;
-use galera_rca_model::resolve::NodeResolver;
 
 use super::row::RowKind;
 use super::transfer::{TransferEndpoints, shared_description};

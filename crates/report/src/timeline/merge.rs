@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_model::cluster::thresholds::SHARED_EVENT_WINDOW;
+use galera_rca_model::thresholds::SHARED_EVENT_WINDOW;
 
 use super::row::{RowKind, TimelineRow};
 use super::transfer::TransferEndpoints;

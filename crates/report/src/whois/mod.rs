@@ -1,6 +1,6 @@
 //! Looks up everything that the logs record about a node name, UUID or address.
 //!
-//! Takes the analyzed logs and a query, and returns a [`WhoisResult`] without performing IO. Names, UUIDs and addresses
+//! Takes the cluster model and a query, and returns a [`WhoisResult`] without performing IO. Names, UUIDs and addresses
 //! change over time, so each fact carries its time span and the log line that shows it.
 //!
 //! The query may be an address, but from there the lookup only follows names and UUIDs, because an address can have
@@ -14,7 +14,9 @@ use galera_rca_document::history::LogPosition;
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_log::keyword_enum;
+use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::identity::history::IdentityFact;
+use galera_rca_model::ids::LogId;
 use galera_rca_model::log::Log;
 use galera_rca_model::process::LinePosition;
 use lookup::{MatchedNode, WhoisQuery, find_nodes};
@@ -81,9 +83,10 @@ pub struct FactRow {
 }
 
 /// Looks up a node name, UUID or address in all logs.
-pub fn whois(logs: &[Log], query: &str) -> WhoisResult {
+pub fn whois(model: &ClusterModel<'_>, query: &str) -> WhoisResult {
+    let logs = model.logs();
     let mut nodes: Vec<NodeProfile> =
-        find_nodes(logs, &WhoisQuery::new(query)).iter().map(|node| build_profile(logs, node)).collect();
+        find_nodes(logs, &WhoisQuery::new(query)).iter().map(|node| build_profile(model, node)).collect();
     nodes.sort_by(|left, right| (&left.name, &left.facts).cmp(&(&right.name, &right.facts)));
     let mut known_names: Vec<String> = Vec::new();
     if nodes.is_empty() {
@@ -100,14 +103,15 @@ fn escape(text: &str) -> String {
     printable(text.as_bytes())
 }
 
-fn build_profile(logs: &[Log], node: &MatchedNode<'_>) -> NodeProfile {
+fn build_profile(model: &ClusterModel<'_>, node: &MatchedNode<'_>) -> NodeProfile {
+    let logs = model.logs();
     let mut facts = Vec::new();
     for log in logs.iter().filter(|log| log.cluster == node.cluster) {
         add_names_and_ids(log, node, &mut facts);
         add_addresses(log, node, &mut facts);
     }
     for &log_index in &node.logs {
-        add_own_facts(&logs[log_index], &mut facts);
+        add_own_facts(model, LogId::new(log_index), &mut facts);
     }
     facts.sort_by(|left, right| fact_sort_key(left).cmp(&fact_sort_key(right)));
     facts.dedup_by(|later, first| merge_if_same(first, later));
@@ -180,7 +184,8 @@ fn add_addresses(log: &Log, node: &MatchedNode<'_>, rows: &mut Vec<FactRow>) {
 }
 
 /// Adds the facts that a node's own log records about it.
-fn add_own_facts(log: &Log, rows: &mut Vec<FactRow>) {
+fn add_own_facts(model: &ClusterModel<'_>, id: LogId, rows: &mut Vec<FactRow>) {
+    let log = &model.logs()[id];
     let identity = &log.identity;
     rows.extend(identity.own_names().map(|fact| fact_row(log, FactKind::Name, escape(&fact.value), fact)));
     let full = identity.own_ids().filter(|fact| fact.value.len() == UUID_LEN);
@@ -189,11 +194,12 @@ fn add_own_facts(log: &Log, rows: &mut Vec<FactRow>) {
         rows.push(fact_row(log, FactKind::Address, escape(&format!("{} ({usage})", fact.value)), fact));
     }
     rows.extend(identity.cluster_names().map(|fact| fact_row(log, FactKind::Cluster, escape(&fact.value), fact)));
-    for process in log.processes.iter().filter(|process| process.start_seen || process.synced) {
+    for (index, process) in log.processes.iter().enumerate().filter(|(_, run)| run.start_seen || run.synced) {
+        let (ending, ended) = model.process_end(id, index);
         let version = process.version.as_deref().map_or_else(String::new, |version| format!(" {version}"));
         let Some(start) = process.started.or(process.synced_at) else { continue };
-        let value = escape(&format!("server{version}, final state: {}", process.ending));
-        rows.push(process_row(log, value, start, process.ended));
+        let value = escape(&format!("server{version}, final state: {ending}"));
+        rows.push(process_row(log, value, start, ended));
     }
 }
 

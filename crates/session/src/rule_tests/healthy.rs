@@ -7,7 +7,6 @@ use galera_rca_diagnosis::diagnose::rule_match::{LogTopology, RuleMatch, evaluat
 use galera_rca_diagnosis::pipeline::analyze_logs;
 use galera_rca_log::block::file_line_number;
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_model::log::Log;
 use galera_rca_rules::directory::case_directories;
 use galera_rca_rules::lint::{LintDiagnostic, LintSource};
 use galera_rca_rules::schema::{Role, Severity};
@@ -34,8 +33,9 @@ fn check_case(runner: &RuleTestRunner, case: &Path) -> Vec<LintDiagnostic> {
     let logs = session.finish().logs;
     let mut reported_rules = BTreeSet::new();
     let mut diagnostics = Vec::new();
-    for finding in evaluate_rules(runner.table(), &ClusterModel::new(&logs), &LogTopology::new(&logs)) {
-        diagnostics.extend(check_error_cause(runner, case, &logs, &finding, &mut reported_rules));
+    let model = ClusterModel::new(runner.table(), &logs, &[]);
+    for finding in evaluate_rules(runner.table(), &model, &LogTopology::new(&logs)) {
+        diagnostics.extend(check_error_cause(runner, case, &model, &finding, &mut reported_rules));
     }
     for diagnosis in analyze_logs(runner.table(), &logs).diagnoses {
         if diagnosis.severity >= Severity::Error && !reported_rules.contains(&diagnosis.rule) {
@@ -55,7 +55,7 @@ fn check_case(runner: &RuleTestRunner, case: &Path) -> Vec<LintDiagnostic> {
 fn check_error_cause(
     runner: &RuleTestRunner,
     case: &Path,
-    logs: &[Log],
+    model: &ClusterModel<'_>,
     finding: &RuleMatch,
     reported_rules: &mut BTreeSet<String>,
 ) -> Option<LintDiagnostic> {
@@ -65,7 +65,7 @@ fn check_error_cause(
     if !is_error_cause || !reported_rules.insert(rule.id.clone()) {
         return None;
     }
-    let hit = &finding.burst(logs)?.first;
+    let hit = &finding.burst(model)?.first;
     let problem = format!(
         "fires on the healthy logs {}: {} line {}: {}",
         case.display(),

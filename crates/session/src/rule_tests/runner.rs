@@ -2,8 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use galera_rca_model::burst::Hit;
+use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::collect::{Collector, TimeWindow, event_captures, line_captures};
 use galera_rca_model::compare::compare;
+use galera_rca_model::ids::logs_with_ids;
 use galera_rca_model::log::{Log, LogFileStats};
 use galera_rca_rules::error::RuleError;
 use galera_rca_rules::grams::LiteralError;
@@ -27,9 +30,11 @@ pub(crate) struct RuleTestRunner {
     pub scanner: Scanner,
 }
 
-/// The logs that were collected from one example.
+/// What the rules matched in one example.
+#[derive(Default)]
 pub(crate) struct ExampleOutcome {
-    logs: Vec<Log>,
+    /// The retained hits of each match ID, in the order of the logs. The list is empty if the hits are only counted.
+    hits: BTreeMap<MatchId, Vec<Hit>>,
 }
 
 impl RuleTestRunner {
@@ -45,9 +50,16 @@ impl RuleTestRunner {
 
     /// Analyzes `text` as one log, or as several if it has `==> name <==` headers as printed by `tail`.
     pub(crate) fn run(&self, text: &str) -> ExampleOutcome {
-        ExampleOutcome {
-            logs: compare(split_logs(text).into_iter().map(|(name, part)| self.collect_log(name, &part)).collect()),
+        let logs = compare(split_logs(text).into_iter().map(|(name, part)| self.collect_log(name, &part)).collect());
+        let model = ClusterModel::new(self.table(), &logs, &[]);
+        let mut outcome = ExampleOutcome::default();
+        for (id, log) in logs_with_ids(&logs) {
+            for match_id in model.match_ids(id).into_iter().chain(log.count_only_hits.keys().copied()) {
+                let hits = model.bursts_with_ids(id, match_id).flat_map(|(_, burst)| burst.hits());
+                outcome.hits.entry(match_id).or_default().extend(hits.cloned());
+            }
         }
+        outcome
     }
 
     fn collect_log(&self, name: &str, text: &str) -> Collector<'_> {
@@ -60,11 +72,9 @@ impl RuleTestRunner {
     /// Returns whether a single line or event of `text` yields all `expected` captures for `rule`.
     pub(crate) fn has_captures(&self, rule: MatchId, text: &str, expected: &BTreeMap<String, String>) -> bool {
         let mut candidates: Vec<Vec<(String, String)>> = Vec::new();
-        for log in &self.run(text).logs {
-            for hit in log.bursts_of(rule).iter().flat_map(|burst| burst.hits()) {
-                let captures = hit.captures().iter().map(|(name, value)| (name.to_string(), value.to_string()));
-                candidates.push(captures.collect());
-            }
+        for hit in self.run(text).hits.remove(&rule).unwrap_or_default() {
+            let captures = hit.captures().iter().map(|(name, value)| (name.to_string(), value.to_string()));
+            candidates.push(captures.collect());
         }
         candidates.extend(self.captures_by_line(rule, text));
         let expected: Vec<(String, String)> = expected.clone().into_iter().collect();
@@ -97,13 +107,13 @@ impl RuleTestRunner {
 impl ExampleOutcome {
     /// Returns the IDs of everything that matched: rules, and events that are tracked only for rule conditions.
     pub(crate) fn matched_ids(&self) -> BTreeSet<MatchId> {
-        self.logs.iter().flat_map(|log| log.bursts.keys().chain(log.count_only_hits.keys())).copied().collect()
+        self.hits.keys().copied().collect()
     }
 
     /// Returns the first line that `rule` matched, or `None` if no line was kept.
     pub(crate) fn first_matched_line(&self, rule: MatchId) -> Option<String> {
-        let burst = self.logs.iter().find_map(|log| log.bursts_of(rule).first())?;
-        Some(String::from_utf8_lossy(&burst.first.text).into_owned())
+        let hit = self.hits.get(&rule)?.first()?;
+        Some(String::from_utf8_lossy(&hit.text).into_owned())
     }
 }
 

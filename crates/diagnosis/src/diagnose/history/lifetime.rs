@@ -39,17 +39,22 @@ fn is_server_log(log: &Log) -> bool {
 
 fn node_history(model: &ClusterModel<'_>, id: LogId) -> NodeHistory {
     let log = &model.logs()[id];
-    let runs: Vec<(usize, &ServerProcess)> =
-        log.processes.iter().enumerate().filter(|(_, process)| is_server_run(process)).collect();
+    let runs: Vec<(usize, &ServerProcess)> = log
+        .processes
+        .iter()
+        .enumerate()
+        .filter(|&(index, run)| is_server_run(run, model.process_end(id, index).0))
+        .collect();
     let reported = &runs[runs.len().saturating_sub(MAX_PROCESSES_PER_NODE)..];
-    let mut server_runs = runs.iter().rev().map(|(_, process)| *process).filter(|run| !run.is_auxiliary()).peekable();
+    let with_ending = runs.iter().rev().map(|&(index, run)| (run, model.process_end(id, index).0));
+    let mut server_runs = with_ending.filter(|(run, _)| !run.is_auxiliary()).peekable();
     // A restart loop is often in the middle of an attempt when its log is read.
     let current_start =
-        server_runs.next_if(|run| run.start_seen && !run.synced && run.ending == ProcessEnding::Running);
-    let failures = server_runs.take_while(|run| is_failed_start(run)).count();
+        server_runs.next_if(|(run, ending)| run.start_seen && !run.synced && *ending == ProcessEnding::Running);
+    let failures = server_runs.take_while(|(run, ending)| is_failed_start(run, *ending)).count();
     NodeHistory {
         node: node_name(log),
-        lifetimes: reported.iter().map(|&(index, process)| summarize_process(log, index, process)).collect(),
+        lifetimes: reported.iter().map(|&(index, process)| summarize_process(model, id, index, process)).collect(),
         earlier: log.dropped_processes + runs.len() - reported.len(),
         failed_starts: failures + usize::from(failures > 0 && current_start.is_some()),
         intervals: state_periods(model, id),
@@ -71,18 +76,21 @@ fn state_periods(model: &ClusterModel<'_>, id: LogId) -> Vec<StatePeriod> {
 
 /// Returns whether a process shows server activity. The lines before the first start in a log often come only from a
 /// wrapper script.
-fn is_server_run(process: &ServerProcess) -> bool {
-    process.start_seen || process.synced || process.connected.is_some() || process.ending != ProcessEnding::Running
+fn is_server_run(process: &ServerProcess, ending: ProcessEnding) -> bool {
+    process.start_seen || process.synced || process.connected.is_some() || ending != ProcessEnding::Running
 }
 
 /// Returns whether a process started and then ended abnormally without reaching the synced state.
-fn is_failed_start(process: &ServerProcess) -> bool {
+fn is_failed_start(process: &ServerProcess, ending: ProcessEnding) -> bool {
     process.start_seen
         && !process.synced
-        && !matches!(process.ending, ProcessEnding::Running | ProcessEnding::Shutdown | ProcessEnding::Unknown)
+        && !matches!(ending, ProcessEnding::Running | ProcessEnding::Shutdown | ProcessEnding::Unknown)
 }
 
-fn summarize_process(log: &Log, index: usize, process: &ServerProcess) -> ServerRun {
+fn summarize_process(model: &ClusterModel<'_>, id: LogId, index: usize, process: &ServerProcess) -> ServerRun {
+    let log = &model.logs()[id];
+    let (ending, ended) = model.process_end(id, index);
+    let is_lost = ending == ProcessEnding::Silent && model.silent_end(id).is_some_and(|end| end.is_lost_by_peers);
     let locate = |position| log_position(log, position);
     ServerRun {
         version: process.version.as_deref().map(sanitize),
@@ -92,17 +100,16 @@ fn summarize_process(log: &Log, index: usize, process: &ServerProcess) -> Server
         provider_loaded: process.provider_loaded.map(locate),
         connected: process.connected.map(locate),
         synced: process.synced_at.map(locate),
-        ending: process.ending,
-        ended: process.ended.map(locate),
-        detail: ending_detail(process),
+        ending,
+        ended: ended.map(locate),
+        detail: if is_lost { Some("its peers lost contact with it".to_owned()) } else { ending_detail(process) },
         first_error: process.first_error.as_ref().map(|quote| quote_line(log, quote)),
         last_error: process.last_error.as_ref().map(|quote| quote_line(log, quote)),
         states: state_changes(log, log.dropped_processes + index),
     }
 }
 
-/// Describes how a process ended: the signal, assertion and query of a crash, its loss by peers, or who requested the
-/// shutdown.
+/// Describes how a process ended: the signal, assertion and query of a crash, or who requested the shutdown.
 fn ending_detail(process: &ServerProcess) -> Option<String> {
     match process.ending {
         ProcessEnding::Crash => {
@@ -112,7 +119,6 @@ fn ending_detail(process: &ServerProcess) -> Option<String> {
             let parts: Vec<String> = [signal, assertion, query].into_iter().flatten().collect();
             (!parts.is_empty()).then(|| sanitize(&parts.join(", ")))
         }
-        ProcessEnding::Silent => process.lost_by_peers.then(|| "its peers lost contact with it".to_owned()),
         ProcessEnding::Shutdown => process.stopped_by.as_ref().map(|by| format!("requested by {}", sanitize(by))),
         _ => None,
     }

@@ -9,10 +9,10 @@ pub(crate) mod sentences;
 use galera_rca_document::recovery::RemedyDetail;
 use galera_rca_document::{Diagnosis, RemedyStep};
 use galera_rca_model::cluster::quorum::QuorumLoss;
-use galera_rca_model::cluster::thresholds::{CLOCK_SKEW, EvsTimeouts, VOTE_TRIGGER_WINDOW};
 use galera_rca_model::cluster::votes::Ballot;
 use galera_rca_model::cluster::waiting::{DonorWait, RecoveryWait};
 use galera_rca_model::cluster::{ClusterModel, Moment, NodeHistory, Span};
+use galera_rca_model::thresholds::{CLOCK_SKEW, EvsTimeouts, VOTE_TRIGGER_WINDOW};
 use galera_rca_rules::schema::{RemedyKind, Risk, Rule, Severity};
 
 use super::finding::{Finding, FindingText, ObservedFault};

@@ -10,9 +10,9 @@ use galera_rca_document::incident::{Incident, IncidentKind, NodeOutage};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{ClusterOutage, Diagnosis, Source};
 use galera_rca_model::cluster::incidents::IncidentId;
-use galera_rca_model::cluster::thresholds::{CLOCK_SKEW, MAX_CONNECT_TIME};
 use galera_rca_model::cluster::{ClusterModel, NodeHistory, Outage};
 use galera_rca_model::ids::ClusterId;
+use galera_rca_model::thresholds::{CLOCK_SKEW, MAX_CONNECT_TIME};
 use galera_rca_rules::schema::Severity;
 pub(super) use outline::add_recovery;
 

@@ -5,9 +5,9 @@ use galera_rca_document::incident::{Incident, KeyEvent};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, EvidenceRole};
 use galera_rca_log::parse::vocabulary::{TransferKind, TransferOutcome};
-use galera_rca_model::cluster::thresholds::CLOCK_SKEW;
 use galera_rca_model::cluster::{Basis, ClusterModel, NodeHistory, Outage, StateInterval};
 use galera_rca_model::state::OperationalState;
+use galera_rca_model::thresholds::CLOCK_SKEW;
 use galera_rca_rules::schema::{RemedyKind, Risk, Severity};
 
 use crate::diagnose::history::{log_position, sanitize};

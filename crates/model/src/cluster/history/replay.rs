@@ -9,11 +9,11 @@ use super::data::{Data, Piece, UNBOUNDED, UnverifiedData};
 use super::views::{NodeEvent, PrimaryView, PrimaryViews, ViewEntry, node_events};
 use super::{BootstrapPoint, Divergence, Doubt, Formation, Loss, LossCause, Reason, Standing, Writes};
 use crate::availability::SstDetector;
-use crate::cluster::thresholds::CLOCK_SKEW;
 use crate::cluster::{ClusterModel, Moment};
 use crate::identity::id::is_nil_uuid;
 use crate::ids::{ClusterId, LogId, logs_with_ids};
 use crate::process::SetupRun;
+use crate::thresholds::CLOCK_SKEW;
 
 /// One uninterrupted run of a primary component.
 pub(super) struct Branch {

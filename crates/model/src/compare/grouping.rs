@@ -9,15 +9,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_log::format::LogFormat;
 
-use super::clock::{ClockAnchor, join_by_anchors};
-use super::hash::{HashMap, HashSet};
-use super::identity::id::{first_group, is_specific_host, short_host, short_id};
-use super::log::{Log, LogFileStats};
+use super::alignment::join_by_anchors;
 use super::non_members::separate_non_members;
 use super::union_find::UnionFind;
-use crate::cluster::thresholds::OVERLAP_TOLERANCE_SECONDS;
+use crate::clock::ClockAnchor;
 use crate::facts::LogFact;
+use crate::hash::{HashMap, HashSet};
+use crate::identity::id::{first_group, is_specific_host, short_host, short_id};
 use crate::ids::ClusterId;
+use crate::log::{Log, LogFileStats};
+use crate::thresholds::OVERLAP_TOLERANCE_SECONDS;
 
 /// Assigns each log its cluster index, gives unique labels to different nodes that have the same name, and marks the
 /// logs of servers that are not members.

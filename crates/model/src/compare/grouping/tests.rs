@@ -3,10 +3,10 @@ use galera_rca_log::parse::event::{Event, Gtid, OptionList, ViewMember};
 use galera_rca_log::parse::timestamp::Timestamp;
 
 use super::*;
+use crate::compare::resolve::{NodeResolver, name_of_host};
 use crate::identity::EventLine;
 use crate::ids::LogId;
 use crate::log::LogFileStats;
-use crate::resolve::{NodeResolver, name_of_host};
 
 fn at(second: i64) -> NaiveDateTime {
     NaiveDateTime::default() + TimeDelta::seconds(second)

@@ -8,8 +8,8 @@ use std::collections::HashMap;
 use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::{Event, GaleraId};
 
-use super::log::Log;
-use super::process::EvidenceLine;
+use crate::log::Log;
+use crate::process::EvidenceLine;
 
 /// A node that bootstrapped a cluster while another node was running a bootstrapped cluster of the same name.
 pub(crate) struct DuplicateBootstrap {

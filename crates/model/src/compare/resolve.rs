@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 use chrono::NaiveDateTime;
 use smallvec::SmallVec;
 
-use super::hash::{HashMap, fingerprint, map_with_capacity};
-use super::identity::id;
-use super::ids::{ClusterId, LogId, logs_with_ids};
-use super::log::Log;
 use crate::facts::LogFact;
+use crate::hash::{HashMap, fingerprint, map_with_capacity};
+use crate::identity::id;
+use crate::ids::{ClusterId, LogId, logs_with_ids};
+use crate::log::Log;
 
 /// Lazily built indexes for repeated lookups of node names and hosts. Lookups stay within one cluster.
 #[derive(Debug, Default)]

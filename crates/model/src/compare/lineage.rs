@@ -3,7 +3,7 @@
 //! No log line reports this while it lasts, because each side considers itself healthy. Only when the two meet does one
 //! abort (`gcomm/src/pc_proto.cpp`, "conflicting prims"; `gcs/src/gcs_group.cpp`, "Reversing history").
 //!
-//! This module looks only at times and members. [`super::history`] alone decides whether the data of two nodes has
+//! This module looks only at times and members. The history of the data in the cluster model alone decides whether the data of two nodes has
 //! diverged.
 
 use std::collections::BTreeMap;
@@ -12,16 +12,15 @@ use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_log::parse::event::{Event, GaleraId, Gtid, ViewMember};
 use galera_rca_log::parse::vocabulary::ViewStatus;
 
-use super::ClusterModel;
-use super::thresholds::{CLOCK_SKEW, MAX_CONNECT_TIME, MIN_SPLIT_OVERLAP};
 use crate::availability::SstDetector;
 use crate::event_log::TimedEvent;
 use crate::hash::HashMap;
 use crate::identity::history::IdentityFact;
 use crate::identity::id::is_same_id;
-use crate::ids::{ClusterId, LogId};
+use crate::ids::ClusterId;
 use crate::log::Log;
 use crate::process::{EvidenceLine, ServerProcess};
+use crate::thresholds::{CLOCK_SKEW, MAX_CONNECT_TIME, MIN_SPLIT_OVERLAP};
 
 /// Two nodes that were in different primary components at the same time.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,11 +44,11 @@ pub struct PrimarySpan<'a> {
     /// The view's representative UUID and sequence number.
     view: (Option<&'a str>, Option<u64>),
     pub members: &'a [ViewMember],
-    pub(super) process: usize,
+    pub(crate) process: usize,
     /// No later view or restart has been seen, so the span extends to the end of the log.
     is_open: bool,
     /// The node moved directly from the previous primary component into this one.
-    pub(super) continues_previous: bool,
+    pub(crate) continues_previous: bool,
     /// The cluster state UUID, from the quorum results.
     pub state_uuid: Option<GaleraId>,
     /// The seqno at which the component began.
@@ -71,28 +70,6 @@ pub struct DataLineage<'a> {
     pub last_sst: Option<NaiveDateTime>,
     views_take_seqno: bool,
     sst_detector: SstDetector,
-}
-
-impl<'a> ClusterModel<'a> {
-    /// Returns the primary components that the node's data went through according to one log.
-    pub fn lineage(&self, log: LogId) -> DataLineage<'a> {
-        let logs = self.logs;
-        DataLineage::from_log(&logs[log])
-    }
-
-    /// Returns the lineage of each of a node's logs, which must be ordered oldest first. The logs before its last SST
-    /// are left out, because the SST replaced their data.
-    pub fn current_lineages(&self, own_logs: &[LogId]) -> Vec<DataLineage<'a>> {
-        let mut lineages = Vec::new();
-        for &log in own_logs {
-            let lineage = self.lineage(log);
-            if lineage.last_sst.is_some() {
-                lineages.clear();
-            }
-            lineages.push(lineage);
-        }
-        lineages
-    }
 }
 
 /// A span with the index of its log.
@@ -146,15 +123,12 @@ pub(crate) struct OngoingSplit {
 /// Finds the pairs of running nodes whose final views are both primary and disjoint.
 ///
 /// Unlike [`find_split_brains`], this needs no overlap in time, because idle servers log nothing.
-pub(crate) fn ongoing_splits(logs: &[&Log]) -> Vec<OngoingSplit> {
-    if logs.len() < 2 {
-        return Vec::new();
-    }
-    let lineages: Vec<DataLineage<'_>> = logs.iter().map(|log| DataLineage::from_log(log)).collect();
+/// `lineages` is parallel to `logs`.
+pub(crate) fn ongoing_splits(logs: &[&Log], lineages: &[DataLineage<'_>]) -> Vec<OngoingSplit> {
     let mut final_views = Vec::new();
-    for (index, (log, lineage)) in logs.iter().zip(&lineages).enumerate() {
+    for (index, (log, lineage)) in logs.iter().zip(lineages).enumerate() {
         let Some(span) = lineage.spans.last() else { continue };
-        let may_run = |process: &ServerProcess| !process.has_ended() && !process.stopping && !process.lost_by_peers;
+        let may_run = |process: &ServerProcess| !process.has_ended() && !process.stopping;
         if span.is_open && !log.is_reversed() && log.process(span.process).is_some_and(may_run) {
             final_views.push((index, span));
         }
@@ -309,7 +283,7 @@ impl<'a> DataLineage<'a> {
         lineage
     }
 
-    pub(super) fn all_spans(&self) -> impl Iterator<Item = &PrimarySpan<'a>> {
+    pub(crate) fn all_spans(&self) -> impl Iterator<Item = &PrimarySpan<'a>> {
         self.replaced.iter().chain(&self.spans)
     }
 

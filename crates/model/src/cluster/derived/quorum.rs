@@ -2,31 +2,14 @@
 
 use galera_rca_log::parse::event::Event;
 
-use super::burst::Phase;
-use super::cluster::ClusterModel;
-use super::cluster::quorum::{Fate, LossKind, QuorumLoss};
-use super::cluster::waiting::Absence;
-use super::ids::LogId;
-use super::log::Log;
-use super::process::EvidenceLine;
-use super::quorum_log::MemberActivity;
-
-/// A derived event with the line to cite for it.
-pub(crate) struct DerivedEvent {
-    pub log: LogId,
-    pub phase: Phase,
-    pub line: EvidenceLine,
-    pub event: Event,
-}
-
-/// Returns whether a log has anything from which [`derive_events`] could derive an event.
-pub(crate) fn has_records(log: &Log) -> bool {
-    let quorum = &log.quorum;
-    !quorum.losses.is_empty() || !quorum.refusals.is_empty() || quorum.recovery.is_some() || log.is_arbitrator()
-}
+use super::{DerivedEvent, Occurrence};
+use crate::cluster::ClusterModel;
+use crate::cluster::quorum::{Fate, LossKind, QuorumLoss};
+use crate::cluster::waiting::Absence;
+use crate::quorum_log::MemberActivity;
 
 /// Returns the events of all logs. Those of one kind and log are in chronological order.
-pub(crate) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
+pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
     let mut events = Vec::new();
     for loss in model.quorum_losses() {
         add_quorum_loss(&loss, &mut events);
@@ -41,6 +24,7 @@ pub(crate) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
                     phase: wait.start.phase,
                     line: line.clone(),
                     event: event.clone(),
+                    occurrence: Occurrence::AtLine,
                 });
             }
         }
@@ -55,14 +39,26 @@ pub(crate) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
         let event = Event::DonorDesynced { joiner: wait.joiner.into(), peer: desynced.into(), seconds };
         for line in [&wait.first.line, wait.last] {
             let (log, phase) = (wait.span.first.log, wait.first.phase);
-            events.push(DerivedEvent { log, phase, line: line.clone(), event: event.clone() });
+            events.push(DerivedEvent {
+                log,
+                phase,
+                line: line.clone(),
+                event: event.clone(),
+                occurrence: Occurrence::AtLine,
+            });
         }
     }
     for lone in model.lone_arbitrators() {
         let log = &model.logs()[lone.log];
         let Some(line) = log.last_primary_view.clone() else { continue };
         let event = Event::ArbitratorAlone { data_nodes: <&str>::from(lone.data_nodes).into() };
-        events.push(DerivedEvent { log: lone.log, phase: log.current_phase(), line, event });
+        events.push(DerivedEvent {
+            log: lone.log,
+            phase: log.current_phase(),
+            line,
+            event,
+            occurrence: Occurrence::AtLine,
+        });
     }
     events
 }
@@ -81,6 +77,6 @@ fn add_quorum_loss(loss: &QuorumLoss<'_>, events: &mut Vec<DerivedEvent>) {
             are_others_down,
         };
         let (phase, line) = (observation.view.phase, observation.view.line.clone());
-        events.push(DerivedEvent { log: observation.moment.log, phase, line, event });
+        events.push(DerivedEvent { log: observation.moment.log, phase, line, event, occurrence: Occurrence::AtLine });
     }
 }

@@ -5,10 +5,10 @@
 
 use std::collections::BTreeSet;
 
-use super::identity::id::short_host;
-use super::log::Log;
 use crate::facts::LogFact;
+use crate::identity::id::short_host;
 use crate::ids::ClusterId;
+use crate::log::{Log, has_galera_lines};
 
 /// Marks the logs of non-members, and moves each to a cluster index of its own so that its lines are not evidence about
 /// a member. The logs must already have their names and cluster indexes.
@@ -41,12 +41,4 @@ pub(crate) fn separate_non_members(logs: &mut [&mut Log]) {
     for (index, cluster) in non_members.into_iter().zip(first_free..) {
         (logs[index].is_outside_cluster, logs[index].cluster) = (true, ClusterId::new(cluster));
     }
-}
-
-/// Returns whether any server process of the log ran with a Galera provider.
-pub(crate) fn has_galera_lines(log: &Log) -> bool {
-    let has_fact = [LogFact::Provider, LogFact::ProviderVersion, LogFact::ClusterName, LogFact::Seqno]
-        .into_iter()
-        .any(|fact| log.facts.get(fact).is_some());
-    has_fact || log.identity.own_name().is_some() || log.identity.own_ids().next().is_some()
 }

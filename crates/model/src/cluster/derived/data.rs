@@ -5,69 +5,47 @@
 
 use compact_str::CompactString;
 use galera_rca_log::parse::event::Event;
-use galera_rca_log::parse::vocabulary::{ComponentStatus, ScriptStep, TransferRole};
-use galera_rca_rules::table::RuleTable;
-use galera_rca_scan::line::event_matches;
+use galera_rca_log::parse::vocabulary::ComponentStatus;
 
-use crate::burst::{BorrowedHit, CaptureSource, Phase};
+use super::{DerivedEvent, Occurrence};
+use crate::burst::Phase;
 use crate::cluster::history::{
-    BootstrapPoint, DataAnswer, DataHistory, Divergence, Formation, Loss, LossCause, Reason, SavedPosition, Writes,
+    BootstrapPoint, DataAnswer, DataHistory, Divergence, Formation, Loss, LossCause, Reason, Writes,
 };
-use crate::cluster::thresholds::EvsTimeouts;
 use crate::cluster::{ClusterModel, Moment};
-use crate::collect::{empty_bursts, event_captures};
+use crate::history_line::HistoryLine;
 use crate::identity::id::is_nil_uuid;
 use crate::ids::{ClusterId, LogId};
 use crate::log::Log;
-use crate::process::EvidenceLine;
+use crate::thresholds::EvsTimeouts;
 
-/// The kinds of event that this module derives.
-const KINDS: [&str; 4] = ["history-forked", "other-history", "joined-without-position", "data-overwritten"];
-
-/// A line that a derived event can cite. The event log keeps no text.
-#[derive(Clone, Debug)]
-pub struct HistoryLine {
-    /// Index of the server process, counted from the start of the log.
-    pub process: usize,
-    pub line: EvidenceLine,
-}
-
-/// Returns whether the line of an event must be kept as a [`HistoryLine`].
-#[inline(always)]
-pub(crate) fn is_history_line(event: &Event) -> bool {
-    matches!(
-        event,
-        Event::SavedState { .. }
-            | Event::Bootstrapping { .. }
-            | Event::Component { primary: true, .. }
-            | Event::SstReceived { .. }
-            | Event::SstStage { role: TransferRole::Joiner, step: ScriptStep::Completed, .. }
-    )
-}
-
-/// Adds the events to finished logs, and replaces those of an earlier call. `saved` holds the positions in the
-/// `grastate.dat` files.
-pub fn add_data_events(table: &RuleTable, logs: &mut [Log], saved: &[SavedPosition]) {
+/// Returns the events of all clusters, ordered by log and line. Each cites the last retained line up to its moment.
+pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
+    if model.logs().iter().all(|log| log.history_lines.is_empty()) {
+        return Vec::new();
+    }
     let mut events = Vec::new();
-    if logs.iter().any(|log| !log.history_lines.is_empty()) {
-        let model = ClusterModel::new(logs);
-        for (cluster, history) in model.data_histories(saved) {
-            events.extend(derive_events(&model, cluster, &history));
-        }
+    for (cluster, history) in model.data_histories() {
+        events.extend(events_of_cluster(model, *cluster, history));
     }
-    for signature in KINDS.iter().flat_map(|kind| table.event_signatures(kind)) {
-        for log in logs.iter_mut() {
-            log.bursts.remove(&signature.match_id);
-        }
+    events.sort_by_key(|(at, _)| (at.log, at.position.file, at.position.line));
+    let mut derived = Vec::new();
+    for ((at, event), number) in events.into_iter().zip(0..) {
+        let is_up_to = |kept: &&HistoryLine| {
+            (kept.line.position.file, kept.line.position.line) <= (at.position.file, at.position.line)
+        };
+        let lines = &model.logs()[at.log].history_lines;
+        let Some(cited) = lines.iter().rfind(is_up_to).or(lines.first()) else { continue };
+        // A phase of its own keeps the event from continuing the burst of the previous one.
+        let phase = Phase { process: cited.process, sync_count: number, loss_count: 0 };
+        let line = cited.line.clone();
+        derived.push(DerivedEvent { log: at.log, phase, line, event, occurrence: Occurrence::Conclusion });
     }
-    events.sort_by_key(|(line, _)| (line.log, line.position.file, line.position.line));
-    for (number, (line, event)) in events.iter().enumerate() {
-        add_burst(table, &mut logs[line.log.index()], *line, event, number as u64);
-    }
+    derived
 }
 
 /// Returns each event with the line at which it is reported.
-fn derive_events(model: &ClusterModel<'_>, cluster: ClusterId, history: &DataHistory) -> Vec<(Moment, Event)> {
+fn events_of_cluster(model: &ClusterModel<'_>, cluster: ClusterId, history: &DataHistory) -> Vec<(Moment, Event)> {
     let mut events = Vec::new();
     let mut forks: Vec<&BootstrapPoint> = Vec::new();
     for node in history.nodes.iter().filter(|node| history.risk(node).is_some()) {
@@ -201,31 +179,5 @@ fn method(point: &BootstrapPoint) -> &'static str {
         Formation::Recovery => "pc.recovery",
         Formation::Merge => "reconnection",
         Formation::Split => "pc.ignore_sb",
-    }
-}
-
-/// Records an event as a burst of its own, which cites the last retained line up to `at`. `number` must be unique.
-fn add_burst(table: &RuleTable, log: &mut Log, at: Moment, event: &Event, number: u64) {
-    let is_up_to = |kept: &&HistoryLine| {
-        (kept.line.position.file, kept.line.position.line) <= (at.position.file, at.position.line)
-    };
-    let lines = &log.history_lines;
-    let Some(HistoryLine { process, line }) = lines.iter().rfind(is_up_to).or(lines.iter().next()) else { return };
-    let (position, cluster_time) = (line.position, log.cluster_time(line.position.time));
-    for signature in table.event_signatures(event.kind()).filter(|signature| event_matches(signature, event, None)) {
-        let bursts = log
-            .bursts
-            .entry(signature.match_id)
-            .or_insert_with(|| empty_bursts(table, signature.match_id, log.retention));
-        let is_repeat = bursts.list.last().is_some_and(|last| last.first.position() == (position.file, position.line));
-        let hit = BorrowedHit { file: position.file, line: position.line, time: position.time, text: &line.text };
-        let phase = Phase { process: *process, sync_count: number, loss_count: 0 };
-        bursts.add(phase, hit, || CaptureSource::Ready(event_captures(signature, event)));
-        bursts.finish(|_, _| Vec::new());
-        if let Some(burst) = bursts.list.last_mut() {
-            // Several events can cite one line, which still occurred only once.
-            burst.count = u64::from(!is_repeat);
-            burst.times_mut().for_each(|time| *time = cluster_time);
-        }
     }
 }

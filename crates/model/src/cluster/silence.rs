@@ -1,0 +1,103 @@
+//! Finds the servers that ended without logging it: their logs stop, while those of their peers continue.
+
+use std::collections::BTreeMap;
+
+use chrono::NaiveDateTime;
+use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
+use galera_rca_log::parse::vocabulary::ProcessEnding;
+
+use super::ClusterModel;
+use crate::ids::{ClusterId, LogId};
+use crate::log::Log;
+use crate::process::LinePosition;
+use crate::state::OperationalState;
+use crate::thresholds::{CLOCK_SKEW, EvsTimeouts};
+
+/// The end of a log whose last server process neither shut down nor logged a failure.
+#[derive(Clone, Copy, Debug)]
+pub struct SilentEnd {
+    /// The last matching line, with the last time of the log.
+    pub last_line: LinePosition,
+    /// The peers lost the node after that line. Otherwise the log may only be an older copy.
+    pub is_lost_by_peers: bool,
+}
+
+/// A server that ended without logging it, long after its last line.
+pub(super) struct IdleDeath {
+    pub log: LogId,
+    /// The cluster time of its last line.
+    pub last_line: NaiveDateTime,
+    /// The cluster time at which a peer lost it.
+    pub noticed: NaiveDateTime,
+}
+
+impl ClusterModel<'_> {
+    /// Returns the end of a log if its last process has no recorded end while the logs of its peers continue.
+    pub fn silent_end(&self, log: LogId) -> Option<SilentEnd> {
+        self.silent_ends.get(&log).copied()
+    }
+
+    /// Returns how a server process ended, and the line that shows it. `index` is its position in [`Log::processes`].
+    /// Unlike the fields of the process, the result includes a [`SilentEnd`].
+    pub fn process_end(&self, log: LogId, index: usize) -> (ProcessEnding, Option<LinePosition>) {
+        let processes = &self.logs[log].processes;
+        match self.silent_end(log) {
+            Some(end) if index + 1 == processes.len() => (ProcessEnding::Silent, Some(end.last_line)),
+            _ => processes.get(index).map_or((ProcessEnding::Running, None), |process| (process.ending, process.ended)),
+        }
+    }
+
+    /// Finds the result of [`Self::silent_end`] for all logs. A log that ends with an error is not silent: that server
+    /// aborted, even if it did not log so.
+    pub(super) fn find_silent_ends(&self) -> BTreeMap<LogId, SilentEnd> {
+        let mut cluster_ends: BTreeMap<ClusterId, Option<NaiveDateTime>> = BTreeMap::new();
+        // The log of a host or of Pacemaker continues while a server is idle, so only server logs are compared.
+        let is_server_log =
+            |log: &&Log| log.last_process().is_some() || log.files.iter().any(|file| file.prefixed_lines > 0);
+        for log in self.nodes().filter_map(|node| self.log_of(node)).filter(is_server_log) {
+            let end = cluster_ends.entry(log.cluster).or_default();
+            *end = log.end_time().max(*end);
+        }
+        let mut silent = BTreeMap::new();
+        for node in self.nodes() {
+            let Some((id, log)) = node.log.zip(self.log_of(node)) else { continue };
+            let Some((process, log_end)) = log.processes.last().zip(log.end_time()) else { continue };
+            let Some((file, line, text)) = &log.last_line else { continue };
+            let is_running = process.is_running() && process.availability.last().is_some();
+            let last_level = parse_line_prefix(text).and_then(|prefix| prefix.level);
+            if !is_running || log.is_growing || last_level == Some(Level::Error) {
+                continue;
+            }
+            let mut later =
+                node.intervals.iter().rev().take_while(|interval| interval.start.at > Some(log_end + CLOCK_SKEW));
+            let is_lost =
+                later.any(|interval| interval.state.has_ended() || interval.state == OperationalState::Disconnected);
+            let cluster_end = cluster_ends.get(&log.cluster).copied().flatten();
+            let peers_continue = cluster_end >= Some(log_end + EvsTimeouts::of(log).suspect * 2);
+            if !is_lost && !peers_continue {
+                continue;
+            }
+            // A forced bootstrap lists the other component as lost, which does not show that its servers died.
+            let is_older_side = self.ongoing_splits.iter().any(|split| split.older == id.index());
+            let last_line = LinePosition { file: *file, line: *line, time: log.last_time };
+            silent.insert(id, SilentEnd { last_line, is_lost_by_peers: is_lost && !is_older_side });
+        }
+        silent
+    }
+
+    /// Finds the servers that had been idle for some time when their peers lost them.
+    pub(super) fn idle_deaths(&self) -> Vec<IdleDeath> {
+        let mut deaths = Vec::new();
+        for node in self.nodes() {
+            let Some((id, log)) = node.log.zip(self.log_of(node)) else { continue };
+            for interval in node.intervals.iter().filter(|interval| interval.state.has_ended()) {
+                if let Some((last_line, noticed)) = interval.not_before.zip(interval.start.at)
+                    && noticed - last_line > EvsTimeouts::of(log).impact_window()
+                {
+                    deaths.push(IdleDeath { log: id, last_line, noticed });
+                }
+            }
+        }
+        deaths
+    }
+}
