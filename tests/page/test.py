@@ -282,7 +282,7 @@ class Page(unittest.TestCase):
 
     def test_selected_incident_shows_its_own_chart_and_write_up(self):
         tab = self.tab()
-        tab.analyze(*sorted((ROOT / "tests/chaos").glob("*.log.zst")))
+        tab.analyze(*sorted((ROOT / "tests/incidents/random/chaos").glob("*.log.zst")))
         expect(tab("#incident-10")).to_be_hidden()
         tab("#report a[href='#incident-10']").first.click()
         expect(tab("#incident-10 figure.outages")).to_be_visible()

@@ -155,7 +155,8 @@ fn zip(sandbox: &Sandbox, name: &str, directory: &str) {
     sandbox.write(name, bytes);
 }
 
-fn analyze(sandbox: &Sandbox, input: &str) -> Value {
+/// Returns the document for `input`, and asserts that it was read without a complaint.
+fn read_cleanly(sandbox: &Sandbox, input: &str) -> Value {
     let ran = sandbox.run(&["--format", "json", "--year", "2026", input]);
     assert!(ran.code < 2 && ran.stderr.is_empty(), "{input}: {}", ran.stderr);
     ran.json()
@@ -164,7 +165,7 @@ fn analyze(sandbox: &Sandbox, input: &str) -> Value {
 fn analyze_as_archive(files: &ArchiveFiles) -> Value {
     let sandbox = Sandbox::new();
     sandbox.write("all.tar.zst", zst(&tar(files)));
-    analyze(&sandbox, "all.tar.zst")
+    read_cleanly(&sandbox, "all.tar.zst")
 }
 
 /// Reduces a JSON document to what must not depend on the layout: the first diagnosis and the numbers of diagnoses and
@@ -189,7 +190,7 @@ fn each_layout_gives_same_result_as_plain_logs() {
         let redacted = format!("{name}-redacted");
         assert_eq!(sandbox.run(&["redact", "packed", "--output", &redacted]).code, 0, "{name}");
         for input in [name, "packed", &redacted] {
-            assert_eq!(summarize(&analyze(&sandbox, input)), expected, "{name}: {input}");
+            assert_eq!(summarize(&read_cleanly(&sandbox, input)), expected, "{name}: {input}");
         }
     }
 }
@@ -204,7 +205,7 @@ fn zip_archive_from_another_implementation_is_read() {
     let mut python = Command::new("python3");
     python.args(["-m", "zipfile", "-c", "all.zip", "logs"]).current_dir(sandbox.path(""));
     assert!(python.status().expect("python3 runs").success());
-    assert_eq!(summarize(&analyze(&sandbox, "all.zip")), plain_logs_summary(KILLED_SAMPLE));
+    assert_eq!(summarize(&read_cleanly(&sandbox, "all.zip")), plain_logs_summary(KILLED_SAMPLE));
 }
 
 #[test]
@@ -220,7 +221,7 @@ fn each_archive_format_is_read_including_nested_archives() {
     zip(&sandbox, "all.zip", "folder");
     zip(&sandbox, "ticket.zip", "ticket");
     for input in ["all.tar", "all.tgz", "all.zip", "ticket", "ticket.zip"] {
-        assert_eq!(summarize(&analyze(&sandbox, input)), expected, "{input}");
+        assert_eq!(summarize(&read_cleanly(&sandbox, input)), expected, "{input}");
     }
     let stream = sandbox.run(&["redact", "all.zip"]).stdout;
     assert_eq!(summarize(&sandbox.run_with_input(&["--format", "json", "-"], &stream).json()), expected);
@@ -344,7 +345,7 @@ fn archive_yields_cause_bootstrap_and_config_checks_without_leaking_secrets() {
     // Omit node3's `grastate.dat`, because its log shows the position at which it stopped.
     let mut files: ArchiveFiles = files.into_iter().filter(|(name, _)| !name.starts_with("host3/var/lib")).collect();
     sandbox.write("all.tar", tar(&files));
-    let document = analyze(&sandbox, "all.tar");
+    let document = read_cleanly(&sandbox, "all.tar");
     assert_eq!(document["diagnoses"][0]["rule"], plain_logs_summary(TLS_SAMPLE)[0]);
     assert_eq!(document["bootstrap"]["node"], "node2", "{}", document["bootstrap"]);
     assert!(document["bootstrap"].to_string().contains("all.tar/host2/var/lib/mysql/grastate.dat"));

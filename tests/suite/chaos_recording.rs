@@ -1,4 +1,4 @@
-//! Checks `analyze` against the chaos run that is recorded in `tests/chaos`. `live::chaos` makes such recordings.
+//! Checks `analyze` against the chaos run that is recorded in `tests/incidents/random/chaos`. `live::chaos` makes such recordings.
 
 use strum::VariantArray;
 
@@ -8,7 +8,7 @@ use crate::support::chaos::{FaultKind, Recording};
 use crate::support::repo_root;
 
 fn recording() -> Recording {
-    Recording::load(&repo_root().join("tests/chaos"))
+    Recording::load(&repo_root().join("tests/incidents/random/chaos"))
 }
 
 #[test]

@@ -31,10 +31,6 @@ fn shift_line(line: &str, seconds: i64) -> String {
     format!("{} {:>2}:{}{}", time.format("%Y-%m-%d"), time.hour(), time.format("%M:%S"), &line[19..])
 }
 
-fn analyze(sandbox: &Sandbox, incident: &str, shift: Option<(usize, i64)>) -> Value {
-    run_on_sample(sandbox, "analyze", incident, shift)
-}
-
 /// Runs `command` on a sample incident and returns its JSON output. `shift` is an optional node index and the offset of
 /// that node's clock in seconds.
 fn run_on_sample(sandbox: &Sandbox, command: &str, incident: &str, shift: Option<(usize, i64)>) -> Value {
@@ -65,10 +61,10 @@ fn diagnosis_summaries(document: &Value) -> Vec<String> {
 fn clock_offset_changes_neither_diagnoses_nor_their_order() {
     let sandbox = Sandbox::new();
     for incident in ["tls-untrusted-ca", "addr-cluster-name-mismatch", "sst-tls-donor-expired-cert"] {
-        let expected = diagnosis_summaries(&analyze(&sandbox, incident, None));
+        let expected = diagnosis_summaries(&run_on_sample(&sandbox, "analyze", incident, None));
         for (index, node) in NODES.iter().enumerate() {
             for seconds in [5_400, -7, 34_560_000] {
-                let actual = diagnosis_summaries(&analyze(&sandbox, incident, Some((index, seconds))));
+                let actual = diagnosis_summaries(&run_on_sample(&sandbox, "analyze", incident, Some((index, seconds))));
                 assert_eq!(expected, actual, "{incident}, {node} shifted by {seconds} s");
             }
         }
@@ -97,7 +93,7 @@ proptest! {
     fn any_constant_shift_of_any_node_changes_no_diagnosis(seconds in -40_000_000_i64..40_000_000, node in 0..3_usize) {
         let sandbox = Sandbox::new();
         let incident = "gcache-too-small";
-        let (expected, actual) = (analyze(&sandbox, incident, None), analyze(&sandbox, incident, Some((node, seconds))));
+        let (expected, actual) = (run_on_sample(&sandbox, "analyze", incident, None), run_on_sample(&sandbox, "analyze", incident, Some((node, seconds))));
         prop_assert_eq!(diagnosis_summaries(&expected), diagnosis_summaries(&actual));
         let (expected, actual) = (timeline_rows(&sandbox, incident, None), timeline_rows(&sandbox, incident, Some((node, seconds))));
         prop_assert_eq!(sorted_by_node(expected), sorted_by_node(actual));
@@ -120,7 +116,7 @@ proptest! {
 fn clock_offset_is_measured_within_a_second() {
     let sandbox = Sandbox::new();
     for seconds in [5_000_i64, -61] {
-        let document = analyze(&sandbox, "tls-untrusted-ca", Some((1, seconds)));
+        let document = run_on_sample(&sandbox, "analyze", "tls-untrusted-ca", Some((1, seconds)));
         let diagnoses = document["diagnoses"].as_array().expect("an array");
         let clock_diagnosis = diagnoses
             .iter()

@@ -175,7 +175,7 @@ fn unknown_values_and_common_mistakes_are_errors_with_advice() {
 #[test]
 fn ignored_rule_affects_neither_verdict_nor_exit_status() {
     let sandbox = Sandbox::new();
-    for (command, input) in [("analyze", SAMPLE), ("stall", "tests/stall/lock-tables-write")] {
+    for (command, input) in [("analyze", SAMPLE), ("stall", "tests/incidents/stall/lock-tables-write")] {
         let before = sandbox.run_at_root(&[command, "--json", input]);
         assert_eq!((before.code, &before.json()["verdict"]), (1, &Value::from("failure")), "{command}");
         let rule = before.first_rule().expect("a diagnosis");

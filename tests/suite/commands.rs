@@ -98,7 +98,7 @@ fn a_data_directory_is_never_assumed() {
 
 #[test]
 fn a_pod_gets_the_commands_of_kubernetes() {
-    let first = first_diagnosis_of_path("tests/field/commands-of-a-container");
+    let first = first_diagnosis_of_path("tests/incidents/containers/commands-of-a-container");
     let commands = check_commands(&first);
     assert!(
         commands[0].starts_with("kubectl describe pod galera-2 ") && commands[1].contains("logs --previous"),
@@ -148,7 +148,8 @@ fn a_redacted_page_names_no_pod() {
 fn command_target_is_node_name_or_address_from_log() {
     for (log, target) in [("own-name", "db1"), ("peer-address", "10.0.0.1")] {
         assert_eq!(
-            first_diagnosis_of_path(&format!("tests/field/known-values-asked-for/{log}.log"))["verify"][0]["on"],
+            first_diagnosis_of_path(&format!("tests/incidents/partial-evidence/known-values-asked-for/{log}.log"))["verify"]
+                [0]["on"],
             target
         );
     }

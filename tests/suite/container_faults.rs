@@ -8,7 +8,8 @@ use std::os::unix::fs::PermissionsExt;
 use serde_json::{Value, json};
 
 use crate::support::collected::CollectedArchive;
-use crate::support::{RunOutput, Sandbox, analyze_logs, repo_root, run_command};
+use crate::support::incidents::incident;
+use crate::support::{RunOutput, Sandbox, analyze, analyze_logs, repo_root, run_command};
 
 const GRASTATE: &str = "# GALERA saved state\nuuid: ab4561a0-e7d9-11f1-b1f2-4f1a549f113b\nseqno: -1\n";
 const ENTRYPOINT: &str =
@@ -19,10 +20,6 @@ const SYNCED: &str = "[Note] WSREP: Shifting JOINED -> SYNCED (TO: 5)";
 /// Returns log lines from pairs of a time and a message.
 fn log(lines: &[(&str, &str)]) -> String {
     lines.iter().map(|(time, message)| format!("2026-12-26 {time} 0 {message}\n")).collect()
-}
-
-fn analyze(archive: &str) -> RunOutput {
-    Sandbox::new().run_at_root(&["--json", &format!("tests/container-faults/{archive}")])
 }
 
 fn diagnoses(document: &Value) -> &[Value] {
@@ -42,14 +39,14 @@ fn failures(document: &Value) -> Vec<&str> {
 #[test]
 fn the_cause_in_the_logs_of_containers_ranks_first() {
     for (archive, rule, words) in [
-        ("bootstrap-flag-and-a-kill.tar.xz", "bootstrap-refused-cluster-runs", "--wsrep-new-cluster"),
-        ("no-peer-name-resolves.tar.xz", "all-peer-names-unresolved", "do not resolve on db3"),
-        ("sst-messages-go-nowhere.tar.xz", "sst-login-refused-unlogged", "wsrep_sst_auth"),
-        ("sst-script-waits-for-itself.tar.xz", "sst-pid-file-stale", "wsrep_sst.pid"),
-        ("two-containers-share-a-volume.tar.xz", "saved-view-cloned", "same data directory"),
-        ("rollout-stops-the-last-member.tar.xz", "last-synced-member-left", "complete state"),
+        ("bootstrap-flag-and-a-kill", "bootstrap-refused-cluster-runs", "--wsrep-new-cluster"),
+        ("no-peer-name-resolves", "all-peer-names-unresolved", "do not resolve on db3"),
+        ("sst-messages-go-nowhere", "sst-login-refused-unlogged", "wsrep_sst_auth"),
+        ("sst-script-waits-for-itself", "sst-pid-file-stale", "wsrep_sst.pid"),
+        ("two-containers-share-a-volume", "saved-view-cloned", "same data directory"),
+        ("rollout-stops-the-last-member", "last-synced-member-left", "complete state"),
     ] {
-        let ran = analyze(archive);
+        let ran = Sandbox::new().run_at_root(&["--json", &incident(archive)]);
         assert_eq!((ran.code, ran.first_rule().as_deref()), (1, Some(rule)), "{archive}");
         assert!(ran.json()["diagnoses"][0]["cause"].to_string().contains(words), "{archive}");
     }
@@ -58,14 +55,14 @@ fn the_cause_in_the_logs_of_containers_ranks_first() {
 #[test]
 fn the_state_of_a_container_gives_the_only_failure() {
     for (archive, rule, words) in [
-        ("all-containers-killed.tar.gz", "container-killed", "exit code 137"),
-        ("one-container-killed.tar.gz", "node-died-silently", "db2"),
-        ("exited-container-shown-as-running.tar.gz", "server-variable-unknown", "innodb-bufer-pool-size"),
-        ("image-does-not-exist.tar.gz", "container-image-missing", "mariadb:11.8.99"),
-        ("memory-limit-in-the-template.tar.gz", "container-out-of-memory", "60Mi"),
-        ("only-pod-0-exists.tar.gz", "pods-wait-for-each-other", "mariadb-1 and mariadb-2"),
+        ("all-containers-killed", "container-killed", "exit code 137"),
+        ("one-container-killed", "node-died-silently", "db2"),
+        ("exited-container-shown-as-running", "server-variable-unknown", "innodb-bufer-pool-size"),
+        ("image-does-not-exist", "container-image-missing", "mariadb:11.8.99"),
+        ("memory-limit-in-the-template", "container-out-of-memory", "60Mi"),
+        ("only-pod-0-exists", "pods-wait-for-each-other", "mariadb-1 and mariadb-2"),
     ] {
-        let document = analyze(archive).json();
+        let document = analyze(&[incident(archive)]);
         assert_eq!(failures(&document), [rule], "{archive}");
         assert!(document["diagnoses"][0]["cause"].to_string().contains(words), "{archive}");
         assert_eq!(document["now"].as_array().map(Vec::len), Some(3), "{archive}");
@@ -75,15 +72,15 @@ fn the_state_of_a_container_gives_the_only_failure() {
 
 #[test]
 fn the_exit_of_a_container_is_converted_to_its_time_zone() {
-    let document = Sandbox::new().run_at_root(&["--json", "tests/plans/power-cut.tar.gz"]).json();
+    let document = analyze(&[incident("power-cut")]);
     assert_eq!(failures(&document), ["container-killed"]);
 }
 
 #[test]
 fn a_first_start_and_the_events_of_earlier_pods_are_no_faults() {
-    let first_start = analyze("healthy-first-start.tar.xz");
+    let first_start = Sandbox::new().run_at_root(&["--json", &incident("healthy-first-start")]);
     assert_eq!(json!([first_start.code, first_start.json()["verdict"]]), json!([0, "healthy"]));
-    let earlier_pod = analyze("events-of-an-earlier-pod.tar.gz");
+    let earlier_pod = Sandbox::new().run_at_root(&["--json", &incident("events-of-an-earlier-pod")]);
     assert!(earlier_pod.code == 0 && find(&earlier_pod.json(), "probe-killed-server").is_none());
     assert!(earlier_pod.json()["missing_evidence"][0]["why"].to_string().contains("the pods are Ready"));
 }
@@ -243,13 +240,8 @@ fn a_redacted_archive_keeps_the_risks_of_its_containers() {
 
 #[test]
 fn redaction_changes_neither_the_failures_of_containers_nor_their_plan() {
-    for archive in [
-        "plans/power-cut",
-        "container-faults/image-does-not-exist",
-        "container-faults/memory-limit-in-the-template",
-        "plans/scaled-to-zero",
-    ] {
-        let (sandbox, original) = (Sandbox::new(), repo_root().join(format!("tests/{archive}.tar.gz")));
+    for archive in ["power-cut", "image-does-not-exist", "memory-limit-in-the-template", "scaled-to-zero"] {
+        let (sandbox, original) = (Sandbox::new(), repo_root().join(incident(archive)));
         let original = original.to_string_lossy();
         sandbox.run(&["redact", "-o", "redacted", &original]);
         let outline = |input: &str| {
@@ -328,7 +320,8 @@ fn no_text_of_a_description_survives_redaction() {
 fn the_fix_for_a_stall_is_run_in_the_container() {
     let sandbox = Sandbox::new();
     for node in ["db1", "db2", "db3"] {
-        let snapshot = fs::read(repo_root().join(format!("tests/stall/ftwrl-held/{node}.txt"))).expect("the snapshot");
+        let snapshot =
+            fs::read(repo_root().join(format!("tests/incidents/stall/ftwrl-held/{node}.txt"))).expect("the snapshot");
         let state = json!({"Status": "running", "Running": true, "OOMKilled": false});
         let container = json!({"Name": format!("shop-{node}"), "State": state});
         sandbox.write(&format!("in/shop-{node}.node/status.txt"), snapshot);

@@ -9,18 +9,12 @@ use galera_rca_document::recovery::{Divergence, HostFacts, UniqueData};
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::tables::platform::Manager;
 
+use crate::support::Sandbox;
+use crate::support::incidents::incident;
 use crate::support::tmux::collapse_whitespace;
-use crate::support::{Sandbox, repo_root};
-
-fn evidence(case: &str) -> String {
-    let paths = ["plans", "container-faults"]
-        .into_iter()
-        .flat_map(|directory| [".tar.gz", ".tar.xz", ""].map(|suffix| format!("tests/{directory}/{case}{suffix}")));
-    paths.into_iter().find(|path| repo_root().join(path).exists()).expect("the case")
-}
 
 fn runbook(case: &str, options: &[&str]) -> Plan {
-    let output = Sandbox::new().run_at_root(&[&["runbook", "--json", evidence(case).as_str()], options].concat());
+    let output = Sandbox::new().run_at_root(&[&["runbook", "--json", incident(case).as_str()], options].concat());
     serde_json::from_slice::<Vec<Plan>>(&output.stdout).expect("a list of plans").pop().expect("a plan")
 }
 
@@ -65,7 +59,8 @@ fn recovered_positions_of_containers_reach_the_next_plan() {
 
 #[test]
 fn containers_join_at_their_recovered_positions() {
-    let files = [1, 2, 3].map(|node| format!("--node=db{node}=tests/plans/power-cut-positions/db{node}-recovered.txt"));
+    let files =
+        [1, 2, 3].map(|node| format!("--node=db{node}=tests/incidents/containers/power-cut/db{node}-recovered.txt"));
     let steps = runbook("power-cut", &files.each_ref().map(String::as_str)).steps;
     let remove = |node| format!(": > zz-galera-bootstrap.cnf && podman cp zz-galera-bootstrap.cnf shop-{node}-1");
     let start = "[mysqld]\\nwsrep_start_position=";
@@ -129,8 +124,8 @@ fn a_stateful_set_is_bootstrapped_from_its_most_advanced_volume() {
         &[r#""replicas":0"#, "storage-mariadb-1", "--size 3", "--node mariadb-1=mariadb-1-recovered.log"],
     );
 
-    let files =
-        [0, 1, 2].map(|pod| format!("--node=mariadb-{pod}=tests/plans/recovered-positions/recovered-{pod}.txt"));
+    let files = [0, 1, 2]
+        .map(|pod| format!("--node=mariadb-{pod}=tests/incidents/containers/only-pod-0-exists/recovered-{pod}.txt"));
     let files = files.each_ref().map(String::as_str);
     let order = [
         r#""replicas":0"#,
@@ -144,7 +139,7 @@ fn a_stateful_set_is_bootstrapped_from_its_most_advanced_volume() {
         "RollingUpdate",
     ];
     assert_in_order(&runbook("only-pod-0-exists", &files).steps, &order);
-    let archive = evidence("only-pod-0-exists");
+    let archive = incident("only-pod-0-exists");
     let answer = Sandbox::new().run_at_root(&[&["bootstrap", archive.as_str()], &files[..]].concat()).text();
     assert!(answer.starts_with("BOOTSTRAP  mariadb-1") && !answer.contains("systemctl"), "{answer}");
 }
@@ -158,9 +153,9 @@ fn a_plan_does_not_wait_for_pods_that_are_never_created() {
         assert!(steps.iter().all(|step| !matches!(step.action, Action::Wait | Action::Fix)), "{}", transcript(&steps));
         assert_eq!(transcript(&steps).contains("--size 3"), case != "scaled-to-zero", "{case}");
         // The archive of the guide may have the only copy of the logs.
-        let plan = Sandbox::new().run_at_root(&["runbook", evidence(case).as_str()]).text();
+        let plan = Sandbox::new().run_at_root(&["runbook", incident(case).as_str()]).text();
         assert!(!plan.contains("-o cluster.tar.gz"), "{plan}");
-        let screen = collapse_whitespace(&Sandbox::new().run_at_root(&["--brief", evidence(case).as_str()]).text());
+        let screen = collapse_whitespace(&Sandbox::new().run_at_root(&["--brief", incident(case).as_str()]).text());
         assert!(screen.contains("recover the Galera position from each volume"), "{screen}");
     }
 }
@@ -174,7 +169,7 @@ fn a_new_donor_is_not_taken_for_a_desynced_node() {
 
 #[test]
 fn an_inferred_platform_is_named_and_can_be_overridden() {
-    let case = evidence("pod-log-read-from-its-volume");
+    let case = incident("pod-log-read-from-its-volume");
     let screen = |options: &[&str]| {
         collapse_whitespace(&Sandbox::new().run_at_root(&[&["--brief", case.as_str()], options].concat()).text())
     };
@@ -230,7 +225,7 @@ fn pods_without_claims_are_not_deleted_for_a_bootstrap() {
 
 #[test]
 fn servers_under_pacemaker_are_started_only_in_maintenance_mode() {
-    let agent_log = "tests/field/agent-log-beside-the-server-log/pacemaker.log";
+    let agent_log = "tests/incidents/neighbors/agent-log-beside-the-server-log/pacemaker.log";
     for options in [&[agent_log][..], &["--platform", "pacemaker"]] {
         let steps = runbook("dump-of-a-corrupt-table", options).steps;
         assert_in_order(&steps, &["maintenance-mode=true", "pkill", "systemctl start", "maintenance-mode=false"]);

@@ -3,17 +3,17 @@
 
 use serde_json::Value;
 
-use crate::support::{Sandbox, analyze_logs, read_sample, repo_root};
+use crate::support::incidents::{incident, read_incident};
+use crate::support::{Sandbox, analyze, analyze_logs, read_sample};
 
 const NODES: [&str; 3] = ["db1", "db2", "db3"];
 
 fn recording(case: &str, node: &str) -> String {
-    let path = repo_root().join("tests/data-history").join(case).join(format!("{node}.log"));
-    std::fs::read_to_string(path).expect("the recording exists")
+    read_incident(&format!("{case}/{node}.log"))
 }
 
-fn analyze(case: &str, nodes: &[&str]) -> Value {
-    analyze_logs(&Vec::from_iter(nodes.iter().map(|node| (*node, recording(case, node)))))
+fn logs(case: &str, nodes: &[&str]) -> Vec<String> {
+    nodes.iter().map(|node| incident(&format!("{case}/{node}.log"))).collect()
 }
 
 /// Returns the verdict, the first rule and the answer about data.
@@ -30,14 +30,14 @@ fn statements(document: &Value) -> Vec<&str> {
 #[test]
 fn synced_nodes_with_the_all_zero_uuid_may_differ() {
     for nodes in [&NODES[..], &NODES[2..]] {
-        let document = analyze("all-zero-uuid", nodes);
+        let document = analyze(&logs("all-zero-uuid", nodes));
         assert_eq!(outcome(&document), ["failure", "cluster-without-history", "may-differ"], "{nodes:?}");
     }
 }
 
 #[test]
 fn sst_from_a_paused_node_may_have_lost_transactions() {
-    let document = analyze("paused-donor", &NODES);
+    let document = analyze(&logs("paused-donor", &NODES));
     assert_eq!(outcome(&document), ["failure", "transactions-may-be-lost", "may-be-lost"]);
     assert_eq!(document["diagnoses"][0]["node"], "db3");
     let expected = "Data may have been lost: db1 and db2 had an unknown position when an SST from db3 overwrote them. \
@@ -47,7 +47,7 @@ fn sst_from_a_paused_node_may_have_lost_transactions() {
 
 #[test]
 fn stopped_nodes_ahead_of_the_bootstrap_are_about_to_be_lost() {
-    let document = analyze("stale-bootstrap", &NODES);
+    let document = analyze(&logs("stale-bootstrap", &NODES));
     assert_eq!(outcome(&document), ["failure", "history-forked", "about-to-be-lost"]);
     assert_eq!(document["diagnoses"][0]["node"], "db1");
     // Seqnos 23 and 47 are membership changes.
@@ -74,7 +74,7 @@ fn state_file_alone_shows_that_a_node_is_ahead() {
 
 #[test]
 fn loss_is_reported_together_with_the_node_that_has_the_last_copy() {
-    let document = analyze("newer-node-overwritten", &NODES);
+    let document = analyze(&logs("newer-node-overwritten", &NODES));
     assert_eq!(outcome(&document), ["failure", "history-forked", "about-to-be-lost"]);
     assert!(document["headline"]["text"].to_string().contains("transactions were lost"), "{}", document["headline"]);
     let [at_risk, lost] = statements(&document)[..] else { panic!("{}", document["data"]) };
@@ -83,13 +83,13 @@ fn loss_is_reported_together_with_the_node_that_has_the_last_copy() {
     assert!(lost.ends_with("A copy may still exist on db2."), "{lost}");
 
     for nodes in [&["db1", "db3"][..], &["db1"]] {
-        assert_eq!(outcome(&analyze("newer-node-overwritten", nodes)), ["failure", "transactions-lost", "lost"]);
+        assert_eq!(outcome(&analyze(&logs("newer-node-overwritten", nodes))), ["failure", "transactions-lost", "lost"]);
     }
 }
 
 #[test]
 fn fork_by_pc_bootstrap_explains_the_errors_of_the_returning_node() {
-    let document = analyze("pc-bootstrap", &["fra1", "nyc1"]);
+    let document = analyze(&logs("pc-bootstrap", &["fra1", "nyc1"]));
     assert_eq!(outcome(&document), ["failure", "history-forked", "about-to-be-lost"]);
     assert!(document["diagnoses"][0]["explains"].to_string().contains("consistency-duplicate-key"));
     assert!(statements(&document)[0].contains("1 transaction (seqno 401)"), "{:?}", statements(&document));
@@ -97,13 +97,13 @@ fn fork_by_pc_bootstrap_explains_the_errors_of_the_returning_node() {
 
 #[test]
 fn bootstrap_beside_an_idle_component_is_a_split_brain() {
-    let document = analyze("split-with-one-uuid", &NODES);
+    let document = analyze(&logs("split-with-one-uuid", &NODES));
     assert_eq!(outcome(&document), ["failure", "two-primary-components", "may-differ"]);
 }
 
 #[test]
 fn healed_split_is_over_although_the_arbitrator_is_still_gone() {
-    let document = analyze("healed-split", &["fra1", "nyc1"]);
+    let document = analyze(&logs("healed-split", &["fra1", "nyc1"]));
     assert_eq!(document["diagnoses"][0]["node"], "garb", "{}", document["diagnoses"][0]);
     let diagnoses = document["diagnoses"].as_array().expect("a list of diagnoses");
     let splits = diagnoses.iter().filter(|diagnosis| diagnosis["rule"] == "quorum-lost-even-split");

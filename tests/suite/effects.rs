@@ -1,34 +1,33 @@
 //! Tests that the effect on the cluster decides the verdict and the ranking, and that the model takes live evidence.
 //!
-//! The logs in `tests/effects` are made up after public reports.
+//! The logs of its incidents are made up after public reports.
 
 use std::fs;
 
 use serde_json::Value;
 
 use super::outages::{ABORT, REFUSED, SHUTDOWN, SHUTDOWN_COMPLETE, START, UNKNOWN_VARIABLE, at, healthy, loss_of_db3};
-use crate::support::{Sandbox, analyze_logs, repo_root};
+use crate::support::incidents::incident;
+use crate::support::{Sandbox, analyze, analyze_logs, repo_root};
 
 const NO_PROCESS: &str = "the server was not queried: no server process is running\n";
 const OPTION_FILE: &str = "[mysqld]\nwsrep_on=ON\nwsrep_provider=/usr/lib/galera/libgalera_smm.so\nbinlog_format=ROW\n\
                            wsrep_cluster_address=gcomm://db1,db2,db3\n";
 const CRASH: &str = "[ERROR] mariadbd got signal 11 ;";
 
-/// Returns the name and text of each log of a case in `tests/effects`.
+/// Returns the name and text of each log of an incident.
 fn case_logs(case: &str) -> Vec<(String, String)> {
     let mut logs = Vec::new();
-    for entry in fs::read_dir(repo_root().join("tests/effects").join(case)).expect("a case") {
+    for entry in fs::read_dir(repo_root().join(incident(case))).expect("a case") {
         let path = entry.expect("an entry").path();
+        if path.extension().is_none_or(|extension| extension != "log") {
+            continue;
+        }
         let node = path.file_stem().expect("a name").to_string_lossy().into_owned();
         logs.push((node, fs::read_to_string(&path).expect("a log")));
     }
     logs.sort();
     logs
-}
-
-fn analyze_case(case: &str) -> Value {
-    let logs = case_logs(case);
-    analyze_logs(&Vec::from_iter(logs.iter().map(|(node, text)| (node.as_str(), text.clone()))))
 }
 
 /// Writes the files into an empty directory, and analyzes that directory. Returns the exit status and the document.
@@ -63,7 +62,7 @@ fn stopped_at(time: &str) -> String {
 
 #[test]
 fn error_inside_a_successful_backup_is_a_note_and_its_client_is_no_node() {
-    let document = analyze_case("backup-on-a-healthy-cluster");
+    let document = analyze(&[incident("backup-on-a-healthy-cluster")]);
     assert_eq!((&document["verdict"], &document["diagnoses"][0]["severity"]), (&"unknown".into(), &"info".into()));
     assert!(document["now"].as_array().expect("a list").iter().all(|status| status["node"] != "garb"));
     assert_eq!(document["incidents"], Value::Array(Vec::new()));
@@ -84,14 +83,14 @@ fn backup_is_no_failure_wherever_its_log_is_cut() {
 
 #[test]
 fn cause_of_an_outage_outranks_an_earlier_harmless_error() {
-    let first = &analyze_case("backup-hides-the-outage")["diagnoses"][0];
+    let first = &analyze(&[incident("backup-hides-the-outage")])["diagnoses"][0];
     assert_eq!((&first["node"], &first["effect"]), (&"shop-pxc-2".into(), &"member-out".into()));
     assert!(first["rank_reason"].as_str().is_some_and(|reason| reason.contains("an open failure precedes a note")));
 }
 
 #[test]
 fn primary_view_shows_the_state_in_a_rotated_log() {
-    let document = analyze_case("survivors-in-a-rotated-log");
+    let document = analyze(&[incident("survivors-in-a-rotated-log")]);
     for node in ["ledger-a", "ledger-b"] {
         let status = status_of(&document, node);
         assert!(status["state"] == "synced" || status["last_state"] == "synced", "{status}");
@@ -100,17 +99,17 @@ fn primary_view_shows_the_state_in_a_rotated_log() {
 
 #[test]
 fn server_without_galera_is_never_synced() {
-    assert_eq!(status_of(&analyze_case("server-without-galera"), "inv1")["state"], "standalone");
+    assert_eq!(status_of(&analyze(&[incident("server-without-galera")]), "inv1")["state"], "standalone");
 }
 
 #[test]
 fn logged_crash_is_certain() {
-    assert_eq!(analyze_case("advice-after-recovery")["diagnoses"][0]["confidence_level"], "high");
+    assert_eq!(analyze(&[incident("advice-after-recovery")])["diagnoses"][0]["confidence_level"], "high");
 }
 
 #[test]
 fn cause_claims_nothing_about_logs_that_were_not_given() {
-    let first = &analyze_case("claim-about-logs-not-given")["diagnoses"][0];
+    let first = &analyze(&[incident("claim-about-logs-not-given")])["diagnoses"][0];
     let text = format!("{} {}", first["title"], first["cause"]);
     assert!(!text.contains("logs") && !text.contains("schema drift"), "{text}");
 }

@@ -26,7 +26,7 @@ fn load_all(parent: &Path) -> Vec<(PathBuf, Episode)> {
 }
 
 fn saved_episodes() -> Vec<(PathBuf, Episode)> {
-    load_all(&repo_root().join("tests/episodes"))
+    load_all(&repo_root().join("tests/incidents/random"))
 }
 
 #[test]

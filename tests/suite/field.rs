@@ -1,27 +1,14 @@
 //! Tests log excerpts of the kind that users submit. Each must get the right diagnosis, and lose it when the decisive
 //! evidence is changed.
 
-use serde_json::Value;
+use crate::support::incidents::{incident, read_incident};
+use crate::support::{Sandbox, analyze_as};
 
-use crate::support::{Sandbox, repo_root};
-
-fn read_excerpt(path: &str) -> String {
-    std::fs::read_to_string(repo_root().join("tests/field").join(path)).expect("a case")
-}
-
-/// Analyzes up to two logs under file names that do not reveal a node name.
-fn analyze(logs: &[&str]) -> Value {
-    let sandbox = Sandbox::new();
-    let mut arguments = vec!["analyze", "--format", "json"];
-    for (name, text) in ["one.log", "two.log"].into_iter().zip(logs) {
-        sandbox.write(name, text);
-        arguments.push(name);
-    }
-    sandbox.run(&arguments).json()
-}
+/// File names that do not reveal a node name.
+const FILES: [&str; 2] = ["one.log", "two.log"];
 
 fn diagnosed_rules(logs: &[&str]) -> Vec<String> {
-    let document = analyze(logs);
+    let document = analyze_as(&FILES, logs);
     let diagnoses = document["diagnoses"].as_array().expect("a list");
     diagnoses.iter().map(|diagnosis| diagnosis["rule"].as_str().expect("an id").to_owned()).collect()
 }
@@ -47,7 +34,7 @@ fn true_cause_ranks_first_with_captured_values() {
         ("ordered-stop/crash.log", "crash-during-stop", "signal 11"),
         ("old-fault-above-tonight/db3.log", "crash-signal-6", "signal 6"),
     ] {
-        let first = &analyze(&[&read_excerpt(path)])["diagnoses"][0];
+        let first = &analyze_as(&FILES, &[&read_incident(path)])["diagnoses"][0];
         assert_eq!(first["rule"], rule, "{path}");
         assert!(first["cause"].to_string().contains(expected), "{path}: {}", first["cause"]);
     }
@@ -65,7 +52,7 @@ fn diagnosis_disappears_without_its_evidence() {
         ("nobody-is-primary/db1.log", "\tbbbb2222-968d,0\n", ""),
         ("ordered-stop/crash.log", "Normal shutdown", "other words"),
     ] {
-        let log = read_excerpt(path);
+        let log = read_incident(path);
         assert!(
             !diagnosed_rules(&[&log.replace(evidence, replacement)]).contains(&diagnosed_rules(&[&log])[0]),
             "{path}"
@@ -75,23 +62,23 @@ fn diagnosis_disappears_without_its_evidence() {
 
 #[test]
 fn routine_events_are_not_faults() {
-    let refused = read_excerpt("endless-connect-failures/refused.log");
+    let refused = read_incident("endless-connect-failures/refused.log");
     for log in [
-        read_excerpt("ordered-stop/stop.log"),
+        read_incident("ordered-stop/stop.log"),
         first_lines(&refused, 7),
         format!("{refused}2026-11-02 10:16:00 0 [Note] WSREP: Member 0.0 (db1) synced with group.\n"),
-        first_lines(&read_excerpt("login-probe-refused/db1.log"), 6),
+        first_lines(&read_incident("login-probe-refused/db1.log"), 6),
     ] {
         // The verdict is neither a warning nor a failure. It is not healthy either, because each log ends without a
         // completed shutdown.
-        assert_eq!(analyze(&[&log])["verdict"], "unknown", "{log}");
+        assert_eq!(analyze_as(&FILES, &[&log])["verdict"], "unknown", "{log}");
     }
 }
 
 #[test]
 fn two_nodes_bootstrapping_same_cluster_name_are_a_fault() {
     let (db1, db2) =
-        (read_excerpt("every-pod-its-own-cluster/db1.log"), read_excerpt("every-pod-its-own-cluster/db2.log"));
+        (read_incident("every-pod-its-own-cluster/db1.log"), read_incident("every-pod-its-own-cluster/db2.log"));
     assert_eq!(diagnosed_rules(&[&db1, &db2]), ["each-node-its-own-cluster"]);
     assert!(diagnosed_rules(&[&db1, &db2.replace("'galera'", "'other'")]).is_empty());
     assert!(diagnosed_rules(&[&db1, &db2.replace("db2", "db1")]).is_empty());
@@ -100,7 +87,7 @@ fn two_nodes_bootstrapping_same_cluster_name_are_a_fault() {
     let later = "2026-11-24  9:00:00 2 [Note] WSREP: New cluster view: global state: \
                  d1111111-e7d9-11f1-b1f2-4f1a549f113b:18, view# 1: Primary, number of nodes: 1, my index: 0, \
                  protocol version 3\n";
-    let document = analyze(&[&(db1 + later), &(db2 + &later.replace("d1111111", "d2222222"))]);
+    let document = analyze_as(&FILES, &[&(db1 + later), &(db2 + &later.replace("d1111111", "d2222222"))]);
     assert_eq!(document["diagnoses"][0]["rule"], "each-node-its-own-cluster");
     assert!(!document["missing_evidence"].to_string().contains("another cluster"));
 }
@@ -108,19 +95,19 @@ fn two_nodes_bootstrapping_same_cluster_name_are_a_fault() {
 #[test]
 fn donor_log_shows_outcome_of_joiner() {
     let (donor, joiner) =
-        (read_excerpt("transfer-told-by-the-donor/donor.log"), read_excerpt("transfer-told-by-the-donor/joiner.log"));
-    assert_eq!(analyze(&[&donor, &joiner])["verdict"], "healthy");
-    assert_eq!(analyze(&[&donor.replace("(db2) synced", "(db3) synced"), &joiner])["verdict"], "unknown");
-    let joiner_only = analyze(&[&joiner]);
+        (read_incident("transfer-told-by-the-donor/donor.log"), read_incident("transfer-told-by-the-donor/joiner.log"));
+    assert_eq!(analyze_as(&FILES, &[&donor, &joiner])["verdict"], "healthy");
+    assert_eq!(analyze_as(&FILES, &[&donor.replace("(db2) synced", "(db3) synced"), &joiner])["verdict"], "unknown");
+    let joiner_only = analyze_as(&FILES, &[&joiner]);
     assert_eq!(joiner_only["verdict"], "unknown");
     assert!(joiner_only["missing_evidence"].to_string().contains("that it received from db1"));
 }
 
 #[test]
 fn values_in_the_log_are_not_requested() {
-    let excerpt = |name| read_excerpt(&format!("known-values-asked-for/{name}.log"));
-    assert!(analyze(&[&excerpt("peer-address")]).to_string().contains("10.0.0.1 4567"));
-    assert_eq!(analyze(&[&excerpt("own-name")])["diagnoses"][0]["node"], "db2");
+    let excerpt = |name| read_incident(&format!("known-values-asked-for/{name}.log"));
+    assert!(analyze_as(&FILES, &[&excerpt("peer-address")]).to_string().contains("10.0.0.1 4567"));
+    assert_eq!(analyze_as(&FILES, &[&excerpt("own-name")])["diagnoses"][0]["node"], "db2");
     let sandbox = Sandbox::new();
     for file in ["syslog.log", "galera-1.log"] {
         sandbox.write(file, excerpt("syslog"));
@@ -130,7 +117,7 @@ fn values_in_the_log_are_not_requested() {
 
 #[test]
 fn explain_draws_no_conclusion_that_needs_several_lines() {
-    let text = Sandbox::new().run(&["explain", &read_excerpt("explain-one-line/lines.txt")]).text();
+    let text = Sandbox::new().run(&["explain", include_str!("../explain/single-lines.txt")]).text();
     let concludes = |line: &str| ["CRITICAL", "ERROR", "HARMLESS"].iter().any(|mark| line.starts_with(mark));
     assert!(!text.lines().any(concludes) && text.contains("NEEDS"), "{text}");
     let crash = Sandbox::new().run(&["explain", "261008  5:32:35 [ERROR] mariadbd got signal 11 ;"]).text();
@@ -139,7 +126,7 @@ fn explain_draws_no_conclusion_that_needs_several_lines() {
 
 #[test]
 fn each_suggested_line_contains_all_corrections() {
-    let (sandbox, file) = (Sandbox::new(), read_excerpt("fixes-of-check/my.cnf"));
+    let (sandbox, file) = (Sandbox::new(), include_str!("../check/several-fixes.cnf"));
     let suggested_lines = |text: &str| -> Vec<String> {
         sandbox.write("my.cnf", text);
         let answer = sandbox.run(&["check", "my.cnf"]).text();
@@ -150,16 +137,16 @@ fn each_suggested_line_contains_all_corrections() {
             .map(str::to_owned)
             .collect()
     };
-    let mut lines = suggested_lines(&file);
+    let mut lines = suggested_lines(file);
     lines.dedup();
     let [corrected, with_advice] = lines.as_slice() else { panic!("{lines:?}") };
     assert_eq!(corrected.replace("128M", "2G"), *with_advice);
-    assert_eq!(suggested_lines(&format!("{}{with_advice}\n", first_lines(&file, 12))), Vec::<String>::new());
+    assert_eq!(suggested_lines(&format!("{}{with_advice}\n", first_lines(file, 12))), Vec::<String>::new());
 }
 
-/// Returns the exit status and the first screen for a directory of `tests/field`, with line breaks removed.
+/// Returns the exit status and the first screen for an incident, with line breaks removed.
 fn first_screen(case: &str) -> (i32, String) {
-    let output = Sandbox::new().run_at_root(&["--brief", &format!("tests/field/{case}")]);
+    let output = Sandbox::new().run_at_root(&["--brief", &incident(case)]);
     (output.code, output.text().split_whitespace().collect::<Vec<_>>().join(" "))
 }
 
@@ -193,8 +180,8 @@ fn first_screen_states_what_the_logs_prove() {
 #[test]
 fn agent_log_of_another_host_is_not_the_log_of_a_peer() {
     let sandbox = Sandbox::new();
-    sandbox.write("db2.log", read_excerpt("agent-log-beside-the-server-log/db2.log"));
-    let agent_log = read_excerpt("agent-log-beside-the-server-log/pacemaker.log");
+    sandbox.write("db2.log", read_incident("agent-log-beside-the-server-log/db2.log"));
+    let agent_log = read_incident("agent-log-beside-the-server-log/pacemaker.log");
     sandbox.write("pacemaker.log", agent_log.replace("db2", "db1"));
     let report = sandbox.run(&["--format=json", "db2.log", "pacemaker.log"]).text();
     assert!(report.contains("pacemaker-start-timed-out") && !report.contains("may have died"), "{report}");

@@ -146,7 +146,7 @@ fn new_session(logs: &[SampleLog]) -> Session<'static> {
 }
 
 /// Analyzes the logs up to `cut` in one pass. The details that are left out do not affect states or severities.
-fn analyze(logs: &[SampleLog], cut: &Cut) -> Document {
+fn read_in_session(logs: &[SampleLog], cut: &Cut) -> Document {
     let mut session = new_session(logs);
     for (log, length) in logs.iter().zip(cut) {
         session.feed(&log.path, &log.bytes[..*length]);
@@ -206,7 +206,7 @@ impl Comparisons {
                 ));
             }
             let summary = poll(&mut session, &mut alerts);
-            let document = analyze(logs, &cut);
+            let document = read_in_session(logs, &cut);
             let mut differences = compare(&summary, &document);
             let followed = document.coverage.outcome(summary["has_failure"] == true);
             let analyzed = document.outcome(Severity::Error);

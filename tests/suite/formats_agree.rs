@@ -10,7 +10,7 @@ use galera_rca_report::{brief, html, markdown, screen, text};
 use galera_rca_rules::schema::Risk;
 use regex::Regex;
 
-use crate::support::{Sandbox, repo_root};
+use crate::support::{analyze, repo_root};
 
 const WIDE: TextOptions = TextOptions { width: 1000, color: false };
 
@@ -95,9 +95,8 @@ fn assert_formats_agree(document: &Document, name: &str) {
     }
 }
 
-fn analyze(arguments: &[&str]) -> Document {
-    serde_json::from_value(Sandbox::new().run_at_root(&[&["--format=json"], arguments].concat()).json())
-        .expect("a document")
+fn document_of(arguments: &[&str]) -> Document {
+    serde_json::from_value(analyze(arguments)).expect("a document")
 }
 
 #[test]
@@ -107,7 +106,7 @@ fn all_formats_agree_for_every_sample() {
         for entry in fs::read_dir(repo_root().join(parent)).expect("the samples").flatten() {
             if entry.path().join("incident.toml").exists() {
                 let directory = format!("{parent}/{}", entry.file_name().display());
-                assert_formats_agree(&analyze(&[&directory]), &directory);
+                assert_formats_agree(&document_of(&[&directory]), &directory);
                 count += 1;
             }
         }
@@ -117,7 +116,7 @@ fn all_formats_agree_for_every_sample() {
 
 #[test]
 fn all_formats_warn_about_missing_input_and_a_check_that_changes_something() {
-    let mut document = analyze(&["samples/tls-untrusted-ca/node3.log", "samples/no-such.log"]);
+    let mut document = document_of(&["samples/tls-untrusted-ca/node3.log", "samples/no-such.log"]);
     assert!(!document.missing_evidence.is_empty() && !document.is_fully_read());
     document.diagnoses[0].verify.iter_mut().for_each(|check| check.safe = false);
     document.diagnoses[0].remedy[0].risk = Risk::DataLoss;
@@ -126,7 +125,7 @@ fn all_formats_warn_about_missing_input_and_a_check_that_changes_something() {
 
 #[test]
 fn a_server_without_galera_is_not_called_healthy() {
-    let mut document = analyze(&["samples/healthy/ctl-rolling-restart/node1.log"]);
+    let mut document = document_of(&["samples/healthy/ctl-rolling-restart/node1.log"]);
     document.diagnoses.clear();
     document.now.retain(|node| node.own_log);
     document.now[0].state = galera_rca_model::state::OperationalState::Standalone;

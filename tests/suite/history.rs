@@ -3,23 +3,7 @@
 
 use serde_json::{Value, json};
 
-use crate::support::Sandbox;
-
-/// Writes each pair of file name and log text into the sandbox, analyzes them and returns the JSON document.
-fn analyze_logs(sandbox: &Sandbox, logs: &[(&str, String)]) -> Value {
-    let paths: Vec<String> = logs.iter().map(|(name, log)| sandbox.write(name, log).display().to_string()).collect();
-    let mut arguments = vec!["--format", "json"];
-    arguments.extend(paths.iter().map(String::as_str));
-    serde_json::from_slice(&sandbox.run(&arguments).stdout).expect("a JSON document")
-}
-
-/// Analyzes the node logs of a sample incident and returns the JSON document.
-fn analyze_sample(name: &str) -> Value {
-    let paths: Vec<String> = (1..=3).map(|node| format!("samples/{name}/node{node}.log")).collect();
-    let mut arguments = vec!["--format", "json"];
-    arguments.extend(paths.iter().filter(|path| crate::support::repo_root().join(path).exists()).map(String::as_str));
-    serde_json::from_slice(&Sandbox::new().run_at_root(&arguments).stdout).expect("a JSON document")
-}
+use crate::support::{Sandbox, analyze, analyze_logs};
 
 /// Returns the array `name` of the document's history, such as `transfers` or `views`.
 fn history_list<'a>(document: &'a Value, name: &str) -> &'a Vec<Value> {
@@ -40,7 +24,7 @@ const CLUSTER_UUID: &str = "ab4561a0-e7d9-11f1-b1f2-4f1a549f113b";
 
 #[test]
 fn donor_and_joiner_logs_merge_into_one_transfer() {
-    let document = analyze_sample("gcache-too-small");
+    let document = analyze(&["samples/gcache-too-small"]);
     let transfers = history_list(&document, "transfers");
     assert_eq!(field_values(transfers, "joiner"), ["node2", "node3", "node3"]);
     assert_eq!(field_values(transfers, "donor"), ["node1", "node1", "node1"]);
@@ -56,7 +40,7 @@ fn donor_and_joiner_logs_merge_into_one_transfer() {
 
 #[test]
 fn failed_transfer_cites_the_first_error() {
-    let document = analyze_sample("sst-tls-donor-expired-cert");
+    let document = analyze(&["samples/sst-tls-donor-expired-cert"]);
     let failed: Vec<&Value> =
         history_list(&document, "transfers").iter().filter(|transfer| transfer["outcome"] == "failed").collect();
     let first = &failed.first().expect("a failed transfer")["first_failure"];
@@ -83,7 +67,7 @@ fn concurrent_transfers_keep_their_own_donors() {
         (9, "[Note] WSREP: 4.0 (db4): State transfer from 2.0 (db2) complete.".to_owned()),
     ];
     let lines: Vec<(u32, &str)> = requests.iter().chain(&ends).map(|(second, line)| (*second, line.as_str())).collect();
-    let document = analyze_logs(&Sandbox::new(), &[("db1.log", build_log(&lines)), ("db2.log", build_log(&lines))]);
+    let document = analyze_logs(&[("db1", build_log(&lines)), ("db2", build_log(&lines))]);
     let summaries: Vec<Value> = history_list(&document, "transfers")
         .iter()
         .map(|transfer| json!([transfer["joiner"], transfer["donor"], transfer["outcome"], transfer["seconds"]]))
@@ -101,13 +85,10 @@ fn repeated_requests_without_a_donor_are_reported_once() {
     let no_donor = "[Warning] WSREP: Member 1.0 (db2) requested state transfer from '*any*', but it is impossible to select State Transfer donor: Resource temporarily unavailable";
     let donor_selected =
         "[Note] WSREP: Member 1.0 (db2) requested state transfer from '*any*'. Selected 0.0 (db1)(SYNCED) as donor.";
-    let document = analyze_logs(
-        &Sandbox::new(),
-        &[(
-            "db2.log",
-            build_log(&[(1, &transfer_required), (2, no_donor), (3, no_donor), (4, no_donor), (5, donor_selected)]),
-        )],
-    );
+    let document = analyze_logs(&[(
+        "db2",
+        build_log(&[(1, &transfer_required), (2, no_donor), (3, no_donor), (4, no_donor), (5, donor_selected)]),
+    )]);
     let transfers = history_list(&document, "transfers");
     assert_eq!(field_values(transfers, "outcome"), ["no donor", "unknown"]);
     assert!(field_values(transfers, "why").iter().all(|why| why.starts_with("the joiner has no valid state")));
@@ -115,7 +96,7 @@ fn repeated_requests_without_a_donor_are_reported_once() {
 
 #[test]
 fn vote_lists_failed_succeeded_and_expelled_nodes() {
-    let document = analyze_sample("incons-two-node");
+    let document = analyze(&["samples/incons-two-node"]);
     let votes = history_list(&document, "votes");
     assert_eq!(votes.len(), 1);
     let vote = &votes[0];
@@ -150,7 +131,7 @@ fn majority_that_votes_for_an_error_is_flagged() {
         (1, format!("[ERROR] WSREP: Inconsistency detected: Inconsistent by consensus on {CLUSTER_UUID}:7")),
     ];
     let lines: Vec<(u32, &str)> = votes.iter().map(|(second, line)| (*second, line.as_str())).collect();
-    let document = analyze_logs(&Sandbox::new(), &[("db1.log", build_log(&lines))]);
+    let document = analyze_logs(&[("db1", build_log(&lines))]);
     let vote = &history_list(&document, "votes")[0];
     assert_eq!((&vote["winner"], &vote["majority_may_be_wrong"]), (&json!("error"), &json!(true)));
     assert_eq!(vote["failed"], json!(["db2", "db3"]));
@@ -164,7 +145,7 @@ fn donor_line_ends_the_transfer_if_the_joiner_has_left() {
     let request =
         "[Note] WSREP: Member 1.0 (garb) requested state transfer from 'db1'. Selected 0.0 (db1)(SYNCED) as donor.";
     let completion = "[Note] WSREP: 0.0 (db1): State transfer to -1.-1 (left the group) complete.";
-    let document = analyze_logs(&Sandbox::new(), &[("db1.log", build_log(&[(1, request), (42, completion)]))]);
+    let document = analyze_logs(&[("db1", build_log(&[(1, request), (42, completion)]))]);
     let transfer = &history_list(&document, "transfers")[0];
     assert_eq!((&transfer["outcome"], &transfer["seconds"]), (&json!("joiner left"), &json!(41)));
 }
@@ -184,7 +165,7 @@ fn each_server_run_records_how_it_ended() {
         (10, START),
         (11, "[ERROR] mysqld got signal 11 ;\nQuery (0x7f2a3c010c38): UPDATE t SET a = 1"),
     ]);
-    let document = analyze_logs(&Sandbox::new(), &[("db1.log", runs)]);
+    let document = analyze_logs(&[("db1", runs)]);
     let node = &history_list(&document, "nodes")[0];
     let lifetimes = node["lifetimes"].as_array().expect("an array");
     assert_eq!(field_values(lifetimes, "ending"), ["shutdown", "abort", "killed", "crash"]);
@@ -200,7 +181,7 @@ fn restart_loop_counts_failed_starts() {
     let failed_start = |second: u32| [(second, START), (second, "[ERROR] Aborting")];
     let lines: Vec<(u32, &str)> = (0..6).flat_map(failed_start).collect();
     let sandbox = Sandbox::new();
-    let document = analyze_logs(&sandbox, &[("db1.log", build_log(&lines))]);
+    let document = sandbox.analyze(&[sandbox.write("db1.log", build_log(&lines))]);
     assert_eq!(history_list(&document, "nodes")[0]["failed_starts"], 6);
     let text = sandbox.run(&["db1.log"]).text();
     assert!(text.contains("6 consecutive starts did not reach Synced"), "{text}");
@@ -225,7 +206,7 @@ fn quorum_loss_has_its_time_and_reason() {
     let majority_view = view("PRIM", 4, &ids[1..], &ids[..1]);
     let (minority_log, majority_log) =
         (build_log(&[(1, &full_view), (9, &minority_view)]), build_log(&[(1, &full_view), (10, &majority_view)]));
-    let document = analyze_logs(&Sandbox::new(), &[("db1.log", minority_log), ("db2.log", majority_log)]);
+    let document = analyze_logs(&[("db1", minority_log), ("db2", majority_log)]);
     let losses = history_list(&document, "quorum_losses");
     assert_eq!(losses.len(), 1);
     assert_eq!(losses[0]["at"], "2026-11-24T08:10:09");
@@ -247,7 +228,7 @@ fn graceful_leave_is_not_a_quorum_loss() {
         (9, &view("NON_PRIM", 3, &ids[..1], &ids[1..])),
         (9, "[Note] WSREP: view((empty))"),
     ]);
-    let document = analyze_logs(&Sandbox::new(), &[("db1.log", leaving_log)]);
+    let document = analyze_logs(&[("db1", leaving_log)]);
     assert!(history_list(&document, "quorum_losses").is_empty());
     assert_eq!(history_list(&document, "views").len(), 1);
 }
@@ -262,7 +243,7 @@ fn incident_lasts_until_the_node_is_back() {
         )
     };
     let sandbox = Sandbox::new();
-    let document = analyze_logs(&sandbox, &[("db1.log", format!("{}{}", failed_start(3), failed_start(21)))]);
+    let document = sandbox.analyze(&[sandbox.write("db1.log", format!("{}{}", failed_start(3), failed_start(21)))]);
     assert_eq!(field_values(document["incidents"].as_array().expect("an array"), "from"), ["2026-11-03T08:10:01"]);
 
     let recovery = format!(
@@ -271,7 +252,8 @@ fn incident_lasts_until_the_node_is_back() {
          2026-11-21  8:10:00 0 [Note] mariadbd (initiated by: unknown): Normal shutdown\n\
          2026-11-21  8:10:00 0 [Note] mariadbd: Shutdown complete\n"
     );
-    let document = analyze_logs(&sandbox, &[("db1.log", format!("{}{recovery}{}", failed_start(3), failed_start(21)))]);
+    let document =
+        sandbox.analyze(&[sandbox.write("db1.log", format!("{}{recovery}{}", failed_start(3), failed_start(21)))]);
     let incidents = document["incidents"].as_array().expect("an array");
     assert_eq!(field_values(incidents, "from"), ["2026-11-03T08:10:01", "2026-11-21T08:10:00"]);
     assert!(incidents[0]["root"] == 2 && incidents[1]["root"] == 1, "each incident has a diagnosis of its own");
@@ -280,7 +262,7 @@ fn incident_lasts_until_the_node_is_back() {
 
 #[test]
 fn cause_logged_by_several_nodes_is_one_incident() {
-    let document = analyze_sample("addr-cluster-name-mismatch");
+    let document = analyze(&["samples/addr-cluster-name-mismatch"]);
     assert_eq!(document["incidents"].as_array().map(Vec::len), Some(1));
 }
 
@@ -322,7 +304,7 @@ fn earlier_log_is_requested_if_it_begins_after_the_fault() {
         (3, "[ERROR] Aborting"),
     ]);
     let late = build_log(&[(40, "[Note] WSREP: Synchronized with group, ready for connections")]);
-    let document = analyze_logs(&Sandbox::new(), &[("db1.log", failing), ("db2.log", late)]);
+    let document = analyze_logs(&[("db1", failing), ("db2", late)]);
     assert_eq!(missing_evidence(&document), ["the log of db2 before 2026-11-24 08:10:40"]);
 }
 
@@ -334,8 +316,7 @@ fn later_log_is_requested_if_it_ends_before_its_peers() {
         (50, "[ERROR] WSREP: wsrep_load(): dlopen(): /x.so: cannot open shared object file: No such file or directory"),
         (51, "[ERROR] Aborting"),
     ]);
-    let document =
-        analyze_logs(&Sandbox::new(), &[("db1.log", build_log(&[(1, START), synced])), ("db2.log", longer_log)]);
+    let document = analyze_logs(&[("db1", build_log(&[(1, START), synced])), ("db2", longer_log)]);
     assert!(
         missing_evidence(&document)
             .iter()

@@ -144,12 +144,6 @@ fn reused_address_finds_both_nodes() {
     assert_eq!(owners, [("db2", "2026-11-24T08:10:10"), ("db3", "2026-11-24T08:10:40")]);
 }
 
-fn analyze(sandbox: &Sandbox, logs: &[String]) -> Value {
-    let mut arguments = vec!["--format", "json"];
-    arguments.extend(logs.iter().map(String::as_str));
-    serde_json::from_slice(&sandbox.run(&arguments).stdout).expect("a JSON document")
-}
-
 fn diagnosis_summaries(document: &Value) -> Vec<String> {
     let diagnoses = document["diagnoses"].as_array().expect("an array");
     let mut summaries: Vec<String> = diagnoses
@@ -176,10 +170,10 @@ fn two_clusters_are_diagnosed_independently() {
         NODES.iter().map(write_log).collect()
     };
     let (left, right) = (write("gcache-too-small", "left"), write("tls-untrusted-ca", "right"));
-    let mut separately = diagnosis_summaries(&analyze(&sandbox, &left));
-    separately.extend(diagnosis_summaries(&analyze(&sandbox, &right)));
+    let mut separately = diagnosis_summaries(&sandbox.analyze(&left));
+    separately.extend(diagnosis_summaries(&sandbox.analyze(&right)));
     separately.sort();
-    let both = analyze(&sandbox, &[left, right].concat());
+    let both = sandbox.analyze(&[left, right].concat());
     assert_eq!(diagnosis_summaries(&both), separately);
     let missing = both["missing_evidence"].as_array().expect("an array");
     let notice_count = missing.iter().filter(|item| item["what"] == "logs from a single cluster").count();
@@ -194,7 +188,7 @@ fn two_nodes_of_one_name_stay_two_nodes() {
         sandbox.write(node, text.replace("node2", "node1")).display().to_string()
     };
     let logs: Vec<String> = NODES.iter().map(write_log).collect();
-    let document = analyze(&sandbox, &logs);
+    let document = sandbox.analyze(&logs);
     let nodes: Vec<&str> = document["cluster"]["nodes"]
         .as_array()
         .expect("an array")

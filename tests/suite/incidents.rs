@@ -13,7 +13,7 @@ const LOGS: [&str; 3] = ["node1.log", "node2.log", "node3.log"];
 
 /// Writes the logs of the chaos recording to a new sandbox.
 fn recorded_cluster() -> (Sandbox, Recording) {
-    let (sandbox, recording) = (Sandbox::new(), Recording::load(&repo_root().join("tests/chaos")));
+    let (sandbox, recording) = (Sandbox::new(), Recording::load(&repo_root().join("tests/incidents/random/chaos")));
     for (node, log) in &recording.logs {
         sandbox.write(&format!("{node}.log"), log);
     }
@@ -229,7 +229,8 @@ fn warning_that_recurs_in_separate_outages_is_the_cause_of_each() {
 #[test]
 fn the_death_of_an_idle_server_is_dated_by_its_peers() {
     // The last line of node1 is from 11:30:24, and it was killed at 11:30:40.
-    let output = Sandbox::new().run_at_root(&["incidents", "--json", "tests/outages/idle-server-killed"]).json();
+    let output =
+        Sandbox::new().run_at_root(&["incidents", "--json", "tests/incidents/crashes/idle-server-killed"]).json();
     let incident = output["incidents"].as_array().and_then(|incidents| incidents.last()).expect("an incident");
     assert_eq!(incident["from"], "2026-12-27T11:30:42");
 }

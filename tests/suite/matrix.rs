@@ -287,7 +287,7 @@ fn sandbox_with_fixtures() -> Sandbox {
     sandbox.write("off/overrides.toml", "[rule.tls-peer-certificate-untrusted]\nenabled = false\n");
     sandbox.write(
         "stalled/db3.txt",
-        fs::read(repo_root().join("tests/stall/lock-tables-write/db3.txt")).expect("shipped"),
+        fs::read(repo_root().join("tests/incidents/stall/lock-tables-write/db3.txt")).expect("shipped"),
     );
     sandbox.write(
         "timeless.txt",

@@ -37,6 +37,7 @@ mod hidden;
 mod history;
 mod hosts;
 mod identity;
+mod incident_table;
 mod incidents;
 mod injection;
 mod matrix;

@@ -1,9 +1,10 @@
 //! Tests faults that involve a cluster's neighbors (replicas, backups, proxies and Pacemaker), or that leave every node
-//! Synced. The archives in `tests/neighbors` hold the logs of real clusters.
+//! Synced. The incidents in `tests/incidents/neighbors` have the logs of real clusters.
 
 use serde_json::Value;
 
-use crate::support::{Sandbox, analyze_logs};
+use crate::support::incidents::incident;
+use crate::support::{analyze, analyze_logs};
 
 const STARTED: &str = "11 [Note] Slave SQL thread initialized, starting replication in log 'FIRST' at position 4, relay \
                        log './relay.000001' position: 4; GTID position";
@@ -44,7 +45,7 @@ fn recorded_faults_are_named_first_and_stay_open() {
         ("restore-with-too-high-seqno", "saved-seqno-ahead-of-data", "node3"),
     ];
     for (case, rule, node) in cases {
-        let document = Sandbox::new().run_at_root(&["--json", &format!("tests/neighbors/{case}.tar.xz")]).json();
+        let document = analyze(&[incident(case)]);
         let first = &document["diagnoses"][0];
         assert_eq!((&first["rule"], &first["node"]), (&rule.into(), &node.into()), "{case}");
         assert!(first["in_service_since"].is_null(), "{case}");

@@ -1,12 +1,13 @@
 //! Tests that causes, symptoms and recoveries follow the outages in the cluster model rather than the clock.
 //!
-//! The logs in `tests/outages` are shortened runs of real servers. Longer histories are tested in `chaos_recording`.
+//! The logs of its incidents are shortened runs of real servers. Longer histories are tested in `chaos_recording`.
 
 use galera_rca_rules::schema::Role;
 use serde_json::{Value, json};
 
 use super::follow::scanner;
-use crate::support::Sandbox;
+use crate::support::incidents::incident;
+use crate::support::{Sandbox, analyze, analyze_as};
 
 pub(super) const START: &str = "[Note] Starting MariaDB 10.11.19-MariaDB source revision 5843d847 as process 1";
 const SYNCED: &str = "[Note] WSREP: Shifting JOINED -> SYNCED (TO: 5)";
@@ -68,21 +69,7 @@ pub(super) fn loss_of_db3(minute: &str, failure: &str) -> String {
 const TIMED_OUT: &str = "[Note] WSREP: (11111111-aaaa, 'tcp://0.0.0.0:4567') connection to peer 33333333-cccc with addr \
                          tcp://10.0.0.3:4567 timed out, no messages seen in PT3S";
 
-/// Analyzes the logs as `db1.log`, `db2.log` and so on.
-fn analyze(logs: &[&str]) -> Value {
-    let sandbox = Sandbox::new();
-    let names: Vec<String> = (1..=logs.len()).map(|number| format!("db{number}.log")).collect();
-    for (name, log) in names.iter().zip(logs) {
-        sandbox.write(name, log);
-    }
-    let mut arguments = vec!["--format=json"];
-    arguments.extend(names.iter().map(String::as_str));
-    sandbox.run(&arguments).json()
-}
-
-fn analyze_case(name: &str) -> Value {
-    Sandbox::new().run_at_root(&[&format!("tests/outages/{name}"), "--format=json"]).json()
-}
+const FILES: [&str; 3] = ["db1.log", "db2.log", "db3.log"];
 
 /// Lists the diagnoses above info as `rule@node`, followed by the resolution if there is one.
 fn diagnoses(document: &Value) -> Vec<String> {
@@ -110,31 +97,31 @@ fn every_built_in_cause_and_symptom_declares_what_resolves_it() {
 
 #[test]
 fn nodes_that_shut_down_together_did_not_die() {
-    let document = analyze_case("all-stopped-at-once");
+    let document = analyze(&[incident("all-stopped-at-once")]);
     assert_eq!(diagnoses(&document), [""; 0]);
     assert_eq!(states(&document), json!(["stopped", "stopped", "stopped"]));
 }
 
 #[test]
 fn evidence_of_two_starts_is_not_combined() {
-    assert_eq!(diagnoses(&analyze_case("first-start-mixed-with-a-later-one")), [""; 0]);
+    assert_eq!(diagnoses(&analyze(&[incident("first-start-mixed-with-a-later-one")])), [""; 0]);
 }
 
 #[test]
 fn node_that_never_had_a_primary_component_did_not_lose_it() {
-    assert_eq!(diagnoses(&analyze_case("two-joiners-at-once")), [""; 0]);
+    assert_eq!(diagnoses(&analyze(&[incident("two-joiners-at-once")])), [""; 0]);
 }
 
 #[test]
 fn ignored_split_brain_with_a_dead_half_is_only_a_warning() {
-    let document = analyze_case("split-brain-with-a-dead-half");
+    let document = analyze(&[incident("split-brain-with-a-dead-half")]);
     assert_eq!(diagnoses(&document), ["split-brain-possible@db1", "node-killed@db2 rejoin"]);
     assert_eq!(document["verdict"], "warning");
 }
 
 #[test]
 fn safe_to_bootstrap_flag_alone_starts_no_cluster() {
-    let document = analyze_case("safe-flag-without-bootstrap");
+    let document = analyze(&[incident("safe-flag-without-bootstrap")]);
     assert_eq!(diagnoses(&document)[0], "safe-flag-without-bootstrap@db-0");
     assert_eq!(document["verdict"], "failure");
 }
@@ -142,16 +129,16 @@ fn safe_to_bootstrap_flag_alone_starts_no_cluster() {
 #[test]
 fn setting_is_resolved_when_a_later_start_fails_for_another_cause() {
     let first = at("08:00:00", &[START, PORT_IN_USE, ABORT]);
-    let other_cause = analyze(&[&(first.clone() + &at("08:01:00", &[START, UNKNOWN_VARIABLE, ABORT]))]);
+    let other_cause = analyze_as(&FILES, &[&(first.clone() + &at("08:01:00", &[START, UNKNOWN_VARIABLE, ABORT]))]);
     assert_eq!(diagnoses(&other_cause), ["server-variable-unknown@db1", "sql-port-in-use@db1 later-start"]);
-    let no_cause = analyze(&[&(first + &at("08:01:00", &[START, ABORT]))]);
+    let no_cause = analyze_as(&FILES, &[&(first + &at("08:01:00", &[START, ABORT]))]);
     assert_eq!(diagnoses(&no_cause)[0], "sql-port-in-use@db1");
 }
 
 #[test]
 fn resolved_fault_is_not_merged_with_the_same_open_fault_of_another_node() {
     let failed = at("08:00:00", &[START, UNKNOWN_VARIABLE, ABORT]);
-    let document = analyze(&[&(failed.clone() + &at("08:00:20", &[START, SYNCED])), &failed]);
+    let document = analyze_as(&FILES, &[&(failed.clone() + &at("08:00:20", &[START, SYNCED])), &failed]);
     assert_eq!(diagnoses(&document), ["server-variable-unknown@db2", "server-variable-unknown@db1 rejoin"]);
 }
 
@@ -160,14 +147,14 @@ fn recovery_ends_an_incident() {
     let log = at("08:00:00", &[START, PORT_IN_USE, ABORT])
         + &at("08:01:00", &[START, SYNCED])
         + &at("08:02:00", &[SHUTDOWN, SHUTDOWN_COMPLETE, START, UNKNOWN_VARIABLE, ABORT]);
-    assert_eq!(analyze(&[&log])["incidents"].as_array().map(Vec::len), Some(2));
+    assert_eq!(analyze_as(&FILES, &[&log])["incidents"].as_array().map(Vec::len), Some(2));
 }
 
 #[test]
 fn frozen_node_is_unreachable_and_dead_node_is_killed() {
     for (failure, state) in [(TIMED_OUT, "unreachable"), (REFUSED, "killed")] {
         let survivor = healthy() + &loss_of_db3("08:01", failure);
-        assert_eq!(analyze(&[&survivor, &survivor, &healthy()])["now"][2]["state"], state);
+        assert_eq!(analyze_as(&FILES, &[&survivor, &survivor, &healthy()])["now"][2]["state"], state);
     }
 }
 
@@ -175,14 +162,14 @@ fn frozen_node_is_unreachable_and_dead_node_is_killed() {
 fn death_of_a_long_idle_node_is_one_diagnosis() {
     let survivor = healthy() + &loss_of_db3("17:30", REFUSED);
     let restarted = healthy() + &at("17:40:00", &[START]);
-    assert_eq!(diagnoses(&analyze(&[&survivor, &survivor, &healthy()])), ["node-died-silently@db3"]);
-    assert_eq!(diagnoses(&analyze(&[&survivor, &survivor, &restarted])), ["node-killed@db3"]);
+    assert_eq!(diagnoses(&analyze_as(&FILES, &[&survivor, &survivor, &healthy()])), ["node-died-silently@db3"]);
+    assert_eq!(diagnoses(&analyze_as(&FILES, &[&survivor, &survivor, &restarted])), ["node-killed@db3"]);
 }
 
 #[test]
 fn empty_rotated_log_names_the_node_that_died() {
     let survivor = loss_of_db3("08:01", REFUSED);
-    let document = analyze(&[&survivor, &survivor, ""]);
+    let document = analyze_as(&FILES, &[&survivor, &survivor, ""]);
     assert_eq!(diagnoses(&document), ["peer-process-died@db3"]);
     assert_eq!(document["now"][2]["state"], "unreachable");
 }
@@ -191,9 +178,9 @@ fn empty_rotated_log_names_the_node_that_died() {
 fn two_silent_logs_do_not_vouch_for_each_other() {
     let stopped = healthy() + &at("08:01:00", &[SHUTDOWN, SHUTDOWN_COMPLETE]);
     let silent = healthy() + &primary_view("08:01:00", 2, &[1, 2], &[3]);
-    assert_eq!(states(&analyze(&[&silent, &silent, &stopped])), json!(["unknown", "unknown", "stopped"]));
+    assert_eq!(states(&analyze_as(&FILES, &[&silent, &silent, &stopped])), json!(["unknown", "unknown", "stopped"]));
     let active = silent + &at("08:01:30", &["[Note] InnoDB: Buffer pool(s) dump completed"]);
-    assert_eq!(states(&analyze(&[&active, &active, &stopped])), json!(["synced", "synced", "stopped"]));
+    assert_eq!(states(&analyze_as(&FILES, &[&active, &active, &stopped])), json!(["synced", "synced", "stopped"]));
 }
 
 #[test]
@@ -205,7 +192,7 @@ fn configured_suspect_timeout_is_followed() {
         + &at("08:00:00", &[options])
         + &primary_view("08:01:00", 2, &[1, 2], &[3])
         + &at("08:01:30", &["[Note] InnoDB: Buffer pool(s) dump completed"]);
-    assert_eq!(states(&analyze(&[&patient, &patient, &stopped])), json!(["unknown", "unknown", "stopped"]));
+    assert_eq!(states(&analyze_as(&FILES, &[&patient, &patient, &stopped])), json!(["unknown", "unknown", "stopped"]));
 }
 
 #[test]
@@ -214,7 +201,8 @@ fn bootstrap_after_a_full_outage_is_not_a_second_cluster() {
     let bootstrap = at("08:05:00", &[START, "[Note] WSREP: gcomm: bootstrapping new group 'shop'"])
         + &primary_view("08:05:00", 3, &[1], &[])
         + &at("08:05:12", &[SYNCED]);
-    let document = analyze(&[&(stopped("08:03:00") + &bootstrap), &stopped("08:02:00"), &stopped("08:01:00")]);
+    let document =
+        analyze_as(&FILES, &[&(stopped("08:03:00") + &bootstrap), &stopped("08:02:00"), &stopped("08:01:00")]);
     assert_eq!(diagnoses(&document), [""; 0]);
     let outage = &document["cluster_outage"];
     assert_eq!(json!([outage["from"], outage["seconds"]]), json!(["2026-11-24T08:03:00", 132]));
@@ -226,14 +214,14 @@ fn views_are_read_from_rsyslog_lines_with_whole_seconds() {
     for line in primary_view("08:00:00", 1, &[1, 2, 3], &[]).lines() {
         log += &format!("2026-11-24T08:00:00+00:00 db1 mariadbd[31]: {}\n", line.replace('\t', "#011"));
     }
-    assert_eq!(analyze(&[&log])["now"].as_array().map(Vec::len), Some(3));
+    assert_eq!(analyze_as(&FILES, &[&log])["now"].as_array().map(Vec::len), Some(3));
 }
 
 #[test]
 fn log_rotated_after_a_death_does_not_vouch_for_the_dead_node() {
     let aborted = "[Warning] Aborted connection 7 to db: 'shop' user: 'app' host: 'web1' (Got an error reading communication packets)";
     let survivor = at("20:00:00", &[SYNCED, aborted]);
-    assert_eq!(analyze(&[&survivor, &survivor, &healthy()])["now"][2]["state"], "unknown");
+    assert_eq!(analyze_as(&FILES, &[&survivor, &survivor, &healthy()])["now"][2]["state"], "unknown");
 }
 
 #[test]
@@ -241,7 +229,7 @@ fn wrong_clock_does_not_turn_a_death_into_a_recovery() {
     let connected = "[Note] WSREP: ####### My UUID: 33333333-0000-1111-cccc-000000000003";
     let ahead = (healthy() + &at("08:00:00", &[connected])).replace(" 07:", " 09:").replace(" 08:", " 10:");
     let survivor = loss_of_db3("08:01", REFUSED);
-    let document = analyze(&[&survivor, &survivor, &ahead]);
+    let document = analyze_as(&FILES, &[&survivor, &survivor, &ahead]);
     assert_eq!(json!([document["verdict"], document["now"][2]["state"]]), json!(["failure", "unreachable"]));
 }
 
@@ -250,7 +238,7 @@ fn one_node_that_stops_is_no_cluster_outage() {
     let leaving = "[Note] WSREP: view(view_id(NON_PRIM,11111111-aaaa,1) memb {\n\t11111111-aaaa,0\n} joined {\n} left {\n\
                    } partitioned {\n\t22222222-bbbb,0\n\t33333333-cccc,0\n})";
     let log = at("08:00:00", &[SYNCED]) + &at("08:01:00", &[SHUTDOWN, leaving, SHUTDOWN_COMPLETE]);
-    assert!(analyze(&[&log])["cluster_outage"].is_null());
+    assert!(analyze_as(&FILES, &[&log])["cluster_outage"].is_null());
 }
 
 /// A warning that a starting server prints before its start line.
@@ -259,14 +247,14 @@ const EARLY_WARNING: &str = "[Warning] Could not increase number of max_open_fil
 #[test]
 fn kill_is_not_dated_by_the_warnings_of_the_next_start() {
     let log = healthy() + &at("09:00:00", &[EARLY_WARNING]) + &at("09:00:01", &[START]);
-    let document = analyze(&[&log]);
+    let document = analyze_as(&FILES, &[&log]);
     assert_eq!(diagnoses(&document), ["node-killed@db1"]);
     assert!(document["diagnoses"][0]["last_seen"].to_string().contains("08:00:00"), "{}", document["diagnoses"][0]);
 }
 
 /// Returns the diagnoses of the logs of one of MariaDB's own tests, and asserts that they do not count as a failure.
 fn recovered_diagnoses(name: &str) -> Vec<String> {
-    let document = analyze_case(name);
+    let document = analyze(&[incident(name)]);
     assert_ne!(document["verdict"], "failure", "{:?}", diagnoses(&document));
     diagnoses(&document)
 }
@@ -318,7 +306,11 @@ fn statement_that_fails_on_all_nodes_is_not_a_failure() {
         let ignored = format!("[Warning] WSREP: Ignoring error {details}, Error_code: 1146");
         let applied = format!("[ERROR] Slave SQL: Error {details}, Internal MariaDB error code: 1146");
         let (origin, applier) = (at("08:10:00", &[&ignored]), at("08:10:00", &[&applied, &ignored]));
-        assert_eq!(diagnoses(&analyze(&[&(healthy() + &origin), &(healthy() + &applier)])), [""; 0], "{query}");
+        assert_eq!(
+            diagnoses(&analyze_as(&FILES, &[&(healthy() + &origin), &(healthy() + &applier)])),
+            [""; 0],
+            "{query}"
+        );
     }
 }
 
@@ -349,7 +341,7 @@ fn first_bootstrap_is_not_combined_with_the_gcache_of_the_next_start() {
     let gcache = "[Note] WSREP: Recovering GCache ring buffer: version: 2, UUID: 45e04e09-0118-11f2-9856-ce920373267c, offset: 1280";
     let log = at("08:00:00", &[START, no_state, bootstrap, SYNCED, SHUTDOWN, SHUTDOWN_COMPLETE])
         + &at("08:00:04", &[START, gcache, bootstrap, SYNCED]);
-    assert_eq!(diagnoses(&analyze(&[&log])), [""; 0]);
+    assert_eq!(diagnoses(&analyze_as(&FILES, &[&log])), [""; 0]);
 }
 
 #[test]
@@ -358,9 +350,9 @@ fn missing_row_is_only_a_warning_while_the_applier_ignores_it() {
     let ignored =
         "[Warning] WSREP: Ignoring error 'Can't find record in 't1'' on Delete_rows_v1 event. Error_code: 1032";
     let log = healthy() + &at("08:10:00", &[missing, ignored]);
-    assert_eq!(diagnoses(&analyze(&[&log])), ["missing-row-ignored@db1"]);
+    assert_eq!(diagnoses(&analyze_as(&FILES, &[&log])), ["missing-row-ignored@db1"]);
 
     let left =
         "[ERROR] WSREP: Inconsistency detected: Inconsistent by consensus on 7c21d0aa-b7c1-11f1-9e02-52d1a04b66e3:9";
-    assert_eq!(analyze(&[&(log + &at("08:12:00", &[missing, left]))])["verdict"], "failure");
+    assert_eq!(analyze_as(&FILES, &[&(log + &at("08:12:00", &[missing, left]))])["verdict"], "failure");
 }

@@ -5,7 +5,8 @@ use std::fs::{self, File};
 
 use galera_rca_diagnosis::plan::{Action, Plan, Step};
 
-use super::plan_safety::{archive, fix, nodes_of, outline, parse, runbook};
+use super::plan_safety::{fix, nodes_of, outline, parse, runbook};
+use crate::support::incidents::incident;
 use crate::support::{Sandbox, repo_root};
 
 /// The files of an incident, which a test can cut and delete.
@@ -14,7 +15,7 @@ struct Evidence(Sandbox);
 impl Evidence {
     fn of(case: &str) -> Self {
         let sandbox = Sandbox::new();
-        let file = File::open(repo_root().join(archive(case))).expect("an archive");
+        let file = File::open(repo_root().join(incident(case))).expect("an archive");
         tar::Archive::new(liblzma::read::XzDecoder::new(file)).unpack(sandbox.path("case")).expect("its files");
         Self(sandbox)
     }
@@ -145,7 +146,7 @@ fn nodes_that_are_ahead_are_stopped_before_their_link_is_repaired() {
 #[test]
 fn a_kill_that_a_plan_asked_for_is_no_fault() {
     let case = "killed-as-the-plan-asked";
-    let document = Sandbox::new().run_at_root(&["--json", "--without=db3", &archive(case)]).json();
+    let document = Sandbox::new().run_at_root(&["--json", "--without=db3", &incident(case)]).json();
     let rules = Vec::from_iter(document["diagnoses"].as_array().expect("a list").iter().map(|fault| &fault["rule"]));
     assert!(!rules.iter().any(|rule| *rule == "node-killed" || *rule == "service-process-killed"), "{rules:?}");
     let steps = runbook(case, &["--without=db3"]);
@@ -172,14 +173,14 @@ fn an_unreachable_host_that_no_log_mentions_can_be_given_up() {
 
 #[test]
 fn a_joiner_whose_donors_are_still_desynced_is_a_failure() {
-    let output = Sandbox::new().run_at_root(&["--json", &archive("no-donor-because-of-desync")]);
+    let output = Sandbox::new().run_at_root(&["--json", &incident("no-donor-because-of-desync")]);
     assert_eq!((output.code, output.first_rule().as_deref()), (1, Some("sst-donor-desynced")));
 }
 
 #[test]
 fn a_time_window_does_not_change_the_plan_of_a_report() {
     let (sandbox, case) = (Sandbox::new(), "vote-lost-earlier");
-    let (input, output) = (repo_root().join(archive(case)), sandbox.path("report.json"));
+    let (input, output) = (repo_root().join(incident(case)), sandbox.path("report.json"));
     let input = input.to_string_lossy();
     sandbox.run(&["report", "--redact=off", "--since=2026-11-24T08:25", "--output=report.json", &input]);
     let mut report: serde_json::Value = serde_json::from_slice(&fs::read(output).expect("a report")).expect("JSON");
@@ -190,7 +191,7 @@ fn a_time_window_does_not_change_the_plan_of_a_report() {
 
 #[test]
 fn one_side_of_a_split_brain_gets_no_repair_without_the_log_of_the_other() {
-    let log = "tests/outages/isolated-half-with-ignore-sb/db1.log";
+    let log = "tests/incidents/quorum/isolated-half-with-ignore-sb/db1.log";
     let plans = Sandbox::new().run_at_root(&["runbook", "--json", log]).json();
     let plan: Plan = serde_json::from_value(plans[0].clone()).expect("a plan");
     assert!(plan.steps.iter().all(|step| !step.action.is_change()), "{}", plans[0]);

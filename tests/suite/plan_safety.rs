@@ -6,15 +6,9 @@ use galera_rca_diagnosis::plan::{Action, ClusterState, Plan, Step, plan, safety}
 use galera_rca_document::recovery::{Divergence, EvidenceGap, HostFacts, UniqueData};
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 
+use crate::support::incidents::incident;
 use crate::support::tmux::collapse_whitespace;
-use crate::support::{Sandbox, read_sample, repo_root};
-
-/// Returns the path of a case's evidence. Some cases are shared with the tests of the diagnosis.
-pub(super) fn archive(case: &str) -> String {
-    let shared = [format!("tests/topology/{case}.tar.xz"), format!("tests/hosts/{case}.tar.gz")];
-    let existing = shared.into_iter().find(|path| repo_root().join(path).exists());
-    existing.unwrap_or_else(|| format!("tests/plans/{case}.tar.xz"))
-}
+use crate::support::{Sandbox, read_sample};
 
 pub(super) fn parse(stdout: &[u8]) -> Vec<Step> {
     let plans: Vec<Plan> = serde_json::from_slice(stdout).expect("a list of plans");
@@ -22,7 +16,7 @@ pub(super) fn parse(stdout: &[u8]) -> Vec<Step> {
 }
 
 pub(super) fn runbook(case: &str, options: &[&str]) -> Vec<Step> {
-    parse(&Sandbox::new().run_at_root(&[&["runbook", "--json", archive(case).as_str()], options].concat()).stdout)
+    parse(&Sandbox::new().run_at_root(&[&["runbook", "--json", incident(case).as_str()], options].concat()).stdout)
 }
 
 /// Lists the steps that change something, and the last one, as in `Stop db1, db2`.
@@ -43,7 +37,7 @@ fn ends_by_offering(steps: &[Step], option: &str) -> bool {
 
 /// Returns the FIX section of the first screen on one line.
 pub(super) fn fix(case: &str) -> String {
-    let screen = Sandbox::new().run_at_root(&["--brief", "--width=120", &archive(case)]).text();
+    let screen = Sandbox::new().run_at_root(&["--brief", "--width=120", &incident(case)]).text();
     let lines = screen.lines().skip_while(|line| !line.starts_with("FIX"));
     let section: Vec<&str> = lines.take_while(|line| line.starts_with("FIX") || line.starts_with(' ')).collect();
     collapse_whitespace(&section.join(" "))
@@ -117,7 +111,7 @@ fn the_dump_of_a_pod_saves_something() {
 
 #[test]
 fn pods_without_positions_are_not_left_to_pc_recovery() {
-    let steps = runbook("rollout-stops-the-last-member", &[]);
+    let steps = runbook("rollout-stops-the-last-member-collected", &[]);
     assert!(nodes_of(&steps, Action::Start).is_empty(), "{:#?}", outline(&steps));
     assert!(!nodes_of(&steps, Action::RecoverPosition).is_empty(), "{:#?}", outline(&steps));
 }
@@ -159,7 +153,7 @@ fn the_arbitrator_is_stopped_and_started_where_needed() {
 
 #[test]
 fn a_leftover_does_not_make_its_node_the_donor() {
-    let output = Sandbox::new().run_at_root(&["compare", "--runbook", "--json", &archive("leftover-makes-the-donor")]);
+    let output = Sandbox::new().run_at_root(&["compare", "--runbook", "--json", &incident("leftover-makes-the-donor")]);
     let steps = parse(&output.stdout);
     assert_eq!(outline(&steps), ["Fix n3", "Verify n1, n2, n3"]);
     assert!(output.text().contains("data on n3 by an SST") && output.text().contains("--keep n1"), "{}", output.text());
@@ -175,14 +169,14 @@ fn a_time_window_does_not_change_the_plan() {
 
 #[test]
 fn a_vote_that_was_lost_before_the_time_window_is_still_a_failure() {
-    let output = Sandbox::new().run_at_root(&["--brief", "--since=2026-11-24T08:25", &archive("vote-lost-earlier")]);
+    let output = Sandbox::new().run_at_root(&["--brief", "--since=2026-11-24T08:25", &incident("vote-lost-earlier")]);
     assert_eq!(output.code, 1, "{}", output.text());
 }
 
 #[test]
 fn the_stale_log_of_a_rejoined_node_does_not_revive_a_split_brain() {
     let case = "stale-log-of-a-rejoined-node";
-    let screen = Sandbox::new().run_at_root(&["--brief", &archive(case)]).text();
+    let screen = Sandbox::new().run_at_root(&["--brief", &incident(case)]).text();
     assert!(!screen.starts_with("FAILURE   Split brain"), "{screen}");
     assert!(nodes_of(&runbook(case, &[]), Action::MoveDataAside).is_empty());
 }

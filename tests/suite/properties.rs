@@ -107,7 +107,7 @@ fn any_log() -> impl Strategy<Value = Vec<u8>> {
 }
 
 /// Runs the full analysis on `paths` and on `named`, which pairs node names with their logs.
-fn analyze(paths: &[PathBuf], named: &[(String, PathBuf)]) -> Document {
+fn read_in_session(paths: &[PathBuf], named: &[(String, PathBuf)]) -> Document {
     let mut session = Session::new(scanner());
     session.read(paths, named, 1, &|_, _| {});
     session.document()
@@ -337,7 +337,7 @@ proptest! {
         let paths = [directory.path().join("node1.log"), directory.path().join("node2.log")];
         fs::write(&paths[0], &first_log).expect("a file");
         fs::write(&paths[1], &second_log).expect("a file");
-        let document = analyze(&paths[..1], &[(name, paths[1].clone())]);
+        let document = read_in_session(&paths[..1], &[(name, paths[1].clone())]);
         for (format, report) in render_all(&document) {
             assert_terminal_safe(&report, format);
             let report = String::from_utf8(report).expect("UTF-8");
@@ -363,11 +363,11 @@ proptest! {
             fs::write(&path, log).expect("a file");
             paths.push(path);
         }
-        let first = render_all(&analyze(&paths, &[]));
+        let first = render_all(&read_in_session(&paths, &[]));
         paths.reverse();
-        prop_assert_eq!(&render_all(&analyze(&paths, &[])), &first);
+        prop_assert_eq!(&render_all(&read_in_session(&paths, &[])), &first);
         let rotation = rotation.index(paths.len());
         paths.rotate_left(rotation);
-        prop_assert_eq!(&render_all(&analyze(&paths, &[])), &first);
+        prop_assert_eq!(&render_all(&read_in_session(&paths, &[])), &first);
     }
 }

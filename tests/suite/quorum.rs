@@ -1,18 +1,11 @@
 //! Tests the explanations of lost quorum, waiting nodes, arbitrators, tied votes, time zones and the layout of a cluster.
 //!
-//! The archives in `tests/topology` hold the logs of real clusters with five members, two sites or an arbitrator.
+//! Its incidents have the logs of real clusters with five members, two sites or an arbitrator.
 
 use serde_json::{Value, json};
 
-use crate::support::{Sandbox, analyze_logs};
-
-fn archive(case: &str) -> String {
-    format!("tests/topology/{case}.tar.xz")
-}
-
-fn analyze(case: &str) -> Value {
-    Sandbox::new().run_at_root(&["analyze", "--format=json", &archive(case)]).json()
-}
+use crate::support::incidents::incident;
+use crate::support::{Sandbox, analyze, analyze_logs};
 
 fn join_lines(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
@@ -20,7 +13,7 @@ fn join_lines(text: &str) -> String {
 
 /// Returns the first screen at 80 columns as one line.
 fn first_screen(case: &str) -> String {
-    join_lines(&Sandbox::new().run_at_root(&["--brief", "--width=80", &archive(case)]).text())
+    join_lines(&Sandbox::new().run_at_root(&["--brief", "--width=80", &incident(case)]).text())
 }
 
 fn assert_contains(text: &str, phrases: &[&str]) {
@@ -31,7 +24,7 @@ fn assert_contains(text: &str, phrases: &[&str]) {
 
 /// Asserts the rule of the first diagnosis, and that its cause has the phrases in JSON and on the first screen.
 fn assert_cause(case: &str, rule: &str, phrases: &[&str]) -> Value {
-    let document = analyze(case);
+    let document = analyze(&[incident(case)]);
     let first = &document["diagnoses"][0];
     assert_eq!((&first["rule"], &document["verdict"]), (&json!(rule), &json!("failure")), "{}", first["cause"]);
     assert_contains(first["cause"].as_str().expect("a text"), phrases);
@@ -114,21 +107,21 @@ fn arbitrator_alone_is_not_a_cluster() {
 fn vote_of_one_against_one_proves_only_a_difference() {
     let case = "vote-of-one-against-one";
     assert_cause(case, "consistency-row-missing", &["one against one (garbd does not vote)", "db1 and db2 differ"]);
-    let runbook = join_lines(&Sandbox::new().run_at_root(&["runbook", &archive(case)]).text());
+    let runbook = join_lines(&Sandbox::new().run_at_root(&["runbook", &incident(case)]).text());
     assert!(!runbook.contains("only member with the right data"), "{runbook}");
 }
 
 #[test]
 fn node_of_another_cluster_is_warned_against_a_restart() {
     let case = "foreign-node-given-our-address";
-    let diagnoses = analyze(case)["diagnoses"].to_string();
+    let diagnoses = analyze(&[incident(case)])["diagnoses"].to_string();
     assert!(diagnoses.contains("\"different-history\"") && !diagnoses.contains("Increase gcache.size"), "{diagnoses}");
     assert_contains(&first_screen(case), &["another cluster", "wsrep_cluster_address"]);
 }
 
 #[test]
 fn time_zones_are_no_fault_and_are_shown_as_one() {
-    let document = analyze("three-time-zones");
+    let document = analyze(&[incident("three-time-zones")]);
     assert_eq!((&document["verdict"], &document["diagnoses"]), (&json!("healthy"), &json!([])));
     assert_contains(&first_screen("three-time-zones"), &["local time of fra1"]);
     // These logs cover a few minutes, but their zones are one and six hours apart.
@@ -139,7 +132,7 @@ fn time_zones_are_no_fault_and_are_shown_as_one() {
 
 #[test]
 fn flapping_link_is_named_when_it_splits_the_majority() {
-    let document = analyze("flapping-link-splits-the-majority");
+    let document = analyze(&[incident("flapping-link-splits-the-majority")]);
     assert_contains(document["diagnoses"][0]["cause"].as_str().expect("a text"), &["link to db5 was flapping"]);
     assert!(!document["diagnoses"].to_string().contains("quorum-lost-even-split"));
 }
@@ -157,7 +150,7 @@ fn death_does_not_explain_an_earlier_partition() {
 
 #[test]
 fn arbitrator_is_in_service_without_becoming_synced() {
-    let document = analyze("arbitrator-stays-in-state-primary");
+    let document = analyze(&[incident("arbitrator-stays-in-state-primary")]);
     assert_eq!(document["verdict"], "warning", "{}", document["diagnoses"][0]["cause"]);
 }
 
@@ -168,7 +161,7 @@ fn start_that_reaches_only_the_arbitrator_needs_a_bootstrap() {
 
 #[test]
 fn split_brain_of_running_servers_begins_with_the_partition() {
-    let document = analyze("split-brain-repaired-by-an-sst");
+    let document = analyze(&[incident("split-brain-repaired-by-an-sst")]);
     let diagnoses = document["diagnoses"].as_array().expect("an array");
     let split = diagnoses.iter().find(|diagnosis| diagnosis["rule"] == "two-primary-components");
     assert_eq!(split.expect("a split brain")["first_seen"], "2026-12-26T19:53:26");

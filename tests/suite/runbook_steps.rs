@@ -32,7 +32,8 @@ fn the_joiner_is_started_on_the_joiner_when_the_donor_is_at_fault() {
 #[test]
 fn the_observer_is_not_restarted_in_place_of_an_unknown_peer() {
     let log =
-        std::fs::read_to_string(repo_root().join("tests/field/vote-won-by-failing-appliers/db1.log")).expect("a log");
+        std::fs::read_to_string(repo_root().join("tests/incidents/consistency/vote-won-by-failing-appliers/db1.log"))
+            .expect("a log");
     let (until_result, _) = log.split_once("Winner: ").expect("the log has a vote");
     let sandbox = Sandbox::new();
     sandbox.write("db1.log", format!("{until_result}Winner: c09e28153568091d\n"));
@@ -62,7 +63,7 @@ fn sql_is_offered_as_an_alternative_only_on_a_running_server() {
 /// db3 lost the vote and then received an SST. The first part of the log of db1 does not say which node left.
 #[test]
 fn the_advice_to_keep_outvoted_data_applies_only_before_an_sst() {
-    let case = "tests/field/vote-won-by-failing-appliers";
+    let case = "tests/incidents/consistency/vote-won-by-failing-appliers";
     let log = std::fs::read_to_string(repo_root().join(case).join("db1.log")).expect("a log");
     let (until_result, _) = log.split_once("Winner: ").expect("the log has a vote");
     let sandbox = Sandbox::new();

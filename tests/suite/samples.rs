@@ -5,13 +5,11 @@
 //! committing.
 
 use std::collections::BTreeSet;
-use std::fs;
-use std::path::PathBuf;
 
-use serde::Deserialize;
 use serde_json::Value;
 
-use crate::support::{RunOutput, Sandbox, assert_snapshot, repo_root};
+use crate::support::incidents::{Incident, subdirectories};
+use crate::support::{RunOutput, Sandbox, assert_snapshot};
 
 /// Incidents that also have a Markdown snapshot: a warning, a firewall fault with alternative causes, and a certificate
 /// fault.
@@ -21,61 +19,17 @@ const MARKDOWN_INCIDENTS: [&str; 3] = ["gcache-too-small", "join-4567-rejected",
 /// inconsistency vote, a failed SST and a fault of a peer. The other incidents only have a summary.
 const FULL_JSON_INCIDENTS: [&str; 3] = ["incons-two-node", "sst-user-missing", "tls-untrusted-ca"];
 
-/// The contents of a sample's `incident.toml`.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-#[allow(dead_code, reason = "the unread keys document the sample and are required")]
-struct SampleIncident {
-    title: String,
-    origin: String,
-    server: String,
-    provider: String,
-    openssl: Option<String>,
-    transfer: String,
-    /// The fault that was injected into the cluster.
-    injected: String,
-    /// `None` for a healthy sample.
-    expected: Option<ExpectedDiagnosis>,
-    must_not: ForbiddenDiagnoses,
-}
-
-/// The diagnosis that must rank first.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct ExpectedDiagnosis {
-    rule: String,
-    node: String,
-    because: String,
-}
-
-/// Conclusions that would be wrong for a sample.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct ForbiddenDiagnoses {
-    /// Wrong conclusions in prose, for human readers.
-    claim: Vec<String>,
-    /// Ids of the rules that must not be diagnosed.
-    #[serde(default)]
-    rules: Vec<String>,
-}
-
 /// Loads the incidents in the subdirectories of `parent`, except `healthy`. Returns each with its path relative to the
 /// repository root, sorted by path.
-fn load_incidents(parent: &str) -> Vec<(String, SampleIncident)> {
-    let directory = repo_root().join(parent);
-    let mut paths: Vec<PathBuf> =
-        fs::read_dir(&directory).expect("samples").map(|entry| entry.expect("entry").path()).collect();
-    paths.sort();
-    paths
-        .into_iter()
-        .filter(|path| path.is_dir() && !path.ends_with("healthy"))
-        .map(|path| {
-            let file = path.join("incident.toml");
-            let text = fs::read_to_string(&file).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
-            let incident = toml::from_str(&text).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
-            (format!("{parent}/{}", path.file_name().expect("a name").to_string_lossy()), incident)
-        })
-        .collect()
+fn load_incidents(parent: &str) -> Vec<(String, Incident)> {
+    let mut incidents = Vec::new();
+    for directory in subdirectories(parent).into_iter().filter(|directory| !directory.ends_with("healthy")) {
+        let incident = Incident::load(&directory);
+        let description = [&incident.title, &incident.origin, &incident.server, &incident.provider, &incident.transfer];
+        assert!(description.iter().all(|value| value.is_some()), "{directory}: says too little");
+        incidents.push((directory, incident));
+    }
+    incidents
 }
 
 fn run_analyze(directory: &str, format: &str) -> RunOutput {
@@ -99,12 +53,16 @@ fn incidents_get_the_expected_diagnosis_and_match_snapshots() {
     let known_rules = rule_ids();
     for (directory, incident) in load_incidents("samples") {
         let expected = incident.expected.as_ref().unwrap_or_else(|| panic!("{directory}: no expected diagnosis"));
-        assert!(!incident.must_not.claim.is_empty() && !expected.because.is_empty(), "{directory}: says too little");
+        assert!(
+            !incident.must_not.claim.is_empty() && expected.because.as_ref().is_some_and(|reason| !reason.is_empty()),
+            "{directory}: says too little"
+        );
         let json = run_analyze(&directory, "json");
         let document = json.json();
         let first = &document["diagnoses"][0];
         let actual = (first["rule"].as_str(), first["node"].as_str());
-        assert_eq!(actual, (Some(expected.rule.as_str()), Some(expected.node.as_str())), "{directory}");
+        assert_eq!(actual, (expected.rule.as_deref(), expected.node.as_deref()), "{directory}");
+        assert!(expected.rule.is_some() && expected.node.is_some(), "{directory}: says too little");
         for rule in &incident.must_not.rules {
             assert!(known_rules.contains(rule), "{directory}: there is no rule {rule}");
             assert!(!diagnosed_rules(&document).contains(&rule.as_str()), "{directory}: must not claim {rule}");

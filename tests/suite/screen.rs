@@ -17,6 +17,7 @@ use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::Session;
 use textwrap::core::display_width;
 
+use crate::support::incidents::incident_directories;
 use crate::support::prerequisites::require_programs;
 use crate::support::{Sandbox, assert_snapshot, assert_terminal_safe, repo_root};
 
@@ -77,12 +78,10 @@ fn entries(directory: PathBuf) -> impl Iterator<Item = PathBuf> {
 
 #[test]
 fn every_case_fits_the_first_screen() {
-    let mut directories = Vec::from(
-        ["samples", "samples/healthy", "tests/field", "tests/tls", "tests/versions"].map(|name| repo_root().join(name)),
-    );
-    directories.extend(std::env::var_os("GALERA_RCA_CASES").iter().flat_map(std::env::split_paths));
+    let mut cases = Vec::from_iter(incident_directories().iter().map(|directory| repo_root().join(directory)));
+    cases.extend(std::env::var_os("GALERA_RCA_CASES").iter().flat_map(std::env::split_paths).flat_map(entries));
     let mut failures = Vec::new();
-    for case in directories.into_iter().flat_map(entries) {
+    for case in cases {
         let mut session = Session::new(&SCANNER);
         for log in entries(case).filter(|file| file.extension().is_some_and(|extension| extension == "log")) {
             session.feed(&log.to_string_lossy(), &fs::read(&log).expect("a log"));

@@ -2,11 +2,11 @@
 
 use serde_json::Value;
 
-use crate::support::{analyze_logs, repo_root};
+use crate::support::analyze_logs;
+use crate::support::incidents::read_incident;
 
 fn fixture(name: &str) -> String {
-    std::fs::read_to_string(repo_root().join("tests/field/ignore-sb-with-a-dead-peer").join(name))
-        .expect("the fixture exists")
+    read_incident(&format!("ignore-sb-with-a-dead-peer/{name}"))
 }
 
 const DB1: &str = "b862ca13-8118";

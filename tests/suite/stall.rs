@@ -34,7 +34,8 @@ const TABLE_LOCK_CASE: &str = "lock-tables-write";
 
 /// Returns the name and contents of each node's snapshot file in a fixture, sorted by name.
 fn snapshot_files(case: &str) -> Vec<(String, String)> {
-    let files = fs::read_dir(repo_root().join("tests/stall").join(case)).expect("shipped").flatten();
+    let files = fs::read_dir(repo_root().join("tests/incidents/stall").join(case)).expect("shipped").flatten();
+    let files = files.filter(|file| file.file_name() != "incident.toml");
     let read =
         |file: fs::DirEntry| (file.file_name().display().to_string(), fs::read_to_string(file.path()).expect("text"));
     let mut snapshots: Vec<_> = files.map(read).collect();

@@ -75,7 +75,7 @@ pub(super) fn long_log(incident: &str, node: u8, split_time: NaiveDateTime) -> S
 }
 
 /// Returns the JSON document. An index makes the session read every line.
-fn analyze(paths: &[PathBuf], window: TimeWindow, reads_all: bool) -> Value {
+fn read_in_session(paths: &[PathBuf], window: TimeWindow, reads_all: bool) -> Value {
     let mut session = Session::with_settings(&SCANNER, SessionSettings { window, ..SessionSettings::default() });
     if reads_all {
         session.enable_index(Arc::new(InMemoryBlockStore));
@@ -134,7 +134,7 @@ proptest! {
             paths.push(sandbox.write("db.log.1", rotated.concat()));
         }
         let window = TimeWindow { since: Some(since), until: has_until.then(|| since + TimeDelta::seconds(5)) };
-        let (partial, full) = (analyze(&paths, window, false), analyze(&paths, window, true));
+        let (partial, full) = (read_in_session(&paths, window, false), read_in_session(&paths, window, true));
         for field in ["diagnoses", "verdict", "now", "unexplained"] {
             prop_assert_eq!(&partial[field], &full[field], "{}", field);
         }
@@ -186,7 +186,7 @@ proptest! {
         until_seconds in prop::option::of(0..200_i64),
         rotation in prop::option::of(any::<prop::sample::Index>()),
     ) {
-        let recording = Recording::load(&repo_root().join("tests/chaos"));
+        let recording = Recording::load(&repo_root().join("tests/incidents/random/chaos"));
         let (logs, end) = padded_chaos_logs(&recording, checkpoint.index(recording.checkpoints.len()));
         let sandbox = Sandbox::new();
         let mut paths = Vec::new();
@@ -199,7 +199,7 @@ proptest! {
         }
         let since = end + TimeDelta::seconds(since_seconds);
         let window = TimeWindow { since: Some(since), until: until_seconds.map(|seconds| since + TimeDelta::seconds(seconds)) };
-        let (partial, full) = (analyze(&paths, window, false), analyze(&paths, window, true));
+        let (partial, full) = (read_in_session(&paths, window, false), read_in_session(&paths, window, true));
         // The exit status follows from the verdict and the coverage.
         for field in ["verdict", "now", "coverage", "diagnoses"] {
             prop_assert_eq!(&partial[field], &full[field], "{}", field);
@@ -209,7 +209,7 @@ proptest! {
 
 #[test]
 fn padded_chaos_logs_are_read_only_in_part() {
-    let recording = Recording::load(&repo_root().join("tests/chaos"));
+    let recording = Recording::load(&repo_root().join("tests/incidents/random/chaos"));
     let (logs, end) = padded_chaos_logs(&recording, recording.checkpoints.len() - 1);
     let sandbox = Sandbox::new();
     sandbox.write("node1.log", &logs[0].1);
@@ -226,7 +226,7 @@ fn no_record_with_a_lasting_event_can_be_skipped() {
     let mut texts: Vec<String> =
         rules.flat_map(|compiled| compiled.rule.examples.iter().map(|example| example.log.clone())).collect();
     texts.extend(INCIDENTS.iter().flat_map(|incident| (1..=3).map(|node| sample(incident, node))));
-    texts.extend(Recording::load(&repo_root().join("tests/chaos")).logs.into_values());
+    texts.extend(Recording::load(&repo_root().join("tests/incidents/random/chaos")).logs.into_values());
     let mut missed = Vec::new();
     for record in texts.iter().flat_map(|text| records(text.as_bytes())).filter(|record| !may_affect_state(record.raw))
     {

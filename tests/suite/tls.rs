@@ -106,7 +106,7 @@ fn rule_ids(diagnoses: &[Value]) -> Vec<&str> {
 
 #[test]
 fn each_case_has_exactly_one_cause() {
-    let directory = repo_root().join("tests/tls").display().to_string();
+    let directory = repo_root().join("tests/incidents/tls").display().to_string();
     for (inputs, rule) in CASES.iter().chain(NODE3_CASES) {
         assert_eq!(rule_ids(&diagnoses(&Sandbox::new(), &directory, inputs)), [*rule], "{inputs}");
     }
@@ -118,7 +118,7 @@ fn node_at_fault_is_found_in_the_wording_of_every_release() {
     require_programs(&["python3"]);
     let sandbox = Sandbox::new();
     let mut respell = Command::new("python3");
-    respell.current_dir(repo_root()).args(["scripts/respell_tls.py", "tests/tls"]).arg(sandbox.path("as"));
+    respell.current_dir(repo_root()).args(["scripts/respell_tls.py", "tests/incidents/tls"]).arg(sandbox.path("as"));
     assert!(respell.output().expect("python3 runs").status.success());
     let newest = fs::read_to_string(sandbox.path("as/debian-sid/not-yet-valid/node1.log")).expect("a log");
     assert!(newest.contains("failed (SSL routines): certificate is not yet valid or the system clock"));

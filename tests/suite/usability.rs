@@ -26,7 +26,7 @@ fn fix_names_the_option_and_bootstraps_a_cluster_that_is_down() {
 fn fix_names_the_node_and_the_cluster_name() {
     let screen = words(&["--brief", "samples/addr-cluster-name-mismatch"]);
     assert_contains(&screen, "FIX On node3, set wsrep_cluster_name to 'prod_galera'.");
-    let plan = words(&["runbook", "tests/plans/garbd-wrong-group.tar.xz"]);
+    let plan = words(&["runbook", "tests/incidents/startup/garbd-wrong-group/evidence.tar.xz"]);
     assert_contains(&plan, "set the group option to '");
 }
 

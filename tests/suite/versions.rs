@@ -34,9 +34,10 @@ const CASES: &[(&str, &str, &str)] = &[
 
 /// Runs `command` on copies of a fixture's logs, each passed through `change` first.
 fn run_on_case(command: &[&str], case: &str, change: impl Fn(String) -> String) -> RunOutput {
-    let (sandbox, path) = (Sandbox::new(), repo_root().join("tests/versions").join(case));
-    let logs =
+    let (sandbox, path) = (Sandbox::new(), repo_root().join("tests/incidents/versions").join(case));
+    let mut logs =
         fs::read_dir(&path).map_or(vec![path], |entries| entries.map(|entry| entry.expect("a file").path()).collect());
+    logs.retain(|log| !log.ends_with("incident.toml"));
     let copies = logs.iter().map(|log| {
         let name = log.file_name().expect("a name").to_string_lossy();
         sandbox.write(&name, change(fs::read_to_string(log).expect("a log"))).display().to_string()

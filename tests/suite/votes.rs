@@ -2,11 +2,11 @@
 
 use serde_json::Value;
 
-use crate::support::{Sandbox, analyze_logs, repo_root};
+use crate::support::incidents::{incident, read_incident};
+use crate::support::{analyze, analyze_logs};
 
 fn fixture(name: &str) -> String {
-    std::fs::read_to_string(repo_root().join("tests/field/vote-won-by-failing-appliers").join(name))
-        .expect("the fixture exists")
+    read_incident(&format!("vote-won-by-failing-appliers/{name}"))
 }
 
 const DUPLICATE_KEY: &str = "Duplicate entry '1' for key 'PRIMARY', Error_code: 1062";
@@ -82,22 +82,20 @@ fn nobody_is_outvoted_when_a_statement_fails_on_all_members() {
 /// The order of the votes depends on timing, so the first vote in a log may be that of another winner.
 #[test]
 fn a_winner_is_not_blamed_for_its_vote_in_the_log_of_another_winner() {
-    let document = analyze_recording("vote-of-another-winner-first", &["node1", "node2", "node3"]);
+    let document = analyze(&named_logs("vote-of-another-winner-first", &["node1", "node2", "node3"]));
     assert_eq!(blamed_for_votes(&document), ["node3"], "{:#}", document["diagnoses"]);
 }
 
 /// Without `wsrep_node_name`, both servers on one host have its name.
 #[test]
 fn a_shared_node_name_does_not_make_the_winner_the_loser() {
-    let document = analyze_recording("vote-between-namesakes", &["node1", "node2"]);
+    let document = analyze(&named_logs("vote-between-namesakes", &["node1", "node2"]));
     assert_eq!(blamed_for_votes(&document), ["node2"], "{:#}", document["diagnoses"]);
 }
 
-/// Analyzes the logs of `nodes` in a directory of `tests/field`, naming each node after its file.
-fn analyze_recording(name: &str, nodes: &[&str]) -> Value {
-    let inputs: Vec<String> = nodes.iter().map(|node| format!("--node={node}=tests/field/{name}/{node}.log")).collect();
-    let arguments: Vec<&str> = ["analyze", "--json"].into_iter().chain(inputs.iter().map(String::as_str)).collect();
-    serde_json::from_str(&Sandbox::new().run_at_root(&arguments).text()).expect("a JSON report")
+/// Returns the arguments for the logs of `nodes` in an incident, which name each node after its file.
+fn named_logs(name: &str, nodes: &[&str]) -> Vec<String> {
+    nodes.iter().map(|node| format!("--node={node}={}/{node}.log", incident(name))).collect()
 }
 
 /// Returns the node of each failure in the category `consistency`.

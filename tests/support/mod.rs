@@ -10,12 +10,14 @@ pub(crate) mod cluster;
 pub(crate) mod collected;
 pub(crate) mod episode;
 pub(crate) mod follower;
+pub(crate) mod incidents;
 pub(crate) mod option_files;
 pub(crate) mod pki;
 pub(crate) mod prerequisites;
 pub(crate) mod seeded;
 pub(crate) mod tmux;
 
+use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
@@ -49,7 +51,21 @@ pub(crate) fn analyze_logs(logs: &[(&str, String)]) -> Value {
     for (node, text) in logs {
         sandbox.write(&format!("{node}.log"), text);
     }
-    sandbox.run(&["analyze", "--format=json", "."]).json()
+    sandbox.analyze(&["."])
+}
+
+/// Writes each log under the name at the same index of `files`, analyzes them and returns the JSON document.
+pub(crate) fn analyze_as(files: &[&str], logs: &[&str]) -> Value {
+    let (sandbox, files) = (Sandbox::new(), &files[..logs.len()]);
+    for (file, log) in files.iter().zip(logs) {
+        sandbox.write(file, log);
+    }
+    sandbox.analyze(files)
+}
+
+/// Runs `analyze` in the repository root, and returns the JSON document.
+pub(crate) fn analyze(arguments: &[impl AsRef<OsStr>]) -> Value {
+    Sandbox::new().analyze_in(repo_root(), arguments)
 }
 
 /// An empty temporary working directory and a separate empty home directory, both removed on drop.
@@ -102,6 +118,15 @@ impl Sandbox {
     /// Runs the binary in the working directory.
     pub(crate) fn run(&self, arguments: &[&str]) -> RunOutput {
         run_command(self.command().args(arguments))
+    }
+
+    /// Runs `analyze` in the working directory, and returns the JSON document.
+    pub(crate) fn analyze(&self, arguments: &[impl AsRef<OsStr>]) -> Value {
+        self.analyze_in(self.work.path(), arguments)
+    }
+
+    fn analyze_in(&self, directory: &Path, arguments: &[impl AsRef<OsStr>]) -> Value {
+        run_command(self.command().current_dir(directory).args(["analyze", "--format=json"]).args(arguments)).json()
     }
 
     /// Runs the binary in the repository root, where `samples/` is.

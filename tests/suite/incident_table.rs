@@ -1,0 +1,169 @@
+//! Runs every labeled incident, and compares the answers with one table; see `tests/incidents/README.md`.
+
+use std::collections::BTreeSet;
+use std::num::NonZero;
+use std::sync::Mutex;
+use std::thread;
+
+use regex::Regex;
+use serde_json::Value;
+
+use super::follow::scanner;
+use crate::support::incidents::{Expected, Incident, evidence_in, incident_directories};
+use crate::support::{RunOutput, Sandbox, assert_snapshot, repo_root, run_command};
+
+const HEADER: &str = "incident | truth | verdict | first diagnosis | data | plan";
+
+#[test]
+fn every_incident_has_the_recorded_answers() {
+    let pending = Mutex::new(incident_directories());
+    let rows = Mutex::new(Vec::new());
+    let take_next = || pending.lock().expect("no panic").pop();
+    thread::scope(|scope| {
+        for _ in 0..thread::available_parallelism().map_or(1, NonZero::get) {
+            scope.spawn(|| {
+                while let Some(directory) = take_next() {
+                    let text = rows_of(&directory).join("\n");
+                    rows.lock().expect("no panic").push((directory, text));
+                }
+            });
+        }
+    });
+    let mut rows = rows.into_inner().expect("no panic");
+    rows.sort();
+    let rows = Vec::from_iter(rows.into_iter().map(|(_, text)| text));
+    assert_snapshot("incident_table", &format!("{HEADER}\n{}", rows.join("\n")));
+}
+
+#[test]
+fn incidents_have_unique_names_and_name_only_existing_rules() {
+    let mut names = BTreeSet::new();
+    for directory in incident_directories() {
+        for rule in &Incident::load(&directory).must_not.rules {
+            assert!(scanner().table.rule_by_id(rule).is_some(), "{directory}: there is no rule {rule}");
+        }
+        if directory.starts_with("tests/") {
+            let name = directory.rsplit('/').next().unwrap_or_default().to_owned();
+            assert!(names.insert(name), "{directory}: another subject has an incident with this name");
+        }
+    }
+}
+
+/// Returns the rows of one incident: its evidence, each variant, and the plan for each node in `keep`.
+fn rows_of(directory: &str) -> Vec<String> {
+    let mut incident = Incident::load(directory);
+    if directory.starts_with("samples/healthy/") {
+        incident.expected =
+            Some(Expected { verdict: Some("healthy|warning|unknown".to_owned()), ..Expected::default() });
+    }
+    let name = directory.trim_start_matches("tests/incidents/");
+    let command = incident.command.as_deref().unwrap_or("analyze");
+    let arguments = incident.arguments.unwrap_or_else(|| vec![evidence_in(directory).unwrap_or(".").to_owned()]);
+
+    let row = |label: &str, arguments: &[String], expected: Option<&Expected>| {
+        let document = run(directory, &[command], arguments).json();
+        let truth = judge(&document, expected, &incident.must_not.rules);
+        let (verdict, data) = (text(&document["verdict"]), text(&document["data"]["answer"]));
+        let plan = plan_outline(directory, command, arguments);
+        format!("{label} | {truth} | {verdict} | {} | {data} | {plan}", describe(&document["diagnoses"][0]))
+    };
+    let mut rows = vec![row(name, &arguments, incident.expected.as_ref())];
+    for variant in &incident.variants {
+        let label = format!("{name} {}", variant.arguments.join(" "));
+        rows.push(row(&label, &variant.arguments, variant.expected.as_ref()));
+    }
+    for node in &incident.keep {
+        let option = format!("--keep={node}");
+        let plan = plan_outline(directory, command, &[&arguments[..], std::slice::from_ref(&option)].concat());
+        rows.push(format!("{name} {option} | - | - | - | - | {plan}"));
+    }
+    rows
+}
+
+fn run(directory: &str, command: &[&str], arguments: &[String]) -> RunOutput {
+    let sandbox = Sandbox::new();
+    let mut program = sandbox.command();
+    program.current_dir(repo_root().join(directory)).args(command).arg("--format=json");
+    if matches!(command, ["analyze" | "runbook"]) {
+        // The year of a syslog line would otherwise depend on the date of the test run.
+        program.arg("--year=2026");
+    }
+    let output = run_command(program.args(arguments));
+    assert!(!output.stdout.is_empty(), "{directory} {command:?} {arguments:?}: {}", output.stderr);
+    output
+}
+
+/// Lists the action and the nodes of each step. The steps of branches are left out.
+fn plan_outline(directory: &str, command: &str, arguments: &[String]) -> String {
+    let plan_command: &[&str] = if command == "compare" { &["compare", "--runbook"] } else { &["runbook"] };
+    let plans = run(directory, plan_command, arguments).json();
+    let mut steps = Vec::new();
+    for plan in plans.as_array().expect("a list of plans") {
+        for step in plan["steps"].as_array().expect("a list of steps") {
+            let nodes = Vec::from_iter(step["nodes"].as_array().into_iter().flatten().map(text));
+            steps.push(format!("{} {}", text(&step["action"]), nodes.join(",")).trim_end().to_owned());
+        }
+    }
+    if steps.is_empty() { "-".to_owned() } else { steps.join("; ") }
+}
+
+/// Returns `ok`, `unlabeled`, or `MISS` with each expectation that the document does not meet.
+fn judge(document: &Value, expected: Option<&Expected>, forbidden_rules: &[String]) -> String {
+    let diagnoses = document["diagnoses"].as_array().expect("a list of diagnoses");
+    let mut misses = expected.map_or_else(Vec::new, |expected| unmet_expectations(document, expected));
+    for rule in forbidden_rules {
+        if diagnoses.iter().any(|diagnosis| diagnosis["rule"] == **rule) {
+            misses.push(format!("no {rule}"));
+        }
+    }
+    if !misses.is_empty() {
+        return format!("MISS, expected {}", misses.join(" and ").replace('|', "/"));
+    }
+    if expected.is_none() && forbidden_rules.is_empty() { "unlabeled" } else { "ok" }.to_owned()
+}
+
+fn unmet_expectations(document: &Value, expected: &Expected) -> Vec<String> {
+    let first = &document["diagnoses"][0];
+    let mut misses = Vec::new();
+    for (name, pattern, actual) in [
+        ("verdict", &expected.verdict, &document["verdict"]),
+        ("rule", &expected.rule, &first["rule"]),
+        ("data", &expected.data, &document["data"]["answer"]),
+    ] {
+        let Some(pattern) = pattern else { continue };
+        if !is_whole_match(pattern, text(actual)) {
+            misses.push(format!("{name} {pattern}"));
+        }
+    }
+    if let Some(node) = expected.node.as_ref().filter(|node| first["node"] != **node) {
+        misses.push(format!("node {node}"));
+    }
+    let diagnoses = document["diagnoses"].as_array().expect("a list of diagnoses");
+    if expected.no_fault && diagnoses.iter().any(|diagnosis| diagnosis["severity"] != "info") {
+        misses.push("no fault".to_owned());
+    }
+    let mut faulty_nodes = Vec::new();
+    for fault in expected.any_of.iter().filter(|fault| is_whole_match(&fault.rule, text(&first["rule"]))) {
+        faulty_nodes.extend(fault.nodes.iter().map(String::as_str));
+    }
+    if !expected.any_of.is_empty() && !text(&first["node"]).split(", ").all(|node| faulty_nodes.contains(&node)) {
+        misses.push("an injected fault first".to_owned());
+    }
+    misses
+}
+
+fn is_whole_match(pattern: &str, value: &str) -> bool {
+    Regex::new(&format!("^(?:{pattern})$")).expect("a regular expression").is_match(value)
+}
+
+fn describe(diagnosis: &Value) -> String {
+    if diagnosis.is_null() {
+        return "-".to_owned();
+    }
+    let status = if diagnosis["in_service_since"].is_null() { "open" } else { "resolved" };
+    format!("{} on {} ({status})", text(&diagnosis["rule"]), text(&diagnosis["node"]))
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or("-")
+}
