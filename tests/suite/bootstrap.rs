@@ -299,22 +299,30 @@ fn every_printed_start_of_a_server_names_its_user() {
         }
     }
     assert!(files.len() > 900, "the rules are found");
-    let starts = ["mariadbd --", "mysqld --", "mariadb-install-db --", "mysql_install_db --"];
+    let starts = ["mariadbd --", "mysqld --", "{server} --", "mariadb-install-db --", "mysql_install_db --"];
+    let programs = include_str!("../../rules/tables/platforms/programs.toml");
+    let recover_options = programs.lines().find_map(|line| line.strip_prefix("recover_options = \"")).expect("options");
+    let mut starts_in_plans = 0;
     let harmless = ["--version", "--help", "--verbose", "--user="];
     for path in files {
-        let text = std::fs::read_to_string(&path).expect("UTF-8");
+        let text = std::fs::read_to_string(&path).expect("UTF-8").replace("{recover_options}", recover_options);
+        let has_plan_commands = path.parent().is_some_and(|directory| directory.ends_with("tables/platforms"));
         let line_prefixes = ["step ", "run ", "check ", "text ", "paste ", "`", "    "];
-        for line in text.lines().filter(|line| line_prefixes.iter().any(|key| line.starts_with(key))) {
+        for line in
+            text.lines().filter(|line| has_plan_commands || line_prefixes.iter().any(|key| line.starts_with(key)))
+        {
             for start in starts {
                 for (offset, _) in line.match_indices(start) {
                     let option = &line[offset + start.len() - 2..];
                     let is_safe = harmless.iter().any(|known| option.starts_with(known))
                         || option.split([',', ';', ')', '"']).next().is_some_and(|command| command.contains("--user="));
                     assert!(is_safe, "{}: {line}", path.display());
+                    starts_in_plans += usize::from(has_plan_commands);
                 }
             }
         }
     }
+    assert!(starts_in_plans >= 8, "only {starts_in_plans} starts were found in the commands of plans");
 }
 
 /// The real state of a node, of which the program sees only a part.

@@ -90,7 +90,7 @@ fn unknown_line_is_reported_with_similar_messages() {
     let ran = Sandbox::new().run(&["explain", "WSREP: no nodes comming from the prim vue"]);
     assert_eq!(ran.code, 1);
     assert!(ran.text().contains("no rule or event matches"), "{}", ran.text());
-    assert!(ran.text().contains("prim"), "{}", ran.text());
+    assert!(ran.text().contains("(start-waits-for-primary)"), "{}", ran.text());
     let ran = Sandbox::new().run(&["explain", "zyx wvu"]);
     assert!(ran.text().contains("no similar messages found"), "{}", ran.text());
 }
@@ -138,6 +138,7 @@ fn terms_are_explained_and_their_references_exist() {
 
 #[test]
 fn rules_with_conditions_are_marked_as_needing_more_evidence() {
+    let mut checked_rules = 0;
     for rule in SCANNER.table.rules.iter().map(|compiled| &compiled.rule) {
         if rule.threshold.is_none()
             && rule.releases.is_empty()
@@ -147,10 +148,14 @@ fn rules_with_conditions_are_marked_as_needing_more_evidence() {
         }
         let messages =
             rule.examples.iter().flat_map(|example| explain_text(&SCANNER, example.log.as_bytes(), 2026).messages);
-        let mut meanings =
-            messages.flat_map(|message| message.meanings).filter(|meaning| meaning.rule.as_ref() == Some(&rule.id));
-        assert!(meanings.all(|meaning| meaning.needs_more && !meaning.needs.is_empty()), "{}", rule.id);
+        let meanings = Vec::from_iter(
+            messages.flat_map(|message| message.meanings).filter(|meaning| meaning.rule.as_ref() == Some(&rule.id)),
+        );
+        assert!(meanings.iter().all(|meaning| meaning.needs_more && !meaning.needs.is_empty()), "{}", rule.id);
+        checked_rules += usize::from(!meanings.is_empty());
     }
+    // A rule that matches only a derived event is not the meaning of any single line.
+    assert!(checked_rules >= 150, "only {checked_rules} rules with conditions were explained");
 }
 
 #[test]
