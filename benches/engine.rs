@@ -36,7 +36,7 @@ fn padded_table(rule_count: usize) -> RuleTable {
                 .expect("a rule"),
         );
     }
-    RuleTable::new(rules).expect("they compile")
+    galera_rca_builtin::compile(rules).expect("they compile")
 }
 
 fn bench_line_prefix(criterion: &mut Criterion) {
@@ -95,7 +95,7 @@ fn bench_rule_areas(criterion: &mut Criterion) {
     for (name, areas) in [("core", &CORE_AREAS[..]), ("all", &[])] {
         let mut rules = galera_rca_builtin::rules(&[]).expect("built in");
         rules.retain(|loaded| areas.is_empty() || areas.contains(&loaded.rule.area.as_str()));
-        let scanner = Scanner::new(RuleTable::new(rules).expect("they compile")).expect("they fit");
+        let scanner = Scanner::new(galera_rca_builtin::compile(rules).expect("they compile")).expect("they fit");
         let mut scratch = ScanScratch::default();
         group.bench_with_input(BenchmarkId::from_parameter(name), &text, |bencher, text| {
             bencher.iter(|| {

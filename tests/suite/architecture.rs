@@ -155,6 +155,19 @@ fn each_crate_depends_only_on_lower_layers() {
     }
 }
 
+/// `builtin` is compiled again whenever a rule changes, and so is every crate that depends on it.
+#[test]
+fn editing_a_rule_does_not_recompile_the_analysis() {
+    let mut tree = Command::new(env!("CARGO"));
+    tree.args(["tree", "--frozen", "--workspace", "--prefix=none", "--edges=normal,build"]);
+    let output = tree.arg("--invert=galera-rca-builtin").current_dir(repo_root()).output().expect("cargo runs");
+    let dependents = String::from_utf8_lossy(&output.stdout);
+    assert!(dependents.contains("galera-rca-session "), "{}", String::from_utf8_lossy(&output.stderr));
+    for name in ["scan", "model", "diagnosis"] {
+        assert!(!dependents.contains(&format!("galera-rca-{name} ")), "{name} depends on builtin:\n{dependents}");
+    }
+}
+
 /// Otherwise `cargo test` would compile most crates again after `cargo run`.
 #[test]
 fn development_dependencies_enable_no_further_features() {

@@ -3,8 +3,8 @@
 
 use std::sync::LazyLock;
 
-use galera_rca_diagnosis::diagnose::guess::similar_rules;
 use galera_rca_report::explain::explain_text;
+use galera_rca_report::explain::guess::similar_rules;
 use galera_rca_rules::schema::{Role, Rule};
 use galera_rca_rules::similarity::wordings;
 use galera_rca_rules::terms::extract_terms;

@@ -24,16 +24,25 @@ static TABLE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/table.bin"));
 static SHARED_FILES: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/shared.bin"));
 static SIMILARITY_INDEX: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/similarity.bin"));
 
-/// How often each four-byte sequence occurs in healthy logs, by hash slot. The prefilter indexes each literal by its
-/// rarest sequence.
-pub static GRAM_COUNTS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/grams.bin"));
+/// The value of [`RuleTable::gram_counts`].
+static GRAM_COUNTS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/grams.bin"));
 
 /// Returns the compiled table of the built-in rules and the rules in `directories`. See [`rules`] for their precedence.
 ///
 /// # Errors
 /// Fails if a directory or file cannot be read, or if a rule is invalid.
 pub fn rule_table(directories: &[PathBuf]) -> Result<RuleTable, RuleError> {
-    if directories.is_empty() { embedded_table() } else { RuleTable::new(rules(directories)?) }
+    if directories.is_empty() { embedded_table() } else { compile(rules(directories)?) }
+}
+
+/// Compiles any rules into a table that has the gram counts of healthy logs, which make scanning faster.
+///
+/// # Errors
+/// Fails if a rule is invalid.
+pub fn compile(rules: Vec<LoadedRule>) -> Result<RuleTable, RuleError> {
+    let mut table = RuleTable::new(rules)?;
+    table.gram_counts = GRAM_COUNTS;
+    Ok(table)
 }
 
 /// Returns the built-in rules and the rules in `directories`, sorted by id.
@@ -59,7 +68,9 @@ pub fn similarity_index() -> Option<SimilarityIndex> {
 }
 
 fn embedded_table() -> Result<RuleTable, RuleError> {
-    postcard::from_bytes(TABLE).map_err(RuleError::Embedded)
+    let mut table: RuleTable = postcard::from_bytes(TABLE).map_err(RuleError::Embedded)?;
+    table.gram_counts = GRAM_COUNTS;
+    Ok(table)
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::duration;
 use super::error::{RuleError, RuleFileError};
+use super::frequency::SLOT_COUNT;
 use super::grams::{GramIndex, LiteralError};
 use super::literal::Prefilter;
 use super::packed::{LazyList, PackedSlices, saturating_u32};
@@ -72,6 +73,15 @@ pub struct RuleTable {
     pub errnos: Vec<FieldFilter>,
     /// The result of [`Self::index_literals`], if it was computed at build time.
     pub literals: Option<GramIndex>,
+    /// How often each four-byte sequence occurs in healthy logs, by hash slot. The prefilter indexes each literal by its
+    /// rarest sequence, so the counts affect only the speed. They are all zero unless the table's creator sets them.
+    #[serde(skip, default = "no_gram_counts")]
+    pub gram_counts: &'static [u8],
+}
+
+fn no_gram_counts() -> &'static [u8] {
+    static ZEROS: [u8; SLOT_COUNT] = [0; SLOT_COUNT];
+    &ZEROS
 }
 
 /// A rule with its references resolved to groups and its durations parsed.
@@ -189,6 +199,7 @@ impl RuleTable {
             match_id_count: condition_events.next_id,
             errnos: Vec::new(),
             literals: None,
+            gram_counts: no_gram_counts(),
         };
         table.evaluation_order = table.dependency_order();
         let referenced = table.referenced_by_conditions();

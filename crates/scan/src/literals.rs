@@ -22,6 +22,8 @@ pub(crate) struct LiteralSearcher {
     rule_index: GramIndex,
     /// The built-in literals with the numbers that their hits report.
     builtins: Vec<(&'static str, u32)>,
+    /// The gram counts of the rule table.
+    gram_counts: &'static [u8],
     /// Index of the built-in literals, built on demand.
     builtin_index: OnceLock<Option<GramIndex>>,
     /// Index of all literals, built on demand.
@@ -35,11 +37,16 @@ impl LiteralSearcher {
     ///
     /// # Errors
     /// Fails if `GramIndex::new` would reject the built-in literals, for example because one is too short.
-    pub(crate) fn new(rule_index: GramIndex, builtins: Vec<(&'static str, u32)>) -> Result<Self, LiteralError> {
+    pub(crate) fn new(
+        rule_index: GramIndex,
+        builtins: Vec<(&'static str, u32)>,
+        gram_counts: &'static [u8],
+    ) -> Result<Self, LiteralError> {
         GramIndex::check(&builtins)?;
         Ok(Self {
             rule_index,
             builtins,
+            gram_counts,
             builtin_index: OnceLock::new(),
             combined_index: OnceLock::new(),
             searched_bytes: AtomicUsize::new(0),
@@ -54,11 +61,8 @@ impl LiteralSearcher {
             return combined.find(text, out);
         }
         let before = self.searched_bytes.fetch_add(text.len(), Ordering::Relaxed);
-        let index = || {
-            self.builtin_index
-                .get_or_init(|| GramIndex::new(self.builtins.clone(), galera_rca_builtin::GRAM_COUNTS).ok())
-                .as_ref()
-        };
+        let index =
+            || self.builtin_index.get_or_init(|| GramIndex::new(self.builtins.clone(), self.gram_counts).ok()).as_ref();
         match (before + text.len() > MAX_UNINDEXED_BYTES).then(index).flatten() {
             Some(index) => index.find(text, out),
             None => {
@@ -80,7 +84,7 @@ impl LiteralSearcher {
 
     /// Builds the combined index, avoiding n-grams that are frequent in `sample`, a part of the current log.
     fn build_combined_index(&self, sample: &[u8]) {
-        let mut frequencies = galera_rca_builtin::GRAM_COUNTS.to_vec();
+        let mut frequencies = self.gram_counts.to_vec();
         sample.array_windows().map(slot).for_each(|slot| frequencies[slot] = frequencies[slot].saturating_add(1));
         if let Ok(combined) = GramIndex::new([self.rule_index.to_pairs(), self.builtins.clone()].concat(), &frequencies)
         {
@@ -103,7 +107,8 @@ mod tests {
     fn matches_in_text_order(literals: &[&str], text: &str) -> Result<Vec<usize>, LiteralError> {
         let leaked = literals.iter().map(|literal| &*(*literal).to_owned().leak());
         let (rule_literals, builtins) = leaked.zip(0..).partition(|(_, index)| index % 2 == 0);
-        let search = LiteralSearcher::new(GramIndex::new(rule_literals, galera_rca_builtin::GRAM_COUNTS)?, builtins)?;
+        let counts = galera_rca_builtin::rule_table(&[]).expect("the built-in rules").gram_counts;
+        let search = LiteralSearcher::new(GramIndex::new(rule_literals, counts)?, builtins, counts)?;
         let (mut unindexed, mut separate, mut combined) = (Vec::new(), Vec::new(), Vec::new());
         search.find_all(text.as_bytes(), &mut unindexed);
         search.searched_bytes.store(MAX_UNINDEXED_BYTES, Ordering::Relaxed);

@@ -60,9 +60,13 @@ impl Scanner {
         let (texts, builtin_targets): (Vec<_>, _) = builtin_literals(&table).into_iter().unzip();
         let rule_index = match table.literals.take() {
             Some(precomputed) => precomputed,
-            None => table.index_literals(galera_rca_builtin::GRAM_COUNTS)?,
+            None => table.index_literals(table.gram_counts)?,
         };
-        let literals = LiteralSearcher::new(rule_index, texts.into_iter().zip(FIRST_BUILTIN_NUMBER..).collect())?;
+        let literals = LiteralSearcher::new(
+            rule_index,
+            texts.into_iter().zip(FIRST_BUILTIN_NUMBER..).collect(),
+            table.gram_counts,
+        )?;
         Ok(Self { table, literals, builtin_targets })
     }
 

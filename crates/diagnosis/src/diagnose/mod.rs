@@ -14,7 +14,6 @@ pub(crate) mod diagnosis;
 pub mod fill;
 pub(crate) mod finding;
 pub(crate) mod folding;
-pub mod guess;
 pub(crate) mod highlight;
 pub mod history;
 mod interval_index;

@@ -2,6 +2,7 @@
 //!
 //! [`explain_query`] accepts any of these and returns an [`Explanation`]. This module performs no IO.
 
+pub mod guess;
 mod nearest;
 pub mod print;
 mod reference;

@@ -1,6 +1,5 @@
 //! Finds the known messages that are most similar to an unknown one.
 
-use galera_rca_diagnosis::diagnose::guess;
 use galera_rca_document::printable::printable;
 use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
 use galera_rca_rules::placeholder::generic_title;
@@ -9,6 +8,8 @@ use galera_rca_rules::similarity::wordings;
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::terms::extract_terms;
 use serde::Serialize;
+
+use super::guess;
 
 /// A known message that resembles an unknown one, with the id and title of its rule.
 #[derive(Clone, Debug, PartialEq, Serialize)]
