@@ -5,7 +5,7 @@ Each directory is a labeled corpus in one of these forms:
 
     */case.json           incidents with one fault each (accept, reject, faulty_node, severity)
     */checkpoints.json    recordings of many faults, like tests/incidents/random/chaos; the logs are cut at each checkpoint
-    */result.txt          the output of `cargo xtask upstream-suite run`
+    */result.txt          the output of `scripts/upstream_suite.py run`
 
 Every case is analyzed with all of its logs, and again with only the log of the faulty node.
 Exits with 1 if a target is missed. docs/reference/confidence.md has the definitions and the latest results.

@@ -1,16 +1,14 @@
 //! Maintainer tools of galera-rca. `cargo xtask` lists them, and `cargo xtask TASK` runs one.
 //!
 //! Tasks that need the rule table or the command-line definition are modules of this crate. The others are scripts,
-//! which [`scripts::SCRIPTS`] lists. Nothing here is shipped to users.
+//! which are called by their path. Nothing here is shipped to users.
 
 mod coverage;
 mod hits;
 mod manual;
 mod output;
-mod scripts;
 mod site;
 
-use std::ffi::OsString;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
@@ -20,7 +18,7 @@ use output::{EXIT_ERROR, EXIT_OK, print_message};
 
 /// Maintainer tools of galera-rca.
 #[derive(Debug, Parser)]
-#[command(name = "xtask", bin_name = "cargo xtask", after_help = scripts::help_text())]
+#[command(name = "xtask", bin_name = "cargo xtask")]
 struct XtaskCli {
     #[command(subcommand)]
     task: Task,
@@ -35,9 +33,6 @@ enum Task {
     /// Measure the coverage of the rules.
     #[command(subcommand)]
     Rules(RulesTask),
-    /// The name of a script, followed by its arguments.
-    #[command(external_subcommand)]
-    Script(Vec<OsString>),
 }
 
 #[derive(Debug, Subcommand)]
@@ -67,7 +62,6 @@ fn run(task: &Task) -> Result<u8> {
         Task::Manual(options) => manual::run(options)?,
         Task::Rules(RulesTask::Coverage(options)) => coverage::run(&mut out, options)?,
         Task::Rules(RulesTask::Hits(options)) => hits::run(&mut out, options)?,
-        Task::Script(command_line) => return Err(scripts::exec(command_line)),
     };
     out.flush()?;
     Ok(status)

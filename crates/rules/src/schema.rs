@@ -276,7 +276,7 @@ pub struct Match {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub level: Vec<String>,
     /// The program or source file that prints this wording. Built-in rules give it for a wording that no example
-    /// contains and that is in none of the packages that `cargo xtask signatures` searches.
+    /// contains and that is in none of the packages that `scripts/signatures.py` searches.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
 }

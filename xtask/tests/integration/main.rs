@@ -2,6 +2,5 @@
 
 mod manual;
 mod rules;
-mod scripts;
 mod site;
 mod support;
