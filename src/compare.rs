@@ -281,9 +281,9 @@ fn print(options: &CompareArgs, comparison: &Comparison, original: &Document) ->
 fn write_plan(options: &CompareArgs, plans: &[Plan], output: &mut Vec<u8>) -> Result<()> {
     match options.output.format.selected() {
         OutputFormat::Text => {
-            runbook::text::write_plan(output, plans.first(), terminal::text_options(&options.output.terminal))?;
+            runbook::write_text(output, plans.first(), terminal::text_options(&options.output.terminal))?;
         }
-        OutputFormat::Markdown => runbook::markdown::write_page(output, plans.first())?,
+        OutputFormat::Markdown => runbook::write_markdown(output, plans.first())?,
         OutputFormat::Json | OutputFormat::Ndjson | OutputFormat::Assistant => json::write(output, &plans)?,
     }
     Ok(())

@@ -7,8 +7,7 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, ValueEnum};
 use galera_rca_diagnosis::plan::{OperatorChoices, plan_recovery};
 use galera_rca_document::{Document, Verdict};
-use galera_rca_report::json;
-use galera_rca_report::runbook::{markdown, print, text};
+use galera_rca_report::{json, runbook};
 use galera_rca_rules::tables::procedures;
 
 use super::logs::{AnalysisArgs, NoInputError};
@@ -80,10 +79,8 @@ pub(crate) fn run(options: &RunbookArgs) -> Result<u8> {
         (_, RunbookFormat::Markdown) => bail!("procedures are not available as Markdown; use --format text or json"),
         (Some(procedure), RunbookFormat::Json) => json::write(&mut output, procedure)?,
         (None, RunbookFormat::Json) => json::write(&mut output, &procedures())?,
-        (Some(procedure), RunbookFormat::Text) => {
-            print::write(&mut output, &procedure.title, &procedure.when, &procedure.steps, text_options)?;
-        }
-        (None, RunbookFormat::Text) => print::write_list(&mut output, procedures(), text_options)?,
+        (Some(procedure), RunbookFormat::Text) => runbook::write_procedure(&mut output, procedure, text_options)?,
+        (None, RunbookFormat::Text) => runbook::write_procedure_list(&mut output, procedures(), text_options)?,
     }
     io::stdout().lock().write_all(&output)?;
     Ok(EXIT_OK)
@@ -129,8 +126,10 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
         _ if !is_conclusive => terminal::print_message(
             "no recovery steps follow from these logs, but they do not prove that the cluster is healthy",
         ),
-        RunbookFormat::Markdown => markdown::write_page(&mut output, plans.first())?,
-        RunbookFormat::Text => text::write_plan(&mut output, plans.first(), terminal::text_options(&options.terminal))?,
+        RunbookFormat::Markdown => runbook::write_markdown(&mut output, plans.first())?,
+        RunbookFormat::Text => {
+            runbook::write_text(&mut output, plans.first(), terminal::text_options(&options.terminal))?
+        }
     }
     if let Some(redactor) = &redactor {
         options.redaction.verify_and_write_map(&output, redactor)?;

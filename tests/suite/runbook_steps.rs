@@ -75,3 +75,13 @@ fn the_advice_to_keep_outvoted_data_applies_only_before_an_sst() {
         assert!(!output.contains("Do not wipe"), "{output}");
     }
 }
+
+#[test]
+fn every_format_of_a_report_names_the_platform_that_its_plan_assumes() {
+    for file in ["report.html", "report.md"] {
+        let sandbox = Sandbox::new();
+        sandbox.run(&["report", "-o", file, &repo_root().join("samples/incons-two-node").to_string_lossy()]);
+        let report = std::fs::read_to_string(sandbox.path(file)).expect("a report");
+        assert!(report.contains("The commands assume hosts with systemd"), "{file}");
+    }
+}

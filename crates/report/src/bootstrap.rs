@@ -9,7 +9,8 @@ use galera_rca_diagnosis::diagnose::title::format_name_list;
 use galera_rca_diagnosis::plan::bootstrap::BootstrapAnswer;
 use galera_rca_document::printable::printable;
 
-use super::runbook::text as runbook;
+use super::sections::runbook::StepList;
+use super::text::RiskWarnings;
 use super::text::{TextOptions, TextWriter};
 
 /// Writes the node to bootstrap from, or the evidence that is missing to choose one, followed by each node's position
@@ -52,8 +53,8 @@ pub fn write(out: &mut dyn Write, answer: &BootstrapAnswer, options: TextOptions
     for (index, node) in answer.nodes.iter().enumerate() {
         page.write_field(if index == 0 { "EVIDENCE" } else { "" }, &escape(&describe_node(node)))?;
     }
-    runbook::write_steps(&mut page, "COMPARE", compare)?;
-    runbook::write_steps(&mut page, "STEPS", steps)
+    page.write_steps("COMPARE", &StepList::new(compare), RiskWarnings::DataLoss)?;
+    page.write_steps("STEPS", &StepList::new(steps), RiskWarnings::DataLoss)
 }
 
 fn describe_running(nodes: &[String]) -> String {

@@ -5,6 +5,16 @@ use galera_rca_rules::schema::{Risk, Severity};
 
 use crate::sections::DiagnosisLabel;
 
+/// Describes where to run a step, such as "the donor" for `donor`. Node names are returned unchanged.
+pub(crate) fn describe_location(on: &str) -> String {
+    match on {
+        "donor" | "joiner" | "peer" => format!("the {on}"),
+        "every" => "every node".to_owned(),
+        "client" => "any client".to_owned(),
+        _ => on.to_owned(),
+    }
+}
+
 /// Returns the lower-case name of a severity, which is also its CSS class and its value in JSON.
 pub fn severity_name(severity: Severity) -> &'static str {
     match severity {

@@ -6,7 +6,7 @@ use galera_rca_document::Document;
 use galera_rca_rules::schema::Risk;
 
 use super::labels::{diagnosis_label, risk_class_and_label, role_name, sentence_case};
-use super::runbook::markdown::write_plan;
+use super::sections::runbook::{ListedStep, StepList};
 use super::sections::{self, Block, Detail, Item, Section, SectionKind, Table};
 
 /// Writes the complete Markdown report.
@@ -49,7 +49,7 @@ pub(super) fn write_blocks(out: &mut dyn Write, blocks: &[Block<'_>]) -> io::Res
             Block::Field(label, items) => writeln!(out, "{}\n", format_field(label, items))?,
             Block::Table(table) => write_table(out, table)?,
             Block::Diff(lines) => writeln!(out, "{}\n", code_block(&lines.join("\n")))?,
-            Block::Plan(plan) => write_plan(out, plan)?,
+            Block::Steps(list) => write_steps(out, list)?,
         }
     }
     Ok(())
@@ -98,6 +98,50 @@ fn format_item(item: &Item<'_>) -> String {
         }
         Item::Sources(sources) => format!("Sources: {}", escape_keeping_links(&sources.join("; "))),
     }
+}
+
+/// Writes numbered steps below the headings of their stages, followed by an empty line.
+fn write_steps(out: &mut dyn Write, list: &StepList<'_>) -> io::Result<()> {
+    let mut number = 0;
+    for steps in list.steps.chunk_by(|left, right| left.stage == right.stage) {
+        writeln!(out, "**{}**\n", steps[0].stage)?;
+        for step in steps {
+            number += 1;
+            write_step(out, &format!("{number}. "), step)?;
+        }
+        writeln!(out)?;
+    }
+    let Some(branch) = &list.on_failure else { return Ok(()) };
+    writeln!(out, "{}\n", escape_untrusted(branch.text))?;
+    branch.steps.iter().try_for_each(|step| write_step(out, "- ", step))?;
+    writeln!(out)
+}
+
+/// Writes a list item. Its content is indented by the width of `marker`, which makes it part of the item.
+fn write_step(out: &mut dyn Write, marker: &str, step: &ListedStep<'_>) -> io::Result<()> {
+    let margin = " ".repeat(marker.len());
+    let on = if step.on.is_empty() { String::new() } else { format!("On {}: ", escape_untrusted(&step.on)) };
+    writeln!(out, "{marker}{on}{}{}", escape_untrusted(step.text), risk_suffix(step.risk))?;
+    write_code(out, &margin, &step.run.join("\n"))?;
+    write_code(out, &margin, step.paste)?;
+    if let Some(check) = &step.check {
+        writeln!(out, "{margin}- {} {}.", check.lead_in, escape_untrusted(check.condition))?;
+        write_code(out, &format!("{margin}  "), check.run.unwrap_or_default())?;
+    }
+    for branch in &step.branches {
+        writeln!(out, "{margin}- {}", escape_untrusted(branch.text))?;
+        for step in &branch.steps {
+            write_step(out, &format!("{margin}  - "), step)?;
+        }
+    }
+    Ok(())
+}
+
+fn write_code(out: &mut dyn Write, margin: &str, code: &str) -> io::Result<()> {
+    if code.is_empty() {
+        return Ok(());
+    }
+    code_block(code).lines().try_for_each(|line| writeln!(out, "{margin}{line}"))
 }
 
 fn write_table(out: &mut dyn Write, table: &Table<'_>) -> io::Result<()> {

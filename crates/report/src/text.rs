@@ -15,6 +15,7 @@ use galera_rca_rules::schema::{Risk, Severity};
 
 use super::highlight::{HighlightedMessage, bold_marked_text};
 use super::labels::{diagnosis_label, risk_class_and_label};
+use super::sections::runbook::{ListedStep, StepList};
 use super::sections::{self, Block, Cell, CellKind, Detail, DiagnosisLabel, Item, Section, SectionKind, Table};
 use super::terms::TermExplainer;
 
@@ -83,7 +84,9 @@ pub(crate) fn write_diagnosis(
 
 pub(crate) fn write_sections(out: &mut dyn Write, sections: &[Section<'_>], options: TextOptions) -> io::Result<()> {
     let page = TextWriter { out, options };
-    let mut writer = SectionWriter { page, terms: TermExplainer::default(), unexplained_text: String::new() };
+    // A runbook follows a report, which has explained the terms.
+    let terms = (!sections.iter().any(|section| section.kind.is_runbook())).then(TermExplainer::default);
+    let mut writer = SectionWriter { page, terms, unexplained_text: String::new() };
     let mut previous = None;
     for section in sections {
         writer.write_title(section, previous.replace(section.kind))?;
@@ -95,7 +98,7 @@ pub(crate) fn write_sections(out: &mut dyn Write, sections: &[Section<'_>], opti
 /// Lays out the sections of a report, and explains each Galera term after the text that first uses it.
 struct SectionWriter<'a> {
     page: TextWriter<'a>,
-    terms: TermExplainer,
+    terms: Option<TermExplainer>,
     /// The text that was written since terms were last explained.
     unexplained_text: String,
 }
@@ -105,6 +108,7 @@ impl SectionWriter<'_> {
         let follows_other_diagnosis = matches!(previous, Some(SectionKind::OtherDiagnosis(..)));
         match section.kind {
             SectionKind::Summary | SectionKind::HeadlineDetails | SectionKind::Advice => return Ok(()),
+            SectionKind::Runbook | SectionKind::Procedure => return self.page.write_runbook_title(&section.title),
             SectionKind::OtherDiagnosis(..) if follows_other_diagnosis => {}
             _ => previous.iter().try_for_each(|_| self.page.write_blank_line())?,
         }
@@ -134,7 +138,8 @@ impl SectionWriter<'_> {
                 self.page.write_verdict(verdict_style(*label), label.as_str(), text)
             }
             Block::Field(label, items) => {
-                if label == "STATUS" {
+                let starts_paragraph = if kind.is_runbook() { "PREVENT" } else { "STATUS" };
+                if label == starts_paragraph {
                     self.page.write_blank_line()?;
                 }
                 // A label that is wider than the label column has a line of its own.
@@ -155,7 +160,10 @@ impl SectionWriter<'_> {
                 };
                 writeln!(self.page.out, "{}", self.page.paint(style, line))
             }),
-            Block::Plan(plan) => super::runbook::text::write_plan(self.page.out, Some(plan), self.page.options),
+            Block::Steps(list) if matches!(kind, SectionKind::Procedure) => {
+                self.page.write_steps("STEPS", list, RiskWarnings::All)
+            }
+            Block::Steps(list) => self.page.write_steps("STEPS", list, RiskWarnings::DataLoss),
         }
     }
 
@@ -176,7 +184,8 @@ impl SectionWriter<'_> {
     }
 
     fn explain_terms(&mut self) -> io::Result<()> {
-        let explanation = self.terms.explain_new_terms(&std::mem::take(&mut self.unexplained_text));
+        let Some(terms) = &mut self.terms else { return Ok(()) };
+        let explanation = terms.explain_new_terms(&std::mem::take(&mut self.unexplained_text));
         for line in wrap(&explanation, self.page.options.width.saturating_sub(LABEL_WIDTH)) {
             if !line.is_empty() {
                 self.page.write_labeled_line("", &self.page.dim(&line))?;
@@ -243,6 +252,14 @@ impl SectionWriter<'_> {
         }
         self.page.write_field("", &omitted.unwrap_or_default())
     }
+}
+
+/// Which risks of steps are shown.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum RiskWarnings {
+    All,
+    /// In a recovery plan, routine risks would hide the one that matters.
+    DataLoss,
 }
 
 /// Writes wrapped terminal text with a column of labels on the left.
@@ -316,6 +333,56 @@ impl TextWriter<'_> {
             writeln!(self.out, "{before}{}", self.paint(Style::new().bold(), line))?;
         }
         Ok(())
+    }
+
+    pub(super) fn write_runbook_title(&mut self, title: &str) -> io::Result<()> {
+        self.write_headline(AnsiColor::Green.on_default().bold(), "RUNBOOK", &printable(title.as_bytes()))
+    }
+
+    /// Writes numbered steps under `label`, and then what to do if one of them fails.
+    pub(super) fn write_steps(&mut self, label: &str, list: &StepList<'_>, risks: RiskWarnings) -> io::Result<()> {
+        for (index, step) in list.steps.iter().enumerate() {
+            self.write_blank_line()?;
+            self.write_step(if index == 0 { label } else { "" }, &format!("{}. ", index + 1), step, risks)?;
+        }
+        let Some(branch) = &list.on_failure else { return Ok(()) };
+        self.write_blank_line()?;
+        self.write_field("FAILED", branch.text)?;
+        branch.steps.iter().try_for_each(|step| self.write_step("", "- ", step, risks))
+    }
+
+    /// Writes a step after `marker`, and its commands, check and branches indented by the width of the marker.
+    fn write_step(&mut self, label: &str, marker: &str, step: &ListedStep<'_>, risks: RiskWarnings) -> io::Result<()> {
+        let margin = " ".repeat(marker.len());
+        let on = if step.on.is_empty() { String::new() } else { format!("On {}: ", step.on) };
+        let shows_risk = risks == RiskWarnings::All || step.risk == Risk::DataLoss;
+        let risk = if shows_risk { risk_suffix(step.risk) } else { String::new() };
+        let width = self.options.width.saturating_sub(LABEL_WIDTH + marker.len());
+        for (index, line) in wrap(&format!("{on}{}{risk}", step.text), width).iter().enumerate() {
+            let (label, prefix) = if index == 0 { (label, marker) } else { ("", margin.as_str()) };
+            self.write_labeled_line(label, &format!("{prefix}{line}"))?;
+        }
+        for command in step.run.iter().map(String::as_str).chain(step.paste.lines()) {
+            self.write_step_command(&margin, command)?;
+        }
+        if let Some(check) = &step.check {
+            let end = if check.run.is_some() { ':' } else { '.' };
+            self.write_field("", &format!("{margin}{} {}{end}", check.lead_in, check.condition))?;
+            check.run.iter().try_for_each(|command| self.write_step_command(&margin, command))?;
+        }
+        for branch in &step.branches {
+            self.write_field("", &format!("{margin}{}", branch.text))?;
+            for step in &branch.steps {
+                self.write_step("", &format!("{margin}- "), step, risks)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes a command on one line, so that it can be copied and run unchanged.
+    fn write_step_command(&mut self, margin: &str, command: &str) -> io::Result<()> {
+        let command = self.paint(AnsiColor::Cyan.on_default(), command);
+        self.write_labeled_line("", &format!("{margin}  {command}"))
     }
 
     pub(super) fn write_section_title(&mut self, title: &str) -> io::Result<()> {

@@ -9,8 +9,8 @@ use super::evidence::render_evidence;
 use super::incidents::with_write_up;
 use super::limits::{MAX_TABLE_ROWS, effective_limit, limit_list, limit_text};
 use super::picture::time::to_millis;
-use super::runbook::render_plan;
 use crate::labels::{diagnosis_label, risk_class_and_label, sentence_case, severity_name};
+use crate::sections::runbook::{ListedBranch, ListedStep, StepList};
 use crate::sections::{Block, Cell, CellKind, DiagnosisLabel, Item, Section, SectionKind, Table};
 use crate::ticket::Ticket;
 
@@ -98,7 +98,7 @@ impl HtmlWriter<'_> {
                 }
                 Block::Table(table) => (self.table(table, MAX_TABLE_ROWS)),
                 Block::Diff(lines) => (command_block(&lines.join("\n"))),
-                Block::Plan(plan) => (render_plan(plan)),
+                Block::Steps(list) => (render_steps(list)),
             }
         }
     }
@@ -150,6 +150,43 @@ impl HtmlWriter<'_> {
                 CellKind::Line(input, line) => td.place { span data-input=(input) data-line=(line) { (text) } },
             }
         }
+    }
+}
+
+/// Renders numbered steps, grouped by stage.
+fn render_steps(list: &StepList<'_>) -> Markup {
+    let numbered: Vec<(usize, &ListedStep<'_>)> = (1..).zip(&list.steps).collect();
+    html! {
+        @for steps in numbered.chunk_by(|(_, left), (_, right)| left.stage == right.stage) {
+            @if let Some((number, first)) = steps.first() {
+                section.stage {
+                    h3 { (first.stage) }
+                    ol.steps start=(number) { @for (_, step) in steps { li { (render_step(step)) } } }
+                }
+            }
+        }
+        @if let Some(branch) = &list.on_failure { (render_branch(branch)) }
+    }
+}
+
+fn render_step(step: &ListedStep<'_>) -> Markup {
+    html! {
+        @if !step.on.is_empty() { "On " b { (step.on) } ": " }
+        (step.text) (risk_badge(step.risk))
+        @for run in step.run { (command_block(run)) }
+        @if !step.paste.is_empty() { (command_block(step.paste)) }
+        @if let Some(check) = &step.check {
+            p.check { b { (check.lead_in) " " } (check.condition) "." }
+            @if let Some(run) = check.run { (command_block(run)) }
+        }
+        @for branch in &step.branches { (render_branch(branch)) }
+    }
+}
+
+fn render_branch(branch: &ListedBranch<'_>) -> Markup {
+    html! {
+        p { (branch.text) }
+        @if !branch.steps.is_empty() { ul { @for step in &branch.steps { li { (render_step(step)) } } } }
     }
 }
 

@@ -4,7 +4,6 @@ use std::ops::Range;
 
 use galera_rca_document::{Evidence, EvidenceRole};
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
-use galera_rca_rules::tables::RunbookStage;
 
 use crate::highlight::decisive_range;
 use crate::labels::role_name;
@@ -22,17 +21,6 @@ pub fn highlight_range(line: &str, evidence: &Evidence) -> Range<usize> {
         EvidenceRole::Decisive if !evidence.deciding.is_empty() => decisive_range(line, &evidence.deciding),
         EvidenceRole::Decisive if evidence.note.is_empty() => decisive_range(line, message().unwrap_or_default()),
         _ => 0..0,
-    }
-}
-
-/// Returns the heading of a runbook stage.
-pub(crate) fn stage_heading(stage: RunbookStage) -> &'static str {
-    match stage {
-        RunbookStage::Isolate => "Contain the problem",
-        RunbookStage::Confirm => "Confirm the cause",
-        RunbookStage::Fix => "Apply the fix",
-        RunbookStage::Rejoin => "Rejoin the nodes",
-        RunbookStage::Verify => "Verify the cluster",
     }
 }
 

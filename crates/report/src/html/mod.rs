@@ -9,7 +9,6 @@ mod incidents;
 pub mod labels;
 mod limits;
 pub(crate) mod picture;
-mod runbook;
 
 use std::io::{self, Write};
 

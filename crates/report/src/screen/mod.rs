@@ -25,7 +25,7 @@ use textwrap::core::display_width;
 
 use super::highlight::{HighlightedMessage, bold_marked_text};
 use super::incidents::wording;
-use super::runbook::print::describe_location;
+use super::labels::describe_location;
 use super::summary;
 use super::terms::TermExplainer;
 use super::text::{TextOptions, risk_suffix, verdict_style, wrap};

@@ -7,7 +7,7 @@ use galera_rca_model::template::template;
 
 use super::{Block, Detail, Item, field, text_field};
 use crate::labels::describe_faulty_node;
-use crate::runbook::print::describe_location;
+use crate::labels::describe_location;
 use crate::{screen, summary};
 
 /// Maximum number of evidence lines in a condensed report.

@@ -5,17 +5,18 @@
 
 mod diagnosis;
 pub(crate) mod incidents;
+pub(crate) mod runbook;
 mod tables;
 
 use std::collections::BTreeSet;
 
-use galera_rca_diagnosis::plan::Plan;
 use galera_rca_document::headline::VerdictLabel;
 use galera_rca_document::incident::IncidentKind;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckOutcome, Diagnosis, Document, Evidence};
 use galera_rca_rules::schema::{Risk, Severity};
 
+use self::runbook::StepList;
 use crate::summary;
 use crate::ticket::Ticket;
 
@@ -49,6 +50,10 @@ pub(crate) enum SectionKind<'a> {
     OtherDiagnosis(&'a Diagnosis, DiagnosisLabel),
     Resolved,
     Recovery,
+    /// A plan on a page of its own.
+    Runbook,
+    /// A procedure for planned work, on a page of its own.
+    Procedure,
     /// The node to bootstrap, or the scope and the complete result of a comparison.
     Advice,
     Corrections,
@@ -63,6 +68,13 @@ pub(crate) enum SectionKind<'a> {
     Inputs,
     /// Details that few readers need.
     Appendix,
+}
+
+impl SectionKind<'_> {
+    /// Returns whether the section is a plan or procedure on a page of its own.
+    pub(crate) fn is_runbook(self) -> bool {
+        matches!(self, Self::Runbook | Self::Procedure)
+    }
 }
 
 /// What precedes the title of a diagnosis.
@@ -83,7 +95,7 @@ pub(crate) enum Block<'a> {
     Table(Table<'a>),
     /// The lines of a unified diff.
     Diff(&'a [String]),
-    Plan(&'a Plan),
+    Steps(StepList<'a>),
 }
 
 /// A piece of a field.
@@ -141,15 +153,20 @@ impl<'a> Table<'a> {
     }
 }
 
+impl Block<'_> {
+    fn has_content(&self) -> bool {
+        match self {
+            Self::Field(_, items) => !items.is_empty(),
+            Self::Table(table) => !table.rows.is_empty(),
+            _ => true,
+        }
+    }
+}
+
 impl<'a> Section<'a> {
     /// Creates a section without its empty fields and tables.
     fn new(kind: SectionKind<'a>, title: impl Into<String>, blocks: impl IntoIterator<Item = Block<'a>>) -> Self {
-        let has_content = |block: &Block<'_>| match block {
-            Block::Field(_, items) => !items.is_empty(),
-            Block::Table(table) => !table.rows.is_empty(),
-            _ => true,
-        };
-        Self { kind, title: title.into(), blocks: blocks.into_iter().filter(has_content).collect() }
+        Self { kind, title: title.into(), blocks: blocks.into_iter().filter(Block::has_content).collect() }
     }
 }
 
@@ -178,7 +195,7 @@ pub(crate) fn build<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Secti
     sections.extend(list.take_if(|_| document.leads_with_incidents()));
     sections.extend(diagnosis_sections(document, detail));
     for plan in ticket.iter().flat_map(|ticket| &ticket.runbooks) {
-        sections.push(Section::new(SectionKind::Recovery, "Recovery steps", [Block::Plan(plan)]));
+        sections.push(Section::new(SectionKind::Recovery, "Recovery steps", runbook::plan_blocks(plan)));
     }
     let bootstrap = text_field("BOOTSTRAP", document.bootstrap.as_ref().map(|advice| advice.summary()));
     let scope = text_field("SCOPE", document.comparison.as_ref().map(|scope| scope.summary()));

@@ -92,7 +92,7 @@ impl TextOverlay {
                 explain::print::write(&mut out, explanation, options).map(|()| "What this line means")
             }
             (OverlayContent::Runbook, Some(_)) => {
-                runbook::text::write_plan(&mut out, plan_recovery(document).as_ref(), options)
+                runbook::write_text(&mut out, plan_recovery(document).as_ref(), options)
                     .map(|()| "Runbook (no commands are run)")
             }
             (OverlayContent::Details, Some(diagnosis)) => {
