@@ -12,7 +12,7 @@ use galera_rca_input::{LogSource, MergeSource, NodeDir, discover_all, read_small
 use galera_rca_log::decode::first_timestamp_millis;
 use galera_rca_node::activity::{contains_sessions, parse_maxscale_report};
 use galera_rca_node::configuration::load::redact_secrets;
-use galera_rca_node::container::{self, Container};
+use galera_rca_node::container::{self, CONTAINER_FILE, Container, SavedContainer};
 use galera_rca_node::layout::{FileKind, NODE_DIR_SUFFIX, snapshot_node_name};
 use galera_rca_report::redact::Redactor;
 
@@ -51,7 +51,7 @@ impl ScannedFile {
             ScannedContent::Log(log) => write_redacted_log(log, u64::MAX, redactor, is_terminal, &mut out),
             ScannedContent::Snapshot(text) => Ok(out.write_all(redactor.redact_snapshot(&text).as_bytes())?),
             ScannedContent::Container(container) => {
-                Ok(out.write_all(redactor.redact_container(&container).as_bytes())?)
+                Ok(out.write_all(SavedContainer::new(redactor.redact_container(&container)).to_json().as_bytes())?)
             }
             ScannedContent::Text(text) => Ok(out.write_all(redactor.redact(&text).as_bytes())?),
         }
@@ -109,7 +109,7 @@ pub(crate) fn scan_collections(
         }
         if let Some(container) = read_container(node_dir)? {
             redactor.learn_from_container(&container);
-            files.push(new_file("container.json".to_owned(), ScannedContent::Container(Box::new(container)), None));
+            files.push(new_file(CONTAINER_FILE.to_owned(), ScannedContent::Container(Box::new(container)), None));
         }
     }
     discovered.node_dirs.iter().flat_map(|node_dir| &node_dir.name).for_each(|name| redactor.add_host(name));

@@ -168,8 +168,10 @@ fn write_pods(sandbox: &Sandbox, labels: &Value, container: &str) {
         (0..3).map(|number| pod("db", number, labels)).chain([pod("cache", 0, &json!({}))]).collect();
     sandbox.write("pods.json", json!(pods).to_string());
     sandbox.write("statefulsets.json", json!([{"metadata": {"name": "db"}, "spec": {"replicas": 4}}]).to_string());
-    let event =
-        json!({"metadata": {"name": "e"}, "involvedObject": {"kind": "Pod", "name": "db-2"}, "reason": "Pulled"});
+    let event = json!({
+        "metadata": {"name": "e"}, "involvedObject": {"kind": "Pod", "name": "db-2"}, "reason": "Pulled",
+        "message": "Pulled the image", "firstTimestamp": "2026-11-24T07:00:00Z",
+    });
     sandbox.write("events.json", json!([event]).to_string());
     for number in 0..3 {
         let log = String::from_utf8(read_sample(&format!("kill9-one-restart/node{}.log", number + 1))).expect("text");
@@ -228,8 +230,8 @@ fn pods_are_collected_as_a_plugin_of_kubectl() {
             ("db-0", "grastate.dat", "seqno"),
             ("db-1", "not-collected.txt", "pods/exec"),
             ("db-2", "previous.log", "WSREP"),
-            ("db-2", "pod.json", "failureThreshold"),
-            ("db-2", "events.json", "Pulled"),
+            ("db-2", "container.json", "OOMKilled"),
+            ("db-2", "container.json", "Pulled"),
         ] {
             assert!(archive.file(pod, file).contains(text), "{file}: {}", ran.stderr);
         }

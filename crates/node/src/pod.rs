@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::NaiveDateTime;
 use memchr::memmem;
 
+use crate::container::{SavedContainer, saved};
 use crate::flat_object::{FlatObject, for_each_object};
 
 /// Names that operators and Helm charts give to the server's container. Sidecar containers can exit without harm.
@@ -35,7 +36,8 @@ pub struct PodEvent {
 /// Returns whether the first bytes of an input look like a description of pods, their events, a StatefulSet or
 /// containers.
 pub fn is_description(head: &[u8]) -> bool {
-    const MARKERS: [&str; 6] = [
+    const MARKERS: [&str; 7] = [
+        saved::SCHEMA,
         "containerStatuses",
         "PodScheduled",
         "podManagementPolicy",
@@ -53,6 +55,9 @@ pub fn is_description(head: &[u8]) -> bool {
 /// The name of a StatefulSet's pod is used again, and its events outlive it. Only the events of the last pod of each name
 /// are returned.
 pub fn parse_pod_events(text: &str) -> Vec<PodEvent> {
+    if let Some(saved) = SavedContainer::parse(text) {
+        return saved.into_events(text);
+    }
     let mut events = Vec::new();
     let mut collect = |object: FlatObject| {
         events.extend(object.terminations().chain(object.kubernetes_events()).chain(object.container_exit()))

@@ -7,8 +7,8 @@ use std::path::{Component, Path, PathBuf};
 
 use chrono::{DateTime, Utc};
 use galera_rca_diagnosis::check::gaps::{NO_LOG_PREFIX, UNREACHABLE_PREFIX};
+use galera_rca_node::container::{CONTAINER_FILE, SavedContainer};
 use galera_rca_node::layout::NOT_COLLECTED_FILE;
-use serde_json::Value;
 
 use super::error::ToolError;
 
@@ -87,9 +87,9 @@ impl NodeBundle {
         self.append_text(placeholder, "# Written by galera-rca collect: this directory has no option files.\n")
     }
 
-    /// Adds the JSON description of a container or pod, from which the secrets have been removed.
-    pub(super) fn add_description(&mut self, path: &str, description: &Value) -> io::Result<()> {
-        self.append_text(path, &format!("{description:#}\n"))
+    /// Adds the description of a container or pod.
+    pub(super) fn add_description(&mut self, description: &SavedContainer) -> io::Result<()> {
+        self.append_text(CONTAINER_FILE, &description.to_json())
     }
 
     /// Adds a container's output as a log unless it is empty, or records why it is unavailable.

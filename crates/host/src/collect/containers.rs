@@ -4,19 +4,16 @@
 use std::io;
 
 use galera_rca_diagnosis::check::gaps::NO_STATUS_PREFIX;
-use galera_rca_node::container::{Container, ContainerState, describe};
+use galera_rca_node::container::{Container, ContainerState, SavedContainer};
 use galera_rca_node::layout::{is_safe_host_name, mentions_database};
 use serde_json::Value;
 
 use super::bundle::{CollectObserver, CollectOptions, NodeBundle};
-use super::description::{self, items, name_of_container};
 use super::error::{CollectError, ToolError};
 use super::node::{ShellLocation, collect_node};
 use super::shell::{self, RemoteShell, StderrMode};
 use super::stopped::copy_files;
 use crate::probe::container::ContainerShell;
-
-const DESCRIPTION_FILE: &str = "container.json";
 
 /// An image whose name contains one of these words is not a server, even if the name also mentions the database.
 const NON_SERVER_IMAGE_WORDS: [&str; 4] = ["exporter", "maxscale", "proxy", "backup"];
@@ -34,6 +31,18 @@ pub struct SelectedContainer {
 pub(super) fn is_server_image(image: &Value) -> bool {
     let image = image.as_str().unwrap_or_default();
     mentions_database(image.as_bytes()) && !NON_SERVER_IMAGE_WORDS.iter().any(|word| image.contains(word))
+}
+
+/// Iterates over the items of a JSON array. Any other value has none.
+pub(super) fn items(value: &Value) -> impl Iterator<Item = &Value> {
+    value.as_array().into_iter().flatten()
+}
+
+/// Returns the JSON text of `object` with one more field.
+pub(super) fn with_field(object: &Value, name: &str, value: &str) -> String {
+    let mut fields = object.as_object().cloned().unwrap_or_default();
+    fields.insert(name.to_owned(), value.into());
+    Value::Object(fields).to_string()
 }
 
 /// Selects the running and stopped containers of `services` in the Compose project of the working directory. If
@@ -67,7 +76,8 @@ pub fn of_compose_project(
         .map_err(CollectError::InspectContainers)?;
     let mut selected = Vec::new();
     for container in items(&inspected) {
-        let (name, config) = (name_of_container(container), &container["Config"]);
+        let name = container["Name"].as_str().unwrap_or_default().trim_start_matches('/');
+        let config = &container["Config"];
         let is_requested = services.iter().any(|service| config["Labels"]["com.docker.compose.service"] == *service);
         // `compose run` creates such a container, for example to recover a position.
         let is_finished_run =
@@ -115,8 +125,11 @@ impl SelectedContainer {
 
     /// Returns the description of the container, or `None` if it could not be inspected.
     pub fn describe(&self) -> Option<Container> {
-        let text = description::engine_container(self.inspected.as_ref().ok()?, &self.engine).to_string();
-        describe(&self.name, &[(DESCRIPTION_FILE, text)])
+        self.description(self.inspected.as_ref().ok()?).container
+    }
+
+    fn description(&self, inspected: &Value) -> SavedContainer {
+        SavedContainer::from_platform(&self.name, [with_field(inspected, "Engine", &self.engine)])
     }
 
     /// Collects the container's description, output, server files and status. Anything unavailable is recorded as a gap
@@ -130,10 +143,12 @@ impl SelectedContainer {
             Ok(inspected) => inspected,
             Err(error) => return NodeBundle::unreachable(name, &error.to_string()),
         };
-        let container = self.describe().unwrap_or_else(|| Container { name: name.clone(), ..Container::default() });
+        let description = self.description(inspected);
         let mut bundle = NodeBundle::new(name);
         bundle.path_prefix = "containers/".to_owned();
-        bundle.add_description(DESCRIPTION_FILE, &description::engine_container(inspected, engine))?;
+        bundle.add_description(&description)?;
+        let container =
+            description.container.unwrap_or_else(|| Container { name: name.clone(), ..Container::default() });
         // A server that fails early does not log its name, which its peers know it by.
         let host_name = inspected["Config"]["Hostname"].as_str();
         let is_generated = |host_name: &&str| inspected["Id"].as_str().is_some_and(|id| id.starts_with(host_name));

@@ -8,7 +8,6 @@
 mod bundle;
 mod commands;
 pub mod containers;
-mod description;
 mod error;
 mod node;
 pub mod pods;

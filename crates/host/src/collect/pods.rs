@@ -5,14 +5,13 @@ use std::collections::BTreeSet;
 use std::io;
 
 use galera_rca_diagnosis::check::gaps::POD_NOT_CREATED;
-use galera_rca_node::container::{Container, describe};
+use galera_rca_node::container::{Container, SavedContainer};
 use galera_rca_node::layout::is_safe_host_name;
 use galera_rca_node::pod::SERVER_CONTAINERS;
 use serde_json::{Value, json};
 
 use super::bundle::{CollectObserver, CollectOptions, NodeBundle};
-use super::containers::is_server_image;
-use super::description::{self, items, messages_without_secrets};
+use super::containers::{is_server_image, items, with_field};
 use super::error::{CollectError, ToolError};
 use super::node::{ShellLocation, collect_node};
 use super::shell::{self, RemoteShell, StderrMode};
@@ -89,8 +88,7 @@ impl ClusterPods {
 
     /// Returns the description of a pod, or `None` if neither the pod nor its StatefulSet could be read.
     pub fn describe(&self, pod_name: &str) -> Option<Container> {
-        let files = self.descriptions(pod_name).into_iter().map(|(name, description)| (name, description.to_string()));
-        describe(pod_name, &Vec::from_iter(files))
+        self.description(pod_name).container
     }
 
     /// Collects a pod's description, events, container logs, server files and status. Anything unavailable is recorded
@@ -102,10 +100,11 @@ impl ClusterPods {
         let pod = self.pod(pod_name);
         let mut bundle =
             if pod.is_some() { NodeBundle::new(pod_name) } else { NodeBundle::unreachable(pod_name, POD_NOT_CREATED)? };
-        for (file_name, description) in self.descriptions(pod_name) {
-            bundle.add_description(file_name, &description)?;
+        let description = self.description(pod_name);
+        if pod.is_some() || description.container.is_some() {
+            bundle.add_description(&description)?;
         }
-        let container = self.describe(pod_name);
+        let container = description.container;
         let namespace = container.as_ref().and_then(Container::pod).map(|pod| pod.namespace.as_str());
         bundle.path_prefix =
             format!("namespaces/{}/pods/", namespace.filter(|name| is_safe_host_name(name)).unwrap_or("default"));
@@ -152,23 +151,22 @@ impl ClusterPods {
         self.pods.iter().find(|pod| name_of(pod) == name)
     }
 
-    /// Returns the file names and contents that describe a pod, its StatefulSet and its events, without secrets.
-    fn descriptions(&self, pod_name: &str) -> Vec<(&'static str, Value)> {
+    /// Describes a pod by its own object, its StatefulSet and its events.
+    fn description(&self, pod_name: &str) -> SavedContainer {
         let set_name = pod_name.rsplit_once('-').map_or(pod_name, |(set_name, _)| set_name);
         let mut sets = self.stateful_sets.iter().flat_map(|list| items(&list["items"]));
         let set = sets.find(|set| name_of(set) == set_name);
-        let mut files = Vec::from_iter(set.map(|set| ("statefulset.json", description::stateful_set(set))));
-        let Some(pod) = self.pod(pod_name) else { return files };
-        files.push(("pod.json", description::pod(pod)));
-        if let Ok(events) = &self.events {
+        let mut texts = Vec::from_iter(set.map(|set| with_field(set, "kind", "StatefulSet")));
+        if let Some(pod) = self.pod(pod_name) {
+            texts.push(with_field(pod, "kind", "Pod"));
             // The events of earlier pods of this name outlive them.
             let is_own = |event: &&Value| {
                 ["name", "uid"].iter().all(|field| event["involvedObject"][field] == pod["metadata"][field])
             };
-            let own = items(&events["items"]).filter(is_own).map(messages_without_secrets);
-            files.push(("events.json", json!({"items": Vec::from_iter(own)})));
+            let events = self.events.iter().flat_map(|list| items(&list["items"])).filter(is_own);
+            texts.push(json!({"items": Vec::from_iter(events)}).to_string());
         }
-        files
+        SavedContainer::from_platform(pod_name, texts)
     }
 
     fn command<'a>(&'a self, arguments: &[&'a str]) -> Vec<&'a str> {

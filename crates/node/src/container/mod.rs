@@ -1,19 +1,26 @@
 //! Describes the container or pod in which a server runs: how it is managed, its command, mounts and probes, and its
 //! state.
 //!
-//! [`describe`] reads the files that `collect` saves for a node. All text in these types comes from the platform and is
-//! untrusted, so it must be quoted before it is used in a command. Archives of older releases lack the command, the
-//! mounts and the StatefulSet; those fields are then empty.
+//! [`describe`] reads a container from the JSON of its platform, or from the [`SavedContainer`] that `collect` and
+//! `redact` write. All text in these types comes from the platform and is untrusted, so it must be quoted before it is
+//! used in a command. Archives of older releases lack the command, the mounts and the StatefulSet; those fields are then
+//! empty.
+//!
+//! The names of the fields and variants are part of the archive format. A new field needs `#[serde(default)]`, so that
+//! existing archives stay readable.
 
 pub mod command;
 mod parse;
+pub(crate) mod saved;
 
 use chrono::NaiveDateTime;
+use serde::{Deserialize, Serialize};
 
 pub use parse::describe;
+pub use saved::{CONTAINER_FILE, SavedContainer};
 
 /// The container of one server.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Container {
     /// The name that `docker` or `podman` takes for the container, or `kubectl` for its pod.
     pub name: String,
@@ -40,18 +47,22 @@ pub struct Container {
     pub readiness_probe: Option<Probe>,
 }
 
-/// A line of a description file.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+/// A line of a description file. Only its text is saved; its position is determined when the file is read.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
 pub struct DescriptionLine {
+    #[serde(skip)]
     pub input: String,
     /// The line number, starting at 1.
+    #[serde(skip)]
     pub line: u64,
     /// The name and value of the field on that line.
     pub text: String,
 }
 
 /// The system that runs a container.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Runtime {
     Engine(EngineContainer),
     Kubernetes(Box<Pod>),
@@ -64,7 +75,7 @@ impl Default for Runtime {
 }
 
 /// What is specific to a container of Docker or Podman.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EngineContainer {
     /// The command-line program with which the container was collected.
     pub engine: Engine,
@@ -76,7 +87,8 @@ pub struct EngineContainer {
 }
 
 /// The command-line program of a container engine.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Engine {
     #[default]
     Docker,
@@ -84,7 +96,7 @@ pub enum Engine {
 }
 
 /// The Compose service of a container, according to its labels.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ComposeService {
     pub project: String,
     pub service: String,
@@ -94,7 +106,7 @@ pub struct ComposeService {
 }
 
 /// What is specific to a Kubernetes pod.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pod {
     pub namespace: String,
     /// The name of the server's container.
@@ -115,7 +127,7 @@ pub struct Pod {
 }
 
 /// The StatefulSet that owns a pod.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatefulSet {
     pub name: String,
     /// `spec.replicas`, which is 0 after the StatefulSet was scaled down. `None` if only the name is known.
@@ -135,7 +147,7 @@ pub struct StatefulSet {
 }
 
 /// The operator or Helm chart that manages a pod.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Operator {
     pub kind: OperatorKind,
     /// The name of the custom resource or the Helm release.
@@ -143,7 +155,8 @@ pub struct Operator {
 }
 
 /// The operators and charts that are recognized.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum OperatorKind {
     MariadbOperator,
     Percona,
@@ -151,7 +164,8 @@ pub enum OperatorKind {
 }
 
 /// Whether the server's container is running.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum ContainerState {
     Running,
     /// Its processes are frozen by `docker pause`.
@@ -172,7 +186,7 @@ pub enum ContainerState {
 }
 
 /// How the process of a container ended.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ContainerExit {
     pub code: i64,
     pub is_oom_kill: bool,
@@ -181,7 +195,7 @@ pub struct ContainerExit {
 }
 
 /// A volume, directory or file that is mounted in the container.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mount {
     /// The path in the container.
     pub destination: String,
@@ -192,7 +206,8 @@ pub struct Mount {
 }
 
 /// What a [`Mount`] shows in the container. Each variant has the name or the path on the host.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum MountSource {
     /// A volume of Docker or Podman.
     Volume(String),
@@ -207,7 +222,7 @@ pub enum MountSource {
 }
 
 /// A readiness probe or health check.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Probe {
     /// Whether the probe only opens a TCP connection.
     pub only_opens_port: bool,

@@ -1,11 +1,12 @@
 //! Reads a [`Container`] from the output of `docker inspect`, or of `kubectl get` for a pod, its StatefulSet and its
-//! events.
+//! events. Commands and messages lose their passwords here.
 
-use super::command::{is_bootstrap_flag, only_opens_port};
+use super::command::{is_bootstrap_flag, only_opens_port, without_secrets};
 use super::{
     ComposeService, Container, ContainerExit, ContainerState, DescriptionLine, Engine, EngineContainer, Mount,
-    MountSource, Operator, OperatorKind, Pod, Probe, Runtime, StatefulSet,
+    MountSource, Operator, OperatorKind, Pod, Probe, Runtime, SavedContainer, StatefulSet,
 };
+use crate::configuration::load::before_secret;
 use crate::flat_object::{FlatObject, for_each_object};
 use crate::pod::{PROBE_KILL, SERVER_CONTAINERS};
 
@@ -17,6 +18,9 @@ const TEMPLATE_SPEC: &str = "spec/template/spec";
 pub fn describe(name: &str, files: &[(&str, String)]) -> Option<Container> {
     let (mut own, mut set, mut events) = (None, None, Vec::new());
     for (input, text) in files {
+        if let Some(saved) = SavedContainer::parse(text) {
+            return saved.into_container(input, text);
+        }
         for_each_object(text, &mut |object| {
             let description = Description { input, object };
             match description.text("kind") {
@@ -34,9 +38,14 @@ pub fn describe(name: &str, files: &[(&str, String)]) -> Option<Container> {
             events.retain(|event| own.has_event(event));
             own.pod(set.as_ref(), &events)
         }
-        // The directory of a redacted description is named after the node, and not after its pod.
+        // Release 0.4.0 wrote `missingPod` into redacted descriptions, whose directory is not named after the pod.
         None => set.and_then(|set| set.missing_pod(set.text("missingPod").unwrap_or(name))),
     }
+}
+
+/// Cuts a message before its first password. The message of a failed probe quotes the probe's command.
+pub(super) fn without_password(message: &str) -> String {
+    before_secret(message).map_or_else(|| message.to_owned(), |prefix| format!("{prefix}***"))
 }
 
 /// One object of a description file.
@@ -62,10 +71,23 @@ impl Description<'_> {
         self.text(path) == Some(value)
     }
 
-    /// Returns the words of a command, which is a list or a single string.
-    fn words(&self, path: &str) -> Vec<String> {
-        let items = self.object.items(path);
-        self.string(path).into_iter().chain(items.iter().filter_map(|item| self.string(item))).collect()
+    fn message(&self, path: &str) -> Option<String> {
+        self.text(path).map(without_password)
+    }
+
+    /// Returns the words of a command, which is a list or a single string, without secrets. Each word is cited under
+    /// the name `label`.
+    fn words(&self, label: &str, path: &str) -> Vec<(String, DescriptionLine)> {
+        let mut paths = self.object.items(path);
+        paths.extend(self.text(path).map(|_| path.to_owned()));
+        let original = Vec::from_iter(paths.iter().map(|path| self.text(path).unwrap_or_default()));
+        let mut words = Vec::new();
+        for (path, word) in paths.iter().zip(without_secrets(&original)) {
+            let line = self.object.line(path).unwrap_or(1);
+            let citation = DescriptionLine { input: self.input.to_owned(), line, text: format!("{label}: {word}") };
+            words.push((word, citation));
+        }
+        words
     }
 
     /// Cites the first value at or below `path` under the name `label`.
@@ -82,22 +104,22 @@ impl Description<'_> {
 
     /// Reads the image and the command from the fields at these paths.
     fn command(&self, image: &str, entrypoint: &str, args: &str) -> Container {
-        let mut words = [entrypoint, args].into_iter().flat_map(|list| self.object.items(list));
-        let flag = words.find(|word| self.text(word).is_some_and(is_bootstrap_flag));
-        let first_word = self.cite("command", entrypoint).or_else(|| self.cite("args", args));
+        let (entrypoint, args) = (self.words("command", entrypoint), self.words("args", args));
+        let words = || entrypoint.iter().chain(&args);
         Container {
             image: self.string(image),
-            entrypoint: self.words(entrypoint),
-            args: self.words(args),
-            command_line: first_word.or_else(|| self.cite("image", image)),
-            bootstrap_flag: flag.and_then(|word| self.cite("args", &word)),
+            command_line: words().next().map(|(_, line)| line.clone()).or_else(|| self.cite("image", image)),
+            bootstrap_flag: words().find(|(word, _)| is_bootstrap_flag(word)).map(|(_, line)| line.clone()),
+            entrypoint: entrypoint.into_iter().map(|(word, _)| word).collect(),
+            args: args.into_iter().map(|(word, _)| word).collect(),
             ..Container::default()
         }
     }
 
     /// Reads a probe whose command is at `path`.
     fn command_probe(&self, label: &str, path: &str) -> Option<Probe> {
-        Some(Probe { only_opens_port: only_opens_port(&self.words(path)), line: self.cite(label, path)? })
+        let (words, lines): (Vec<_>, Vec<_>) = self.words(label, path).into_iter().unzip();
+        Some(Probe { only_opens_port: only_opens_port(&words), line: lines.into_iter().next()? })
     }
 
     fn engine_container(&self) -> Option<Container> {
@@ -111,12 +133,12 @@ impl Description<'_> {
         let state = match self.text("State/Status").unwrap_or_default() {
             "paused" => ContainerState::Paused,
             reason @ ("restarting" | "created") => {
-                ContainerState::Waiting { reason: reason.to_owned(), message: self.string("State/Error") }
+                ContainerState::Waiting { reason: reason.to_owned(), message: self.message("State/Error") }
             }
             _ if self.is("State/Running", "true") => ContainerState::Running,
             // The engine gives these exit codes to a container that it could not start.
             _ if self.text("State/Error").is_some() && matches!(self.number("State/ExitCode"), Some(126..=128)) => {
-                ContainerState::Waiting { reason: "StartError".to_owned(), message: self.string("State/Error") }
+                ContainerState::Waiting { reason: "StartError".to_owned(), message: self.message("State/Error") }
             }
             _ => ContainerState::Exited,
         };
@@ -196,7 +218,7 @@ impl Description<'_> {
                 event.text("reason").is_some_and(|reason| reason.starts_with("Failed") && reason != "FailedScheduling")
             };
             let last_failure = events.iter().filter(is_failure).max_by_key(|event| event.object.time("lastTimestamp"));
-            *message = last_failure.and_then(|event| event.string("message"));
+            *message = last_failure.and_then(|event| event.message("message"));
         }
         Some(Container {
             runtime: Runtime::Kubernetes(Box::new(pod)),
@@ -212,7 +234,7 @@ impl Description<'_> {
     fn pod_state(&self, status: &str) -> Option<(ContainerState, DescriptionLine)> {
         let waiting = |path: &str, prefix: &str| {
             let reason = format!("{prefix}{}", self.text(&format!("{path}/reason"))?);
-            let state = ContainerState::Waiting { reason, message: self.string(&format!("{path}/message")) };
+            let state = ContainerState::Waiting { reason, message: self.message(&format!("{path}/message")) };
             Some((state, self.cite("waiting", &format!("{path}/reason"))?))
         };
         let failed = |kind: &str| {

@@ -1,23 +1,24 @@
 //! Redacts the description of a container or pod.
 //!
-//! Labels, commands, paths and messages can contain anything, so no text is copied. The description is written anew from
-//! the parsed [`Container`], and has only numbers, times, fixed words, generic names and pseudonyms.
+//! Labels, commands, paths and messages can contain anything, so no text is copied. The redacted [`Container`] is built
+//! field by field, and has only numbers, times, fixed words, generic names and pseudonyms.
 
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::container::command::{is_bootstrap_flag, recovers_position};
 use galera_rca_node::container::{
-    Container, ContainerExit, ContainerState, Engine, EngineContainer, Mount, MountSource, OperatorKind, Pod, Runtime,
-    STOP_IMAGE, StatefulSet,
+    ComposeService, Container, ContainerState, DescriptionLine, EngineContainer, Mount, MountSource, Operator, Pod,
+    Probe, Runtime, STOP_IMAGE, StatefulSet,
 };
 use galera_rca_node::layout::is_generic_path;
 use galera_rca_node::pod::SERVER_CONTAINERS;
-use serde_json::{Value, json};
 
 use super::Redactor;
 use super::common_words::is_generic_name;
 
 /// Stands for text that was left out.
 const MASK: &str = "***";
+
+const BOOTSTRAP_CITATION: &str = "args: --wsrep-new-cluster";
 
 /// The reasons for which Docker, Podman and Kubernetes wait to start a container.
 const WAITING_REASONS: [&str; 15] = [
@@ -41,9 +42,9 @@ const WAITING_REASONS: [&str; 15] = [
 impl Redactor {
     /// Learns the names in the description of a container or pod.
     pub fn learn_from_container(&mut self, container: &Container) {
-        let mut writer = DescriptionWriter { redactor: self, names: Vec::new() };
-        writer.describe(container);
-        for (kind, name) in writer.names {
+        let mut first_pass = ContainerRedactor { redactor: self, names: Vec::new() };
+        first_pass.container(container);
+        for (kind, name) in first_pass.names {
             self.add(kind, name.as_bytes());
         }
     }
@@ -68,25 +69,46 @@ impl Redactor {
         names.into_iter().filter(|name| !is_generic_name(name)).for_each(|name| self.add_host(name));
     }
 
-    /// Returns a description from which an analysis reads `container` again, with pseudonyms for its names and without
-    /// the platform's messages. [`Self::learn_from_container`] must have been called for it.
-    pub fn redact_container(&self, container: &Container) -> String {
-        format!("{:#}\n", DescriptionWriter { redactor: self, names: Vec::new() }.describe(container))
+    /// Returns `container` with pseudonyms for its names and without the platform's messages.
+    /// [`Self::learn_from_container`] must have been called for it.
+    pub fn redact_container(&self, container: &Container) -> Container {
+        ContainerRedactor { redactor: self, names: Vec::new() }.container(container)
     }
 }
 
-/// Writes a description in the format of `docker inspect` or `kubectl get -o json`.
-struct DescriptionWriter<'a> {
+/// Builds the redacted copy of a container. Each struct is written out in full, so that a new field cannot be copied by
+/// accident.
+struct ContainerRedactor<'a> {
     redactor: &'a Redactor,
     /// The names that need a pseudonym.
     names: Vec<(NameKind, String)>,
 }
 
-impl DescriptionWriter<'_> {
-    fn describe(&mut self, container: &Container) -> Value {
-        match &container.runtime {
-            Runtime::Engine(engine) => self.engine_container(container, engine),
-            Runtime::Kubernetes(pod) => self.pod_objects(container, pod),
+impl ContainerRedactor<'_> {
+    fn container(&mut self, container: &Container) -> Container {
+        let (name, runtime) = match &container.runtime {
+            Runtime::Engine(engine) => (self.container_name(&container.name), Runtime::Engine(self.engine(engine))),
+            Runtime::Kubernetes(pod) => (self.pod_name(&container.name), Runtime::Kubernetes(Box::new(self.pod(pod)))),
+        };
+        let state = redact_state(&container.state);
+        Container {
+            image: self.image(container),
+            state_line: citation(describe_state(&state)),
+            state,
+            last_exit: container.last_exit.clone(),
+            restart_count: container.restart_count,
+            entrypoint: self.command(&container.entrypoint),
+            args: self.command(&container.args),
+            command_line: container.command_line.as_ref().map(|_| citation(format!("command: {MASK}"))),
+            bootstrap_flag: container.bootstrap_flag.as_ref().map(|_| citation(BOOTSTRAP_CITATION)),
+            mounts: container.mounts.iter().map(|mount| self.mount(mount, &container.name, &name)).collect(),
+            memory_limit: container.memory_limit.clone().filter(|limit| is_quantity(limit)),
+            readiness_probe: container.readiness_probe.as_ref().map(|probe| Probe {
+                only_opens_port: probe.only_opens_port,
+                line: citation(format!("probe: {}", if probe.only_opens_port { "opens a port" } else { MASK })),
+            }),
+            name,
+            runtime,
         }
     }
 
@@ -145,158 +167,96 @@ impl DescriptionWriter<'_> {
         kept
     }
 
-    fn engine_container(&mut self, container: &Container, engine: &EngineContainer) -> Value {
-        self.names.extend((!is_generic_name(&container.name)).then(|| (NameKind::Host, container.name.clone())));
-        let (status, error) = match &container.state {
-            ContainerState::Running => ("running", None),
-            ContainerState::Paused => ("paused", None),
-            ContainerState::Waiting { reason, message } => (waiting_reason(reason), message.as_ref().map(|_| MASK)),
-            _ => ("exited", None),
-        };
-        let exit = container.last_exit.as_ref();
-        // The engine reports a container that it could not start with this exit code.
-        let code = if status == "StartError" { Some(128) } else { exit.map(|exit| exit.code) };
-        let labels = engine.compose.as_ref().map(|compose| {
-            let (project, service) = (self.name(&compose.project), self.name(&compose.service));
-            json!({"com.docker.compose.project": project, "com.docker.compose.service": service})
+    fn container_name(&mut self, name: &str) -> String {
+        self.names.extend((!is_generic_name(name)).then(|| (NameKind::Host, name.to_owned())));
+        self.opaque(NameKind::Host, "container", name)
+    }
+
+    fn engine(&mut self, engine: &EngineContainer) -> EngineContainer {
+        let compose = engine.compose.as_ref().map(|compose| ComposeService {
+            project: self.name(&compose.project),
+            service: self.name(&compose.service),
+            working_dir: None,
+            files: Vec::new(),
         });
-        let mut mounts = Vec::new();
-        for Mount { source, destination, .. } in &container.mounts {
-            let destination = self.path(destination);
-            mounts.push(match source {
-                MountSource::Volume(name) => {
-                    json!({"Type": "volume", "Name": self.volume(name), "Destination": destination})
-                }
-                MountSource::HostPath(path) => {
-                    json!({"Type": "bind", "Source": self.volume(path), "Destination": destination})
-                }
-                _ => json!({"Type": MASK, "Destination": destination}),
-            });
+        EngineContainer {
+            engine: engine.engine,
+            compose,
+            restart_policy: None,
+            has_read_only_root: engine.has_read_only_root,
         }
-        json!({
-            // The exit is also written to a log. Under the name of the node's directory, it would be read twice.
-            "Name": self.opaque(NameKind::Host, "container", &container.name),
-            "Engine": if engine.engine == Engine::Podman { "podman" } else { "docker" },
-            "State": {
-                "Status": status, "Running": status == "running", "Error": error, "ExitCode": code,
-                "OOMKilled": exit.is_some_and(|exit| exit.is_oom_kill), "FinishedAt": exit.and_then(exit_time),
-            },
-            "RestartCount": container.restart_count,
-            "Config": {
-                "Image": self.image(container), "Labels": labels, "Healthcheck": {"Test": probe_command(container)},
-                "Entrypoint": self.command(&container.entrypoint), "Cmd": self.command(&container.args),
-            },
-            "HostConfig": {"Memory": memory_limit(container), "ReadonlyRootfs": engine.has_read_only_root},
-            "Mounts": mounts,
-        })
+    }
+
+    /// Keeps the number of a pod, because plans need it. They take the name of the StatefulSet from what precedes it.
+    fn pod_name(&mut self, name: &str) -> String {
+        match name.rsplit_once('-').and_then(|(set, number)| Some((set, number.parse::<u8>().ok()?))) {
+            Some((set, ordinal)) => format!("{}-{ordinal}", self.set_name(set)),
+            None => self.set_name(name),
+        }
+    }
+
+    fn set_name(&mut self, name: &str) -> String {
+        self.names.extend((!is_generic_name(name)).then(|| (NameKind::Host, name.to_owned())));
+        self.opaque(NameKind::File, "statefulset", name)
+    }
+
+    fn pod(&mut self, pod: &Pod) -> Pod {
+        let is_usual = SERVER_CONTAINERS.contains(&pod.container.as_str());
+        Pod {
+            namespace: self.name(&pod.namespace),
+            container: if is_usual { pod.container.clone() } else { self.name(&pod.container) },
+            container_index: pod.container_index,
+            stateful_set: pod.stateful_set.as_ref().map(|set| self.stateful_set(set)),
+            is_outdated: pod.is_outdated,
+            operator: pod.operator.as_ref().map(|own| Operator { kind: own.kind, resource: self.name(&own.resource) }),
+            is_ready: pod.is_ready,
+            probe_kills: pod.probe_kills,
+            run_as_user: pod.run_as_user,
+            has_init_containers: pod.has_init_containers,
+        }
+    }
+
+    fn stateful_set(&mut self, set: &StatefulSet) -> StatefulSet {
+        StatefulSet {
+            name: self.set_name(&set.name),
+            replicas: set.replicas,
+            first_ordinal: set.first_ordinal,
+            is_parallel: set.is_parallel,
+            updates_on_delete: set.updates_on_delete,
+            deletes_claims_when_scaled: set.deletes_claims_when_scaled,
+            template_args: self.command(&set.template_args),
+            template_bootstrap_flag: set.template_bootstrap_flag.as_ref().map(|_| citation(BOOTSTRAP_CITATION)),
+        }
+    }
+
+    /// Redacts a mount of the container or pod `owner`, whose pseudonym is `redacted_owner`.
+    fn mount(&mut self, mount: &Mount, owner: &str, redacted_owner: &str) -> Mount {
+        let source = match &mount.source {
+            MountSource::Volume(name) => MountSource::Volume(self.volume(name)),
+            MountSource::HostPath(path) => MountSource::HostPath(self.volume(path)),
+            // A StatefulSet appends the name of the pod to that of the claim's template.
+            MountSource::Claim(claim) => MountSource::Claim(match claim.strip_suffix(&format!("-{owner}")) {
+                Some(template) => format!("{}-{redacted_owner}", self.volume(template)),
+                None => self.volume(claim),
+            }),
+            MountSource::ConfigMap(_) | MountSource::Secret(_) | MountSource::Other(_) => {
+                MountSource::Other(MASK.to_owned())
+            }
+        };
+        let destination = self.path(&mount.destination);
+        let sub_path = mount.sub_path.as_ref();
+        let sub_path = sub_path.map(|path| if path.contains("$(") { format!("$({MASK})") } else { self.path(path) });
+        Mount { line: citation(format!("mount: {destination}")), destination, source, sub_path }
     }
 
     fn volume(&mut self, name: &str) -> String {
         self.opaque(NameKind::Directory, "volume", name)
     }
+}
 
-    /// Returns the list of a pod, its StatefulSet and its probe kills.
-    fn pod_objects(&mut self, container: &Container, pod: &Pod) -> Value {
-        // Plans need the number of the pod, and take the name of the StatefulSet from what precedes it.
-        let ordinal = container.name.rsplit_once('-').and_then(|(set, number)| Some((set, number.parse::<u8>().ok()?)));
-        let (set_name, ordinal) = ordinal.map_or((&*container.name, None), |(set, number)| (set, Some(number)));
-        self.names.extend((!is_generic_name(set_name)).then(|| (NameKind::Host, set_name.to_owned())));
-        let set_name = self.opaque(NameKind::File, "statefulset", set_name);
-        let name = ordinal.map_or_else(|| set_name.clone(), |ordinal| format!("{set_name}-{ordinal}"));
-        let mut metadata = json!({"name": name, "namespace": self.name(&pod.namespace), "labels": {}});
-        if let Some(operator) = &pod.operator {
-            let (label, manager) = match operator.kind {
-                OperatorKind::MariadbOperator => ("mariadb", None),
-                OperatorKind::Percona => ("percona-xtradb-cluster", Some("percona-xtradb-cluster-operator")),
-                OperatorKind::Bitnami => ("mariadb-galera", Some("Helm")),
-            };
-            metadata["labels"] = json!({
-                "app.kubernetes.io/name": label, "app.kubernetes.io/managed-by": manager,
-                "app.kubernetes.io/instance": self.name(&operator.resource), "k8s.mariadb.com/role": MASK,
-            });
-        }
-        let spec = self.pod_spec(container, pod, &name);
-        let mut items = Vec::new();
-        if let Some(set) = &pod.stateful_set {
-            let mut object = self.stateful_set(set, &spec);
-            object["metadata"] = metadata.clone();
-            object["metadata"]["name"] = set_name.into();
-            object["missingPod"] = (container.state == ContainerState::NotCreated).then_some(&*name).into();
-            items.push(object);
-        }
-        if container.state != ContainerState::NotCreated {
-            // A pod without a UID is from an archive that has no command.
-            metadata["uid"] = container.command_line.as_ref().map(|_| MASK).into();
-            metadata["labels"]["controller-revision-hash"] = if pod.is_outdated { "old" } else { "new" }.into();
-            let status = pod_status(container, pod, &spec["containers"][0]["name"]);
-            items.push(json!({"kind": "Pod", "metadata": metadata, "spec": spec, "status": status}));
-        }
-        if pod.probe_kills > 0 {
-            let (object, message) = (json!({"name": name, "uid": MASK}), "failed a probe, will be restarted");
-            items.push(json!({"involvedObject": object, "message": message, "count": pod.probe_kills}));
-        }
-        json!({"items": items})
-    }
-
-    fn stateful_set(&mut self, set: &StatefulSet, pod_spec: &Value) -> Value {
-        let mut template = pod_spec.clone();
-        let mut args = self.command(&set.template_args);
-        // The flag can also be in the template's `command`, which is not known.
-        args.extend(set.template_bootstrap_flag.as_ref().map(|_| "--wsrep-new-cluster".to_owned()));
-        template["containers"][0]["args"] = args.into();
-        if set.template_bootstrap_flag.is_none()
-            && let Some(command) = template["containers"][0]["command"].as_array_mut()
-        {
-            command.retain(|word| word != "--wsrep-new-cluster");
-        }
-        let when_scaled = if set.deletes_claims_when_scaled { "Delete" } else { "Retain" };
-        let spec = json!({
-            "replicas": set.replicas,
-            "ordinals": {"start": set.first_ordinal},
-            "podManagementPolicy": if set.is_parallel { "Parallel" } else { "OrderedReady" },
-            "updateStrategy": {"type": if set.updates_on_delete { "OnDelete" } else { "RollingUpdate" }},
-            "persistentVolumeClaimRetentionPolicy": {"whenScaled": when_scaled},
-            "template": {"spec": template},
-        });
-        json!({"kind": "StatefulSet", "spec": spec, "status": {"updateRevision": "new"}})
-    }
-
-    /// Describes the server's container of the pod whose pseudonym is `pod_name`.
-    fn pod_spec(&mut self, container: &Container, pod: &Pod, pod_name: &str) -> Value {
-        let (mut mounts, mut volumes) = (Vec::new(), Vec::new());
-        for (index, mount) in container.mounts.iter().enumerate() {
-            let name = format!("volume-{index}");
-            volumes.push(match &mount.source {
-                MountSource::Claim(claim) => {
-                    // A StatefulSet appends the name of the pod to that of the claim's template.
-                    let claim = match claim.strip_suffix(&format!("-{}", container.name)) {
-                        Some(template) => format!("{}-{pod_name}", self.volume(template)),
-                        None => self.volume(claim),
-                    };
-                    json!({"name": name, "persistentVolumeClaim": {"claimName": claim}})
-                }
-                MountSource::HostPath(path) => json!({"name": name, "hostPath": {"path": self.volume(path)}}),
-                _ => json!({"name": name}),
-            });
-            let sub_path = mount.sub_path.as_ref();
-            let sub_path =
-                sub_path.map(|path| if path.contains("$(") { format!("$({MASK})") } else { self.path(path) });
-            mounts.push(json!({"name": name, "mountPath": self.path(&mount.destination), "subPath": sub_path}));
-        }
-        let is_usual = SERVER_CONTAINERS.contains(&pod.container.as_str());
-        let server = json!({
-            "name": if is_usual { pod.container.clone() } else { self.name(&pod.container) },
-            "image": self.image(container),
-            "command": self.command(&container.entrypoint),
-            "args": self.command(&container.args),
-            "readinessProbe": {"exec": {"command": probe_command(container)}},
-            "resources": {"limits": {"memory": memory_limit(container)}},
-            "securityContext": {"runAsUser": pod.run_as_user},
-            "volumeMounts": mounts,
-        });
-        let init_containers = Vec::from_iter(pod.has_init_containers.then(|| json!({"name": MASK})));
-        json!({"containers": [server], "initContainers": init_containers, "volumes": volumes})
-    }
+/// Returns a citation that gets its position when the saved file is read.
+fn citation(text: impl Into<String>) -> DescriptionLine {
+    DescriptionLine { text: text.into(), ..DescriptionLine::default() }
 }
 
 /// Returns whether a name consists of common words, and has no number that could identify anything.
@@ -308,46 +268,28 @@ fn waiting_reason(reason: &str) -> &'static str {
     WAITING_REASONS.into_iter().find(|known| *known == reason).unwrap_or("Unknown")
 }
 
-fn exit_time(exit: &ContainerExit) -> Option<String> {
-    Some(exit.at?.and_utc().to_rfc3339())
-}
-
-/// Returns the memory limit if it is a number with a unit.
-fn memory_limit(container: &Container) -> Option<&str> {
-    let limit = container.memory_limit.as_deref()?;
-    limit.trim_end_matches('i').trim_end_matches(['k', 'K', 'M', 'G', 'T']).parse::<f64>().is_ok().then_some(limit)
-}
-
-fn probe_command(container: &Container) -> Option<[&'static str; 1]> {
-    container.readiness_probe.as_ref().map(|probe| [if probe.only_opens_port { "nc -z" } else { MASK }])
-}
-
-/// Returns the status of a pod whose server's container is called `server`.
-fn pod_status(container: &Container, pod: &Pod, server: &Value) -> Value {
-    let terminated = container.last_exit.as_ref().map(|exit| {
-        let reason = match exit.code {
-            _ if exit.is_oom_kill => "OOMKilled",
-            0 => "Completed",
-            _ => "Error",
-        };
-        json!({"terminated": {"reason": reason, "exitCode": exit.code, "finishedAt": exit_time(exit)}})
-    });
-    let state = match &container.state {
-        ContainerState::Running => Some(json!({"running": {"startedAt": MASK}})),
-        ContainerState::Exited => terminated.clone(),
-        ContainerState::Waiting { reason, message } => {
-            let reason = match reason.strip_prefix("Init:") {
-                Some(reason) => format!("Init:{}", waiting_reason(reason)),
-                None => waiting_reason(reason).to_owned(),
-            };
-            Some(json!({"waiting": {"reason": reason, "message": message.as_ref().map(|_| MASK)}}))
-        }
-        _ => None,
+fn redact_state(state: &ContainerState) -> ContainerState {
+    let ContainerState::Waiting { reason, message } = state else { return state.clone() };
+    let reason = match reason.strip_prefix("Init:") {
+        Some(reason) => format!("Init:{}", waiting_reason(reason)),
+        None => waiting_reason(reason).to_owned(),
     };
-    let phase = state.is_none().then_some("Unknown");
-    let status = json!({
-        "name": server, "state": state, "lastState": terminated, "ready": pod.is_ready,
-        "restartCount": container.restart_count,
-    });
-    json!({"phase": phase, "containerStatuses": [status]})
+    ContainerState::Waiting { reason, message: message.as_ref().map(|_| MASK.to_owned()) }
+}
+
+fn describe_state(state: &ContainerState) -> String {
+    let word = match state {
+        ContainerState::Waiting { reason, .. } => return format!("waiting: {reason}"),
+        ContainerState::Running => "running",
+        ContainerState::Paused => "paused",
+        ContainerState::Exited => "exited",
+        ContainerState::NotCreated => "not created",
+        ContainerState::Unknown => "unknown",
+    };
+    format!("state: {word}")
+}
+
+/// Returns whether a memory limit is a number with an optional unit.
+fn is_quantity(limit: &str) -> bool {
+    limit.trim_end_matches('i').trim_end_matches(['k', 'K', 'M', 'G', 'T']).parse::<f64>().is_ok()
 }
