@@ -27,7 +27,7 @@ use super::incidents::IncidentArgs;
 use super::logs::{AnalysisArgs, InputArgs};
 use super::options::{DetailArgs, ExportSplitArgs, FailOnArgs, IgnoreArgs, OutputArgs, RuleDirArgs};
 use super::output::{FileVisibility, OutputFile};
-use super::secrets::{RedactionArgs, collection, write_pseudonym_map};
+use super::secrets::{RedactionArgs, collection, read_pseudonym_map, write_pseudonym_map};
 use super::{terminal, time_spec};
 
 /// Executable name under which kubectl runs this program as `kubectl galera-rca`.
@@ -155,9 +155,10 @@ impl CollectArgs {
                 "collect supports --redact only on Linux; use --redact=off, then run 'galera-rca redact -o DIR ARCHIVE'"
             );
         }
-        // Fail before fetching if the destination is not writable. The file is dropped again so that an interrupted run
-        // leaves no temporary file behind.
+        // Fail before fetching if the destination is not writable or the map is damaged. The file is dropped again so
+        // that an interrupted run leaves no temporary file behind.
         drop(OutputFile::new(path, FileVisibility::Owner)?);
+        read_pseudonym_map(redaction.redact_map.as_deref())?;
         let progress = CollectProgress::new();
         let since = now.to_utc() - (now.naive_local() - since);
         let bundles =
@@ -315,13 +316,14 @@ fn redact_files(files: Vec<(PathBuf, File)>, redaction: &RedactionArgs) -> Resul
         &mut secrets,
     )?;
     problems.iter().for_each(|problem| terminal::print_message(&problem.to_string()));
+    redaction.continue_map(&mut secrets)?;
     if let Some(path) = &redaction.redact_map {
-        write_pseudonym_map(path, Some(&secrets))?;
+        write_pseudonym_map(path, &secrets.mapping())?;
     }
-    let write_redacted = |(name, scanned): (String, collection::ScannedFile)| {
+    let write_redacted = |(name, scanned): (String, collection::NodeFile)| {
         let mut out = BufWriter::new(tempfile::tempfile()?);
         scanned.write_redacted(&secrets, false, &mut out)?;
         Ok((name.into(), out.into_inner()?))
     };
-    collection::assign_output_paths(scanned_files, &secrets).into_iter().map(write_redacted).collect()
+    collection::assign_output_paths(scanned_files, Some(&secrets)).into_iter().map(write_redacted).collect()
 }

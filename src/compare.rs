@@ -259,7 +259,8 @@ fn print(options: &CompareArgs, comparison: &Comparison, original: &Document) ->
             redactor.add_platform_names(container);
         }
         // These quote the servers' error messages.
-        original.missing_evidence.iter().for_each(|missing| redactor.learn_from_text(&missing.why));
+        original.missing_evidence.iter().for_each(|missing| redactor.learn_from_platform_message(&missing.why));
+        options.redaction.continue_map(redactor)?;
         document = redact_document(redactor, original)?;
         plans = redactor.redact_serializable(&plans).context("cannot redact the report")?;
         document.coverage = original.coverage;

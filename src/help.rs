@@ -58,7 +58,7 @@ const COMMON_OPTIONS: [(&str, &str); 14] = [
     ("bootstrap", "size without node format json"),
     ("runbook", "node keep without list format json redact"),
     ("follow", "from exit-on timeout state on-diagnosis metrics live alertmanager webhook ignore json"),
-    ("report", "output bundle with-logs node since until incident redact redact-map"),
+    ("report", "output bundle node since until incident redact redact-map"),
     ("open", "node since until incident ignore color"),
 ];
 

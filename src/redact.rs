@@ -1,21 +1,25 @@
 //! `galera-rca redact`: copies logs to standard output or to a directory, with names, addresses and other secrets
-//! replaced by pseudonyms.
+//! replaced by pseudonyms. With `--reverse`, it puts the original values back into a text.
 //!
 //! All inputs are scanned for secrets before anything is written.
 
-use std::io::{self, BufWriter, IsTerminal, Read, Write};
+use std::io::{self, BufRead, BufReader, BufWriter, IsTerminal, Read, Write};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail};
 use clap::Args;
+use galera_rca_document::printable::printable;
 use galera_rca_input::{STDIN, is_archive, is_stream, open};
 use galera_rca_node::activity::Activity;
 use galera_rca_node::kind::{InputKind, detect_kind};
 use galera_rca_report::redact::Redactor;
+use galera_rca_report::redact::map_file::Restorer;
 
 use super::options::ExportSplitArgs;
 use super::output::{FileVisibility, OutputFile, create_directory};
-use super::secrets::{RedactableLog, collection, scan_log, write_pseudonym_map, write_redacted_log};
+use super::secrets::{
+    RedactableLog, collection, read_pseudonym_map, scan_log, write_pseudonym_map, write_redacted_log,
+};
 use super::terminal::{self, EXIT_ERROR, EXIT_OK};
 
 const AFTER_HELP: &str = "\
@@ -25,7 +29,8 @@ Exit status:
 
 Examples:
   galera-rca redact error.log > shareable.log
-  galera-rca redact -o shareable --redact-map names.tsv *.log";
+  galera-rca redact -o shareable --redact-map names.tsv *.log
+  galera-rca redact --reverse --redact-map names.tsv reply.txt";
 
 /// The options of `redact`.
 #[derive(Debug, Args)]
@@ -40,11 +45,17 @@ pub(crate) struct RedactArgs {
     /// are also redacted and copied. By default, the logs are written to standard output.
     #[arg(short, long, alias = "into", value_name = "DIR")]
     pub output: Option<PathBuf>,
-    /// Save the pseudonyms and original values to FILE.
+    /// Keep the pseudonyms and original values in FILE.
     ///
-    /// The file is readable only by its owner.
+    /// An existing file is read and extended, so that each value keeps its pseudonym. The file is readable only by its
+    /// owner.
     #[arg(long, alias = "map", value_name = "FILE", value_parser = super::output::parse_output_path)]
     pub redact_map: Option<PathBuf>,
+    /// Replace pseudonyms with the original values from --redact-map.
+    ///
+    /// The inputs can be any text, such as a reply from support. The result is written to standard output.
+    #[arg(long, requires = "redact_map", conflicts_with = "output")]
+    pub reverse: bool,
     /// Also replace UUIDs.
     #[arg(long, alias = "uuids")]
     pub redact_uuids: bool,
@@ -63,6 +74,13 @@ pub(crate) fn run(options: &RedactArgs) -> Result<u8> {
     let inputs = if use_stdin { &[PathBuf::from(STDIN)][..] } else { &options.inputs };
     if inputs.is_empty() {
         bail!("no input; pass log files or pipe a log, for example: galera-rca redact error.log > shareable.log");
+    }
+    let earlier_pseudonyms = read_pseudonym_map(options.redact_map.as_deref())?;
+    if let Some(path) = options.redact_map.as_ref().filter(|_| options.reverse) {
+        if !path.is_file() {
+            bail!("there is no pseudonym map at {}; pass the file that --redact-map has written", path.display());
+        }
+        return restore(inputs, Restorer::new(&earlier_pseudonyms));
     }
     super::threads::request(options.threads);
     let mut redactor = Redactor::new(options.redact_uuids);
@@ -95,28 +113,58 @@ pub(crate) fn run(options: &RedactArgs) -> Result<u8> {
             }
         }
     }
+    redactor.reuse_pseudonyms(&earlier_pseudonyms);
     // Write the pseudonym map first, so that no redacted log is released without a way to interpret it later.
     if let Some(path) = &options.redact_map {
-        write_pseudonym_map(path, Some(&redactor))?;
+        write_pseudonym_map(path, &redactor.mapping())?;
     }
     if let Some(directory) = &options.output {
         write_logs_to_directory(directory, logs, &redactor)?;
-        for (name, file) in collection::assign_output_paths(collected, &redactor) {
+        for (name, file) in collection::assign_output_paths(collected, Some(&redactor)) {
             write_new_file(&directory.join(name), |out| file.write_redacted(&redactor, false, out))?;
         }
         return Ok(status);
     }
-    if collected.iter().any(collection::ScannedFile::is_snapshot) {
+    if collected.iter().any(collection::NodeFile::is_snapshot) {
         terminal::print_message("only logs are printed; use --output DIR to include the server snapshots");
     }
     let out = io::stdout();
     let is_terminal = out.is_terminal();
     let mut out = BufWriter::new(out.lock());
     for log in logs {
-        write_redacted_log(log, u64::MAX, &redactor, is_terminal, &mut out)?;
+        write_redacted_log(log, &redactor, is_terminal, &mut out)?;
     }
     write_with_headings(collected, &redactor, is_terminal, &mut out)?;
     out.flush()?;
+    Ok(status)
+}
+
+/// Prints the inputs with the original values in place of their pseudonyms, and returns the exit status.
+fn restore(inputs: &[PathBuf], mut restorer: Restorer<'_>) -> Result<u8> {
+    let (mut out, mut status) = (io::stdout().lock(), EXIT_OK);
+    for path in inputs {
+        let reader = match open(path) {
+            Ok(opened) => BufReader::new(opened.reader),
+            Err(problem) => {
+                terminal::print_message(&problem.to_string());
+                status = EXIT_ERROR;
+                continue;
+            }
+        };
+        for line in reader.split(b'\n') {
+            let line = restorer.restore(&line.with_context(|| format!("cannot read {}", path.display()))?);
+            if out.is_terminal() {
+                out.write_all(printable(line.trim_ascii_end()).as_bytes())?;
+            } else {
+                out.write_all(&line)?;
+            }
+            writeln!(out)?;
+        }
+    }
+    if !restorer.unknown.is_empty() {
+        let unknown = Vec::from_iter(restorer.unknown).join(", ");
+        terminal::print_message(&format!("not in the map, and therefore unchanged: {unknown}"));
+    }
     Ok(status)
 }
 
@@ -135,7 +183,7 @@ fn is_process_list(path: &Path) -> bool {
 /// Writes the logs of several servers to one stream. Each server gets an Ansible-style heading, by which a later
 /// analysis separates them.
 fn write_with_headings(
-    files: Vec<collection::ScannedFile>,
+    files: Vec<collection::NodeFile>,
     redactor: &Redactor,
     is_terminal: bool,
     out: &mut impl Write,
@@ -160,7 +208,7 @@ fn write_logs_to_directory(directory: &Path, logs: Vec<RedactableLog>, redactor:
         let stem =
             [".gz", ".zst", ".xz"].iter().fold(name.as_str(), |name, suffix| name.strip_suffix(suffix).unwrap_or(name));
         let path = directory.join(format!("{number}-{}", if log.is_piped { "stdin.log" } else { stem }));
-        write_new_file(&path, |out| write_redacted_log(log, u64::MAX, redactor, false, out))?;
+        write_new_file(&path, |out| write_redacted_log(log, redactor, false, out))?;
     }
     Ok(())
 }

@@ -13,7 +13,7 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use galera_rca_report::brief::{budget, untrusted};
 use serde_json::Value;
 
-use super::super::secrets::write_pseudonym_pairs;
+use super::super::secrets::{read_pseudonym_map, write_pseudonym_map};
 use super::tools::{Tool, ToolArguments};
 use super::worker::{McpScope, WorkerReply, WorkerRequest};
 
@@ -67,12 +67,13 @@ pub(crate) struct McpServer {
 }
 
 impl McpServer {
-    /// Creates the server. Writes an empty pseudonym map, if one was requested, so that an unwritable path fails at
-    /// startup.
+    /// Creates the server. Reads the pseudonym map, if one was requested, and writes it, so that an unwritable path
+    /// fails at startup.
     pub(crate) fn new(policy: McpPolicy) -> Result<Self> {
         let executable = std::env::current_exe().context("cannot locate the galera-rca executable")?;
-        policy.pseudonym_map_path.iter().try_for_each(|path| write_pseudonym_pairs(path, &[]))?;
-        Ok(Self { policy, executable, pseudonyms: Mutex::default(), documents: Mutex::default() })
+        let pseudonyms = read_pseudonym_map(policy.pseudonym_map_path.as_deref())?;
+        policy.pseudonym_map_path.iter().try_for_each(|path| write_pseudonym_map(path, &pseudonyms))?;
+        Ok(Self { policy, executable, pseudonyms: Mutex::new(pseudonyms), documents: Mutex::default() })
     }
 
     /// Returns the instructions that a model receives before its first call.
@@ -104,7 +105,7 @@ impl McpServer {
         let call = WorkerRequest { scope: self.policy.scope.clone(), key: pseudonyms.clone(), tool, arguments };
         let reply: WorkerReply = serde_json::from_str(&self.run_worker(&call.to_worker_input()?, is_cancelled)?)?;
         pseudonyms.extend(reply.key.into_iter().filter(|(new, _)| !call.key.iter().any(|(known, _)| known == new)));
-        self.policy.pseudonym_map_path.iter().try_for_each(|path| write_pseudonym_pairs(path, &pseudonyms))?;
+        self.policy.pseudonym_map_path.iter().try_for_each(|path| write_pseudonym_map(path, &pseudonyms))?;
         let (mut page, document) = reply.answer.map_err(anyhow::Error::msg)?;
         page["document"] = self.cache_document(tool, document)?.into();
         Ok(budget::truncate_to_budget(&untrusted::mark_untrusted(page)))

@@ -1,65 +1,215 @@
-//! Builds the support bundle: a `.tar.zst` with a manifest, the report in each format, log excerpts and optionally the
-//! whole logs. The same logs and rules produce the same bytes.
+//! Builds the support bundle: an index, a manifest, the report in each format, and one directory for each node.
+//!
+//! The node directories have the layout that `collect` and `redact` write, so the bundle is itself an input.
 
-use std::io::{Cursor, Read, Seek, Write};
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::io::{BufWriter, Read, Write};
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use galera_rca_input::checksum_reader;
+use galera_rca_document::Document;
+use galera_rca_document::printable::printable;
+use galera_rca_input::{NodeDir, checksum_reader, discover_all, is_archive_entry, is_stream, open};
+use galera_rca_log::decode::first_timestamp_millis;
+use galera_rca_node::kind::{SNIFF_BYTES, is_snapshot};
+use galera_rca_node::layout::{FileKind, NODE_DIR_SUFFIX};
 use galera_rca_report::file_format::ReportFormat;
+use galera_rca_report::redact::Redactor;
 use galera_rca_report::ticket::Ticket;
 use galera_rca_report::ticket::excerpt::Excerpt;
+use galera_rca_report::ticket::settings::{VERSIONS, VERSIONS_FILE};
 use serde_json::json;
-use tar::{Builder, Header};
 
+use super::archive::{ArchiveFormat, Content, Entry};
+use super::index::{self, Index};
+use super::{ensure_is_new, ensure_no_leaks};
+use crate::logs::{Analysis, InputArgs};
+use crate::output::{FileVisibility, OutputFile};
 use crate::progress::Progress;
-
-/// A low level is sufficient for small files, and whole logs would take minutes at the highest levels.
-const ZSTD_LEVEL: i32 = 4;
+use crate::secrets::collection::{NodeFile, NodeFiles, assign_output_paths};
 
 /// Identifier and version of the manifest format.
 const MANIFEST_SCHEMA: &str = "galera-rca/bundle/1";
 
-/// A file in the bundle, with its path in the archive.
-pub(crate) struct BundleEntry<R> {
-    pub name: String,
-    pub content: R,
+/// Finds the files behind an analysis, grouped by node. A file that is in no node directory goes to the node that the
+/// analysis has attributed it to.
+pub(super) fn find_node_files(inputs: &InputArgs, analysis: &Analysis) -> NodeFiles {
+    let log_files = analysis.scanned.logs.iter().flat_map(|log| &log.files);
+    let logs = BTreeSet::from_iter(log_files.map(|file| PathBuf::from(&file.path)));
+    // A pipe has been consumed, and the journal of the local host is not a file.
+    let is_gone = |path: &Path| is_stream(path) || !(path.exists() || is_archive_entry(path));
+    let mut paths = if inputs.is_empty() { Vec::from_iter(logs.iter().cloned()) } else { inputs.inputs.clone() };
+    paths.retain(|path| !is_stream(path) && !(logs.contains(path) && is_gone(path)));
+    let named = Vec::from_iter(inputs.nodes.iter().filter(|(_, path)| !is_stream(path)).cloned());
+    let mut discovered = discover_all(&paths, &named, &first_timestamp_millis, false);
+
+    let (mut explicit, mut withheld) = (Vec::new(), Vec::new());
+    for path in discovered.sources.iter().flat_map(|source| &source.files) {
+        if discovered.node_dirs.iter().flat_map(|directory| &directory.files).any(|(known, _)| known == path) {
+            continue;
+        }
+        let root = path.parent().unwrap_or(path).to_path_buf();
+        let directory = |kind| NodeDir { root, name: None, log: None, files: vec![(path.clone(), kind)] };
+        if logs.contains(path) {
+            explicit.push(directory(FileKind::ServerLog));
+        } else if starts_like_snapshot(path) {
+            explicit.push(directory(FileKind::Status));
+        } else {
+            withheld.push((path.clone(), "it is neither a server log nor a status snapshot"));
+        }
+    }
+    discovered.node_dirs.extend(explicit);
+    discovered.node_dirs = group_by_node(discovered.node_dirs, &analysis.document);
+    let mut node_files = NodeFiles::read(&discovered);
+    node_files.withheld.extend(withheld);
+    for path in logs.iter().filter(|path| is_gone(path)) {
+        let name = if path == Path::new("-") { "standard input".into() } else { path.to_string_lossy() };
+        node_files.problems.push(format!("{name}: cannot be read a second time; save it to a file, and pass that"));
+    }
+    node_files
 }
 
-/// Content that can be read twice: once for its checksum and once to be archived.
-pub(crate) trait ReadSeek: Read + Seek {}
-impl<T: Read + Seek> ReadSeek for T {}
+fn starts_like_snapshot(path: &Path) -> bool {
+    let mut head = Vec::new();
+    open(path).is_ok_and(|file| file.reader.take(SNIFF_BYTES as u64).read_to_end(&mut head).is_ok())
+        && is_snapshot(&head)
+}
 
-/// Returns every file except the manifest and the whole logs: the report in each format, and one file of excerpts for
-/// each input.
-pub(crate) fn report_entries(ticket: &Ticket) -> Result<Vec<BundleEntry<Vec<u8>>>> {
+/// Moves the files of the directories without a name to those of their nodes. A file of several nodes stays where it is.
+fn group_by_node(directories: Vec<NodeDir>, document: &Document) -> Vec<NodeDir> {
+    let node_of = |path: &Path| {
+        let name = printable(path.to_string_lossy().as_bytes());
+        let own = document.inputs.iter().filter(|input| input.name == name && !input.node.is_empty());
+        let nodes = BTreeSet::from_iter(own.map(|input| &input.node));
+        let is_known = |node: &&String| document.now.iter().any(|status| status.node == **node);
+        nodes.first().copied().filter(|_| nodes.len() == 1).filter(is_known)
+    };
+    let (mut named, mut unnamed): (Vec<_>, Vec<_>) = directories.into_iter().partition(|own| own.name.is_some());
+    for directory in &mut unnamed {
+        for (path, kind) in std::mem::take(&mut directory.files) {
+            let Some(node) = node_of(&path) else {
+                directory.files.push((path, kind));
+                continue;
+            };
+            let is_of_node = |own: &&mut NodeDir| {
+                own.name.as_ref() == Some(node) || own.log.as_deref().and_then(node_of) == Some(node)
+            };
+            match named.iter_mut().find(is_of_node) {
+                Some(own) => own.files.push((path, kind)),
+                None => {
+                    let root = directory.root.clone();
+                    named.push(NodeDir { root, name: Some(node.clone()), log: None, files: vec![(path, kind)] });
+                }
+            }
+        }
+    }
+    named.extend(unnamed.into_iter().filter(|directory| !directory.files.is_empty()));
+    named
+}
+
+/// Writes the bundle to `path`. With a `redactor`, `node_files` must have been scanned. Returns whether all inputs could
+/// be read.
+pub(super) fn write(
+    path: &Path,
+    format: ArchiveFormat,
+    ticket: &Ticket,
+    mut node_files: NodeFiles,
+    redactor: Option<&Redactor>,
+) -> Result<bool> {
+    let (mut copies, mut kinds) = (Vec::new(), Vec::new());
+    for (mut name, file) in assign_output_paths(std::mem::take(&mut node_files.files), redactor) {
+        // Unlike a file that the user names, one in an archive is recognized by its extension too.
+        if file.kind == FileKind::ServerLog && ![".log", ".err"].iter().any(|extension| name.contains(extension)) {
+            name.push_str(".log");
+        }
+        let kind = file.kind;
+        match copy_file(file, redactor) {
+            Ok(content) => {
+                kinds.push((name.clone(), kind));
+                copies.push(Entry { name, content });
+            }
+            Err(error) => node_files.problems.push(format!("{name}: {error:#}")),
+        }
+    }
+    let mut written = report_files(ticket)?;
+    for (name, text) in missing_version_files(ticket, &kinds) {
+        kinds.push((name.clone(), FileKind::HostInfo));
+        written.push((name, text.into_bytes()));
+    }
+    let index = Index { ticket, files: &kinds, inputs: &node_files, redactor };
+    written.insert(0, (index::FILE_NAME.to_owned(), index.to_markdown().into_bytes()));
+    let mut entries = Vec::new();
+    for (name, bytes) in written {
+        ensure_no_leaks(redactor, &bytes, path)?;
+        entries.push(Entry { name, content: Content::Bytes(bytes) });
+    }
+    entries.extend(copies);
+    entries.insert(0, manifest(ticket, &entries)?);
+
+    ensure_is_new(path)?;
+    let mut out = BufWriter::new(OutputFile::new(path, FileVisibility::All)?);
+    format.write(&entries, &mut out).context("cannot create the bundle")?;
+    out.into_inner().map_err(|error| error.into_error())?.finish()?;
+    Ok(node_files.problems.is_empty())
+}
+
+/// Copies a file of a node. A log goes to a temporary file, because it can have any size.
+fn copy_file(file: NodeFile, redactor: Option<&Redactor>) -> Result<Content> {
+    let is_log = file.kind.is_log();
+    let write = |out: &mut dyn Write| match redactor {
+        Some(redactor) => file.write_redacted(redactor, false, out),
+        None => file.write_unredacted(out),
+    };
+    if is_log {
+        let mut out = BufWriter::new(tempfile::tempfile().context("cannot create a temporary file for a log")?);
+        write(&mut out)?;
+        return Ok(Content::File(out.into_inner()?));
+    }
+    let mut bytes = Vec::new();
+    write(&mut bytes)?;
+    Ok(Content::Bytes(bytes))
+}
+
+/// Returns the name and contents of the report in each format, and of one file of excerpts for each input.
+fn report_files(ticket: &Ticket) -> Result<Vec<(String, Vec<u8>)>> {
     let formats = [
         ("report.html", ReportFormat::Html),
         ("report.md", ReportFormat::Markdown),
         ("diagnosis.json", ReportFormat::Json),
     ];
-    let mut entries = Vec::new();
+    let mut files = Vec::new();
     for (name, report_format) in formats {
-        entries.push(BundleEntry { name: name.to_owned(), content: report_format.render(ticket)? });
+        files.push((name.to_owned(), report_format.render(ticket)?));
     }
     let mut inputs: Vec<&str> = ticket.excerpts.iter().map(|excerpt| excerpt.input.as_str()).collect();
     inputs.dedup();
     for (input, number) in inputs.iter().zip(1..) {
         let excerpts = ticket.excerpts.iter().filter(|excerpt| excerpt.input == *input);
-        entries.push(BundleEntry {
-            name: entry_name("excerpts", number, input),
-            content: format_excerpts(excerpts).into_bytes(),
-        });
+        files.push((excerpt_file_name(number, input), format_excerpts(excerpts).into_bytes()));
     }
-    Ok(entries)
+    Ok(files)
 }
 
-/// Returns an archive path that identifies the input and is safe to extract, such as `logs/01-error.log.txt`.
-pub(crate) fn entry_name(directory: &str, number: usize, input: &str) -> String {
+/// Returns the name and text of a file of versions for each node directory that has none from `collect`.
+fn missing_version_files(ticket: &Ticket, files: &[(String, FileKind)]) -> Vec<(String, String)> {
+    let mut missing = Vec::new();
+    for settings in &ticket.settings {
+        let directory = format!("{}{NODE_DIR_SUFFIX}/", settings.node);
+        let name = format!("{directory}{VERSIONS_FILE}");
+        if files.iter().any(|(own, _)| own.starts_with(&directory)) && files.iter().all(|(own, _)| *own != name) {
+            let line = |version| format!("{version}: {}\n", settings.value(version).unwrap_or("not in the inputs"));
+            missing.push((name, VERSIONS.map(line).concat()));
+        }
+    }
+    missing
+}
+
+/// Returns an archive path that identifies the input and is safe to extract, such as `excerpts/01-error.log.txt`.
+fn excerpt_file_name(number: usize, input: &str) -> String {
     let stem = Path::new(input).file_name().map_or_else(|| "log".into(), |name| name.to_string_lossy());
     let safe: String =
         stem.chars().map(|c| if c.is_ascii_alphanumeric() || ".-_".contains(c) { c } else { '_' }).take(80).collect();
-    format!("{directory}/{number:02}-{safe}.txt")
+    format!("excerpts/{number:02}-{safe}.txt")
 }
 
 /// Formats excerpts with line numbers and `...` between them. A `>` marks each line of evidence.
@@ -71,19 +221,13 @@ fn format_excerpts<'a>(excerpts: impl Iterator<Item = &'a Excerpt>) -> String {
     excerpts.map(format_excerpt).collect::<Vec<_>>().join("   ...\n")
 }
 
-/// Writes the archive: first a manifest with the size and SHA-256 of each entry, and then the entries.
-pub(crate) fn write_archive(
-    ticket: &Ticket,
-    entries: Vec<BundleEntry<Box<dyn ReadSeek>>>,
-    out: impl Write,
-) -> Result<()> {
+/// Returns the manifest, which has the size and SHA-256 of each entry.
+fn manifest(ticket: &Ticket, entries: &[Entry]) -> Result<Entry> {
     let mut files = Vec::new();
-    let mut sized = Vec::new();
-    for mut entry in entries {
-        let checksum = checksum_reader(&mut Progress::new("computing checksums").track(&mut entry.content, None))?;
-        entry.content.rewind()?;
+    for entry in entries {
+        let (bytes, content) = entry.content.open()?;
+        let checksum = checksum_reader(&mut Progress::new("computing checksums").track(content, Some(bytes)))?;
         files.push(json!({"name": entry.name, "bytes": checksum.bytes, "sha256": checksum.sha256}));
-        sized.push((checksum.bytes, entry));
     }
     let manifest = json!({
         "schema": MANIFEST_SCHEMA,
@@ -91,20 +235,5 @@ pub(crate) fn write_archive(
         "redacted": ticket.redaction.done,
         "files": files,
     });
-    let mut text = serde_json::to_vec_pretty(&manifest)?;
-    text.push(b'\n');
-    let length = text.len() as u64;
-    let manifest: BundleEntry<Box<dyn ReadSeek>> =
-        BundleEntry { name: "manifest.json".to_owned(), content: Box::new(Cursor::new(text)) };
-    let mut archive = Builder::new(zstd::Encoder::new(out, ZSTD_LEVEL)?);
-    for (bytes, entry) in std::iter::once((length, manifest)).chain(sized) {
-        let mut header = Header::new_gnu();
-        header.set_size(bytes);
-        header.set_mode(0o644);
-        header.set_mtime(0);
-        let content = Progress::new("compressing").track(entry.content, Some(bytes));
-        archive.append_data(&mut header, &entry.name, content).context("cannot create the bundle")?;
-    }
-    archive.into_inner()?.finish()?;
-    Ok(())
+    Ok(Entry { name: "manifest.json".to_owned(), content: Content::Bytes(format!("{manifest:#}\n").into_bytes()) })
 }

@@ -1,18 +1,20 @@
 //! `galera-rca report`: analyzes logs and writes a report or bundle for a support ticket. The output is redacted by
 //! default, and a file is not written if a known secret remains in it.
 
+mod archive;
 mod bundle;
 mod files;
+mod index;
 
-use std::io::{self, Cursor, Write};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
-use bundle::{BundleEntry, ReadSeek};
+use archive::ArchiveFormat;
 use chrono::Local;
 use clap::Args;
 use galera_rca_diagnosis::plan::{OperatorChoices, Plan, plan_recovery};
-use galera_rca_input::is_stream;
+use galera_rca_input::STDIN;
 use galera_rca_report::file_format::ReportFormat;
 use galera_rca_report::redact::Redactor;
 use galera_rca_report::ticket::{Ticket, gather};
@@ -20,7 +22,8 @@ use galera_rca_report::ticket::{Ticket, gather};
 use super::incidents::IncidentArgs;
 use super::logs::{Analysis, AnalysisArgs};
 use super::options::{FailOn, FailOnArgs};
-use super::output::{FileVisibility, OutputFile, write_atomically};
+use super::output::{FileVisibility, write_atomically};
+use super::secrets::collection::{NodeFile, NodeFiles};
 use super::secrets::{self, RedactionArgs};
 
 const AFTER_HELP: &str = "\
@@ -31,25 +34,27 @@ Exit status:
 
 Examples:
   galera-rca report node1.log node2.log node3.log
-  galera-rca report -o ticket.md --redact-map names.tsv *.log
-  galera-rca report --bundle ticket.tar.zst --with-logs *.log";
+  galera-rca report -o ticket.md *.log
+  galera-rca report --bundle ticket.zip --redact-map names.tsv collected.tar.gz";
 
 /// The options of `report`.
 #[derive(Debug, Args)]
 #[command(after_long_help = AFTER_HELP)]
 pub(crate) struct ReportArgs {
-    /// Write the report to FILE (.html, .md, .json, .txt).
+    /// Write the report to FILE (.html, .md, .json, .txt); - for Markdown on standard output.
     ///
-    /// The extension selects the format. The default is galera-report-CLUSTER-TIME.html in the current directory.
+    /// The extension selects the format. An existing file is not overwritten. The default is
+    /// galera-report-CLUSTER-TIME.html in the current directory.
     #[arg(short, long, value_name = "FILE")]
     pub output: Option<PathBuf>,
-    /// Write a support bundle (.tar.zst) to FILE.
+    /// Write a support bundle to FILE (.zip, .tar.gz, .tar.zst, .tar).
     ///
-    /// The bundle contains the report as HTML, Markdown and JSON, the log lines around the evidence, and checksums.
+    /// The bundle contains an index, the report as HTML, Markdown and JSON, and a directory for each node with its logs,
+    /// option files, status, state files and versions. An existing file is not overwritten.
     #[arg(long, value_name = "FILE", value_parser = super::output::parse_output_path)]
     pub bundle: Option<PathBuf>,
-    /// Include the complete logs in the bundle.
-    #[arg(long, requires = "bundle")]
+    /// Has no effect, because every bundle has the logs. Existing scripts pass it.
+    #[arg(long, requires = "bundle", hide = true)]
     pub with_logs: bool,
     /// Exit with status 1 on problems at or above this severity.
     ///
@@ -66,17 +71,13 @@ pub(crate) struct ReportArgs {
 
 /// Writes the requested files and returns the exit status. Findings affect the status only with `--fail-on`.
 pub(crate) fn run(options: &ReportArgs) -> Result<u8> {
-    let report_format = options.output.as_deref().map_or(Ok(ReportFormat::Html), ReportFormat::from_path)?;
-    let mut used_paths: Vec<&PathBuf> = options.analysis.logs.inputs.iter().collect();
-    for file in [&options.output, &options.bundle, &options.redaction.redact_map].into_iter().flatten() {
-        if used_paths.iter().any(|other| std::path::absolute(other).ok() == std::path::absolute(file).ok()) {
-            bail!(
-                "{} is used twice; the logs, the report, the bundle and the pseudonym map must be different files",
-                file.display()
-            );
-        }
-        used_paths.push(file);
-    }
+    let report_format = match &options.output {
+        None => ReportFormat::Html,
+        Some(path) if is_stdout(path) => ReportFormat::Markdown,
+        Some(path) => ReportFormat::from_path(path)?,
+    };
+    let bundle_format = options.bundle.as_deref().map(ArchiveFormat::from_path).transpose()?;
+    options.check_output_paths()?;
     let needs_second_pass = options.analysis.has_time_window()? && !options.analysis.logs.has_stream();
     let analysis = options.incident.restrict(&options.analysis).analyze_long_history()?;
     let status = options
@@ -86,28 +87,64 @@ pub(crate) fn run(options: &ReportArgs) -> Result<u8> {
     if uses_default_name && !analysis.document.coverage.has_server_data {
         bail!("no report was written because the input contains no server data");
     }
-    let logs = options.logs_to_bundle(&analysis);
     let whole_logs =
         needs_second_pass.then(|| options.analysis.analyze_for_plan(&OperatorChoices::default())).transpose()?;
-    let (ticket, redactor, scanned_logs) = build_ticket(analysis, whole_logs, &options.redaction)?;
+    let mut node_files = match bundle_format {
+        Some(_) => bundle::find_node_files(&options.analysis.logs, &analysis),
+        None => NodeFiles::default(),
+    };
+    let (ticket, redactor) = build_ticket(analysis, whole_logs, &mut node_files, options)?;
+    // Write the pseudonym map first, so that nothing is released without a way to interpret the reply.
+    if let Some((path, redactor)) = options.redaction.redact_map.as_ref().zip(redactor.as_ref()) {
+        secrets::write_pseudonym_map(path, &redactor.mapping())?;
+    }
     let default_path = uses_default_name.then(|| default_file_name(&ticket));
     if let Some(path) = options.output.as_ref().or(default_path.as_ref()) {
         let rendered = report_format.render(&ticket)?;
-        ensure_no_leaks(&redactor, &rendered, path)?;
-        write_atomically(path, &rendered, FileVisibility::All)?;
+        ensure_no_leaks(redactor.as_ref(), &rendered, path)?;
+        if is_stdout(path) {
+            io::stdout().write_all(&rendered)?;
+        } else {
+            ensure_is_new(path)?;
+            write_atomically(path, &rendered, FileVisibility::All)?;
+        }
     }
-    if let Some(path) = &options.bundle {
-        write_bundle(path, &ticket, &redactor, &logs, scanned_logs)?;
-    }
-    if let Some(path) = &options.redaction.redact_map {
-        secrets::write_pseudonym_map(path, redactor.as_ref())?;
-    }
+    let redaction_note =
+        if redactor.is_some() { "names and addresses are redacted" } else { "the report is not redacted" };
     if let Some(path) = default_path {
-        let redaction_note =
-            if redactor.is_some() { "names and addresses are redacted" } else { "the report is not redacted" };
         writeln!(io::stdout(), "wrote {}; {redaction_note}", path.display())?;
     }
+    if let Some((path, format)) = options.bundle.as_ref().zip(bundle_format) {
+        let is_complete = bundle::write(path, format, &ticket, node_files, redactor.as_ref())?;
+        if !options.output.as_deref().is_some_and(is_stdout) {
+            writeln!(io::stdout(), "wrote {}; {redaction_note}", path.display())?;
+            writeln!(
+                io::stdout(),
+                "review it before you send it; its {} lists what it has and lacks",
+                index::FILE_NAME
+            )?;
+        }
+        if !is_complete {
+            super::terminal::print_message(&format!(
+                "some inputs are missing from the bundle; see its {}",
+                index::FILE_NAME
+            ));
+            return Ok(status.max(super::terminal::EXIT_ERROR));
+        }
+    }
     Ok(status)
+}
+
+fn is_stdout(path: &Path) -> bool {
+    path == Path::new(STDIN)
+}
+
+/// Fails if `path` is an existing file. A pipe or device is written to.
+fn ensure_is_new(path: &Path) -> Result<()> {
+    if path.is_file() {
+        bail!("{} already exists and was not overwritten; use a new name", path.display());
+    }
+    Ok(())
 }
 
 /// Returns the default file name. The name also ends up in the ticket, so it uses the cluster name from the redacted
@@ -118,82 +155,61 @@ fn default_file_name(ticket: &Ticket) -> PathBuf {
     format!("galera-report-{cluster:.40}-{}.html", Local::now().format("%Y%m%d-%H%M%S")).into()
 }
 
-/// Writes the bundle to `path`. `logs` lists the logs to include, each with its analyzed length in bytes. With a
-/// redactor, their text comes from `scanned_logs`.
-fn write_bundle(
-    path: &Path,
-    ticket: &Ticket,
-    redactor: &Option<Redactor>,
-    logs: &[(PathBuf, u64)],
-    mut scanned_logs: Vec<secrets::RedactableLog>,
-) -> Result<()> {
-    let mut entries: Vec<BundleEntry<Box<dyn ReadSeek>>> = Vec::new();
-    for entry in bundle::report_entries(ticket)? {
-        ensure_no_leaks(redactor, &entry.content, path)?;
-        entries.push(BundleEntry { name: entry.name, content: Box::new(Cursor::new(entry.content)) });
-    }
-    for ((log, bytes), number) in logs.iter().zip(1..) {
-        let name = log.to_string_lossy();
-        let (name, content) = match redactor {
-            Some(redactor) => {
-                // A log that could not be scanned for secrets has disappeared since the analysis.
-                let Some(index) = scanned_logs.iter().position(|scanned| scanned.path() == log) else { continue };
-                (redactor.redact(&name), secrets::redacted_copy(scanned_logs.swap_remove(index), *bytes, redactor)?)
-            }
-            None => (name.to_string(), secrets::unredacted_copy(log, *bytes)?),
-        };
-        entries.push(BundleEntry { name: bundle::entry_name("logs", number, &name), content: Box::new(content) });
-    }
-    let mut archive = OutputFile::new(path, FileVisibility::All)?;
-    bundle::write_archive(ticket, entries, &mut archive)?;
-    archive.finish()
-}
-
 impl ReportArgs {
-    /// Returns the path and analyzed length in bytes of each log that `--with-logs` includes. Piped input cannot be
-    /// read again and is omitted.
-    fn logs_to_bundle(&self, analysis: &Analysis) -> Vec<(PathBuf, u64)> {
-        let mut files = Vec::new();
-        for input in &analysis.document.inputs {
-            let path = PathBuf::from(&input.name);
-            if self.with_logs && input.bytes > 0 && analysis.scanned.is_log(&input.name) && !is_stream(&path) {
-                files.push((path, input.bytes));
+    /// Fails if an output would replace an input, another output or any existing file, or if the map is damaged.
+    fn check_output_paths(&self) -> Result<()> {
+        let output = self.output.as_ref().filter(|path| !is_stdout(path));
+        let mut used_paths: Vec<&PathBuf> = self.analysis.logs.inputs.iter().collect();
+        for file in output.into_iter().chain(&self.bundle).chain(&self.redaction.redact_map) {
+            if used_paths.iter().any(|other| std::path::absolute(other).ok() == std::path::absolute(file).ok()) {
+                bail!(
+                    "{} is used twice; the logs, the report, the bundle and the pseudonym map must be different files",
+                    file.display()
+                );
             }
+            used_paths.push(file);
         }
-        files
+        output.into_iter().chain(&self.bundle).try_for_each(|path| ensure_is_new(path))?;
+        secrets::read_pseudonym_map(self.redaction.redact_map.as_deref()).map(drop)
     }
 }
 
-/// Builds the ticket and, unless `--redact=off` is set, redacts it. Also returns the redactor and the logs that were
-/// scanned for secrets. If `analysis` covers only a time window, the plan comes from `whole_logs`.
+/// Builds the ticket and, unless `--redact=off` is set, redacts it and scans `node_files` for secrets. If `analysis`
+/// covers only a time window, the plan comes from `whole_logs`.
 fn build_ticket(
     analysis: Analysis,
     whole_logs: Option<Analysis>,
-    redaction: &RedactionArgs,
-) -> Result<(Ticket, Option<Redactor>, Vec<secrets::RedactableLog>)> {
+    node_files: &mut NodeFiles,
+    options: &ReportArgs,
+) -> Result<(Ticket, Option<Redactor>)> {
+    let redaction = &options.redaction;
     let Analysis { document, scanned: reading } = analysis;
     let (files, excerpts) = files::read_checksums_and_excerpts(&document, &reading);
     let mut ticket = Ticket::new(document, files, excerpts);
+    gather::add_node_details(&mut ticket, &reading);
     if let Some(whole_logs) = &whole_logs {
         // The ranks of that analysis are not those of the report.
         let plan = plan_recovery(&whole_logs.document).map(|plan| Plan { diagnosis: None, ..plan });
         ticket.runbooks = Vec::from_iter(plan);
     }
     if redaction.is_disabled() {
-        return Ok((ticket, None, Vec::new()));
+        return Ok((ticket, None));
     }
     let logs = whole_logs.iter().flat_map(|whole_logs| &whole_logs.scanned.logs).chain(&reading.logs);
     let mut redactor = Redactor::from_logs(logs, redaction.redact_uuids);
     redactor.add_discovered_files(&reading);
-    let scanned_logs = secrets::scan_document_logs(&mut redactor, &ticket.document)?;
+    node_files.scan(&options.analysis.logs.export_split, &mut redactor)?;
+    let scanned_logs = Vec::from_iter(node_files.files.iter().filter_map(NodeFile::scanned_log));
+    secrets::scan_document_logs(&mut redactor, &ticket.document, &scanned_logs)?;
+    index::learn_paths(node_files, &mut redactor);
+    redaction.continue_map(&mut redactor)?;
     let ticket = gather::redact_ticket(ticket, &mut redactor).context("cannot redact the report")?;
-    Ok((ticket, Some(redactor), scanned_logs))
+    Ok((ticket, Some(redactor)))
 }
 
 /// Fails if `content` still contains a known secret. `path` is used only in the message.
-fn ensure_no_leaks(redactor: &Option<Redactor>, content: &[u8], path: &Path) -> Result<()> {
-    let leaks =
-        redactor.as_ref().map(|redactor| redactor.find_leaks(&String::from_utf8_lossy(content))).unwrap_or_default();
+fn ensure_no_leaks(redactor: Option<&Redactor>, content: &[u8], path: &Path) -> Result<()> {
+    let leaks = redactor.map(|redactor| redactor.find_leaks(&String::from_utf8_lossy(content))).unwrap_or_default();
     if !leaks.is_empty() {
         bail!(
             "{} was not written because redaction missed the original value of {}; please report this bug, and use \

@@ -4,57 +4,227 @@
 //! that the analysis uses are written.
 
 use std::collections::BTreeSet;
-use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::io::{self, Write};
+use std::path::{Component, Path, PathBuf};
 
-use anyhow::Result;
-use galera_rca_input::{LogSource, MergeSource, NodeDir, discover_all, read_small_file};
+use anyhow::{Result, bail};
+use galera_rca_input::{DiscoveredInputs, LogSource, MergeSource, NodeDir, discover_all, open, read_small_file};
 use galera_rca_log::decode::first_timestamp_millis;
+use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::activity::{contains_sessions, parse_maxscale_report};
 use galera_rca_node::configuration::load::redact_secrets;
 use galera_rca_node::container::{self, CONTAINER_FILE, Container, SavedContainer};
-use galera_rca_node::layout::{FileKind, NODE_DIR_SUFFIX, snapshot_node_name};
+use galera_rca_node::layout::{FileKind, NODE_DIR_SUFFIX, is_safe_host_name, snapshot_node_name};
 use galera_rca_report::redact::Redactor;
 
 use super::{RedactableLog, scan_log_lines, write_redacted_log};
 use crate::options::ExportSplitArgs;
 use crate::terminal;
 
-/// A file that has been scanned for secrets and can be written in redacted form.
-pub(crate) struct ScannedFile {
+const MAXSCALE_REASON: &str = "MaxScale reports cannot be redacted";
+
+/// A file that is copied to a node directory of the output.
+pub(crate) struct NodeFile {
     /// The number of its node directory, starting at 1, and the node's name if it is known.
     node_dir: (usize, Option<String>),
     /// Its path relative to the node directory.
     relative_path: String,
-    content: ScannedContent,
+    pub kind: FileKind,
+    content: Content,
     /// The name of the server whose log this is, or `None` for other files.
     pub server: Option<String>,
 }
 
-enum ScannedContent {
-    Log(RedactableLog),
+enum Content {
+    /// A log that has not been scanned for secrets.
+    LogPath(PathBuf),
+    ScannedLog(RedactableLog),
     Text(String),
     /// A status snapshot that shows connections, transactions or locks.
     Snapshot(String),
     Container(Box<Container>),
 }
 
-impl ScannedFile {
+impl NodeFile {
     /// Returns whether the file shows connections, transactions or locks.
     pub(crate) fn is_snapshot(&self) -> bool {
-        matches!(self.content, ScannedContent::Snapshot(_))
+        matches!(self.content, Content::Snapshot(_))
+    }
+
+    /// Returns the path of a log that has been scanned for secrets.
+    pub(crate) fn scanned_log(&self) -> Option<&Path> {
+        if let Content::ScannedLog(log) = &self.content { Some(log.path()) } else { None }
+    }
+
+    /// Adds the secrets in the file to `redactor`. Returns messages about the parts of a log that could not be read.
+    fn scan(&mut self, split: &ExportSplitArgs, redactor: &mut Redactor, open_count: usize) -> Result<Vec<String>> {
+        let is_node_unknown = self.node_dir.1.is_none();
+        match &self.content {
+            Content::LogPath(path) => {
+                if is_node_unknown {
+                    redactor.add_path(&self.relative_path);
+                }
+                let (log, problems) = scan_log_lines(path, split, redactor, open_count)?;
+                self.content = Content::ScannedLog(log);
+                return Ok(problems);
+            }
+            Content::ScannedLog(_) => {}
+            Content::Snapshot(text) => {
+                redactor.learn_from_snapshot(text);
+                if is_node_unknown {
+                    redactor.add_host(&snapshot_node_name(&self.relative_path));
+                }
+            }
+            Content::Text(text) if self.kind == FileKind::NotCollected => {
+                text.lines().for_each(|line| redactor.learn_from_platform_message(line));
+            }
+            Content::Text(text) => {
+                redactor.learn_from_file(text.as_bytes());
+                redactor.learn_from_text(text);
+                redactor.end_log();
+                redactor.learn_from_pod_events(text.as_bytes());
+            }
+            Content::Container(container) => {
+                redactor.add_platform_names(container);
+                redactor.learn_from_container(container);
+            }
+        }
+        Ok(Vec::new())
     }
 
     /// Writes the redacted file. With `is_terminal`, control characters in a log are escaped.
     pub(crate) fn write_redacted(self, redactor: &Redactor, is_terminal: bool, mut out: &mut dyn Write) -> Result<()> {
+        let text = match self.content {
+            Content::LogPath(path) => bail!("{} was not scanned for secrets", path.display()),
+            Content::ScannedLog(log) => return write_redacted_log(log, redactor, is_terminal, &mut out),
+            Content::Snapshot(text) => redactor.redact_snapshot(&text),
+            Content::Container(container) => SavedContainer::new(redactor.redact_container(&container)).to_json(),
+            Content::Text(text) => redactor.redact(&text),
+        };
+        Ok(out.write_all(text.as_bytes())?)
+    }
+
+    /// Writes the file with its names and statements. Option files and containers have lost their passwords anyway.
+    pub(crate) fn write_unredacted(self, out: &mut dyn Write) -> Result<()> {
         match self.content {
-            ScannedContent::Log(log) => write_redacted_log(log, u64::MAX, redactor, is_terminal, &mut out),
-            ScannedContent::Snapshot(text) => Ok(out.write_all(redactor.redact_snapshot(&text).as_bytes())?),
-            ScannedContent::Container(container) => {
-                Ok(out.write_all(SavedContainer::new(redactor.redact_container(&container)).to_json().as_bytes())?)
-            }
-            ScannedContent::Text(text) => Ok(out.write_all(redactor.redact(&text).as_bytes())?),
+            Content::LogPath(path) => drop(io::copy(&mut open(&path)?.reader, out)?),
+            Content::ScannedLog(log) => drop(io::copy(&mut open(log.path())?.reader, out)?),
+            Content::Snapshot(text) | Content::Text(text) => out.write_all(text.as_bytes())?,
+            Content::Container(container) => out.write_all(SavedContainer::new(*container).to_json().as_bytes())?,
         }
+        Ok(())
+    }
+}
+
+/// The files of all node directories that can be shared, and what had to be left out.
+#[derive(Default)]
+pub(crate) struct NodeFiles {
+    pub files: Vec<NodeFile>,
+    /// Messages about inputs that could not be read completely.
+    pub problems: Vec<String>,
+    /// The files that are never shared, each with the reason.
+    pub withheld: Vec<(PathBuf, &'static str)>,
+    names: Vec<String>,
+}
+
+impl NodeFiles {
+    /// Lists the files of the node directories, and reads those that are not logs.
+    pub(crate) fn read(discovered: &DiscoveredInputs) -> Self {
+        let fatal_problems = discovered.problems.iter().filter(|problem| problem.is_fatal());
+        let mut all = Self { problems: fatal_problems.map(ToString::to_string).collect(), ..Self::default() };
+        for (number, node_dir) in (1..).zip(&discovered.node_dirs) {
+            all.add_node_dir(number, node_dir, &discovered.sources);
+        }
+        all
+    }
+
+    fn add_node_dir(&mut self, number: usize, node_dir: &NodeDir, logs: &[LogSource]) {
+        let new_file = |relative_path, kind, content| NodeFile {
+            node_dir: (number, node_dir.name.clone()),
+            relative_path,
+            kind,
+            content,
+            server: None,
+        };
+        self.names.extend(node_dir.name.clone());
+        for (path, log) in logs.iter().flat_map(|log| log.files.iter().map(move |path| (path, log))) {
+            if let Some((_, kind)) = node_dir.files.iter().find(|(own, kind)| own == path && kind.is_log()) {
+                let server = (*kind == FileKind::ServerLog || log.is_optional).then(|| log.short_name.clone());
+                let file = new_file(relative_output_path(node_dir, path), *kind, Content::LogPath(path.clone()));
+                self.files.push(NodeFile { server, ..file });
+            }
+        }
+        for (path, kind) in &node_dir.files {
+            if let Some(content) = self.read_text_file(path, *kind) {
+                self.files.push(new_file(relative_output_path(node_dir, path), *kind, content));
+            }
+        }
+        if let Some(text) = format_pod_events(node_dir, logs) {
+            self.files.push(new_file("journal-of-pod.log".to_owned(), FileKind::SystemLog, Content::Text(text)));
+        }
+        match read_container(node_dir) {
+            Ok(None) => {}
+            Ok(Some(container)) => {
+                self.files.push(new_file(
+                    CONTAINER_FILE.to_owned(),
+                    FileKind::Pods,
+                    Content::Container(container.into()),
+                ));
+            }
+            Err(error) => self.problems.push(format!("{error:#}")),
+        }
+    }
+
+    /// Reads a file that is copied as text. Returns `None` for any other, and records why one is left out.
+    fn read_text_file(&mut self, path: &Path, kind: FileKind) -> Option<Content> {
+        let mut withhold = |reason| {
+            self.withheld.push((path.to_path_buf(), reason));
+            None
+        };
+        match kind {
+            FileKind::Pem => return withhold("certificates and keys are never shared"),
+            FileKind::Catalog => return withhold("table definitions and accounts are never shared"),
+            FileKind::Pods | FileKind::HostName => return None,
+            _ if kind.is_log() => return None,
+            _ => {}
+        }
+        let text = match read_small_file(path) {
+            Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+            Err(problem) => {
+                self.problems.push(problem.to_string());
+                return None;
+            }
+        };
+        match kind {
+            _ if !parse_maxscale_report(&text).is_empty() => {
+                terminal::print_message(&format!("skipping {}: {MAXSCALE_REASON}", path.display()));
+                withhold(MAXSCALE_REASON)
+            }
+            FileKind::OptionFile => Some(Content::Text(redact_secrets(&text))),
+            FileKind::Sessions => Some(Content::Snapshot(text)),
+            // Discovery classified the file by its beginning only, so check the whole text.
+            FileKind::Status if contains_sessions(&text) => Some(Content::Snapshot(text)),
+            _ => Some(Content::Text(text)),
+        }
+    }
+
+    /// Adds the secrets in all files to `redactor`. A log that cannot be opened is removed, and becomes a problem.
+    ///
+    /// # Errors
+    /// Fails if the files contain more secrets than the redactor can hold.
+    pub(crate) fn scan(&mut self, split: &ExportSplitArgs, redactor: &mut Redactor) -> Result<()> {
+        for mut file in std::mem::take(&mut self.files) {
+            match file.scan(split, redactor, self.files.len()) {
+                Ok(problems) => {
+                    self.problems.extend(problems);
+                    self.files.push(file);
+                }
+                Err(error) => self.problems.push(format!("{error:#}")),
+            }
+            redactor.check_capacity()?;
+        }
+        self.names.iter().for_each(|name| redactor.add_host(name));
+        Ok(())
     }
 }
 
@@ -64,91 +234,21 @@ pub(crate) fn scan_collections(
     paths: &[PathBuf],
     split: &ExportSplitArgs,
     redactor: &mut Redactor,
-) -> Result<(Vec<ScannedFile>, Vec<String>)> {
-    let discovered = discover_all(paths, &[], &first_timestamp_millis, false);
-    let fatal_problems = discovered.problems.iter().filter(|problem| problem.is_fatal());
-    let (mut files, mut problems) = (Vec::new(), fatal_problems.map(ToString::to_string).collect::<Vec<_>>());
-    for (number, node_dir) in (1..).zip(&discovered.node_dirs) {
-        let new_file = |relative_path, content, server| ScannedFile {
-            node_dir: (number, node_dir.name.clone()),
-            relative_path,
-            content,
-            server,
-        };
-        for (path, log) in discovered.sources.iter().flat_map(|log| log.files.iter().map(move |path| (path, log))) {
-            let Some((_, file_kind)) =
-                node_dir.files.iter().find(|(candidate, candidate_kind)| candidate == path && candidate_kind.is_log())
-            else {
-                continue;
-            };
-            if node_dir.name.is_none() {
-                redactor.add_path(&relative_output_path(node_dir, path));
-            }
-            let (scanned, problem) = scan_log_lines(path, split, redactor, files.len())?;
-            let server = (*file_kind == FileKind::ServerLog || log.is_optional).then(|| log.short_name.clone());
-            files.push(new_file(relative_output_path(node_dir, path), ScannedContent::Log(scanned), server));
-            problems.extend(problem);
-        }
-        for (name, text, is_snapshot) in read_text_files(node_dir, &discovered.sources)? {
-            if !parse_maxscale_report(&text).is_empty() {
-                terminal::print_message(&format!("skipping {name}: MaxScale reports cannot be redacted"));
-                continue;
-            }
-            if is_snapshot {
-                redactor.learn_from_snapshot(&text);
-                if node_dir.name.is_none() {
-                    redactor.add_host(&snapshot_node_name(&name));
-                }
-                files.push(new_file(name, ScannedContent::Snapshot(text), None));
-                continue;
-            }
-            redactor.learn_from_file(text.as_bytes());
-            redactor.learn_from_text(&text);
-            redactor.end_log();
-            files.push(new_file(name, ScannedContent::Text(text), None));
-        }
-        if let Some(container) = read_container(node_dir)? {
-            redactor.learn_from_container(&container);
-            files.push(new_file(CONTAINER_FILE.to_owned(), ScannedContent::Container(Box::new(container)), None));
-        }
-    }
-    discovered.node_dirs.iter().flat_map(|node_dir| &node_dir.name).for_each(|name| redactor.add_host(name));
-    Ok((files, problems))
+) -> Result<(Vec<NodeFile>, Vec<String>)> {
+    let mut all = NodeFiles::read(&discover_all(paths, &[], &first_timestamp_millis, false));
+    all.scan(split, redactor)?;
+    Ok((all.files, all.problems))
 }
 
-/// Reads a node's files other than logs, and turns its pod events into a journal-style log. Returns the relative path
-/// and text of each, and whether it shows connections.
-fn read_text_files(node_dir: &NodeDir, logs: &[LogSource]) -> Result<Vec<(String, String, bool)>> {
-    let mut files = Vec::new();
-    for (path, file_kind) in &node_dir.files {
-        if matches!(
-            file_kind,
-            FileKind::OptionFile
-                | FileKind::StateFile
-                | FileKind::Status
-                | FileKind::Sessions
-                | FileKind::NotCollected
-                | FileKind::Unit
-                | FileKind::HostInfo
-        ) {
-            let text = String::from_utf8_lossy(&read_small_file(path)?).into_owned();
-            let text = if *file_kind == FileKind::OptionFile { redact_secrets(&text) } else { text };
-            // Discovery classified the file by its beginning only, so check the whole text.
-            let is_snapshot =
-                *file_kind == FileKind::Sessions || (*file_kind == FileKind::Status && contains_sessions(&text));
-            files.push((relative_output_path(node_dir, path), text, is_snapshot));
-        }
-    }
+/// Returns the events of a node's pod as a log in the format of the journal, or `None` if it has none.
+fn format_pod_events(node_dir: &NodeDir, logs: &[LogSource]) -> Option<String> {
     let sources =
         logs.iter().filter(|log| log.files.first() == node_dir.log.as_ref()).flat_map(|log| &log.merge_sources);
     let pod_events =
         sources.flat_map(|source| if let MergeSource::PodEvents(events) = source { &events[..] } else { &[] });
     let lines: BTreeSet<String> =
         pod_events.map(|event| format!("{} {} {}\n", event.time.format("%FT%T+0000"), event.pod, event.text)).collect();
-    if !lines.is_empty() {
-        files.push(("journal-of-pod.log".to_owned(), lines.into_iter().collect(), false));
-    }
-    Ok(files)
+    (!lines.is_empty()).then(|| lines.into_iter().collect())
 }
 
 /// Reads the description that `collect` has saved of a node's container or pod, if there is one.
@@ -162,27 +262,38 @@ pub(crate) fn read_container(node_dir: &NodeDir) -> Result<Option<Container>> {
     Ok(container::describe(name, &texts))
 }
 
-/// Returns `path` relative to the node directory. A compression suffix is removed, because the output is never
-/// compressed.
+/// Returns `path` relative to the node directory, or its file name if it is elsewhere. A compression suffix is removed,
+/// because the output is never compressed.
 fn relative_output_path(node_dir: &NodeDir, path: &Path) -> String {
-    let name = path.strip_prefix(&node_dir.root).unwrap_or(path).to_string_lossy();
+    let is_inside = |relative: &&Path| relative.components().all(|part| matches!(part, Component::Normal(_)));
+    let relative = path.strip_prefix(&node_dir.root).ok().filter(is_inside);
+    let name = relative.map(Path::as_os_str).or(path.file_name()).unwrap_or_default().to_string_lossy();
     [".gz", ".zst", ".xz"].iter().fold(&*name, |name, suffix| name.strip_suffix(suffix).unwrap_or(name)).to_owned()
 }
 
-/// Assigns each file a unique output path that contains no secret.
-pub(crate) fn assign_output_paths(files: Vec<ScannedFile>, redactor: &Redactor) -> Vec<(String, ScannedFile)> {
-    let node_dirs: BTreeSet<(usize, Option<String>)> = files.iter().map(|file| file.node_dir.clone()).collect();
+/// Assigns each file a unique output path. With a `redactor`, the path contains no secret.
+pub(crate) fn assign_output_paths(files: Vec<NodeFile>, redactor: Option<&Redactor>) -> Vec<(String, NodeFile)> {
+    let redact = |text: &str| redactor.map_or_else(|| text.to_owned(), |redactor| redactor.redact(text));
+    let is_shareable = |name: &String| match redactor {
+        Some(_) => NameKind::parse_pseudonym(name).is_some(),
+        None => is_safe_host_name(name),
+    };
+    let name_of = |file: &NodeFile| (file.node_dir.0, file.node_dir.1.as_deref().map(redact));
+    let node_dirs: BTreeSet<(usize, Option<String>)> = files.iter().map(name_of).collect();
     let mut used = BTreeSet::new();
-    let assign_path = |file: ScannedFile| {
-        let (number, name) = &file.node_dir;
-        let is_name_unique = node_dirs.iter().filter(|(_, other)| other == name).count() == 1;
-        let directory = match name.as_ref().map(|name| (redactor.redact(name), name)) {
-            Some((pseudonym, name)) if is_name_unique && pseudonym != *name => format!("{pseudonym}{NODE_DIR_SUFFIX}"),
+    let assign_path = |file: NodeFile| {
+        let (number, name) = name_of(&file);
+        let is_name_unique = node_dirs.iter().filter(|(_, other)| *other == name).count() == 1;
+        let is_replaced = name != file.node_dir.1;
+        let directory = match name {
+            Some(name) if is_name_unique && (is_shareable(&name) || (is_replaced && is_safe_host_name(&name))) => {
+                format!("{name}{NODE_DIR_SUFFIX}")
+            }
             Some(_) => format!("server-{number}{NODE_DIR_SUFFIX}"),
             None => format!("files-{number}"),
         };
         // With a leading `/`, the path gets the same pseudonym as in the option file that refers to it.
-        let mut path = directory + &redactor.redact(&format!("/{}", file.relative_path));
+        let mut path = directory + &redact(&format!("/{}", file.relative_path));
         while !used.insert(path.clone()) {
             path.push_str(".log");
         }

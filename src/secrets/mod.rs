@@ -1,5 +1,5 @@
-//! Code shared by all commands that redact: the options, scanning logs for secrets, writing redacted logs and writing
-//! the pseudonym map.
+//! Code shared by all commands that redact: the options, scanning logs for secrets, writing redacted logs, and reading
+//! and writing the pseudonym map.
 //!
 //! Each log is read twice, so that a secret that is first recognized at the end of a log is also replaced at its
 //! beginning.
@@ -8,19 +8,18 @@ pub(crate) mod collection;
 mod parallel;
 mod two_pass;
 
-use std::fs::File;
-use std::io::{self, BufWriter, Read, Seek, Write};
+use std::io::{self, Read, Seek, Write};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail};
 use clap::{Args, ValueEnum};
 use galera_rca_document::Document;
-use galera_rca_input::{InputProblem, is_stream, open};
+use galera_rca_input::{InputProblem, is_stream, open, roots};
 use galera_rca_log::decode::DecodeOptions;
 use galera_rca_report::redact::lines::{LineBlock, RawLineReader};
 use galera_rca_report::redact::normalize::NormalizingReader;
 use galera_rca_report::redact::scan::ScanState;
-use galera_rca_report::redact::{OpenStatement, Redactor};
+use galera_rca_report::redact::{OpenStatement, Redactor, map_file};
 use galera_rca_report::screen;
 use galera_rca_report::ticket::gather;
 use galera_rca_session::SessionProblem;
@@ -42,9 +41,10 @@ pub(crate) struct RedactionArgs {
     #[arg(long, value_enum, value_name = "on|off", num_args = 0..=1, require_equals = true, default_missing_value = "on")]
     #[arg(hide_possible_values = true, help_heading = crate::help::REDACTION)]
     pub redact: Option<OnOff>,
-    /// Save the pseudonyms and original values to FILE.
+    /// Keep the pseudonyms and original values in FILE.
     ///
-    /// The file is readable only by its owner. Implies --redact.
+    /// An existing file is read and extended, so that each value keeps its pseudonym. The file is readable only by its
+    /// owner. Implies --redact.
     #[arg(long, value_name = "FILE", value_parser = super::output::parse_output_path)]
     #[arg(help_heading = crate::help::REDACTION)]
     pub redact_map: Option<PathBuf>,
@@ -69,6 +69,12 @@ impl RedactionArgs {
         self.redact == Some(OnOff::Off)
     }
 
+    /// Makes `redactor` continue the map of `--redact-map`. Call this between learning and redacting.
+    pub(crate) fn continue_map(&self, redactor: &mut Redactor) -> Result<()> {
+        redactor.reuse_pseudonyms(&read_pseudonym_map(self.redact_map.as_deref())?);
+        Ok(())
+    }
+
     /// Verifies that redacted output contains no known secret, and then writes the pseudonym map if one was requested.
     /// Call this before printing the output.
     pub(crate) fn verify_and_write_map(&self, output: &[u8], redactor: &Redactor) -> Result<()> {
@@ -79,7 +85,7 @@ impl RedactionArgs {
                 leaks.join(", ")
             );
         }
-        self.redact_map.as_ref().map_or(Ok(()), |path| write_pseudonym_map(path, Some(redactor)))
+        self.redact_map.as_ref().map_or(Ok(()), |path| write_pseudonym_map(path, &redactor.mapping()))
     }
 }
 
@@ -120,42 +126,31 @@ pub(crate) fn build_redactor(analyses: &[Analysis], redaction: &RedactionArgs) -
         Redactor::from_logs(analyses.iter().flat_map(|analysis| &analysis.scanned.logs), redaction.redact_uuids);
     analyses.iter().for_each(|analysis| redactor.add_discovered_files(&analysis.scanned));
     for analysis in analyses {
-        scan_document_logs(&mut redactor, &analysis.document)?;
+        scan_document_logs(&mut redactor, &analysis.document, &[])?;
     }
+    redaction.continue_map(&mut redactor)?;
     Ok(redactor)
 }
 
-/// Scans the logs behind a document for secrets in the lines that the analysis did not keep.
+/// Scans the logs behind a document for secrets in the lines that the analysis did not keep. Of the logs that
+/// are `already_scanned`, only the paths are learned.
 ///
 /// # Errors
 /// Fails if the logs contain more secrets than the redactor can hold.
-pub(crate) fn scan_document_logs(redactor: &mut Redactor, document: &Document) -> Result<Vec<RedactableLog>> {
-    let mut logs = Vec::new();
+pub(crate) fn scan_document_logs(
+    redactor: &mut Redactor,
+    document: &Document,
+    already_scanned: &[&Path],
+) -> Result<()> {
     for path in gather::files_to_learn_from(redactor, document) {
-        // Read errors are ignored: nothing more is shown from a file that has disappeared.
-        logs.extend(scan_log(&path, &ExportSplitArgs::default(), redactor, logs.len()).ok().map(|(log, _)| log));
+        redactor.add_path(&path.to_string_lossy());
+        if !already_scanned.contains(&path.as_path()) {
+            // Read errors are ignored: nothing more is shown from a file that has disappeared.
+            let _ = scan_log_lines(&path, &ExportSplitArgs::default(), redactor, 0);
+        }
         redactor.check_capacity()?;
     }
-    Ok(logs)
-}
-
-/// Copies the first `bytes` bytes of a log, decompressed but unredacted, to a temporary file and rewinds it.
-pub(crate) fn unredacted_copy(path: &Path, bytes: u64) -> Result<File> {
-    let mut out = tempfile::tempfile().context("cannot create a temporary file for a log")?;
-    io::copy(&mut open(path)?.reader.take(bytes), &mut out)?;
-    out.rewind()?;
-    Ok(out)
-}
-
-/// Redacts the first `bytes` bytes of a log into a temporary file and rewinds it.
-pub(crate) fn redacted_copy(log: RedactableLog, bytes: u64, redactor: &Redactor) -> Result<File> {
-    let mut out = tempfile::tempfile().context("cannot create a temporary file for a log")?;
-    let mut buffered = BufWriter::new(&mut out);
-    write_redacted_log(log, bytes, redactor, false, &mut buffered)?;
-    buffered.flush()?;
-    drop(buffered);
-    out.rewind()?;
-    Ok(out)
+    Ok(())
 }
 
 /// Adds the secrets in a log and in its path to `redactor`. `open_count` is the number of logs that are already held
@@ -218,21 +213,20 @@ fn learn_secrets(lines: &mut RawLineReader<impl Read>, redactor: &mut Redactor) 
     Ok(())
 }
 
-/// Redacts the first `bytes` bytes of a log into `out`. With `is_terminal`, control characters are escaped.
+/// Redacts a log into `out`. With `is_terminal`, control characters are escaped.
 ///
 /// # Errors
 /// The log has changed since it was scanned, or reading or writing fails.
 pub(crate) fn write_redacted_log(
     log: RedactableLog,
-    bytes: u64,
     redactor: &Redactor,
     is_terminal: bool,
     out: &mut impl Write,
 ) -> Result<()> {
     let path = log.path().to_path_buf();
-    let total_bytes = log.source.bytes.min(bytes);
+    let total_bytes = log.source.bytes;
     let progress = Progress::new("redacting").hidden_if(is_terminal);
-    let second_pass = progress.track(log.source.second_pass()?.take(bytes), Some(total_bytes));
+    let second_pass = progress.track(log.source.second_pass()?, Some(total_bytes));
     let mut lines = RawLineReader::new(NormalizingReader::new(second_pass, &log.decode_options));
     parallel::process_blocks(
         std::iter::from_fn(|| lines.read_block()),
@@ -244,13 +238,35 @@ pub(crate) fn write_redacted_log(
     lines.take_error().map_or(Ok(()), Err).with_context(|| format!("cannot redact the rest of {}", path.display()))
 }
 
-/// Writes the redactor's pseudonym map to `path`, or an empty file for `None`.
-pub(crate) fn write_pseudonym_map(path: &Path, redactor: Option<&Redactor>) -> Result<()> {
-    write_pseudonym_pairs(path, &redactor.map(Redactor::mapping).unwrap_or_default())
+/// Reads the pairs of a pseudonym and its original value from a map. There are none if `path` is `None`, does not exist
+/// yet, or is a pipe or device.
+///
+/// # Errors
+/// The file is unreadable or damaged. The caller must then stop, so that the file is not overwritten.
+pub(crate) fn read_pseudonym_map(path: Option<&Path>) -> Result<Vec<(String, String)>> {
+    let Some(path) = path else { return Ok(Vec::new()) };
+    let failure = |reason: &dyn std::fmt::Display| {
+        anyhow!(
+            "cannot use the pseudonym map {}: {reason}; it was not changed, so restore it or name a new file",
+            path.display()
+        )
+    };
+    match path.metadata() {
+        // The standard streams may be redirected to a regular file, which holds other output.
+        Ok(_) if path.starts_with("/dev/fd") || ["/dev/stdout", "/dev/stderr"].map(Path::new).contains(&path) => {}
+        Ok(metadata) if metadata.is_file() => {
+            let mut bytes = Vec::new();
+            roots::open(path).and_then(|mut file| file.read_to_end(&mut bytes)).map_err(|error| failure(&error))?;
+            return map_file::parse(&bytes).map_err(|damage| failure(&damage));
+        }
+        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => return Err(failure(&error)),
+        // Writing reports a path that cannot hold a map.
+        Ok(_) | Err(_) => {}
+    }
+    Ok(Vec::new())
 }
 
-/// Writes one tab-separated line for each pair of pseudonym and original value. Only the owner can read the file.
-pub(crate) fn write_pseudonym_pairs(path: &Path, pairs: &[(String, String)]) -> Result<()> {
-    let lines: Vec<String> = pairs.iter().map(|(pseudonym, secret)| format!("{pseudonym}\t{secret}\n")).collect();
-    write_atomically(path, lines.concat().as_bytes(), FileVisibility::Owner)
+/// Writes a map with these pairs, which must include those of [`read_pseudonym_map`]. Only the owner can read the file.
+pub(crate) fn write_pseudonym_map(path: &Path, pairs: &[(String, String)]) -> Result<()> {
+    write_atomically(path, map_file::format(pairs).as_bytes(), FileVisibility::Owner)
 }

@@ -354,9 +354,9 @@ fn archive_yields_cause_bootstrap_and_config_checks_without_leaking_secrets() {
         assert!(sandbox.run(&["all.tar", verbosity]).text().contains("Bootstrap node2"), "{verbosity}");
     }
 
-    assert_eq!(sandbox.run(&["report", "all.tar", "--bundle", "out", "--with-logs"]).code, 0);
+    assert_eq!(sandbox.run(&["report", "all.tar", "--bundle", "out.tar.zst"]).code, 0);
     assert_eq!(sandbox.run(&["redact", "all.tar", "--output", "clean"]).code, 0);
-    let bundle = zstd::decode_all(&std::fs::read(sandbox.path("out")).expect("a bundle")[..]).expect("whole");
+    let bundle = zstd::decode_all(&std::fs::read(sandbox.path("out.tar.zst")).expect("a bundle")[..]).expect("whole");
     let clean = Command::new("grep").args(["-r", ""]).current_dir(sandbox.path("clean")).output().expect("grep").stdout;
     for text in [bundle, clean].map(|bytes| String::from_utf8_lossy(&bytes).into_owned()) {
         assert!(text.contains("binlog_format=STATEMENT") && text.contains("Starting MariaDB"));

@@ -184,10 +184,10 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("runbook", "", "--without node3", Adds("nothing that needs to be repaired")),
     ("incidents, runbook, timeline", "", "--redact-uuids", Removes("node3")),
     ("report", "-o out/page.json {}", "--redact-uuids", Removes("-11f1-")),
-    ("report", "--bundle out/all {}", "--output out/page.md", WritesFile("out/page.md", TITLE)),
-    ("report", "", "--bundle out/all", WritesFile("out/all", "report.html")),
-    ("report", "--bundle out/all {}", "--with-logs", Adds("logs/01-")),
+    ("report", "--bundle out/all.tar.zst {}", "--output out/page.md", WritesFile("out/page.md", TITLE)),
+    ("report", "", "--bundle out/all.tar.zst", WritesFile("out/all.tar.zst", "report.html")),
     ("redact", "", "--redact-map out/key", WritesFile("out/key", "10.77.0.1")),
+    ("redact", "--redact-map names.tsv reply.txt", "--reverse", Adds("atlas")),
     ("redact", "", "--output out", Adds("out/1-")),
     ("redact", "node1.log", "--redact-uuids", Removes("-11f1-")),
     ("timeline", "--format ndjson {}", "--only node1", Removes(r#""node":"node3""#)),
@@ -278,6 +278,8 @@ const SKIPPED_OPTIONS: [(&str, &str, &str); 5] = [
 
 fn sandbox_with_fixtures() -> Sandbox {
     let sandbox = Sandbox::new();
+    sandbox.write("names.tsv", "node-1\tatlas\n");
+    sandbox.write("reply.txt", "Restart node-1.\n");
     LOGS.split(' ').for_each(|log| drop(sandbox.write(log, read_sample(&format!("tls-untrusted-ca/{log}")))));
     let refusal = "Failed to establish connection: certificate verify failed: unable to get local issuer certificate";
     let start = "2026-11-24  7:48:40 0 [Note] WSREP:";

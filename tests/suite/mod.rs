@@ -70,6 +70,7 @@ mod signatures;
 mod split_brain;
 mod stall;
 mod tail;
+mod ticket;
 mod time_window;
 mod timeline;
 mod tls;

@@ -34,6 +34,8 @@ const MAX_MARKDOWN_BYTES: usize = 60_000;
 fn write_report(sandbox: &Sandbox, name: &str, arguments: &[&str]) -> Vec<u8> {
     let path = sandbox.path(name);
     let path = path.to_str().expect("UTF-8");
+    // An existing report would not be overwritten.
+    let _ = fs::remove_file(path);
     let output = sandbox.run_at_root(&[&["report", "-o", path], arguments].concat());
     assert!(output.code < 2, "{arguments:?}: {}", output.stderr);
     fs::read(path).unwrap_or_else(|error| panic!("{path}: {error}"))
@@ -113,13 +115,12 @@ fn bundle_is_complete_and_reproducible() {
         assert!(parts.contains_key(name), "{name}");
     }
     assert!(parts.keys().any(|name| name.starts_with("excerpts/")));
-    assert!(!parts.keys().any(|name| name.starts_with("logs/")), "whole logs only when asked for");
 
     let log = "samples/tls-untrusted-ca/node1.log";
     let whole = unpack(&write_bundle(&sandbox, "whole.tar.zst", &["--with-logs", "--redact=off", log]));
-    assert_eq!(whole["logs/01-node1.log.txt"], crate::support::read_sample("tls-untrusted-ca/node1.log"));
+    assert_eq!(whole["node1.node/node1.log"], crate::support::read_sample("tls-untrusted-ca/node1.log"));
     let redacted = unpack(&write_bundle(&sandbox, "redacted.tar.zst", &["--with-logs", log]));
-    let log = redacted.iter().find(|(name, _)| name.starts_with("logs/")).expect("a log").1;
+    let log = redacted.iter().find(|(name, _)| *name == "node-1.node/node-1.log").expect("a log").1;
     let text = String::from_utf8_lossy(log).into_owned();
     assert!(text.contains("certificate verify failed") && !text.contains("127.0.1."), "{text}");
 }

@@ -82,6 +82,7 @@ impl AnalyzedCluster {
     pub(crate) fn report(&self, name: &Path, redact: bool) -> Result<String> {
         let files = gather::file_names(&self.document).into_iter().filter_map(gather::describe_file).collect();
         let mut ticket = Ticket::new(self.document.clone(), files, self.excerpts());
+        gather::add_node_details(&mut ticket, &self.inputs);
         let mut redactor = redact.then(|| self.build_redactor());
         if let Some(redactor) = &mut redactor {
             redactor.check_capacity()?;

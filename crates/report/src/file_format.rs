@@ -51,7 +51,7 @@ impl ReportFormat {
             Self::Json => json::write(&mut bytes, ticket)?,
             Self::Text => {
                 let options = text::TextOptions { width: TEXT_WIDTH, color: false };
-                text::write(&mut bytes, &ticket.document, options)?;
+                text::write_ticket(&mut bytes, ticket, options)?;
             }
         }
         Ok(bytes)

@@ -17,6 +17,7 @@ use super::highlight::{HighlightedMessage, bold_marked_text};
 use super::labels::{diagnosis_label, risk_class_and_label};
 use super::sections::{self, Block, Cell, CellKind, Detail, DiagnosisLabel, Item, Section, SectionKind, Table};
 use super::terms::TermExplainer;
+use crate::ticket::Ticket;
 
 /// Settings for terminal output.
 #[derive(Clone, Copy, Debug)]
@@ -66,6 +67,17 @@ const EVIDENCE_ROWS: usize = 4;
 /// Returns an error if writing to `out` fails.
 pub fn write(out: &mut dyn Write, document: &Document, options: TextOptions) -> io::Result<()> {
     write_sections(out, &sections::build(document, Detail::Condensed), options)
+}
+
+/// Writes the report like [`write`], with the settings of the nodes after the first diagnosis, and the crash reports.
+pub(crate) fn write_ticket(out: &mut dyn Write, ticket: &Ticket, options: TextOptions) -> io::Result<()> {
+    let mut sections = sections::build(&ticket.document, Detail::Condensed);
+    let is_summary =
+        |section: &&Section<'_>| matches!(section.kind, SectionKind::Summary | SectionKind::HeadlineDetails);
+    let position = sections.iter().take_while(is_summary).count();
+    let added = [sections::support::settings(ticket), sections::support::crashes(ticket)];
+    sections.splice(position..position, added.into_iter().filter(|section| !section.blocks.is_empty()));
+    write_sections(out, &sections, options)
 }
 
 /// Writes one diagnosis of any rank in full, followed by the missing evidence and the inputs.
@@ -211,7 +223,7 @@ impl SectionWriter<'_> {
     fn write_table(&mut self, table: &Table<'_>, kind: SectionKind<'_>) -> io::Result<()> {
         let (rows, omitted) = table.limited_rows(match kind {
             SectionKind::Timeline => MAX_HISTORY_EVENTS,
-            SectionKind::Inputs | SectionKind::WriteUp => usize::MAX,
+            SectionKind::Inputs | SectionKind::WriteUp | SectionKind::Settings => usize::MAX,
             _ => MAX_TABLE_ROWS,
         });
         let mut grid = comfy_table::Table::new();

@@ -38,6 +38,7 @@ impl HtmlWriter<'_> {
                 return html! { details { summary { (section.title) } (self.blocks(&section.blocks)) } };
             }
             SectionKind::Recovery => Some("recovery"),
+            SectionKind::Crashes => Some("crashes"),
             SectionKind::Nodes => Some("nodes"),
             SectionKind::Inputs => Some("logs"),
             _ => None,

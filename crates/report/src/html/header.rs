@@ -37,6 +37,7 @@ pub(super) fn render_header(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -
                     @match section.kind {
                         SectionKind::Diagnosis(diagnosis, _) if diagnosis.rank == 1 => a href="#diagnosis-1" { "Evidence" },
                         SectionKind::Recovery => a href="#recovery" { (section.title) },
+                        SectionKind::Crashes => a href="#crashes" { (section.title) },
                         SectionKind::Nodes => a href="#nodes" { (section.title) },
                         SectionKind::Inputs => a href="#logs" { (section.title) },
                         _ => {}

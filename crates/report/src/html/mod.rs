@@ -107,12 +107,13 @@ fn render_body(ticket: &Ticket, sections: &[Section<'_>], shrink: usize, max_wri
     }
 }
 
-/// Renders the incidents and the timeline, which come first because they give an overview, and then the other sections.
+/// Renders the settings, the incidents and the timeline, which give an overview, and then the other sections.
 fn render_sections(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -> Markup {
     let (document, shrink) = (&writer.ticket.document, writer.shrink);
     let events = sections.iter().find(|section| matches!(section.kind, SectionKind::Timeline));
     let (diagnoses, omitted_note) = limits::limit_list(&document.diagnoses, limits::MAX_DIAGNOSES, shrink, "diagnoses");
     html! {
+        @for section in sections.iter().filter(|section| matches!(section.kind, SectionKind::Settings)) { (writer.section(section)) }
         (incidents::render(writer, sections.iter().find(|section| matches!(section.kind, SectionKind::Incidents))))
         h2 #timeline { "Timeline" (document.time_zone_suffix()) }
         @if shrink >= MAX_SHRINK {
@@ -134,7 +135,7 @@ fn render_sections(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -> Markup 
         @if !diagnoses.is_empty() { h2 #diagnoses { "Diagnoses" } }
         @for section in sections {
             @match section.kind {
-                SectionKind::Summary | SectionKind::Incidents | SectionKind::WriteUp | SectionKind::Timeline => {}
+                SectionKind::Summary | SectionKind::Settings | SectionKind::Incidents | SectionKind::WriteUp | SectionKind::Timeline => {}
                 SectionKind::Diagnosis(diagnosis, _) if diagnosis.rank > diagnoses.len() => {
                     @if diagnosis.rank == diagnoses.len() + 1 { div #more-diagnoses { (omitted_note) } }
                 }

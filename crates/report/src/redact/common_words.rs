@@ -3,11 +3,33 @@
 use std::collections::HashSet;
 use std::sync::LazyLock;
 
-/// Common English words, database terms and words of the report templates, in lower case.
+use galera_rca_node::configuration::table::option_tables;
+
+/// Common English words, the words of the server's routine messages, and those of the report templates, in lower case.
 ///
 /// The list is maintained by hand, so that editing rule text never changes what is redacted. Do not add words that
 /// people use as names of schemas or machines.
 static COMMON_WORDS: LazyLock<HashSet<&str>> = LazyLock::new(|| include_str!("words.txt").split_whitespace().collect());
+
+/// The names of the server's options in all known releases, in lower case and with underscores.
+static OPTION_NAMES: LazyLock<HashSet<&str>> =
+    LazyLock::new(|| option_tables().iter().flat_map(|table| table.options()).map(|option| option.name).collect());
+
+/// Returns whether the bytes from `start` to `end` are within the name of a server option, like `spider` in
+/// `spider_bulk_size`.
+pub(crate) fn is_within_option_name(text: &[u8], start: usize, end: usize) -> bool {
+    /// No option has a longer name.
+    const MAX_BYTES: usize = 80;
+    let is_name_byte = |byte: &&u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-');
+    // Most names have a digit, and most stand alone. Either saves loading the tables.
+    if text[start..end].iter().any(u8::is_ascii_digit) {
+        return false;
+    }
+    let from = start - text[..start].iter().rev().take(MAX_BYTES).take_while(is_name_byte).count();
+    let to = end + text[end..].iter().take(MAX_BYTES).take_while(is_name_byte).count();
+    let name = String::from_utf8_lossy(&text[from..to]).trim_start_matches('-').to_ascii_lowercase().replace('-', "_");
+    name.contains('_') && OPTION_NAMES.contains(name.as_str())
+}
 
 /// Returns the words of `text`, counting `_` and `-` as letters, followed by the parts of those compound words. Words
 /// that contain digits are skipped.

@@ -14,9 +14,13 @@ use galera_rca_node::pod::SERVER_CONTAINERS;
 
 use super::Redactor;
 use super::common_words::is_generic_name;
+use super::pseudonym_map::normalize_secret;
 
 /// Stands for text that was left out.
 const MASK: &str = "***";
+
+/// The labels that precede a value in the map if it must not be replaced in logs.
+const LABELS: [&str; 5] = ["container=", "directory=", "image=", "statefulset=", "volume="];
 
 const BOOTSTRAP_CITATION: &str = "args: --wsrep-new-cluster";
 
@@ -47,26 +51,6 @@ impl Redactor {
         for (kind, name) in first_pass.names {
             self.add(kind, name.as_bytes());
         }
-    }
-
-    /// Learns the names by which commands select a container or pod.
-    pub fn add_platform_names(&mut self, container: &Container) {
-        let mut names = vec![container.name.as_str()];
-        match &container.runtime {
-            Runtime::Engine(engine) => names.extend(engine.compose.as_ref().map(|compose| compose.service.as_str())),
-            Runtime::Kubernetes(pod) => {
-                names.extend([pod.namespace.as_str(), pod.container.as_str()]);
-                names.extend(container.name.rsplit_once('-').map(|(set, _)| set));
-                names.extend(pod.operator.as_ref().map(|operator| operator.resource.as_str()));
-            }
-        }
-        for mount in &container.mounts {
-            if let MountSource::Claim(claim) = &mount.source {
-                names.push(claim);
-                names.extend(claim.strip_suffix(&format!("-{}", container.name)));
-            }
-        }
-        names.into_iter().filter(|name| !is_generic_name(name)).for_each(|name| self.add_host(name));
     }
 
     /// Returns `container` with pseudonyms for its names and without the platform's messages.
@@ -125,9 +109,16 @@ impl ContainerRedactor<'_> {
         if !is_known && is_plain_word(name) { name.to_owned() } else { self.pseudonym(NameKind::Host, name) }
     }
 
-    /// Redacts a value of which only the identity matters. With its label, it matches no text in a log, where replacing a
-    /// word such as `data` would do harm.
+    /// Redacts a value of which only the identity matters. A distinctive one gets the pseudonym that it has in reports and
+    /// logs. Any other gets one of the [`LABELS`], and so matches no text in a log, where replacing a word such as `data`
+    /// would do harm.
     fn opaque(&mut self, kind: NameKind, label: &str, value: &str) -> String {
+        let is_learned_unchanged = normalize_secret(kind, value) == Some((kind, value))
+            && NameKind::parse_pseudonym(value).is_none()
+            && (kind != NameKind::Host || !value.contains(':'));
+        if is_learned_unchanged && !is_generic_name(value) && !is_generic_path(value) {
+            return self.pseudonym(kind, value);
+        }
         self.pseudonym(kind, &format!("{label}={}", value.replace([':', '[', ']', ',', ';', ')', '\'', '"'], "_")))
     }
 
@@ -143,14 +134,7 @@ impl ContainerRedactor<'_> {
     /// Keeps the name and tag of a common image, without its registry.
     fn image(&mut self, container: &Container) -> Option<String> {
         let image = container.image.as_deref()?;
-        let last_part = image.rsplit('/').next().unwrap_or(image);
-        let (name, tag) = last_part.split_once(':').unwrap_or((last_part, ""));
-        let is_version = tag.split('.').count() <= 3 && tag.split('.').all(|number| number.parse::<u8>().is_ok());
-        Some(match image {
-            STOP_IMAGE => image.to_owned(),
-            _ if is_generic_path(name) && (is_version || ["", "latest"].contains(&tag)) => last_part.to_owned(),
-            _ => self.opaque(NameKind::File, "image", image),
-        })
+        Some(common_image_name(image).map_or_else(|| self.opaque(NameKind::File, "image", image), str::to_owned))
     }
 
     /// Reduces a command to the options that the checks search for.
@@ -168,7 +152,6 @@ impl ContainerRedactor<'_> {
     }
 
     fn container_name(&mut self, name: &str) -> String {
-        self.names.extend((!is_generic_name(name)).then(|| (NameKind::Host, name.to_owned())));
         self.opaque(NameKind::Host, "container", name)
     }
 
@@ -196,8 +179,7 @@ impl ContainerRedactor<'_> {
     }
 
     fn set_name(&mut self, name: &str) -> String {
-        self.names.extend((!is_generic_name(name)).then(|| (NameKind::Host, name.to_owned())));
-        self.opaque(NameKind::File, "statefulset", name)
+        self.opaque(NameKind::Host, "statefulset", name)
     }
 
     fn pod(&mut self, pod: &Pod) -> Pod {
@@ -252,6 +234,20 @@ impl ContainerRedactor<'_> {
     fn volume(&mut self, name: &str) -> String {
         self.opaque(NameKind::Directory, "volume", name)
     }
+}
+
+/// Returns the name and tag of an image without its registry, if both are common.
+pub(super) fn common_image_name(image: &str) -> Option<&str> {
+    let last_part = image.rsplit('/').next().unwrap_or(image);
+    let (name, tag) = last_part.split_once(':').unwrap_or((last_part, ""));
+    let is_version = tag.split('.').count() <= 3 && tag.split('.').all(|number| number.parse::<u8>().is_ok());
+    let is_common = is_generic_path(name) && (is_version || ["", "latest"].contains(&tag));
+    if image == STOP_IMAGE { Some(image) } else { is_common.then_some(last_part) }
+}
+
+/// Returns a value of the map as the user knows it.
+pub(super) fn without_label(value: &str) -> &str {
+    LABELS.iter().find_map(|label| value.strip_prefix(label)).unwrap_or(value)
 }
 
 /// Returns a citation that gets its position when the saved file is read.

@@ -34,6 +34,7 @@ impl Redactor {
         for (_, container) in inputs.node_files.containers() {
             self.add_platform_names(container);
         }
+        inputs.node_files.gaps.iter().for_each(|gap| self.learn_from_platform_message(&gap.text));
         NodeSample::from_files(&inputs.node_files).iter().for_each(|node| self.learn_from_node_sample(node));
     }
 

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use aho_corasick::{AhoCorasick, AhoCorasickKind};
 use foldhash::fast::RandomState;
+use galera_rca_log::parse::sensitive::NameKind;
 
-use super::common_words::is_common_word;
+use super::common_words::{is_common_word, is_within_option_name};
 use super::pseudonym_map::{MAX_TEXT_BYTES, PseudonymMap, SecretTextKind};
 
 /// Long texts are searched for by this many leading bytes. The rest is compared separately, because a quotation may be
@@ -41,8 +42,8 @@ pub(crate) struct Replacement<'a> {
 /// What a literal of the search automaton stands for.
 #[derive(Clone, Debug)]
 enum SecretPattern {
-    /// A sensitive name. One that is also a common word only matches if it is quoted or follows one of the `labels`.
-    Name { name_index: usize, labels: &'static [&'static str], is_common_word: bool },
+    /// A sensitive name. One that is also a common word only matches where it is used as a name of this `kind`.
+    Name { name_index: usize, kind: NameKind, is_common_word: bool },
     /// The prefix of one or more SQL statements, row values or passwords.
     Text,
 }
@@ -78,7 +79,7 @@ impl SecretFinder {
             literals.push(value);
             patterns.push(SecretPattern::Name {
                 name_index,
-                labels: map.kind(name_index).context_labels(),
+                kind: map.kind(name_index),
                 is_common_word: is_common_word(value),
             });
         }
@@ -110,9 +111,10 @@ impl SecretFinder {
         for hit in self.automaton.find_overlapping_iter(text) {
             let (start, end) = (hit.start(), hit.end());
             match self.patterns.get(hit.pattern().as_usize()) {
-                Some(SecretPattern::Name { name_index, labels, is_common_word }) => {
+                Some(SecretPattern::Name { name_index, kind, is_common_word }) => {
                     let is_match = is_at_word_boundaries(text, start, end)
-                        && (!is_common_word || is_marked_as_name(text, start, end, labels));
+                        && (!is_common_word || is_used_as_name(text, start, end, *kind))
+                        && !is_within_option_name(text, start, end);
                     spans.extend(is_match.then(|| Replacement {
                         start,
                         end,
@@ -258,6 +260,28 @@ fn is_at_word_boundaries(text: &[u8], start: usize, end: usize) -> bool {
     let is_word_byte = |byte: Option<&u8>| byte.is_some_and(|byte| byte.is_ascii_alphanumeric());
     let is_inside_word = |at: usize| at > 0 && is_word_byte(text.get(at - 1)) && is_word_byte(text.get(at));
     !is_inside_word(start) && !is_inside_word(end)
+}
+
+/// Returns whether a common word or a number is used as a name of this `kind`. This is for messages of unknown format; in
+/// the others, the position of a name decides.
+fn is_used_as_name(text: &[u8], start: usize, end: usize, kind: NameKind) -> bool {
+    // The server counts in quotes and parentheses, and after any label: `members(1)`, `table 1`.
+    if text[start..end].iter().all(u8::is_ascii_digit) {
+        return end - start == text.len() && kind == NameKind::Node;
+    }
+    match &text[..start] {
+        // The server prints only the names of machines in parentheses, and `pool(s)` has none.
+        [before @ .., b'('] if kind > NameKind::Host || before.last().is_some_and(u8::is_ascii_alphanumeric) => false,
+        // If a setting takes a name, its position has shown that. The others take keywords: `--role 'donor'`.
+        [before @ .., b'\'' | b'"'] if ends_with_setting(before) => false,
+        _ => is_marked_as_name(text, start, end, kind.context_labels()),
+    }
+}
+
+/// Returns whether `text` ends with `NAME=` or `--NAME `.
+fn ends_with_setting(text: &[u8]) -> bool {
+    let last_word = text.trim_ascii_end().rsplit(|byte| *byte == b' ').next().unwrap_or_default();
+    last_word.ends_with(b"=") || last_word.starts_with(b"--")
 }
 
 /// Returns whether the range is the entire text, is enclosed in quotes or parentheses, or follows one of the `labels`.

@@ -13,9 +13,11 @@ mod finder;
 mod leaks;
 pub mod lines;
 mod logs;
+pub mod map_file;
 pub mod normalize;
 mod numbering;
 mod own_text;
+mod platform;
 mod pseudonym_map;
 pub mod scan;
 
@@ -124,6 +126,7 @@ impl Redactor {
         self.end_log();
         self.learn_from_lines(line);
         self.end_log();
+        self.learn_from_pod_events(line);
     }
 
     /// Like [`Self::learn_from_text`], but for raw bytes that need not be UTF-8.
@@ -360,9 +363,9 @@ impl Redactor {
     }
 
     /// Continues from an earlier [`Self::mapping`]. Its values keep their pseudonyms, and no other value is given one
-    /// of them.
+    /// of them. Call this after learning from the inputs.
     pub fn reuse_pseudonyms(&mut self, mapping: &[(String, String)]) {
-        self.map.reuse_pseudonyms(mapping);
+        self.map.reuse_pseudonyms(mapping, self.redact_uuids);
         self.finder.take();
     }
 
@@ -371,8 +374,8 @@ impl Redactor {
         self.map.counts()
     }
 
-    /// Returns pairs of a pseudonym and its original value, in the order of discovery. SQL statements, row values and
-    /// passwords are not included.
+    /// Returns pairs of a pseudonym and its original value, in the order of discovery, starting with the reused ones. A
+    /// node with several names has a pair for each. SQL statements, row values and passwords are not included.
     pub fn mapping(&self) -> Vec<(String, String)> {
         self.map.mapping()
     }
@@ -398,7 +401,10 @@ fn sensitive_envelope_spans(line: &[u8]) -> (Vec<SensitiveSpan>, usize) {
         return (Vec::new(), 0);
     }
     let mut parts = sensitive::find_sensitive_spans(&line[..length]);
-    let is_secret = |text: &[u8]| std::str::from_utf8(text).is_ok_and(|text| !is_generic_name(text));
+    // A sentence that ends with a time, such as `Buffer pool(s) load completed at 261226 16:40:54`, is no envelope.
+    let rest = line[length..].trim_ascii();
+    let is_sentence = rest.contains(&b':') && rest.iter().all(|byte| byte.is_ascii_digit() || b" :-".contains(byte));
+    let is_secret = |text: &[u8]| !is_sentence && std::str::from_utf8(text).is_ok_and(|text| !is_generic_name(text));
     let names = names.into_iter().filter(|name| name.is_certain || is_secret(&line[name.range.clone()]));
     parts.extend(names.map(|name| SensitiveSpan {
         start: name.range.start,

@@ -69,6 +69,10 @@ pub(crate) struct PseudonymMap {
     reserved: BTreeSet<(NameKind, usize)>,
     /// The pseudonyms from earlier answers to the same reader, by lower-case value.
     previous_pseudonyms: HashMap<String, String>,
+    /// The complete mapping of those answers, which is only ever extended.
+    previous_mapping: Vec<(String, String)>,
+    /// The other names of nodes, each with the index of its node.
+    aliases: Vec<(usize, String)>,
 }
 
 impl PseudonymMap {
@@ -114,8 +118,11 @@ impl PseudonymMap {
     pub(crate) fn add_alias(&mut self, alias: &str, node: &str) {
         let alias = normalize_secret(NameKind::Node, alias)
             .filter(|(kind, alias)| *kind == NameKind::Node && NameKind::parse_pseudonym(alias).is_none());
-        if let Some(((_, alias), index)) = alias.zip(self.index_of(node)) {
-            self.by_value.entry(alias.to_lowercase()).or_insert(index);
+        if let Some(((_, alias), index)) = alias.zip(self.index_of(node))
+            && self.index_of(alias).is_none()
+        {
+            self.by_value.insert(alias.to_lowercase(), index);
+            self.aliases.push((index, alias.to_owned()));
         }
     }
 
@@ -175,13 +182,30 @@ impl PseudonymMap {
     }
 
     /// Makes the values of an earlier [`Self::mapping`] keep their pseudonyms, unless a real name now looks like that
-    /// pseudonym.
-    pub(crate) fn reuse_pseudonyms(&mut self, mapping: &[(String, String)]) {
+    /// pseudonym. They also become known, so that they are replaced even if the new inputs do not show them to be names.
+    pub(crate) fn reuse_pseudonyms(&mut self, mapping: &[(String, String)], includes_uuids: bool) {
+        let real_names = self.reserved.clone();
         for (pseudonym, value) in mapping {
-            if NameKind::parse_pseudonym(pseudonym).is_some_and(|number| self.reserved.insert(number)) {
-                self.previous_pseudonyms.insert(value.to_lowercase(), pseudonym.clone());
+            let Some((kind, number)) = NameKind::parse_pseudonym(pseudonym) else { continue };
+            self.reserved.insert((kind, number));
+            if pseudonym == value || (kind == NameKind::Uuid && !includes_uuids) {
+                continue;
+            }
+            let key = value.to_lowercase();
+            // An alias must get the pseudonym that it had before, even if that is not the one of its node.
+            if let Some(position) = self.aliases.iter().position(|(_, alias)| alias.to_lowercase() == key) {
+                self.aliases.remove(position);
+                self.by_value.remove(&key);
+            }
+            self.add(kind, value);
+            if !real_names.contains(&(kind, number)) {
+                // A UUID may be known in another of its forms.
+                let name = self.index_of(value).and_then(|index| self.names.get(index));
+                let key = name.map_or(key, |name| name.value.to_lowercase());
+                self.previous_pseudonyms.entry(key).or_insert_with(|| pseudonym.clone());
             }
         }
+        self.previous_mapping.extend_from_slice(mapping);
     }
 
     /// Returns the index of the name that `value` refers to, ignoring case.
@@ -209,8 +233,23 @@ impl PseudonymMap {
 
     /// Returns pairs of a pseudonym and its original value.
     pub(crate) fn mapping(&self) -> Vec<(String, String)> {
-        let values = self.names.iter().map(|name| name.value.clone());
-        self.pseudonyms().into_iter().zip(values).collect()
+        let pseudonyms = self.pseudonyms();
+        let names = self.names.iter().map(|name| &name.value).enumerate();
+        let aliases = self.aliases.iter().map(|(index, alias)| (*index, alias));
+        let mut mapping = self.previous_mapping.clone();
+        for (index, value) in names.chain(aliases) {
+            if !self.previous_pseudonyms.contains_key(&value.to_lowercase()) {
+                mapping.push((pseudonyms[index].clone(), value.clone()));
+            }
+        }
+        // A real name that looks like a pseudonym stands for itself, so that no later run assigns it.
+        let assigned = BTreeSet::from_iter(mapping.iter().filter_map(|pair| NameKind::parse_pseudonym(&pair.0)));
+        for (kind, prefix, _) in NameKind::ALL {
+            for (_, number) in self.reserved.difference(&assigned).filter(|reserved| reserved.0 == kind) {
+                mapping.push((format!("{prefix}-{number}"), format!("{prefix}-{number}")));
+            }
+        }
+        mapping
     }
 
     /// Returns the number of known values for each kind that has any.

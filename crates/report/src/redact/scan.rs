@@ -99,7 +99,12 @@ impl FoundSecrets {
     /// Adds the value of a server variable or option if its name shows that it is sensitive.
     pub(super) fn scan_variable(&mut self, name: &str, value: &str) {
         // Reading the variable as a line of an option file applies the same rules to every format.
-        if !(secret_kind(name).is_some() && value.contains("***")) {
+        let is_harmless = match secret_kind(name) {
+            Some(_) => value.contains("***"),
+            // Counters such as `Com_create_user` have names like those of settings that take a name.
+            None => value.bytes().all(|byte| byte.is_ascii_digit()),
+        };
+        if !is_harmless {
             let line = format!("{name}={value}");
             self.add_spans(line.as_bytes(), &find_sensitive_spans(line.as_bytes()));
         }

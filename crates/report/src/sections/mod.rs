@@ -5,6 +5,7 @@
 
 mod diagnosis;
 pub(crate) mod incidents;
+pub(crate) mod support;
 mod tables;
 
 use std::collections::BTreeSet;
@@ -48,6 +49,9 @@ pub(crate) enum SectionKind<'a> {
     /// A diagnosis in brief.
     OtherDiagnosis(&'a Diagnosis, DiagnosisLabel),
     Resolved,
+    /// The versions and the main settings of the nodes.
+    Settings,
+    Crashes,
     Recovery,
     /// The node to bootstrap, or the scope and the complete result of a comparison.
     Advice,
@@ -173,10 +177,12 @@ fn text_field<'a>(label: &str, text: Option<impl Into<String>>) -> Block<'a> {
 pub(crate) fn build<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Section<'a>> {
     let ticket = if let Detail::Standalone(ticket) = detail { Some(ticket) } else { None };
     let mut sections = vec![summary_section(document, ticket.is_some())];
+    sections.extend(ticket.map(support::settings));
     let unplanned = document.incidents.len() - document.count_incidents(IncidentKind::Planned);
     let mut list = (unplanned > usize::from(ticket.is_none())).then(|| incidents::list(document));
     sections.extend(list.take_if(|_| document.leads_with_incidents()));
     sections.extend(diagnosis_sections(document, detail));
+    sections.extend(ticket.map(support::crashes));
     for plan in ticket.iter().flat_map(|ticket| &ticket.runbooks) {
         sections.push(Section::new(SectionKind::Recovery, "Recovery steps", [Block::Plan(plan)]));
     }

@@ -13,7 +13,7 @@ use galera_rca_log::format::aggregator::EXPORT_SAMPLE_BYTES;
 use galera_rca_session::{ScannedInputs, SessionSettings};
 
 use super::excerpt::{Excerpt, build_excerpts, required_line_ranges};
-use super::{RedactionSummary, StoredFile, Ticket};
+use super::{RedactionSummary, StoredFile, Ticket, crash, settings};
 use crate::redact::Redactor;
 
 /// Longer lines are truncated in an excerpt. An SQL statement can be megabytes long.
@@ -47,6 +47,12 @@ pub fn read_excerpts(document: &Document, inputs: &ScannedInputs, name: &str) ->
     build_excerpts(document, name, lines.into_iter().map(|line| (line.number, printable(&line.text))).collect())
 }
 
+/// Adds the versions, settings and crash reports of the nodes to `ticket`.
+pub fn add_node_details(ticket: &mut Ticket, inputs: &ScannedInputs) {
+    ticket.settings = settings::gather(&ticket.document, inputs);
+    ticket.crashes = crash::gather(&inputs.logs);
+}
+
 /// Returns whether the logs are small enough to be read a second time without a noticeable delay.
 pub fn is_small_enough_to_reread(document: &Document) -> bool {
     document.inputs.iter().map(|input| input.bytes).sum::<u64>() <= MAX_REREAD_BYTES
@@ -78,6 +84,7 @@ pub fn redact_ticket(mut ticket: Ticket, redactor: &mut Redactor) -> serde_json:
     // A name that is split across hard-wrapped rows would not be recognized, so such excerpts are dropped. The evidence
     // lines themselves are already joined.
     ticket.excerpts.retain(|excerpt| !is_hard_wrapped(&excerpt.input));
+    ticket.crashes.retain(|crash| !is_hard_wrapped(&crash.input));
     for excerpt in &ticket.excerpts {
         excerpt.lines.iter().for_each(|line| redactor.learn_from_text(&line.text));
         redactor.end_log();
@@ -90,11 +97,15 @@ pub fn redact_ticket(mut ticket: Ticket, redactor: &mut Redactor) -> serde_json:
     let (files, excerpts) =
         (serde_json::from_value(json["files"].take())?, serde_json::from_value(json["excerpts"].take())?);
     let runbooks = serde_json::from_value(json["runbooks"].take())?;
+    let settings = serde_json::from_value(json["settings"].take())?;
+    let crashes = serde_json::from_value(json["crashes"].take())?;
     let mut document: Document = serde_json::from_value(json)?;
     document.copy_unserialized_from(&ticket.document);
     document.redacted_fix = redacted_fix;
     Ok(Ticket {
         document,
+        settings,
+        crashes,
         files,
         excerpts,
         runbooks,

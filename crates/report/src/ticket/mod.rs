@@ -4,15 +4,19 @@
 //! A [`Ticket`] is plain data that can be serialized and read back. Redaction is applied to this data and not to the
 //! rendered output.
 
+pub mod crash;
 pub mod excerpt;
 pub mod gather;
 pub mod print;
+pub mod settings;
 
+use crash::CrashReport;
 use excerpt::Excerpt;
 use galera_rca_diagnosis::plan::{Plan, plan_recovery};
 use galera_rca_document::Document;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use settings::NodeSettings;
 
 /// An analysis result with everything that a reader without access to the logs needs. In JSON, the document's fields
 /// are at the top level.
@@ -20,6 +24,12 @@ use serde::{Deserialize, Serialize};
 pub struct Ticket {
     #[serde(flatten)]
     pub document: Document,
+    /// The versions and the main settings of each node.
+    #[serde(default)]
+    pub settings: Vec<NodeSettings>,
+    /// The last and the first crash of each node, up to four in total.
+    #[serde(default)]
+    pub crashes: Vec<CrashReport>,
     /// The size and checksum of each log file. Standard input has no entry.
     pub files: Vec<StoredFile>,
     /// The lines around the evidence, ordered by input and line number.
@@ -33,7 +43,15 @@ impl Ticket {
     /// Creates an unredacted ticket and builds its runbooks.
     pub fn new(document: Document, files: Vec<StoredFile>, excerpts: Vec<Excerpt>) -> Self {
         let runbooks = Vec::from_iter(plan_recovery(&document));
-        Self { runbooks, document, files, excerpts, redaction: RedactionSummary::default() }
+        Self {
+            runbooks,
+            document,
+            files,
+            excerpts,
+            settings: Vec::new(),
+            crashes: Vec::new(),
+            redaction: RedactionSummary::default(),
+        }
     }
 }
 

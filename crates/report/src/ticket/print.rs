@@ -18,17 +18,24 @@ const MAX_TICKET_BYTES: usize = 60_000;
 struct DetailLevel {
     excerpts: usize,
     diagnoses: usize,
+    crashes: usize,
     has_plan: bool,
     has_appendix: bool,
 }
 
 /// The levels that are tried in order until the output fits.
 const DETAIL_LEVELS: [DetailLevel; 5] = [
-    DetailLevel { excerpts: usize::MAX, diagnoses: usize::MAX, has_plan: true, has_appendix: true },
-    DetailLevel { excerpts: 12, diagnoses: 12, has_plan: true, has_appendix: false },
-    DetailLevel { excerpts: 4, diagnoses: 6, has_plan: true, has_appendix: false },
-    DetailLevel { excerpts: 0, diagnoses: 3, has_plan: true, has_appendix: false },
-    DetailLevel { excerpts: 0, diagnoses: 1, has_plan: false, has_appendix: false },
+    DetailLevel {
+        excerpts: usize::MAX,
+        diagnoses: usize::MAX,
+        crashes: usize::MAX,
+        has_plan: true,
+        has_appendix: true,
+    },
+    DetailLevel { excerpts: 12, diagnoses: 12, crashes: 2, has_plan: true, has_appendix: false },
+    DetailLevel { excerpts: 4, diagnoses: 6, crashes: 1, has_plan: true, has_appendix: false },
+    DetailLevel { excerpts: 0, diagnoses: 3, crashes: 1, has_plan: true, has_appendix: false },
+    DetailLevel { excerpts: 0, diagnoses: 1, crashes: 0, has_plan: false, has_appendix: false },
 ];
 
 /// Writes the ticket at the highest level of detail that fits in [`MAX_TICKET_BYTES`], or at the lowest level if none
@@ -63,6 +70,11 @@ fn write_page(out: &mut Vec<u8>, ticket: &Ticket, sections: &[Section<'_>], leve
                 write_redaction(out, ticket)?;
             }
             SectionKind::Diagnosis(diagnosis, _) if diagnosis.rank > level.diagnoses => {}
+            SectionKind::Crashes if level.crashes == 0 => {}
+            SectionKind::Crashes => {
+                let shown = &section.blocks[..section.blocks.len().min(level.crashes)];
+                write_collapsed(out, &section.title, |out| write_blocks(out, shown))?;
+            }
             SectionKind::Recovery if !level.has_plan => {}
             SectionKind::Appendix if !level.has_appendix => {}
             SectionKind::Diagnosis(..)
@@ -128,6 +140,7 @@ fn write_excerpts(out: &mut Vec<u8>, ticket: &Ticket, max_excerpts: usize) -> io
 fn write_omissions(out: &mut Vec<u8>, ticket: &Ticket, level: DetailLevel) -> io::Result<()> {
     let diagnoses = ticket.document.diagnoses.len().saturating_sub(level.diagnoses);
     let excerpts = ticket.excerpts.len().saturating_sub(level.excerpts);
+    let excerpts = excerpts + ticket.crashes.len().saturating_sub(level.crashes);
     if diagnoses + excerpts == 0 {
         return Ok(());
     }

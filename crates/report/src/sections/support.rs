@@ -1,0 +1,36 @@
+//! Builds the sections that support asks for first: the versions and settings of the nodes, and the crash reports.
+
+use super::{Block, Cell, CellKind, Item, Section, SectionKind, Table, field};
+use crate::ticket::{Ticket, settings};
+
+/// Returns one row for each value of a setting, with the nodes that have it. A setting with several values is marked.
+pub(crate) fn settings(ticket: &Ticket) -> Section<'_> {
+    let mut rows = Vec::new();
+    for name in settings::names() {
+        let mut values: Vec<(&str, Vec<&str>)> = Vec::new();
+        for node in &ticket.settings {
+            let Some(value) = node.value(name) else { continue };
+            match values.iter_mut().find(|(known, _)| *known == value) {
+                Some((_, nodes)) => nodes.push(&node.node),
+                None => values.push((value, vec![&node.node])),
+            }
+        }
+        let label = if values.len() > 1 { format!("{name} (DIFFERS)") } else { name.to_owned() };
+        for (value, nodes) in values {
+            let nodes = Cell(nodes.join(", "), CellKind::Text);
+            rows.push(vec![Cell(label.clone(), CellKind::Text), Cell(value.to_owned(), CellKind::Code), nodes]);
+        }
+    }
+    let table = Table { noun: "settings", header: vec!["setting", "value", "nodes"], rows, keeps_last_rows: false };
+    Section::new(SectionKind::Settings, "Versions and settings", [Block::Table(table)])
+}
+
+/// Returns one block for each crash report.
+pub(crate) fn crashes(ticket: &Ticket) -> Section<'_> {
+    let mut blocks = Vec::new();
+    for crash in &ticket.crashes {
+        let source = format!("{} logged this in {}, from line {}:", crash.node, crash.input, crash.line);
+        blocks.push(field("CRASH", [Item::Lead(source), Item::Command(crash.text.clone())]));
+    }
+    Section::new(SectionKind::Crashes, "Crash reports", blocks)
+}

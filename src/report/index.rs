@@ -1,0 +1,138 @@
+//! Writes the index of a bundle: what it has, what was left out, and why.
+
+use std::collections::BTreeMap;
+
+use galera_rca_document::printable::printable;
+use galera_rca_node::layout::{FileKind, NODE_DIR_SUFFIX};
+use galera_rca_report::markdown::code_block;
+use galera_rca_report::redact::Redactor;
+use galera_rca_report::ticket::Ticket;
+
+use crate::secrets::collection::NodeFiles;
+
+/// The name of the index in the bundle. An analysis ignores files with this extension.
+pub(super) const FILE_NAME: &str = "INDEX.md";
+
+/// The files that support asks for first.
+const EXPECTED_KINDS: [FileKind; 4] =
+    [FileKind::ServerLog, FileKind::OptionFile, FileKind::Status, FileKind::StateFile];
+
+const INTRODUCTION: &str = "\
+# Support bundle
+
+Start with `report.html` or `report.md`. To repeat the analysis, run `galera-rca` on this archive.
+
+- `report.html`, `report.md`, `diagnosis.json`: the diagnosis, the versions and settings, and any crash reports.
+- `excerpts/`: the log lines around the evidence.
+- `manifest.json`: the size and SHA-256 of each file.
+";
+
+const REDACTED: &str = "\
+Names and addresses are replaced by pseudonyms, which are the same in all files. Use them in your reply, so that the sender
+can translate it. SQL statements, row values, passwords and the comments of option files are removed.
+";
+
+const NOT_REDACTED: &str = "\
+**This bundle is not redacted.** Only the passwords and comments of option files are removed.
+";
+
+/// What the index is written from.
+pub(super) struct Index<'a> {
+    pub ticket: &'a Ticket,
+    /// The path in the bundle and the kind of each file that comes from the inputs.
+    pub files: &'a [(String, FileKind)],
+    /// Says which inputs were left out, under their original paths.
+    pub inputs: &'a NodeFiles,
+    pub redactor: Option<&'a Redactor>,
+}
+
+/// Teaches `redactor` the paths that the index and the names of the files can show.
+pub(super) fn learn_paths(inputs: &NodeFiles, redactor: &mut Redactor) {
+    for (path, _) in &inputs.withheld {
+        redactor.add_path(&path.to_string_lossy());
+    }
+    for problem in &inputs.problems {
+        // A message starts with its path.
+        let path = problem.split(": ").next().filter(|path| path.contains(['/', '.']) || !path.contains(' '));
+        path.into_iter().for_each(|path| redactor.add_path(path));
+    }
+}
+
+impl Index<'_> {
+    /// Returns the text of the index. Paths and messages are untrusted, so they are in code blocks.
+    pub(super) fn to_markdown(&self) -> String {
+        let mut directories: BTreeMap<&str, Vec<(&str, FileKind)>> = BTreeMap::new();
+        for (name, kind) in self.files {
+            directories.entry(name.split('/').next().unwrap_or_default()).or_default().push((name, *kind));
+        }
+        let width = self.files.iter().map(|(name, _)| name.len()).max().unwrap_or_default();
+        let (mut contents, mut absent) = (Vec::new(), Vec::new());
+        for (directory, files) in &directories {
+            contents.extend(files.iter().map(|(name, kind)| format!("{name:width$}  {}", describe(*kind))));
+            // A journal can be the only log of a server.
+            let has = |expected: FileKind| {
+                files.iter().any(|(_, kind)| *kind == expected || (kind.is_log() && expected.is_log()))
+            };
+            let missing = Vec::from_iter(EXPECTED_KINDS.into_iter().filter(|kind| !has(*kind)).map(describe));
+            if directory.ends_with(NODE_DIR_SUFFIX) && !missing.is_empty() {
+                absent.push(format!("{directory}: {}", missing.join(", ")));
+            }
+        }
+        let withheld = self.inputs.withheld.iter().map(|(path, reason)| format!("{}: {reason}", path.display()));
+        let redact = |line: String| self.redactor.map_or_else(|| line.clone(), |redactor| redactor.redact(&line));
+        let missing_evidence = self.ticket.document.missing_evidence.iter().map(|evidence| evidence.summary());
+        [
+            INTRODUCTION.to_owned(),
+            if self.redactor.is_some() { REDACTED } else { NOT_REDACTED }.to_owned(),
+            section("Files of the nodes", "The logs are complete, even if the report covers a shorter time.", contents),
+            section(
+                "Unreadable inputs",
+                "All or part of each is missing.",
+                self.inputs.problems.iter().cloned().map(redact).collect(),
+            ),
+            section(
+                "Left out on purpose",
+                "A diagnosis that rests on one of these is only in the report.",
+                withheld.map(redact).collect(),
+            ),
+            section(
+                "Not among the inputs",
+                "`galera-rca collect` fetches these from the nodes. A stopped server has no status.",
+                absent,
+            ),
+            section("Missing from the analysis", "The report asks for these.", missing_evidence.collect()),
+        ]
+        .into_iter()
+        .filter(|part| !part.is_empty())
+        .collect::<Vec<_>>()
+        .join("\n")
+    }
+}
+
+/// Formats a section, or returns an empty string if it has no lines.
+fn section(title: &str, explanation: &str, lines: Vec<String>) -> String {
+    if lines.is_empty() {
+        return String::new();
+    }
+    let lines = Vec::from_iter(lines.iter().map(|line| printable(line.as_bytes())));
+    format!("## {title}\n\n{explanation}\n\n{}\n", code_block(&lines.join("\n")))
+}
+
+fn describe(kind: FileKind) -> &'static str {
+    match kind {
+        FileKind::ServerLog => "server log",
+        FileKind::BackupLog => "log of the backup program",
+        FileKind::SystemLog => "system log",
+        FileKind::ProxyLog => "proxy log",
+        FileKind::Pods => "description of the container",
+        FileKind::OptionFile => "option file",
+        FileKind::StateFile => "state file (grastate.dat or gvwstate.dat)",
+        FileKind::Status => "status",
+        FileKind::Sessions => "connections, transactions and locks",
+        FileKind::Catalog => "catalog",
+        FileKind::Pem => "certificate",
+        FileKind::HostName | FileKind::HostInfo => "versions or other facts of the host",
+        FileKind::NotCollected => "what could not be collected, and why",
+        FileKind::Unit => "state of the systemd unit",
+    }
+}
