@@ -68,6 +68,11 @@ impl Index<'_> {
         let width = self.files.iter().map(|(name, _)| name.len()).max().unwrap_or_default();
         let (mut contents, mut absent) = (Vec::new(), Vec::new());
         for (directory, files) in &directories {
+            // Disk usage and load are analyzed with the status, but are not the status of the server.
+            let is_of_host = |name: &str| name.ends_with("/disk.txt") || name.ends_with("/host.txt");
+            let files = Vec::from_iter(
+                files.iter().map(|&(name, kind)| (name, if is_of_host(name) { FileKind::HostInfo } else { kind })),
+            );
             contents.extend(files.iter().map(|(name, kind)| format!("{name:width$}  {}", describe(*kind))));
             // A journal can be the only log of a server.
             let has = |expected: FileKind| {

@@ -203,8 +203,8 @@ fn find_incidents(directory: &Path, incidents: &mut Vec<PathBuf>) {
 /// Returns the verdict, the first cause and the answer about the data, none of which has a name.
 fn outline(document: &Value) -> Value {
     let statements = document["data"]["statements"].as_array().into_iter().flatten();
-    let kinds = Vec::from_iter(statements.map(|statement| &statement["kind"]));
-    json!([document["verdict"], document["diagnoses"][0]["rule"], document["data"]["answer"], kinds])
+    let answers = Vec::from_iter(statements.map(|statement| &statement["answer"]));
+    json!([document["verdict"], document["diagnoses"][0]["rule"], document["data"]["answer"], answers])
 }
 
 #[test]

@@ -148,7 +148,7 @@ pub(crate) fn gather(document: &Document, inputs: &ScannedInputs) -> Vec<NodeSet
             values.add_options(|name| snapshot.text(name));
             for (name, variable) in [(SERVER_VERSION, "version"), (PROVIDER_VERSION, "wsrep_provider_version")] {
                 if !values.0.contains_key(name) {
-                    values.set(name, snapshot.text(variable).map(|version| plain_version(name, version)));
+                    values.set(name, snapshot.text(variable).map(|version| version.trim_end_matches("-log")));
                 }
             }
         }
@@ -164,15 +164,6 @@ pub(crate) fn gather(document: &Document, inputs: &ScannedInputs) -> Vec<NodeSet
         settings.push(NodeSettings { node, text: names().filter_map(line).collect() });
     }
     settings
-}
-
-/// Removes what only a running server appends to a version: `-log`, and the revision of the provider.
-fn plain_version<'a>(name: &str, version: &'a str) -> &'a str {
-    if name == PROVIDER_VERSION {
-        version.split('(').next().unwrap_or(version)
-    } else {
-        version.trim_end_matches("-log")
-    }
 }
 
 fn add_option_files(nodes: &mut BTreeMap<String, Values>, configurations: &[NodeConfig]) {
