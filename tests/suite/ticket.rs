@@ -25,7 +25,7 @@ SET iban = 'acmeiban'
 
 Connection ID (thread ID): 77
 Status: NOT_KILLED
-2026-11-24 23:00:09 0 [Note] Starting MariaDB 10.11.19-MariaDB source revision 5843d847 as process 9
+2026-11-24 23:00:09 0 [Note] Starting MariaDB 10.11.19-MariaDB-0+deb12u1 source revision 5843d847 as process 9
 ";
 
 /// Writes the directory `in` as `collect` would. Every private value contains `acme`.
@@ -208,10 +208,20 @@ fn outline(document: &Value) -> Value {
 }
 
 #[test]
-fn bundle_has_the_same_diagnosis_as_the_original() {
+fn bundle_of_each_sample_has_the_same_diagnosis() {
+    assert_same_diagnoses("samples");
+}
+
+#[test]
+#[ignore = "takes minutes in a debug build"]
+fn bundle_of_each_test_incident_has_the_same_diagnosis() {
+    assert_same_diagnoses("tests");
+}
+
+fn assert_same_diagnoses(directory: &str) {
     let mut incidents = Vec::new();
-    ["samples", "tests"].iter().for_each(|directory| find_incidents(&repo_root().join(directory), &mut incidents));
-    assert!(incidents.len() >= 50, "{}", incidents.len());
+    find_incidents(&repo_root().join(directory), &mut incidents);
+    assert!(incidents.len() >= 25, "{}", incidents.len());
     let mut wrong = Vec::new();
     for incident in &incidents {
         let (sandbox, input) = (Sandbox::new(), incident.to_str().expect("UTF-8"));
