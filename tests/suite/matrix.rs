@@ -185,7 +185,7 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("incidents, runbook, timeline", "", "--redact-uuids", Removes("node3")),
     ("report", "-o out/page.json {}", "--redact-uuids", Removes("-11f1-")),
     ("report", "--bundle out/all.tar.zst {}", "--output out/page.md", WritesFile("out/page.md", TITLE)),
-    ("report", "", "--bundle out/all.tar.zst", WritesFile("out/all.tar.zst", "report.html")),
+    ("report", "", "--bundle out/all.tar.zst", Adds("INDEX.md")),
     ("redact", "", "--redact-map out/key", WritesFile("out/key", "10.77.0.1")),
     ("redact", "--redact-map names.tsv reply.txt", "--reverse", Adds("atlas")),
     ("redact", "", "--output out", Adds("out/1-")),
