@@ -36,6 +36,10 @@ const NOT_REDACTED: &str = "\
 **This bundle is not redacted.** Only the passwords and comments of option files are removed.
 ";
 
+const WHOLE_LOGS: &str = "\
+Each log is copied in full. `--since`, `--until` and `--incident` limit only the report, so an analysis of this archive
+covers all incidents.";
+
 /// What the index is written from.
 pub(super) struct Index<'a> {
     pub ticket: &'a Ticket,
@@ -89,7 +93,7 @@ impl Index<'_> {
         [
             INTRODUCTION.to_owned(),
             if self.redactor.is_some() { REDACTED } else { NOT_REDACTED }.to_owned(),
-            section("Files of the nodes", "The logs are complete, even if the report covers a shorter time.", contents),
+            section("Files of the nodes", WHOLE_LOGS, contents),
             section(
                 "Unreadable inputs",
                 "All or part of each is missing.",

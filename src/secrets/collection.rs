@@ -8,12 +8,13 @@ use std::io::{self, Write};
 use std::path::{Component, Path, PathBuf};
 
 use anyhow::{Result, bail};
+use galera_rca_diagnosis::check::gaps::POD_NOT_CREATED;
 use galera_rca_input::{DiscoveredInputs, LogSource, MergeSource, NodeDir, discover_all, open, read_small_file};
 use galera_rca_log::decode::first_timestamp_millis;
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::activity::{contains_sessions, parse_maxscale_report};
 use galera_rca_node::configuration::load::redact_secrets;
-use galera_rca_node::container::{self, CONTAINER_FILE, Container, SavedContainer};
+use galera_rca_node::container::{self, CONTAINER_FILE, Container, DescriptionLine, SavedContainer};
 use galera_rca_node::layout::{FileKind, NODE_DIR_SUFFIX, is_safe_host_name, snapshot_node_name};
 use galera_rca_report::redact::Redactor;
 
@@ -135,7 +136,39 @@ impl NodeFiles {
         for (number, node_dir) in (1..).zip(&discovered.node_dirs) {
             all.add_node_dir(number, node_dir, &discovered.sources);
         }
+        all.describe_missing_pods();
         all
+    }
+
+    /// Adds a description for each pod that does not exist and has none. The analysis would infer its StatefulSet from
+    /// its name, which a pseudonym does not allow.
+    fn describe_missing_pods(&mut self) {
+        let mut containers = Vec::new();
+        for file in &self.files {
+            if let Content::Container(container) = &file.content {
+                containers.push((file.node_dir.0, container));
+            }
+        }
+        let mut added = Vec::new();
+        for file in self.files.iter().filter(|file| file.kind == FileKind::NotCollected) {
+            let (Content::Text(text), (number, Some(name))) = (&file.content, &file.node_dir) else { continue };
+            let Some(gap) = text.lines().find(|line| line.ends_with(POD_NOT_CREATED)) else { continue };
+            if containers.iter().any(|(described, _)| described == number) {
+                continue;
+            }
+            let line = DescriptionLine { text: gap.to_owned(), ..DescriptionLine::default() };
+            let Some(pod) = containers.iter().find_map(|(_, other)| other.missing_sibling(name, &line)) else {
+                continue;
+            };
+            added.push(NodeFile {
+                node_dir: file.node_dir.clone(),
+                relative_path: CONTAINER_FILE.to_owned(),
+                kind: FileKind::Pods,
+                content: Content::Container(pod.into()),
+                server: None,
+            });
+        }
+        self.files.extend(added);
     }
 
     fn add_node_dir(&mut self, number: usize, node_dir: &NodeDir, logs: &[LogSource]) {

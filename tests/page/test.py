@@ -60,7 +60,6 @@ class Page(unittest.TestCase):
         """Asserts that the downloaded report equals that of `galera-rca report`, and returns it."""
         out = self.directory / f"expected.{extension}"
         out.unlink(missing_ok=True)
-        Path(out).unlink(missing_ok=True)
         arguments = ["report", f"--redact={'on' if redact else 'off'}", "-o", out, *(path.name for path in paths)]
         subprocess.run([PROGRAM, *arguments], cwd=paths[0].parent, env={"HOME": self.directory}, capture_output=True)
         downloaded = tab.download(extension, redact)

@@ -19,8 +19,6 @@ fn html_report(logs: &[&str]) -> String {
     let sandbox = Sandbox::new();
     let file = sandbox.path("ticket.html");
     let file = file.to_str().expect("UTF-8");
-    // An existing report would not be overwritten.
-    let _ = std::fs::remove_file(file);
     let output = sandbox.run_at_root(&[&["report", "--redact=off", "-o", file], logs].concat());
     assert!(output.code < 2, "{}", output.stderr);
     std::fs::read_to_string(file).expect("a page")

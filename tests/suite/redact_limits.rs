@@ -119,11 +119,11 @@ fn the_start_of_a_shortened_value_is_replaced() {
 
 #[test]
 fn redaction_replaces_values_and_keeps_the_words_of_rules() {
-    let sandbox = Sandbox::new();
     // These users are called like words in the title and the fix of the diagnosis.
     let logins = ["mismatch", "wsrep-cluster"]
         .map(|user| format!("{PREFIX} [Warning] Access denied for user '{user}'@'localhost' (using password: YES)\n"));
     for extra_lines in [String::new(), logins.concat()] {
+        let sandbox = Sandbox::new();
         for node in ["node1", "node2", "node3"] {
             let log = read_sample(&format!("addr-cluster-name-mismatch/{node}.log"));
             sandbox.write(&format!("logs/{node}.log"), [&log, extra_lines.as_bytes()].concat());

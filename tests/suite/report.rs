@@ -186,7 +186,8 @@ fn default_report_file_name_is_safe_and_redacted() {
         assert!(name.starts_with(prefix) && name.ends_with(".html") && !name.contains('/'), "{stdout}");
         assert!(sandbox.path(name).is_file());
     }
-    assert_eq!(sandbox.run(&["report", "--fail-on", "error", "node3.log"]).code, 1);
+    // The default name has whole seconds, so it may be taken.
+    assert_eq!(sandbox.run(&["report", "--fail-on", "error", "-o", "ticket.html", "node3.log"]).code, 1);
 }
 
 #[test]

@@ -3,14 +3,26 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::Read;
+use std::num::NonZero;
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+use std::thread;
 
 use serde_json::{Value, json};
 
-use crate::support::{Sandbox, read_sample, repo_root};
+use crate::support::{Sandbox, read_sample, repo_root, run_command};
 
-/// The incidents whose bundle has another diagnosis, by their file name, each with the reason.
-const EXCEPTIONS: &[(&str, &str)] = &[];
+/// The incidents whose bundle has another diagnosis, by name, each with the reason.
+const EXCEPTIONS: &[(&str, &str)] = &[
+    ("foreign-node-given-our-address", ORDER_OF_LOGS),
+    ("split-brain-repaired-by-an-sst", ORDER_OF_LOGS),
+    ("seed-1202", NO_CERTIFICATES),
+];
+
+const ORDER_OF_LOGS: &str = "db1 and test1 cannot both keep their number, so the log of db1 comes after that of db2. The \
+    analysis depends on that order, and renaming the original file has the same effect.";
+
+const NO_CERTIFICATES: &str = "The first diagnosis rests on certificate files, which are never shared.";
 
 const CRASH: &str = "\
 2026-11-24 23:00:00 0x7f1a2b3c4700  InnoDB: Assertion failure in file ./storage/innobase/btr/btr0cur.cc line 836
@@ -187,15 +199,71 @@ fn nothing_private_of_a_container_is_in_a_ticket() {
     assert!(!sandbox.run(&["report", "-o", "-", "in"]).text().contains("acme"));
 }
 
+#[test]
+fn time_window_limits_only_the_report() {
+    let sandbox = collected_cluster();
+    sandbox.run(&["report", "--bundle", "t.tar", "--since=2026-11-24T22:00", "in"]);
+    let files = unpack(&sandbox.path("t.tar"));
+    let original = fs::read_to_string(sandbox.path("in/acmedb1.node/error.log")).expect("the log");
+    assert_eq!(files["node-1.node/error.log"].lines().count(), original.lines().count());
+    assert!(files["INDEX.md"].contains("Each log is copied in full"), "{}", files["INDEX.md"]);
+}
+
+#[test]
+fn default_name_of_the_arbitrator_is_kept() {
+    let line = "2026-11-24  8:00:01 0 [Note] WSREP: Member 0.0 (garb) synced with group.\n";
+    assert_eq!(Sandbox::new().run_with_input(&["redact"], line.as_bytes()).text(), line);
+}
+
+/// A recorded incident, and how to pass it to the program.
+struct Recording {
+    name: String,
+    directory: PathBuf,
+    /// The inputs and options, relative to `directory`.
+    arguments: Vec<String>,
+}
+
+impl Recording {
+    /// Reads the incident in a directory that has an `incident.toml`.
+    fn from_directory(name: String, directory: PathBuf) -> Self {
+        let truth = fs::read_to_string(directory.join("incident.toml")).expect("the truth");
+        let truth: toml::Table = toml::from_str(&truth).expect("TOML");
+        let archive = ["evidence.tar.gz", "evidence.tar.xz"].into_iter().find(|name| directory.join(name).exists());
+        let arguments = match truth.get("arguments") {
+            Some(arguments) => arguments.clone().try_into().expect("a list of strings"),
+            None => vec![archive.unwrap_or(".").to_owned()],
+        };
+        Self { name, directory, arguments }
+    }
+
+    /// Returns the outlines of the original and of its bundle.
+    fn outlines(&self) -> [Value; 2] {
+        let sandbox = Sandbox::new();
+        let bundle = sandbox.path("t.tar").display().to_string();
+        let run = |command: &[&str], inputs: &[String]| {
+            // Without --year, the year of a syslog line would depend on the date of the test run.
+            run_command(sandbox.command().current_dir(&self.directory).args(command).arg("--year=2026").args(inputs))
+        };
+        let ran = run(&["report", "--bundle", &bundle], &self.arguments);
+        assert!(Path::new(&bundle).exists(), "{}: {}", self.name, ran.stderr);
+        [&self.arguments[..], &[bundle]].map(|inputs| outline(&run(&["analyze", "--json"], inputs).json()))
+    }
+}
+
 /// Adds the directories with an `incident.toml`, and the archives outside them.
-fn find_incidents(directory: &Path, incidents: &mut Vec<PathBuf>) {
-    for path in fs::read_dir(directory).expect("a directory").flatten().map(|entry| entry.path()) {
-        if path.join("incident.toml").exists()
-            || path.file_name().is_some_and(|name| name.to_string_lossy().contains(".tar."))
-        {
-            incidents.push(path);
+fn find_recordings(directory: &Path, recordings: &mut Vec<Recording>) {
+    for entry in fs::read_dir(directory).expect("a directory").flatten() {
+        let (path, name) = (entry.path(), entry.file_name().display().to_string());
+        if path.join("incident.toml").exists() {
+            recordings.push(Recording::from_directory(name, path));
+        } else if let Some((stem, _)) = name.split_once(".tar.") {
+            recordings.push(Recording {
+                name: stem.to_owned(),
+                directory: directory.to_owned(),
+                arguments: vec![name],
+            });
         } else if path.is_dir() {
-            find_incidents(&path, incidents);
+            find_recordings(&path, recordings);
         }
     }
 }
@@ -219,19 +287,27 @@ fn bundle_of_each_test_incident_has_the_same_diagnosis() {
 }
 
 fn assert_same_diagnoses(directory: &str) {
-    let mut incidents = Vec::new();
-    find_incidents(&repo_root().join(directory), &mut incidents);
-    assert!(incidents.len() >= 25, "{}", incidents.len());
-    let mut wrong = Vec::new();
-    for incident in &incidents {
-        let (sandbox, input) = (Sandbox::new(), incident.to_str().expect("UTF-8"));
-        let ran = sandbox.run(&["report", "--bundle", "t.tar", input]);
-        assert!(sandbox.path("t.tar").exists(), "{input}: {}", ran.stderr);
-        let [original, bundle] = [input, "t.tar"].map(|input| outline(&sandbox.run(&["--json", input]).json()));
-        let is_exception = EXCEPTIONS.iter().any(|(name, _)| incident.ends_with(name));
-        if (original != bundle) != is_exception {
-            wrong.push(format!("{input}: {original}, but the bundle has {bundle}"));
+    let mut recordings = Vec::new();
+    find_recordings(&repo_root().join(directory), &mut recordings);
+    assert!(recordings.len() >= 25, "{}", recordings.len());
+    let (pending, wrong) = (Mutex::new(recordings), Mutex::new(Vec::new()));
+    let take_next = || pending.lock().expect("no panic").pop();
+    thread::scope(|scope| {
+        for _ in 0..thread::available_parallelism().map_or(1, NonZero::get) {
+            scope.spawn(|| {
+                while let Some(recording) = take_next() {
+                    let ([original, bundle], name) = (recording.outlines(), &recording.name);
+                    let is_exception = EXCEPTIONS.iter().any(|(exception, _)| exception == name);
+                    let message = match (original == bundle, is_exception) {
+                        (false, false) => format!("{name}: {original}, but the bundle has {bundle}"),
+                        (true, true) => format!("{name}: the diagnoses agree; remove it from EXCEPTIONS"),
+                        _ => continue,
+                    };
+                    wrong.lock().expect("no panic").push(message);
+                }
+            });
         }
-    }
+    });
+    let wrong = wrong.into_inner().expect("no panic");
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }

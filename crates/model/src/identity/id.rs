@@ -1,6 +1,8 @@
 //! Parses and compares node IDs and addresses, whose printed form depends on the provider version and on the component
 //! that logs them.
 
+use galera_rca_log::parse::sensitive::NameKind;
+
 /// First group of the UUID that is logged for a peer that never answered the initial handshake.
 const NIL_UUID_PREFIX: &str = "00000000";
 
@@ -78,8 +80,11 @@ pub fn host_of(address: &str) -> &str {
 }
 
 /// Returns whether `host` has the form of an IPv4 or IPv6 address rather than of a host name. It need not be valid.
+/// The pseudonym of an address counts too, so that redacted input gets the same diagnosis.
 pub fn looks_like_ip_address(host: &str) -> bool {
-    host.contains(':') || host.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.')
+    host.contains(':')
+        || host.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.')
+        || matches!(NameKind::parse_pseudonym(host), Some((NameKind::Address, _)))
 }
 
 /// Returns a host name without its domain. An IP address is returned unchanged.

@@ -7,6 +7,7 @@ use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_log::parse::sensitive::allowlist::{is_allowlisted, is_vendor_domain, lowercase};
 use galera_rca_log::parse::sensitive::heuristics::{is_ip_address, is_uuid};
 use galera_rca_log::parse::sensitive::statement::operation_len;
+use galera_rca_model::cluster::arbitrator;
 use galera_rca_model::identity::id;
 
 use super::numbering::{assign, numbers_in};
@@ -293,6 +294,8 @@ fn sensitive_kind(kind: NameKind, value: &str) -> Option<NameKind> {
             Some(NameKind::Address)
         }
         NameKind::Host | NameKind::Node if is_uuid(value) => None,
+        // Without its log, an arbitrator is recognized only by this name.
+        NameKind::Host | NameKind::Node if value == arbitrator::DEFAULT_NAME => None,
         NameKind::Host if is_vendor_domain(value) => None,
         NameKind::Host if value.bytes().all(|byte| byte.is_ascii_digit()) => None,
         _ => Some(kind),
