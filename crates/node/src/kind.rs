@@ -75,7 +75,7 @@ pub fn is_snapshot(head: &[u8]) -> bool {
     const LOG_MARKERS: [&str; 7] = ["[Note]", "[Warning]", "[ERROR]", "[System]", "[INFO]", "[00] ", " kernel: "];
     let text = String::from_utf8_lossy(head);
     for line in text.split('\n') {
-        if contains_any(line, &LOG_MARKERS) && !line.contains("Using a password") {
+        if (contains_any(line, &LOG_MARKERS) || has_syslog_tag(line)) && !line.contains("Using a password") {
             return false;
         }
     }
@@ -86,6 +86,15 @@ pub fn is_snapshot(head: &[u8]) -> bool {
     // In a wide table, the first wsrep variable comes long after the sniffed bytes, so look for the header too.
     let has_variables = contains_any(&text, &["Variable_name", "VARIABLE_NAME", "wsrep_ready\t"]);
     has_variables || contains_host_metrics(&text) || contains_sessions(&text)
+}
+
+/// Returns whether the line has a tag such as `sudo[812]:` where syslog and the journal put it, after the time and host.
+fn has_syslog_tag(line: &str) -> bool {
+    const MAX_PREFIX_WORDS: usize = 6;
+    line.split_ascii_whitespace().take(MAX_PREFIX_WORDS).skip(2).any(|word| {
+        let tag = word.strip_suffix("]:").and_then(|tag| tag.rsplit_once('['));
+        tag.is_some_and(|(program, pid)| !program.is_empty() && pid.parse::<u32>().is_ok())
+    })
 }
 
 fn contains_any(text: &str, markers: &[&str]) -> bool {
@@ -101,6 +110,13 @@ fn is_bare_option(line: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn journal_that_quotes_a_status_query_is_a_log() {
+        let line =
+            "Dec 28 08:06:08 db1 sudo[812]: root : COMMAND=/usr/bin/mariadb -e SHOW STATUS WHERE Variable_name = 1\n";
+        assert_eq!(detect_kind(line.as_bytes()), InputKind::Log);
+    }
 
     #[test]
     fn kind_is_detected_from_content() {
