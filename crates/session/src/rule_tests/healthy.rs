@@ -69,7 +69,7 @@ fn check_error_cause(
     let problem = format!(
         "fires on the healthy logs {}: {} line {}: {}",
         case.display(),
-        logs.get(finding.log.index())?.name(),
+        model.logs().get(finding.log.index())?.name(),
         file_line_number(hit.line),
         String::from_utf8_lossy(&hit.text)
     );
