@@ -39,7 +39,8 @@ pub(super) fn find_node_files(inputs: &InputArgs, analysis: &Analysis) -> NodeFi
     // A pipe has been consumed, and the journal of the local host is not a file.
     let is_gone = |path: &Path| is_stream(path) || !(path.exists() || is_archive_entry(path));
     let mut paths = if inputs.is_empty() { Vec::from_iter(logs.iter().cloned()) } else { inputs.inputs.clone() };
-    paths.retain(|path| !is_stream(path) && !(logs.contains(path) && is_gone(path)));
+    let cannot_be_copied = |path: &PathBuf| is_stream(path) || (logs.contains(path) && is_gone(path));
+    paths.retain(|path| !cannot_be_copied(path));
     let named = Vec::from_iter(inputs.nodes.iter().filter(|(_, path)| !is_stream(path)).cloned());
     let mut discovered = discover_all(&paths, &named, &first_timestamp_millis, false);
 

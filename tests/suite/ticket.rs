@@ -17,6 +17,7 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("foreign-node-given-our-address", ORDER_OF_LOGS),
     ("split-brain-repaired-by-an-sst", ORDER_OF_LOGS),
     ("seed-1202", NO_CERTIFICATES),
+    ("certificate-name-in-request", "The rule matches the secret in the SST request, which is redacted."),
 ];
 
 const ORDER_OF_LOGS: &str = "db1 and test1 cannot both keep their number, so the log of db1 comes after that of db2. The \
