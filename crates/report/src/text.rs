@@ -70,7 +70,7 @@ pub fn write(out: &mut dyn Write, document: &Document, options: TextOptions) -> 
     write_sections(out, &sections::build(document, Detail::Condensed), options)
 }
 
-/// Writes the report like [`write`], with the settings of the nodes after the first diagnosis, and the crash reports.
+/// Writes the report like [`write()`], with the settings of the nodes after the first diagnosis, and the crash reports.
 pub(crate) fn write_ticket(out: &mut dyn Write, ticket: &Ticket, options: TextOptions) -> io::Result<()> {
     let mut sections = sections::build(&ticket.document, Detail::Condensed);
     let is_summary =
