@@ -87,7 +87,7 @@ struct NodeEvidence {
     has_failed_start: bool,
     /// Whether the log ends with a position recovery, which reads the data but does not update the state file.
     ends_with_recovery: bool,
-    /// See [`FinalPosition::was_only_member`].
+    /// Whether the node was the only member of its last view, which makes Galera set `safe_to_bootstrap`.
     was_only_member: bool,
     /// The position that the node logged at its clean shutdown. It is used if no source has a position.
     shutdown_position: Option<ProvenPosition>,
