@@ -7,13 +7,13 @@ use std::os::unix::fs::MetadataExt;
 
 use anyhow::{Result, bail};
 use clap::Args;
-use galera_rca_diagnosis::bootstrap::decision::BootstrapDecision;
-use galera_rca_diagnosis::bootstrap::evidence::{FileId, NodeStateFile};
-use galera_rca_diagnosis::plan::bootstrap::BootstrapAnswer;
 use galera_rca_host::probe::file;
 use galera_rca_model::event_log;
 use galera_rca_node::kind::{InputKind, detect_kind};
 use galera_rca_node::state_file::{self, StateFile};
+use galera_rca_plan::bootstrap::answer::BootstrapAnswer;
+use galera_rca_plan::bootstrap::decision::BootstrapDecision;
+use galera_rca_plan::bootstrap::evidence::{FileId, NodeStateFile};
 use galera_rca_report::{bootstrap, json};
 use galera_rca_session::{Session, SessionProblem};
 
@@ -107,7 +107,8 @@ pub(crate) fn advise(analysis: &Analysis, decision: BootstrapDecision) -> Result
             duplicate.node_name
         );
     }
-    Ok(BootstrapAnswer::new(decision).with_states(&analysis.document.now))
+    let in_service = analysis.document.now.iter().filter(|status| status.displayed_state().is_available());
+    Ok(BootstrapAnswer::new(decision).with_states(&Vec::from_iter(in_service.map(|status| status.node.as_str()))))
 }
 
 /// Feeds the state files among `inputs` to the session and returns the remaining inputs. A data directory stands for

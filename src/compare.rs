@@ -11,8 +11,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use galera_rca_diagnosis::compare::table::TableSelector;
-use galera_rca_diagnosis::compare::{self, CompareOptions, Comparison, Disclosure};
-use galera_rca_diagnosis::plan::Plan;
+use galera_rca_diagnosis::compare::{CompareOptions, Comparison, Disclosure};
 use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
 use galera_rca_host::probe::live::{CatalogText, ServerAddress};
@@ -21,6 +20,7 @@ use galera_rca_log::decode::first_timestamp_millis;
 use galera_rca_node::catalog::{Catalog, HEADER, MAX_CATALOG_BYTES};
 use galera_rca_node::container::Container;
 use galera_rca_node::layout::FileKind;
+use galera_rca_plan::Plan;
 use galera_rca_report::redact::Redactor;
 use galera_rca_report::{json, runbook};
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -137,8 +137,8 @@ pub(crate) fn run(options: &CompareArgs) -> Result<u8> {
         check_kept_node(options, &comparison)?;
         comparison
     };
-    let document = comparison.document_with(&options.ignore.to_options(), containers);
-    print(options, &comparison, &document)?;
+    let document = comparison.document_with(&options.ignore.to_options(), &containers);
+    print(options, &comparison, &document, &containers)?;
     Ok(match options.exit_policy.exit_status(&document) {
         EXIT_OK if document.coverage.is_inconclusive => EXIT_ERROR,
         status => status,
@@ -245,8 +245,13 @@ fn read_saved_catalogs(inputs: &[PathBuf]) -> Result<Vec<(Catalog, Option<Contai
 }
 
 /// Prints the report, the plan or both, redacted if the user asked for that.
-fn print(options: &CompareArgs, comparison: &Comparison, original: &Document) -> Result<()> {
-    let (mut document, mut plans) = (original.clone(), Vec::from_iter(compare::plan(original)));
+fn print(
+    options: &CompareArgs,
+    comparison: &Comparison,
+    original: &Document,
+    containers: &BTreeMap<String, Container>,
+) -> Result<()> {
+    let (mut document, mut plans) = (original.clone(), Vec::from_iter(original.plan.clone()));
     let mut redactor = options.redaction.is_requested().then(|| Redactor::new(options.redaction.redact_uuids));
     if let Some(redactor) = &mut redactor {
         comparison.sensitive_names().iter().for_each(|(kind, name)| redactor.add_name(*kind, name));
@@ -255,7 +260,7 @@ fn print(options: &CompareArgs, comparison: &Comparison, original: &Document) ->
             .iter()
             .filter(|input| input.name != input.node)
             .for_each(|input| redactor.add_path(&input.name));
-        for container in original.recovery.containers.values() {
+        for container in containers.values() {
             redactor.add_platform_names(container);
         }
         // These quote the servers' error messages.

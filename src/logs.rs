@@ -8,13 +8,11 @@ use std::mem::ManuallyDrop;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 use chrono::Local;
 use clap::{Args, ValueEnum};
-use galera_rca_diagnosis::diagnose::platform_detection::{PlatformChoice, choose_platform};
 use galera_rca_diagnosis::pipeline::{AnalysisOptions, Detail};
 use galera_rca_document::Document;
-use galera_rca_document::recovery::OperatorChoices;
 use galera_rca_host::host::LocalHost;
 use galera_rca_host::probe::file;
 use galera_rca_host::probe::liveness;
@@ -22,10 +20,13 @@ use galera_rca_input::{LogSource, STDIN, is_stream, open, read_small_file};
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::collect::TimeWindow;
 use galera_rca_model::event_log::{self, EventLimits};
+use galera_rca_model::platform::{PlatformChoice, choose_platform};
 use galera_rca_node::kind::{SNIFF_BYTES, is_snapshot};
+use galera_rca_plan::OperatorChoices;
 use galera_rca_rules::table::RuleTable;
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::{ScannedInputs, Session, SessionProblem, SessionSettings};
+use galera_rca_text::printable::sanitize;
 
 use super::options::{self, ExportSplitArgs, IgnoreArgs, RuleDirArgs, SeverityArg, parse_named_file};
 use super::progress::Progress;
@@ -291,13 +292,21 @@ impl AnalysisArgs {
 
     /// Like [`Self::analyze`], for a recovery plan that follows the operator's `choices`. It ignores the time window,
     /// because a plan is about the present, and any line may show that a node has data that must be saved.
+    ///
+    /// # Errors
+    /// The inputs cannot be read, or a choice names a node that they do not show.
     pub fn analyze_for_plan(&self, choices: &OperatorChoices) -> Result<Analysis> {
         let started = SystemTime::now();
         let whole_logs = Self { since: None, until: None, ..self.clone() };
         // Choosing a node to bootstrap needs as much of the history as `bootstrap` keeps.
         let (mut scanned, table) = whole_logs.scan_inputs(event_log::TIMELINE_LIMITS, InputArgs::or_local_log)?;
         scanned.choices.clone_from(choices);
-        Ok(whole_logs.evaluate(scanned, &table, started))
+        whole_logs.add_options_and_probes(&mut scanned, started);
+        let check = |_: &Document, model: &ClusterModel<'_>| check_choices(choices, model, &scanned);
+        let (document, validity) = scanned.analyze(&table, &LocalHost, Detail::Full, check);
+        let analysis = Analysis { document, scanned };
+        analysis.print_notes();
+        validity.map(|()| analysis)
     }
 
     /// Like [`Self::analyze`], but returns a separate analysis for each cluster if an input has lines of several.
@@ -440,4 +449,22 @@ pub(crate) fn feed_reader(session: &mut Session<'_>, source: &str, mut reader: i
 fn total_bytes(sources: &[LogSource]) -> Option<u64> {
     let files = sources.iter().flat_map(|source| &source.files);
     files.map(|file| file.metadata().ok().map(|metadata| metadata.len())).sum()
+}
+
+/// Rejects a misspelled node name, which would silently produce a plan that keeps other data.
+fn check_choices(choices: &OperatorChoices, model: &ClusterModel<'_>, scanned: &ScannedInputs) -> Result<()> {
+    let mut known = Vec::from_iter(model.present_states().map(|(node, _)| sanitize(node.name)));
+    known.sort();
+    let lost_hosts = Vec::from_iter(scanned.node_files.unreachable_hosts().into_iter().map(sanitize));
+    for name in choices.keep.iter().chain(&choices.without) {
+        let is_lost_host = choices.without.contains(name) && lost_hosts.contains(name);
+        ensure!(is_lost_host || known.contains(name), "unknown node '{name}'; the logs show {}", known.join(", "));
+    }
+    let Some(keep) = &choices.keep else { return Ok(()) };
+    for node in model.nodes().filter(|node| sanitize(node.name) == *keep) {
+        let has_cluster_data = !node.is_arbitrator && model.log_of(node).is_none_or(|log| log.is_member());
+        ensure!(has_cluster_data, "--keep: '{keep}' is not a data node of the cluster");
+    }
+    ensure!(!choices.without.contains(keep), "--keep and --without name the same node");
+    Ok(())
 }

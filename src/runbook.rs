@@ -3,10 +3,10 @@
 use std::io::{self, Write};
 use std::path::Path;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, bail};
 use clap::{Args, ValueEnum};
-use galera_rca_diagnosis::plan::{OperatorChoices, plan_recovery};
-use galera_rca_document::{Document, Verdict};
+use galera_rca_document::Verdict;
+use galera_rca_plan::OperatorChoices;
 use galera_rca_report::{json, runbook};
 use galera_rca_rules::tables::procedures;
 
@@ -108,8 +108,7 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
         }
         result => result?,
     };
-    check_choices(&choices, &analysis.document)?;
-    let mut plans = Vec::from_iter(plan_recovery(&analysis.document));
+    let mut plans = Vec::from_iter(analysis.document.plan.clone());
     let mut redactor = options
         .redaction
         .is_requested()
@@ -136,27 +135,6 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
     }
     io::stdout().lock().write_all(&output)?;
     Ok(analysis.exit_status(false))
-}
-
-/// Rejects a misspelled node name, which would silently produce a plan that keeps other data.
-fn check_choices(choices: &OperatorChoices, document: &Document) -> Result<()> {
-    let known: Vec<&str> = document.now.iter().map(|status| status.node.as_str()).collect();
-    for name in choices.keep.iter().chain(&choices.without) {
-        let is_lost_host = choices.without.contains(name) && document.recovery.unreachable_hosts.contains(name);
-        ensure!(
-            is_lost_host || known.contains(&name.as_str()),
-            "unknown node '{name}'; the logs show {}",
-            known.join(", ")
-        );
-    }
-    if let Some(keep) = &choices.keep {
-        let facts = &document.recovery;
-        let has_cluster_data = !facts.arbitrators.contains(keep) && !facts.non_members.contains(keep);
-        ensure!(has_cluster_data, "--keep: '{keep}' is not a data node of the cluster");
-    }
-    let is_contradictory = choices.keep.as_ref().is_some_and(|keep| choices.without.contains(keep));
-    ensure!(!is_contradictory, "--keep and --without name the same node");
-    Ok(())
 }
 
 /// Returns whether an argument could be a mistyped procedure id: only lowercase letters and hyphens.

@@ -9,9 +9,9 @@ use std::slice::from_ref;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::{Args, Command};
-use galera_rca_diagnosis::plan::{OperatorChoices, plan_recovery};
 use galera_rca_host::probe::file;
 use galera_rca_input::{STDIN, roots};
+use galera_rca_plan::OperatorChoices;
 use galera_rca_report::brief::budget::paginate;
 use galera_rca_report::brief::{brief, missing_inputs, remove_empty_fields};
 use galera_rca_report::redact::Redactor;
@@ -239,7 +239,7 @@ impl ToolRunner<'_> {
         let analysis =
             call.parse_options::<AnalysisArgs>(call.inputs()?)?.analyze_for_plan(&OperatorChoices::default())?;
         self.collect_secrets(from_ref(&analysis))?;
-        let first = plan_recovery(&analysis.document);
+        let first = analysis.document.plan.clone();
         let mut brief =
             brief(&analysis.document, first.as_ref().and_then(|plan| plan.diagnosis).map_or(0, |rank| rank - 1));
         let mut complete = first.map_or_else(|| json!({ "steps": [] }), |first| remove_empty_fields(json!(first)));

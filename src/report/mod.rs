@@ -13,8 +13,8 @@ use anyhow::{Context, Result, bail};
 use archive::ArchiveFormat;
 use chrono::Local;
 use clap::Args;
-use galera_rca_diagnosis::plan::{OperatorChoices, Plan, plan_recovery};
 use galera_rca_input::STDIN;
+use galera_rca_plan::{OperatorChoices, Plan};
 use galera_rca_report::file_format::ReportFormat;
 use galera_rca_report::redact::Redactor;
 use galera_rca_report::ticket::{Ticket, gather};
@@ -189,7 +189,7 @@ fn build_ticket(
     gather::add_node_details(&mut ticket, &reading);
     if let Some(whole_logs) = &whole_logs {
         // The ranks of that analysis are not those of the report.
-        let plan = plan_recovery(&whole_logs.document).map(|plan| Plan { diagnosis: None, ..plan });
+        let plan = whole_logs.document.plan.clone().map(|plan| Plan { diagnosis: None, ..plan });
         ticket.runbooks = Vec::from_iter(plan);
     }
     if redaction.is_disabled() {

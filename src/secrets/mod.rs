@@ -20,7 +20,6 @@ use galera_rca_report::redact::lines::{LineBlock, RawLineReader};
 use galera_rca_report::redact::normalize::NormalizingReader;
 use galera_rca_report::redact::scan::ScanState;
 use galera_rca_report::redact::{OpenStatement, Redactor, map_file};
-use galera_rca_report::screen;
 use galera_rca_report::ticket::gather;
 use galera_rca_session::SessionProblem;
 use two_pass::TwoPassLog;
@@ -116,7 +115,7 @@ impl RedactableLog {
 pub(crate) fn redact_document(redactor: &mut Redactor, original: &Document) -> Result<Document> {
     let mut document = redactor.redact_serializable(original).context("cannot redact the report")?;
     document.copy_unserialized_from(original);
-    document.redacted_fix = redactor.redact_serializable(&screen::fix(original)).context("cannot redact the report")?;
+    document.fix = redactor.redact_serializable(&original.fix).context("cannot redact the report")?;
     Ok(document)
 }
 

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::process::{Command, Stdio};
 
-use galera_rca_diagnosis::diagnose::fill;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::schema::{CaptureType, CommandClass};
 use galera_rca_rules::tables::config_checks;
+use galera_rca_text::fill;
 use regex::Regex;
 
 use crate::support::cluster::tools::{CHECK_PROGRAMS, PROVIDER_LIBRARY, run};

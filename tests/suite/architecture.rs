@@ -22,6 +22,8 @@ const CRATE_ORDER: &[&str] = &[
     "scan",
     "node",
     "model",
+    "text",
+    "plan",
     "input",
     "document",
     "diagnosis",
@@ -38,6 +40,8 @@ const PURE_CRATES: &[&str] = &[
     "crates/scan",
     "crates/model",
     "crates/node",
+    "crates/text",
+    "crates/plan",
     "crates/document",
     "crates/diagnosis",
     "crates/report",
@@ -163,7 +167,7 @@ fn editing_a_rule_does_not_recompile_the_analysis() {
     let output = tree.arg("--invert=galera-rca-builtin").current_dir(repo_root()).output().expect("cargo runs");
     let dependents = String::from_utf8_lossy(&output.stdout);
     assert!(dependents.contains("galera-rca-session "), "{}", String::from_utf8_lossy(&output.stderr));
-    for name in ["scan", "model", "diagnosis"] {
+    for name in ["scan", "model", "plan", "diagnosis"] {
         assert!(!dependents.contains(&format!("galera-rca-{name} ")), "{name} depends on builtin:\n{dependents}");
     }
 }

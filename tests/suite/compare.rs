@@ -137,7 +137,7 @@ fn each_fault_is_blamed_on_its_node() {
 
 #[test]
 fn the_repair_adds_a_column_even_if_the_majority_lacks_it() {
-    let plan = compare::plan(&comparison(&[("23", PRICE, "")]).document()).expect("a plan");
+    let plan = comparison(&[("23", PRICE, "")]).document().plan.expect("a plan");
     let step = plan.steps.iter().find(|step| !step.paste.is_empty()).expect("a command");
     assert_eq!(step.nodes, ["node2", "node3"]);
     assert!(
@@ -342,21 +342,23 @@ fn compare_rows(edits: &[Edit<'_>], selector: &str, write: fn(&mut [BTreeMap<u64
 
 #[test]
 fn changed_missing_and_extra_rows_are_narrowed_down_to_their_keys() {
-    let document = compare_rows(&[], "shop.orders", |nodes, _| {
+    let write = |nodes: &mut [BTreeMap<u64, u64>; 3], _| {
         nodes[2].insert(12_345, 1);
         nodes[2].remove(&1);
         nodes[2].insert(99_999, 0);
-    });
+    };
+    let document = compare_rows(&[], "shop.orders", write);
     assert_eq!(summary(&document), "rows-differ node3");
     let evidence = document.diagnoses[0].evidence.iter().filter(|line| line.node == "node3");
     let expected = ["row id=1: missing", "row id=12345, column note: version 2", "row id=99999: present"];
     assert_eq!(Vec::from_iter(evidence.map(|line| line.text.replace("shop.orders, ", ""))), expected);
-    let plan = compare::plan(&document).expect("a plan");
+    let plan = document.plan.clone().expect("a plan");
     let choice = plan.steps.last().expect("a step");
     assert!(choice.branches.iter().any(|branch| branch.text.contains("--keep node1")), "{plan:#?}");
-    let mut decided = document.clone();
-    decided.recovery.choices.keep = Some("node1".to_owned());
-    let plan = compare::plan(&decided).expect("a plan");
+    let options = CompareOptions { keep: Some("node1".to_owned()), ..CompareOptions::default() };
+    let mut decided = Comparison::new(catalogs(&[]), options);
+    decided.compare_rows(&["shop.orders".parse().expect("a selector")], &mut MemoryRows::new(write));
+    let plan = decided.document().plan.expect("a plan");
     assert!(plan.steps.iter().any(|step| step.nodes == ["node3"] && step.text.contains("SST")), "{plan:#?}");
 
     let volatile =

@@ -3,9 +3,10 @@
 
 use std::process::Command;
 
-use galera_rca_diagnosis::plan::state::{Condition, Node};
-use galera_rca_diagnosis::plan::{Action, ClusterState, Plan, Step, plan};
-use galera_rca_document::recovery::{Divergence, HostFacts, UniqueData};
+use galera_rca_model::cluster::history::Reason;
+use galera_rca_plan::host::Host;
+use galera_rca_plan::state::{Condition, Node, Origin, Side, UniqueData};
+use galera_rca_plan::{Action, ClusterState, Plan, Repairs, Step, plan};
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::tables::platform::Manager;
 
@@ -191,12 +192,13 @@ fn plan_for_pods(conditions: [Condition; 3], platform: &Platform) -> Vec<Step> {
     for (index, condition) in conditions.into_iter().enumerate() {
         let name = format!("db-{index}");
         let platform = Platform { supervisor: Supervisor::Kubernetes, ..platform.clone() };
-        let host = Some(HostFacts { node: name.clone(), platform, ..HostFacts::default() });
-        let unique = UniqueData { reason: Divergence::Outvoted, is_contested: false, side: 0, table: None };
+        let host = Some(Host { platform, ..Host::default() });
+        let origin = Origin::History { reason: Reason::LostVote { is_disputed: false }, is_likely: false };
+        let unique = UniqueData { origin, is_contested: false, side: Side::Group(0), table: None };
         let unique = (condition == Condition::Detached).then_some(unique);
         state.nodes.push(Node { name, condition, host, unique, ..Node::default() });
     }
-    plan(&state).expect("a plan").steps
+    plan(&state, &Repairs::none(&state)).expect("a plan").steps
 }
 
 #[test]

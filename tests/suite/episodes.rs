@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::{env, fs, thread};
 
-use galera_rca_diagnosis::plan::Plan;
+use galera_rca_plan::Plan;
 
 use crate::support::episode::oracle::{Judgment, Outcome, judge};
 use crate::support::episode::results::format_results;

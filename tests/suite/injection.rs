@@ -5,9 +5,8 @@ use std::fs;
 use std::sync::LazyLock;
 
 use galera_rca_diagnosis::pipeline::Detail;
-use galera_rca_diagnosis::plan::bootstrap::BootstrapAnswer;
-use galera_rca_diagnosis::plan::plan_recovery;
 use galera_rca_model::cluster::ClusterModel;
+use galera_rca_plan::bootstrap::answer::BootstrapAnswer;
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::Session;
 use proptest::prelude::*;
@@ -101,7 +100,7 @@ fn printed_commands(logs: &[(String, String)]) -> Vec<(String, bool)> {
     let inputs = session.finish();
     let decide = |_: &_, model: &ClusterModel<'_>| inputs.bootstrap(model, None, &[], |_| None);
     let (document, decision) = inputs.analyze(&SCANNER.table, inputs.host_env(), Detail::Full, decide);
-    let outputs = json!([plan_recovery(&document), document, BootstrapAnswer::new(decision)]);
+    let outputs = json!([document.plan, document, BootstrapAnswer::new(decision)]);
     let mut found = Vec::new();
     collect_commands(&outputs, false, &mut found);
     found

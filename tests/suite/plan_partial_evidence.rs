@@ -3,7 +3,7 @@
 
 use std::fs::{self, File};
 
-use galera_rca_diagnosis::plan::{Action, Plan, Step};
+use galera_rca_plan::{Action, Plan, Step};
 
 use super::plan_safety::{fix, nodes_of, outline, parse, runbook};
 use crate::support::incidents::incident;

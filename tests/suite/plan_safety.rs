@@ -1,9 +1,12 @@
 //! Tests that a plan cannot lose data: on the evidence of incidents in which an earlier version's plan did, and by
 //! giving the safety check plans that break each of its rules.
 
-use galera_rca_diagnosis::plan::state::{Condition, Node};
-use galera_rca_diagnosis::plan::{Action, ClusterState, Plan, Step, plan, safety};
-use galera_rca_document::recovery::{Divergence, EvidenceGap, HostFacts, UniqueData};
+use galera_rca_model::cluster::history::Reason;
+use galera_rca_model::cluster::live::UnitState;
+use galera_rca_model::cluster::runs::{LastRun, ServerRuns};
+use galera_rca_plan::host::Host;
+use galera_rca_plan::state::{Condition, EvidenceGap, Node, Origin, Side, UniqueData};
+use galera_rca_plan::{Action, ClusterState, Plan, Repairs, Step, plan, safety};
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 
 use crate::support::incidents::incident;
@@ -213,7 +216,8 @@ fn node(name: &str, condition: Condition) -> Node {
 }
 
 fn diverged(name: &str, condition: Condition, is_contested: bool) -> Node {
-    let unique = UniqueData { reason: Divergence::OtherComponent, is_contested, side: 0, table: None };
+    let origin = Origin::History { reason: Reason::OtherComponent, is_likely: true };
+    let unique = UniqueData { origin, is_contested, side: Side::Group(0), table: None };
     Node { unique: Some(unique), ..node(name, condition) }
 }
 
@@ -223,7 +227,8 @@ fn first_unsafe_step(state: &ClusterState, actions: &[(Action, &str)]) -> Option
         nodes: vec![node("db1", Condition::Member), node("db2", Condition::Down)],
         ..ClusterState::default()
     };
-    let model = plan(&any_state).and_then(|plan| plan.steps.last().cloned()).expect("a step");
+    let model =
+        plan(&any_state, &Repairs::none(&any_state)).and_then(|plan| plan.steps.last().cloned()).expect("a step");
     let to_step =
         |(action, name): &(Action, &str)| Step { action: *action, nodes: vec![(*name).to_owned()], ..model.clone() };
     safety::check(state, &actions.iter().map(to_step).collect::<Vec<_>>()).err().map(|violation| violation.index)
@@ -269,15 +274,18 @@ fn the_safety_check_enforces_each_rule() {
     assert_eq!(first_unsafe_step(&stale, &[(Inspect, "db3"), (Fix, "db3")]), Some(1));
 
     let platform = Platform { supervisor: Supervisor::Kubernetes, ..Platform::default() };
-    let host = Some(HostFacts { platform, waits_for_saved_view: true, ..HostFacts::default() });
-    let nodes = vec![Node { host: host.clone(), ..node("db1", Joining) }, Node { host, ..node("db2", Down) }];
+    let host = Some(Host { platform, ..Host::default() });
+    let runs = ServerRuns { last: LastRun::AwaitsSavedView { has_position: false }, ..ServerRuns::default() };
+    let nodes = vec![Node { host: host.clone(), runs, ..node("db1", Joining) }, Node { host, ..node("db2", Down) }];
     assert_eq!(first_unsafe_step(&ClusterState { nodes, ..ClusterState::default() }, &[(Start, "db2")]), Some(0));
 }
 
 #[test]
 fn a_masked_unit_is_unmasked_before_the_start() {
-    let nodes = vec![node("db1", Condition::Member), Node { is_masked: true, ..node("db2", Condition::Down) }];
-    let steps = plan(&ClusterState { nodes, ..ClusterState::default() }).expect("a plan").steps;
+    let unit = Some(UnitState { name: "mariadb".to_owned(), is_active: false, is_enabled: false, is_masked: true });
+    let nodes = vec![node("db1", Condition::Member), Node { unit, ..node("db2", Condition::Down) }];
+    let state = ClusterState { nodes, ..ClusterState::default() };
+    let steps = plan(&state, &Repairs::none(&state)).expect("a plan").steps;
     let commands: Vec<&String> = steps.iter().flat_map(|step| &step.run).collect();
     assert_eq!(commands, ["sudo systemctl unmask mariadb", "sudo systemctl start mariadb"]);
 }

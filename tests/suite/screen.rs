@@ -62,7 +62,9 @@ fn invalid_screens(document: &Document) -> Vec<String> {
                 && section(&text, "EVIDENCE").contains(last_word)
                 && (first.verify.iter().any(|check| check.safe && shows(&check.run))
                     || !(needs_check || has_section("CHECK")))
-                && screen::fix(document)
+                && document
+                    .fix
+                    .as_ref()
                     .is_none_or(|fix| section(&text, "FIX").contains(&without_whitespace(&fix.text)))
                 && !text.contains(['»', '«'])
         });

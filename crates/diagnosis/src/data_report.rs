@@ -13,9 +13,10 @@ use galera_rca_model::cluster::{ClusterModel, Moment};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::ClusterId;
 
-use crate::diagnose::history::{log_position, sanitize};
-use crate::diagnose::platform_detection::detect_platform;
-use crate::diagnose::title::format_name_list;
+use crate::diagnose::text::history::log_position;
+use galera_rca_model::platform::detect_platform;
+use galera_rca_text::printable::sanitize;
+use galera_rca_text::prose::format_name_list;
 
 /// Limits the losses that are listed. A long log can contain many SSTs, and the latest ones matter most.
 const MAX_LOSSES: usize = 10;

@@ -6,8 +6,7 @@
 //! - [`check`] finds mistakes in option files, certificates and status snapshots.
 //! - [`stall`] finds what blocks commits, from snapshots of running nodes.
 //! - [`compare`] finds differences between the definitions, accounts and rows of nodes.
-//! - [`bootstrap`] decides from which node a stopped cluster can be bootstrapped safely.
-//! - [`plan`] turns the open diagnoses and the state of the cluster into recovery steps.
+//! - [`recovery`] hands the open diagnoses to the planner, and adds its steps to the document.
 //! - [`verify`] plans the confirming commands of a diagnosis and evaluates their results.
 //! - [`follow`] turns successive documents into alerts.
 //!
@@ -24,7 +23,6 @@
 //! assert_eq!(document.verdict, Verdict::Unknown);
 //! ```
 
-pub mod bootstrap;
 pub mod check;
 pub mod compare;
 mod data_report;
@@ -32,6 +30,6 @@ pub mod diagnose;
 pub mod follow;
 mod node_config;
 pub mod pipeline;
-pub mod plan;
+pub mod recovery;
 pub mod stall;
 pub mod verify;

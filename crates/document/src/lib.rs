@@ -27,12 +27,9 @@ pub mod incident;
 pub mod node_names;
 pub mod node_status;
 pub mod outcome;
-pub mod printable;
-pub mod prose;
 pub mod recovery;
 pub mod stall;
 pub mod startup;
-pub mod timestamp;
 
 use std::borrow::Cow;
 
@@ -42,8 +39,11 @@ use galera_rca_log::keyword_enum;
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_log::parse::version::Version;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
+use galera_rca_plan::bootstrap::BootstrapAdvice;
+use galera_rca_plan::{FirstFix, Plan};
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{Maturity, Risk, Role, RunOn, SettledBy, Severity};
+pub use galera_rca_text::{printable, prose, timestamp};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -129,12 +129,13 @@ pub struct Document {
     /// How complete the input was. Not serialized.
     #[serde(skip)]
     pub coverage: InputCoverage,
-    /// The facts that only a recovery plan needs. Not serialized.
+    /// The steps that repair the cluster. `None` if there is nothing to repair, if the document describes the past, or
+    /// in a redacted copy. Not serialized.
     #[serde(skip)]
-    pub recovery: recovery::RecoveryFacts,
-    /// In a redacted copy, which lacks the facts for a plan, the redacted FIX of the original. Not serialized.
+    pub plan: Option<Plan>,
+    /// What the first screen shows as FIX. Not serialized.
     #[serde(skip)]
-    pub redacted_fix: Option<recovery::FirstFix>,
+    pub fix: Option<FirstFix>,
 }
 
 /// The end of the requested time range, and the state of each node at that time.
@@ -154,26 +155,6 @@ pub struct ClusterOutage {
     pub to: Option<ReportTimestamp>,
     /// The duration in seconds, up to `to` or to the end of the logs.
     pub seconds: i64,
-}
-
-/// A summary of the result of `galera-rca bootstrap`.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-pub struct BootstrapAdvice {
-    /// The node that has all committed write-sets. Absent if there is any doubt.
-    pub node: Option<String>,
-    /// The evidence for choosing that node, or the reasons why none can be chosen.
-    pub reasons: Vec<String>,
-}
-
-impl BootstrapAdvice {
-    /// Formats the advice and its first reason for a report.
-    pub fn summary(&self) -> String {
-        let reason = self.reasons.first().map_or("", String::as_str);
-        match &self.node {
-            Some(node) => format!("Bootstrap {node}: {reason}. Run `galera-rca bootstrap` for the steps."),
-            None => format!("Do not bootstrap yet: {reason}. Run `galera-rca bootstrap` to see what is missing."),
-        }
-    }
 }
 
 /// Identifies the program that produced the document.
@@ -400,6 +381,9 @@ pub struct Diagnosis {
     /// True if the message only reports that an earlier step failed.
     #[serde(skip)]
     pub follows_error: bool,
+    /// What FIX would show if this diagnosis were the headline. Set only for the first twenty.
+    #[serde(skip)]
+    pub fix: Option<FirstFix>,
 }
 
 impl Diagnosis {
@@ -702,8 +686,8 @@ impl Document {
             ignored: 0,
             worst_severity: None,
             coverage: InputCoverage::default(),
-            recovery: recovery::RecoveryFacts::default(),
-            redacted_fix: None,
+            plan: None,
+            fix: None,
         }
     }
 

@@ -2,6 +2,7 @@
 
 use galera_rca_log::keyword_enum;
 use galera_rca_model::cluster::live::UnitState;
+pub use galera_rca_model::cluster::present::Liveness;
 use galera_rca_model::state::OperationalState;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -19,20 +20,6 @@ keyword_enum! {
         Systemd,
         /// A failed health check of the container platform.
         Probe,
-    }
-}
-
-keyword_enum! {
-    /// Evidence that a server is still alive. The content of its own log can never prove that.
-    pub enum Liveness {
-        /// Its process runs on this machine.
-        Process,
-        /// Its log file is still growing.
-        GrowingLog,
-        /// Another member would have logged the loss of this node, and has not.
-        Peer,
-        /// It answered a status query.
-        Status,
     }
 }
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use galera_rca_diagnosis::diagnose::history::node_name;
+use galera_rca_diagnosis::diagnose::text::history::node_name;
 use galera_rca_document::printable::printable;
 use galera_rca_document::{Document, Evidence, EvidenceRole};
 use galera_rca_input::open;

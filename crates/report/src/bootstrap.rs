@@ -3,11 +3,11 @@
 use std::io::{self, Write};
 
 use anstyle::AnsiColor;
-use galera_rca_diagnosis::bootstrap::BootstrapCandidate;
-use galera_rca_diagnosis::bootstrap::excluded::ExcludedNode;
-use galera_rca_diagnosis::diagnose::title::format_name_list;
-use galera_rca_diagnosis::plan::bootstrap::BootstrapAnswer;
 use galera_rca_document::printable::printable;
+use galera_rca_plan::bootstrap::BootstrapCandidate;
+use galera_rca_plan::bootstrap::answer::BootstrapAnswer;
+use galera_rca_plan::bootstrap::excluded::ExcludedNode;
+use galera_rca_text::prose::format_name_list;
 
 use super::sections::runbook::StepList;
 use super::text::RiskWarnings;

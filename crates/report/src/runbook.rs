@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use anstyle::AnsiColor;
-use galera_rca_diagnosis::plan::Plan;
+use galera_rca_plan::Plan;
 use galera_rca_rules::tables::Procedure;
 
 use crate::markdown::{escape_untrusted, write_blocks};

@@ -2,13 +2,13 @@
 //! every report format.
 
 use chrono::TimeDelta;
-use galera_rca_diagnosis::diagnose::title::format_name_list;
 use galera_rca_document::history::{Vote, VoteWinner};
 use galera_rca_document::node_status::{NodeStatus, join_as_label, join_as_prose};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{ClusterOutage, ConfidenceLevel, Diagnosis, Document, Evidence, RangeEnd, Verdict};
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::Maturity;
+use galera_rca_text::prose::format_name_list;
 
 use crate::html::picture::time::format_duration;
 

@@ -6,25 +6,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use galera_rca_diagnosis::bootstrap::BootstrapEvidence;
-use galera_rca_diagnosis::bootstrap::decision::{BootstrapDecision, decide};
-use galera_rca_diagnosis::bootstrap::evidence::{self, FileId, NodeStateFile, gather_evidence};
-use galera_rca_diagnosis::bootstrap::excluded::excluded_nodes;
 use galera_rca_diagnosis::check::NodeConfig;
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles};
-use galera_rca_diagnosis::diagnose::platform_detection::assign_platforms;
 use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
 use galera_rca_diagnosis::pipeline::{self, AnalysisInputs, AnalysisOptions, Detail, NodeEvidence, ReadSummary};
-use galera_rca_diagnosis::plan::facts::FactSources;
-use galera_rca_diagnosis::plan::{self, OperatorChoices};
-use galera_rca_document::node_status::NodeStatus;
+use galera_rca_diagnosis::recovery::add_plan;
 use galera_rca_document::printable::printable;
-use galera_rca_document::recovery::RecoveryFacts;
-use galera_rca_document::{BootstrapAdvice, Document, InputSummary, Verdict};
+use galera_rca_document::{Document, InputSummary, Verdict};
 use galera_rca_input::rotation_number;
 use galera_rca_log::block::file_line_number;
 use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::cluster::NodeHistory;
 use galera_rca_model::cluster::history::SavedPosition;
+use galera_rca_model::cluster::present::PresentState;
 use galera_rca_model::collect::{Collector, TimeWindow};
 use galera_rca_model::compare::compare;
 use galera_rca_model::compare::grouping::{disambiguate_names, has_unrelated_clusters_in_one_input};
@@ -32,7 +26,15 @@ use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::{Log, LogFileStats};
 use galera_rca_model::mixed::find_conflicting_identities;
+use galera_rca_model::platform::assign_platforms;
 use galera_rca_model::recent::MAX_LOGS;
+use galera_rca_plan::bootstrap::BootstrapAdvice;
+use galera_rca_plan::bootstrap::BootstrapEvidence;
+use galera_rca_plan::bootstrap::decision::{BootstrapDecision, decide};
+use galera_rca_plan::bootstrap::evidence::{self, FileId, NodeStateFile, gather_evidence};
+use galera_rca_plan::bootstrap::excluded::excluded_nodes;
+use galera_rca_plan::from_model::Sources;
+use galera_rca_plan::{ClusterState, OperatorChoices};
 use galera_rca_rules::table::RuleTable;
 
 use super::discovered::{DiscoveredFiles, DiscoveredFilesEnv};
@@ -240,7 +242,7 @@ impl ScannedInputs {
             document.bootstrap = self.bootstrap_advice(&model, document.verdict);
         }
         if detail == Detail::Full {
-            document.recovery = self.recovery_facts(&model, &document, &inputs);
+            add_plan(&mut document, &self.cluster_state(&model, &configurations));
         }
         let result = query(&document, &model);
         (document, result)
@@ -270,21 +272,16 @@ impl ScannedInputs {
         if self.discovered.is_empty() { &[] } else { &self.node_files.state_files }
     }
 
-    /// Gathers the facts for a recovery plan.
-    fn recovery_facts(
-        &self,
-        model: &ClusterModel<'_>,
-        document: &Document,
-        inputs: &AnalysisInputs<'_>,
-    ) -> RecoveryFacts {
+    /// Returns the state of the cluster for a recovery plan. `model` is the one that [`Self::analyze`] passes to its
+    /// query, and `configurations` are the option files of its nodes.
+    pub fn cluster_state(&self, model: &ClusterModel<'_>, configurations: &[NodeConfig]) -> ClusterState {
         let choices = &OperatorChoices { without: self.options.without.clone(), ..self.choices.clone() };
         let without = &choices.without;
-        let is_arbitrator = |name: &str| model.nodes().any(|node| node.is_arbitrator && node.name == name);
-        let is_serving = |node: &NodeStatus| {
-            node.state.is_available() && !without.contains(&node.node) && !is_arbitrator(&node.node)
+        let is_serving = |(node, present): (&NodeHistory<'_>, PresentState)| {
+            present.state.is_available() && !node.is_arbitrator && !without.contains(&printable(node.name.as_bytes()))
         };
         // Comparing the positions in all logs is expensive, and pointless while a node is serving.
-        let may_be_down = !document.now.iter().any(is_serving) && self.logs.len() <= MAX_LOGS;
+        let may_be_down = !model.present_states().any(is_serving) && self.logs.len() <= MAX_LOGS;
         let decision = may_be_down.then(|| {
             self.decide_bootstrap(
                 model,
@@ -294,13 +291,14 @@ impl ScannedInputs {
                 BootstrapEvidence::assume_dropped_nodes_stopped,
             )
         });
-        let sources = FactSources {
-            files: &self.node_files,
-            configurations: inputs.configurations,
+        let sources = Sources {
+            settings: configurations.iter().map(|node| (node.name.as_str(), &node.server)).collect(),
+            unreachable_hosts: self.node_files.unreachable_hosts(),
+            attempted_hosts: self.node_files.gaps.iter().map(|gap| gap.node.as_str()).collect(),
             decision: decision.as_ref(),
             has_time_window: self.window.since.or(self.window.until).is_some() || self.options.incident.is_some(),
         };
-        plan::facts::gather(model, &sources, choices)
+        ClusterState::from_model(model, &sources, choices)
     }
 
     /// Determines which node is safe to bootstrap. `model` is the one that [`Self::analyze`] passes to its query.

@@ -5,7 +5,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
-use galera_rca_diagnosis::plan::Postcondition;
+use galera_rca_plan::Postcondition;
 
 use super::operator::{Scenario, ScenarioFile};
 use crate::support::prerequisites::require_programs;

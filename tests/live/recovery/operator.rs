@@ -7,7 +7,7 @@ use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use galera_rca_diagnosis::plan::{Action, NodeRole, Plan, Step};
+use galera_rca_plan::{Action, NodeRole, Plan, Step};
 use regex::Regex;
 use serde::Deserialize;
 

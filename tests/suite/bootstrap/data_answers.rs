@@ -21,7 +21,11 @@ fn histories(world: &SimulatedCluster, with_log: &[bool]) -> Vec<DataHistory> {
         if with_log[index] {
             texts.push((format!("{node}.log"), None, server.log.clone()));
         }
-        saved.push(SavedPosition { node, gtid: Gtid { uuid: CLUSTER_UUID.into(), seqno: server.state.seqno } });
+        saved.push(SavedPosition {
+            node,
+            gtid: Gtid { uuid: CLUSTER_UUID.into(), seqno: server.state.seqno },
+            is_marked_safe: false,
+        });
     }
     let logs = scan_logs(&texts);
     ClusterModel::new(&super::SCANNER.table, &logs, &saved)

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use galera_rca_document::MissingEvidence;
-use galera_rca_log::parse::event::Event;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::log::Log;
@@ -17,8 +16,8 @@ use galera_rca_node::container::{
 use galera_rca_rules::schema::RemedyKind;
 
 use super::{CheckFinding, NodeConfig};
-use crate::diagnose::history::sanitize;
-use crate::diagnose::title::format_name_list;
+use galera_rca_text::printable::sanitize;
+use galera_rca_text::prose::format_name_list;
 
 /// The reasons for waiting that only say that the server has exited.
 const RESTART_REASONS: [&str; 2] = ["CrashLoopBackOff", "restarting"];
@@ -142,7 +141,7 @@ fn missing_pods(members: &[Member<'_>]) -> Option<CheckFinding> {
 pub(super) fn unread_logs(model: &ClusterModel<'_>) -> Option<MissingEvidence> {
     let is_unread = |member: &Member<'_>| {
         member.container.pod().is_some_and(|pod| pod.is_ready)
-            && member.log.is_some_and(|log| log.event_log.of_kinds(&["server-start", "shift"]).is_empty())
+            && member.log.is_some_and(|log| !log.has_start_or_state())
     };
     let names = Vec::from_iter(members(model).into_iter().filter(is_unread).map(|member| member.node.name));
     (!names.is_empty()).then(|| MissingEvidence {
@@ -221,9 +220,7 @@ impl Member<'_> {
 
     /// Returns whether the last start of the server began to connect, and has not reached a primary component.
     fn waits_for_peers(self) -> bool {
-        let Some(log) = self.log else { return false };
-        log.last_process().is_some_and(|process| process.availability.awaits_first_primary)
-            && log.last_process_events().any(|timed| matches!(timed.event, Event::Connecting { .. }))
+        self.log.is_some_and(Log::waits_for_peers)
     }
 
     /// Returns whether the command, an operator, an init container or the log shows a step that may recover the position.
@@ -232,7 +229,7 @@ impl Member<'_> {
         let is_prepared = self.container.pod().is_some_and(|pod| {
             pod.operator.as_ref().map_or(pod.has_init_containers, |operator| operator.kind != OperatorKind::Bitnami)
         });
-        let has_recovered = self.log.is_some_and(|log| !log.event_log.of_kinds(&["recovered-position"]).is_empty());
+        let has_recovered = self.log.is_some_and(Log::has_recovered_position);
         is_prepared || has_recovered || entrypoint.iter().chain(args).any(|word| recovers_position(word))
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use galera_rca_model::layout::{DEFAULT_WEIGHT, Layout, Voter};
 
 use super::{CheckFinding, NodeConfig};
-use crate::diagnose::title::format_name_list;
+use galera_rca_text::prose::format_name_list;
 
 /// Returns a finding for each node with a decisive weight, and for the segments that the others cannot do without.
 ///

@@ -9,7 +9,7 @@ use galera_rca_node::layout::{Grouping, node_dir};
 use galera_rca_node::status::StatusSnapshot;
 
 use super::status::interval::comparison_pair;
-use crate::diagnose::history::sanitize;
+use galera_rca_text::printable::sanitize;
 
 /// Returns what the latest snapshot of each node shows. Nodes with only settings, but no status variables, are omitted.
 pub(crate) fn status_observations(snapshots: &[StatusSnapshot]) -> Vec<LiveObservation> {
@@ -21,10 +21,14 @@ pub(crate) fn status_observations(snapshots: &[StatusSnapshot]) -> Vec<LiveObser
         let of_node = Vec::from_iter(snapshots.iter().filter(|snapshot| snapshot.node == name));
         let Some(status) = comparison_pair(&of_node).1 else { continue };
         let settings = of_node.iter().rfind(|snapshot| snapshot.has_settings());
-        let state = OperationalState::from_status(|name| status.text(name).or_else(|| settings?.text(name)));
+        let value = |name: &str| status.text(name).or_else(|| settings?.text(name));
+        let state = OperationalState::from_status(value);
         let report = StatusReport {
             state,
             seqno: status.seqno("wsrep_last_committed"),
+            state_uuid: status.text("wsrep_cluster_state_uuid").map(String::from),
+            is_inconsistent: value("wsrep_local_state_comment").is_some_and(|state| state.starts_with("Inconsistent")),
+            is_desync_on: value("wsrep_desync").map(|value| matches!(value, "ON" | "1")),
             member_id: status.text("wsrep_gcomm_uuid").map(String::from),
             cluster_size: status.text("wsrep_cluster_size").and_then(|size| size.parse().ok()),
             follows_logs: node_dir(&status.input).1 == Grouping::Server,

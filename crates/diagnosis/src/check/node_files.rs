@@ -28,18 +28,18 @@ use galera_rca_rules::tables::{Release, StartupOutcome};
 
 use super::configuration::{self, GcacheTargets, required_files};
 use super::corrections::build_patch;
-use super::gaps::{CollectionGap, POD_NOT_CREATED};
+use super::gaps::{CollectionGap, POD_NOT_CREATED, UNREACHABLE_PREFIX};
 use super::status::attribution::StatusByNode;
 pub use super::status::attribution::StatusInput;
 use super::status::names::KnownNode;
 use super::status::{self, NodePosition, STATUS_FORMAT};
 use super::tls::{self, TlsFile, TlsFileSet, ValidityWindow};
 use super::{CheckFinding, NodeConfig, cluster, container, divergence, inodes, layout, live, startup, upgrade};
-use crate::bootstrap::Refusal;
-use crate::bootstrap::evidence::NodeStateFile;
-use crate::diagnose::finding::Finding;
-use crate::diagnose::history::node_name;
-use crate::diagnose::platform_detection::container_platforms;
+use crate::diagnose::matching::finding::Finding;
+use crate::diagnose::text::history::node_name;
+use galera_rca_model::platform::container_platforms;
+use galera_rca_plan::bootstrap::Refusal;
+use galera_rca_plan::bootstrap::evidence::NodeStateFile;
 
 /// Access to the host files and programs that a configuration refers to. Implementations only return bytes and facts,
 /// which keeps I/O out of the analysis.
@@ -259,6 +259,13 @@ impl NodeFiles {
     pub fn primary_statuses(&self) -> impl Iterator<Item = &StatusInput> {
         let is_primary = |last: &StatusSnapshot| last.text("wsrep_cluster_status") == Some("Primary");
         self.statuses.iter().filter(move |status| parse_snapshots(&status.text).last().is_some_and(is_primary))
+    }
+
+    /// Returns the nodes that `collect` could not reach. The volume of a stopped container can be reached.
+    pub fn unreachable_hosts(&self) -> Vec<&str> {
+        let is_stopped = |name: &str| self.containers().any(|(node, container)| node == name && container.is_stopped());
+        let unreached = self.gaps.iter().filter(|gap| gap.text.starts_with(UNREACHABLE_PREFIX));
+        unreached.map(|gap| gap.node.as_str()).filter(|name| !is_stopped(name)).collect()
     }
 
     /// Returns refusals that apply whatever the logs and state files show: the log of a node outside `excluded` was not

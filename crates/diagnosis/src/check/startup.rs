@@ -7,7 +7,7 @@ use galera_rca_rules::tables::{StartupOutcome, config_check};
 
 use super::configuration::options::join_series;
 use super::{CheckFinding, NodeConfig};
-use crate::diagnose::commands::Placeholders;
+use crate::diagnose::commands::checks::Placeholders;
 
 /// Returns the forecast for one node. `findings` may include those of other nodes.
 ///

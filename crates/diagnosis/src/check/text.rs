@@ -10,10 +10,10 @@ use galera_rca_rules::schema::{self, CaptureType, Role, RunOn, Severity};
 use galera_rca_rules::tables::{ConfigCheck, config_check};
 
 use super::finding::{CheckFinding, CitedFileLine};
-use crate::diagnose::commands::{CommandTarget, Placeholders, TargetNode};
-use crate::diagnose::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
-use crate::diagnose::fill::{self, PlaceholderLookup};
-use crate::diagnose::finding::{Finding, FindingText, ObservedFault, Scope};
+use crate::diagnose::commands::checks::{CommandTarget, Placeholders, TargetNode};
+use crate::diagnose::matching::finding::{Finding, FindingText, ObservedFault, Scope};
+use crate::diagnose::text::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
+use galera_rca_text::fill::{self, PlaceholderLookup};
 
 impl CheckFinding {
     /// Returns the finding for the pipeline, or `None` if the check ID is unknown. A test ensures that none is.

@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 
 use galera_rca_document::MissingEvidence;
 use galera_rca_document::printable::printable;
-use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::version::{ParseSeriesError, Series};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::log::Log;
@@ -94,13 +93,10 @@ fn collect_candidates<'a>(
     let mut candidates: BTreeMap<&str, UpgradeCandidate<'_>> = BTreeMap::new();
     nodes.iter().for_each(|node| candidates.entry(&node.name).or_default().config = Some(node));
     let from_logs = logs.iter().map(|log| {
-        let mut sst_runs =
-            log.event_log.events.iter().rev().filter(|timed| matches!(timed.event, Event::SstRun { .. }));
-        (log.name(), log.facts.get(LogFact::ServerVersion), sst_runs.find_map(|timed| timed.event.field("method")))
+        (log.name(), log.facts.get(LogFact::ServerVersion), log.last_sst_method().map(|method| method.as_str()))
     });
-    let from_snapshots = snapshots
-        .iter()
-        .map(|snapshot| (&*snapshot.node, snapshot.text("version"), snapshot.text("wsrep_sst_method").map(Into::into)));
+    let from_snapshots =
+        snapshots.iter().map(|snapshot| (&*snapshot.node, snapshot.text("version"), snapshot.text("wsrep_sst_method")));
     for (name, version, method) in from_logs.chain(from_snapshots) {
         let member = candidates.entry(name).or_default();
         member.series = version.and_then(|version| version.parse().ok()).or(member.series);

@@ -6,7 +6,7 @@ use galera_rca_node::catalog::Catalog;
 use super::definitions::{Definition, definition, describe_difference};
 use super::finding::{Blame, Citation, Finding, Gap, Node, Reading, describe_values, objects};
 use super::sql::{client_command, identifier};
-use crate::diagnose::quote::single_quote;
+use galera_rca_text::quote::single_quote;
 
 /// The catalog sections that contain accounts and grants.
 const SECTIONS: [&str; 7] =

@@ -10,7 +10,7 @@ use super::Disclosure;
 use super::finding::{Blame, Finding, Gap, Node, ObjectFacts, Reading, describe_values, label_versions};
 use super::finding::{object_names, objects};
 use super::sql::{argument, client_command, identifier, is_plain, qualified};
-use crate::diagnose::quote::single_quote;
+use galera_rca_text::quote::single_quote;
 
 /// The kinds of facts that define a schema, table, view or sequence.
 const TABLE_KINDS: [&str; 11] =

@@ -23,8 +23,6 @@ pub use replication::UNIFORM_VARIABLES;
 use rows::RowSource;
 use table::TableSelector;
 
-pub use crate::plan::plan_recovery as plan;
-
 /// The number of readings in which a difference between catalogs must be the same. Two are enough for a single schema
 /// change; the others guard against an object that is created and dropped in a loop.
 pub const CATALOG_READINGS: usize = 4;

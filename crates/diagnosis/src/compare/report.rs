@@ -1,17 +1,19 @@
-//! Turns the findings of a comparison into a document, from which [`crate::plan`] plans the repair.
+//! Turns the findings of a comparison into a document with a plan for the repair.
 
 use std::collections::BTreeMap;
 
 use galera_rca_document::comparison::{ComparisonScope, Difference, DifferingObject};
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::node_status::{Liveness, NodeStatus};
-use galera_rca_document::recovery::HostFacts;
 use galera_rca_document::{
     Diagnosis, Document, Effect, Evidence, EvidenceRole, InputSummary, MissingEvidence, Source, ToolInfo,
 };
 use galera_rca_model::ids::LogId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_node::container::Container;
+use galera_rca_plan::ClusterState;
+use galera_rca_plan::host::{Host, usable_directory};
+use galera_rca_plan::state::Node as PlannedNode;
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{CaptureType, RemedyKind, Role, RunOn, Severity, StepTarget};
 
@@ -19,15 +21,15 @@ use super::finding::{Blame, Finding, Node};
 use super::sql::in_container;
 use super::texts::{CompareRule, compare_rules};
 use super::{Comparison, distinct_nodes};
-use crate::diagnose::commands::{CommandTarget, Placeholders};
-use crate::diagnose::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
-use crate::diagnose::fill::fill_text;
-use crate::diagnose::finding::{self, FindingText, ObservedFault, Scope};
-use crate::diagnose::history::sanitize;
-use crate::diagnose::operations::usable_directory;
-use crate::diagnose::platform_detection::container_platforms;
-use crate::diagnose::title::format_name_list;
+use crate::diagnose::commands::checks::{CommandTarget, Placeholders};
+use crate::diagnose::matching::finding::{self, FindingText, ObservedFault, Scope};
+use crate::diagnose::text::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
 use crate::pipeline::{self, AnalysisOptions};
+use crate::recovery::add_plan;
+use galera_rca_model::platform::container_platforms;
+use galera_rca_text::fill::fill_text;
+use galera_rca_text::printable::sanitize;
+use galera_rca_text::prose::format_name_list;
 
 /// Limits the commands of one diagnosis. The next comparison lists those for the remaining objects.
 const MAX_COMMANDS: usize = 20;
@@ -38,18 +40,17 @@ const MAX_UNCONFIRMED_CONFIDENCE: f64 = 0.85;
 impl Comparison {
     /// Returns the result as a document. Its verdict is `unknown` if nothing differs but something was not compared.
     pub fn document(&self) -> Document {
-        self.document_with(&AnalysisOptions::default(), BTreeMap::new())
+        self.document_with(&AnalysisOptions::default(), &BTreeMap::new())
     }
 
     /// Returns the result like [`Self::document`], without the rules that `options` ignore. `containers` has the
     /// container or pod of each node that runs in one, by the node's escaped name.
-    pub fn document_with(&self, options: &AnalysisOptions, containers: BTreeMap<String, Container>) -> Document {
+    pub fn document_with(&self, options: &AnalysisOptions, containers: &BTreeMap<String, Container>) -> Document {
         let nodes = distinct_nodes(&self.catalogs);
         let names: Vec<String> = nodes.iter().map(|node| sanitize(&node.name)).collect();
         let mut document = Document::empty(ToolInfo::with_rules(compare_rules().len()));
         let described = Vec::from_iter(containers.iter().map(|(node, container)| (node.as_str(), container)));
         let platforms = container_platforms(&[], &described, false);
-        document.recovery.containers = containers;
         let mut groups: BTreeMap<(&str, &Blame), Vec<&Finding>> = BTreeMap::new();
         for finding in &self.findings {
             groups.entry((finding.rule, &finding.blame)).or_default().push(finding);
@@ -79,7 +80,6 @@ impl Comparison {
             let what = sanitize(&format!("Not compared: {}", gap.what));
             document.missing_evidence.push(MissingEvidence { what, why: sanitize(&gap.why) });
         }
-        document.recovery.choices.keep = self.options.keep.as_deref().map(sanitize);
         document.cluster.name = nodes.first().map(|node| sanitize(node.catalog.value("wsrep_cluster_name")));
         document.coverage.has_server_data = !nodes.is_empty();
         document.coverage.is_inconclusive = self.gaps.iter().any(|gap| gap.is_essential);
@@ -91,7 +91,33 @@ impl Comparison {
             not_compared: self.gaps.iter().map(|gap| sanitize(&gap.what)).collect(),
             differences: list_differences(&self.findings),
         });
-        pipeline::conclude(document, results, options)
+        let state = self.cluster_state(&nodes, &document.now, platforms.clone());
+        let mut document = pipeline::conclude(document, results, options);
+        add_plan(&mut document, &state);
+        document
+    }
+
+    /// Describes the nodes for the planner. A comparison reads no log, so only `platforms` shows where they run.
+    fn cluster_state(
+        &self,
+        compared: &[Node<'_>],
+        statuses: &[NodeStatus],
+        platforms: BTreeMap<String, Platform>,
+    ) -> ClusterState {
+        let mut nodes = Vec::new();
+        for status in statuses {
+            let platform = platforms.get(&status.node);
+            let host = compared.iter().find(|node| sanitize(&node.name) == status.node).map(|node| Host {
+                platform: platform.cloned().unwrap_or_default(),
+                datadir: usable_directory(node.catalog.value("datadir")),
+                ..Host::default()
+            });
+            let supervisor = platform.map(|platform| platform.supervisor);
+            nodes.push(PlannedNode { supervisor, ..PlannedNode::from_status(status.node.clone(), status.state, host) });
+        }
+        let mut state = ClusterState { nodes, platforms, is_comparison: true, ..ClusterState::default() };
+        state.choices.keep = self.options.keep.as_deref().map(sanitize);
+        state
     }
 }
 
@@ -114,13 +140,11 @@ fn list_differences(findings: &[Finding]) -> Vec<DifferingObject> {
     objects
 }
 
-/// Adds a node's input, state and data directory.
+/// Adds a node's input and state.
 fn add_node(document: &mut Document, node: &Node<'_>) {
     let (catalog, name) = (node.catalog, sanitize(&node.name));
     let state = OperationalState::from_status(|name| Some(catalog.value(name)).filter(|value| !value.is_empty()));
     document.now.push(NodeStatus { alive: Some(Liveness::Status), ..NodeStatus::new(name.clone(), state, None) });
-    let datadir = usable_directory(catalog.value("datadir"));
-    document.recovery.hosts.push(HostFacts { node: name.clone(), datadir, ..HostFacts::default() });
     document.inputs.push(InputSummary {
         name: sanitize(&catalog.input),
         node: name,

@@ -5,7 +5,7 @@ use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::CaptureType;
 use galera_rca_rules::tables::platform::Operation;
 
-use crate::diagnose::quote::{shell_word, single_quote};
+use galera_rca_text::quote::{shell_word, single_quote};
 
 /// Returns a name in backticks, or `None` if it is empty or the server and the client might parse it differently.
 pub fn identifier(name: &str) -> Option<String> {

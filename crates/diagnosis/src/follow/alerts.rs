@@ -20,7 +20,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::state::FollowedNode;
-use crate::diagnose::history::node_name;
+use crate::diagnose::text::history::node_name;
 
 /// The thresholds for opening and resolving alerts.
 #[derive(Clone, Copy, Debug)]

@@ -7,17 +7,16 @@ use galera_rca_document::id::short_hash;
 use galera_rca_document::incident::Incident;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::node_status::NodeStatus;
-use galera_rca_document::recovery::FirstFix;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{DiagnosisCheck, Document, Evidence, RemedyStep};
 use galera_rca_model::state::OperationalState;
+use galera_rca_plan::FirstFix;
 use galera_rca_rules::schema::Severity;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::alerts::{Alert, AlertChange, AlertTransition, Resolution};
 use super::state::FollowedNode;
-use crate::plan::first_fix;
 
 /// The identifier and version of the event format.
 pub const SCHEMA: &str = "galera-rca/follow/1";
@@ -101,7 +100,7 @@ impl AlertEvent {
     pub fn add_details(&mut self, document: &Document) {
         let Some(diagnosis) = document.diagnoses.iter().find(|found| found.id == self.diagnosis_id) else { return };
         if self.resolution.is_none() {
-            self.fix = first_fix(document, Some(diagnosis));
+            self.fix.clone_from(&diagnosis.fix);
         } else {
             let is_closed = |incident: &&Incident| !incident.is_open && incident.root == Some(diagnosis.rank);
             self.closed_incident = document.incident_of(diagnosis).filter(is_closed).cloned();

@@ -11,7 +11,7 @@ use galera_rca_model::state::OperationalState;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::diagnose::history::sanitize;
+use galera_rca_text::printable::sanitize;
 
 /// The current state of each node, keyed by node name.
 pub type FollowedNodes = BTreeMap<String, FollowedNode>;

@@ -15,8 +15,8 @@ use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 
 use super::ReadSummary;
 use super::fold::Fault;
-use crate::diagnose::finding::Finding;
-use crate::diagnose::history::sanitize;
+use crate::diagnose::matching::finding::Finding;
+use galera_rca_text::printable::sanitize;
 
 /// What is wrong with the cluster at the end of the evidence, according to the model.
 pub(super) struct ClusterEffects<'a> {

@@ -1,7 +1,7 @@
 //! Combines the findings of all sources that describe one fault.
 //!
 //! A finding confirms a fault from the logs, is folded under the failure of which it is a symptom, or is the root of a
-//! new fault. The lines of the logs have already been folded among themselves by [`crate::diagnose::folding`].
+//! new fault. The lines of the logs have already been folded among themselves by [`crate::diagnose::matching::folding`].
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck
 use galera_rca_model::thresholds::MAX_CAUSE_TO_STALL_GAP;
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 
-use crate::diagnose::finding::Finding;
+use crate::diagnose::matching::finding::Finding;
 use crate::verify::verdict::{combined_outcome, confirms_claim};
 
 /// Minimum confidence of a fault that a check has confirmed.

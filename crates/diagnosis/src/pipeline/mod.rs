@@ -29,16 +29,23 @@ use galera_rca_document::{
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::Incidents;
 use galera_rca_model::log::Log;
+use galera_rca_plan::from_model::Sources;
+use galera_rca_plan::{ClusterState, OperatorChoices};
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
 pub use nodes::NodeEvidence;
 
 use crate::check::NodeConfig;
 use crate::check::node_files::{HostEnv, NodeFiles, UnknownHost};
-use crate::diagnose::causality::Causality;
-use crate::diagnose::finding::Finding;
-use crate::diagnose::rule_match::{LogTopology, evaluate_rules};
-use crate::diagnose::{assemble, coverage, folding, node_state, summary};
+use crate::diagnose::matching::assemble;
+use crate::diagnose::matching::causality::Causality;
+use crate::diagnose::matching::finding::Finding;
+use crate::diagnose::matching::folding;
+use crate::diagnose::matching::rule_match::{LogTopology, evaluate_rules};
+use crate::diagnose::text::coverage;
+use crate::diagnose::text::node_state;
+use crate::diagnose::text::summary;
+use crate::recovery::add_plan;
 use crate::stall::StallAnalysis;
 
 /// The user's choices that affect which faults count and which are shown.
@@ -151,7 +158,8 @@ pub fn analyze_logs(table: &RuleTable, logs: &[Log]) -> Document {
     let (files, options) = (NodeFiles::default(), AnalysisOptions::default());
     let mut model = ClusterModel::new(table, logs, &[]);
     let nodes = NodeEvidence::new(&files, &model, &UnknownHost);
-    analyze(table, &mut model, &AnalysisInputs::new(&nodes, &options))
+    let document = analyze(table, &mut model, &AnalysisInputs::new(&nodes, &options));
+    with_plan(document, &model)
 }
 
 /// Analyzes option files, certificates and status snapshots without a log, and therefore without log rules.
@@ -162,7 +170,13 @@ pub fn analyze_node_files(files: &NodeFiles, host_env: &dyn HostEnv, options: &A
     let mut document = Document::empty(ToolInfo::with_rules(0));
     document.now = node_state::node_states(&model, &BTreeMap::new());
     let inputs = AnalysisInputs::new(&nodes, options);
-    with_headline(analyze_nodes(document, Vec::new(), &model, &model.incidents(), &inputs))
+    with_plan(with_headline(analyze_nodes(document, Vec::new(), &model, &model.incidents(), &inputs)), &model)
+}
+
+/// Adds the plan that follows from the model alone, without a choice of the node to bootstrap.
+fn with_plan(mut document: Document, model: &ClusterModel<'_>) -> Document {
+    add_plan(&mut document, &ClusterState::from_model(model, &Sources::default(), &OperatorChoices::default()));
+    document
 }
 
 /// Ranks findings that need no model, and writes them into `document`, which describes their inputs.

@@ -8,7 +8,7 @@ use crate::check::gaps::CollectionGap;
 use crate::check::live::status_observations;
 use crate::check::node_files::{HostEnv, NodeFiles};
 use crate::check::status::attribution::StatusByNode;
-use crate::diagnose::summary::summarize_cluster;
+use crate::diagnose::text::summary::summarize_cluster;
 use crate::stall::sample::NodeSample;
 
 /// The option files, status inputs and observations of all nodes, attributed to the nodes in the logs.

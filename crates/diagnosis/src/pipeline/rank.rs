@@ -12,7 +12,7 @@ use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 use galera_rca_rules::tables::{StartupOutcome, config_check};
 
 use super::fold::Fault;
-use crate::diagnose::finding::Finding;
+use crate::diagnose::matching::finding::Finding;
 
 /// The position of a fault among the others. A smaller key ranks first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]

@@ -11,9 +11,9 @@ use galera_rca_rules::schema::Role;
 use super::effect::ClusterEffects;
 use super::fold::Fault;
 use crate::check::CheckFinding;
-use crate::diagnose::platform_detection::{container_platforms, detect_platform};
-use crate::diagnose::quorum::with_loss_of;
-use crate::diagnose::title::format_name_list;
+use crate::diagnose::text::quorum::with_loss_of;
+use galera_rca_model::platform::{container_platforms, detect_platform};
+use galera_rca_text::prose::format_name_list;
 
 /// The highest confidence of a diagnosis that reports only an effect, because its real cause is not in the evidence. It
 /// does not apply to members that were shut down cleanly.

@@ -20,13 +20,13 @@ use super::incidents::{self, ListedIncident};
 use super::rank::rank;
 use super::{AnalysisInputs, AnalysisOptions, Detail};
 use crate::data_report::data_report;
-use crate::diagnose::answers::answer_checks;
-use crate::diagnose::finding::Finding;
-use crate::diagnose::highlight::highlight_matches;
-use crate::diagnose::history::build_history;
-use crate::diagnose::history::transfer::collect_transfers;
-use crate::diagnose::node_state::node_states_at;
-use crate::diagnose::runnable::make_commands_runnable;
+use crate::diagnose::commands::answers::answer_checks;
+use crate::diagnose::commands::runnable::make_commands_runnable;
+use crate::diagnose::matching::finding::Finding;
+use crate::diagnose::text::highlight::highlight_matches;
+use crate::diagnose::text::history::build_history;
+use crate::diagnose::text::history::transfer::collect_transfers;
+use crate::diagnose::text::node_state::node_states_at;
 
 /// Completes `document`, which describes the inputs and the nodes.
 pub(super) fn write(

@@ -21,12 +21,13 @@ use super::evaluator::{StallEvaluator, StallMatch};
 use super::metric::{StallCitation, flow_control_paused_percent, node_metric};
 use super::sample::{NodeSample, SampledConnection, WaitKind};
 use crate::check::CheckFinding;
-use crate::diagnose::commands::Placeholders;
-use crate::diagnose::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
-use crate::diagnose::fill;
-use crate::diagnose::finding::{Finding, FindingText, ObservedFault, Scope};
-use crate::diagnose::runnable::with_sudo;
-use crate::diagnose::title::{DiagnosisNodes, format_name_list};
+use crate::diagnose::commands::checks::Placeholders;
+use crate::diagnose::matching::finding::{Finding, FindingText, ObservedFault, Scope};
+use crate::diagnose::text::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
+use crate::diagnose::text::title::DiagnosisNodes;
+use galera_rca_text::fill;
+use galera_rca_text::prose::format_name_list;
+use galera_rca_text::sudo::with_sudo;
 
 /// Caps the confidence of a diagnosis whose command targets a connection that is only suspected.
 const MAX_SUSPECT_CONFIDENCE: f64 = 0.7;

@@ -22,8 +22,8 @@ use galera_rca_rules::tables::stalls;
 use sample::NodeSample;
 
 use crate::check::node_files::NodeFiles;
-use crate::diagnose::finding::Finding;
-use crate::diagnose::title::format_name_list;
+use crate::diagnose::matching::finding::Finding;
+use galera_rca_text::prose::format_name_list;
 
 /// The stall rules that hold on the sampled nodes.
 pub(crate) struct StallAnalysis<'a> {

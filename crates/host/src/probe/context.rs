@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use galera_rca_diagnosis::diagnose::quote::node_argument;
 use galera_rca_document::check::{ClaimArgument, FilledClaim};
 use galera_rca_model::facts::LogFact;
+use galera_rca_text::quote::node_argument;
 
 use super::ProbeResult;
 use super::client::ClientOptions;

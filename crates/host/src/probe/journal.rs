@@ -5,8 +5,8 @@ use std::path::Path;
 use std::process::Child;
 
 use chrono::{Local, NaiveDateTime};
-use galera_rca_diagnosis::plan::RECOVERY_UNIT;
 use galera_rca_node::configuration::load::OPTION_FILES;
+use galera_rca_plan::RECOVERY_UNIT;
 
 use super::program;
 

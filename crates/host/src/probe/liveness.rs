@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::slice::from_ref;
 use std::time::{Duration, SystemTime};
 
-use galera_rca_diagnosis::diagnose::history::node_name;
+use galera_rca_diagnosis::diagnose::text::history::node_name;
 use galera_rca_input::with_rotated_files;
 use galera_rca_model::cluster::live::{LiveFact, LiveObservation, ProcessProbe};
 use galera_rca_model::cluster::server_logs;

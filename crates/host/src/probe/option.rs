@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use galera_rca_diagnosis::diagnose::quote::node_argument;
 use galera_rca_model::facts::LogFact;
 use galera_rca_node::configuration::provider::ProviderOption;
 use galera_rca_rules::tables::provider_option_specs;
+use galera_rca_text::quote::node_argument;
 
 use super::ProbeResult;
 use super::local_node::{LocalNode, LocalSettings};

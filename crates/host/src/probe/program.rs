@@ -11,7 +11,7 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use galera_rca_diagnosis::diagnose::quote::single_quote;
+use galera_rca_text::quote::single_quote;
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::access::SystemUser;

@@ -681,6 +681,9 @@ events! {
     /// `… conflicting prims: my prim: view_id(PRIM,…) other prim: view_id(PRIM,…)` (`gcomm/src/pc_proto.cpp`): two
     /// primary components have connected to each other.
     "primaries-met" => PrimariesMet,
+    /// `Ignoring possible split-brain (allowed by configuration) from view:` (`gcomm/src/pc_proto.cpp`): `pc.ignore_sb`
+    /// keeps a component primary that has lost half of the votes.
+    "split-brain-allowed" => SplitBrainAllowed,
     /// `Node bf24f34d-bcef state prim` (`gcomm/src/pc_proto.cpp`), `… state primary` (Percona).
     "node-state" => NodeState { peer: GaleraId, state: PeerState },
     /// `No nodes coming from primary view, primary view is not possible` (`gcomm/src/pc_proto.cpp`), before 26.4.23

@@ -321,3 +321,8 @@ fn view_member(input: &[u8]) -> FieldResult<'_, ViewMember> {
 
 #[cfg(test)]
 mod tests;
+
+/// Reads `Ignoring possible split-brain (allowed by configuration) from view:` (`gcomm/src/pc_proto.cpp`).
+pub(crate) fn split_brain_allowed(message: &[u8]) -> Option<Event> {
+    message.starts_with(b"Ignoring possible split-brain (allowed by configuration)").then_some(Event::SplitBrainAllowed)
+}

@@ -127,6 +127,7 @@ pub const TRIGGERS: &[Trigger] = &[
     first_line("failed to reach primary view", gcomm::primary_not_reached),
     any_line("conflicting prims: ", gcomm::primaries_met),
     any_line("discarding other prim view: ", gcomm::primaries_met),
+    first_line("Ignoring possible split-brain", gcomm::split_brain_allowed),
     first_line("New COMPONENT: ", gcs::component),
     first_line("New SELF-LEAVE", gcs::self_leave),
     first_line("Received self-leave message", gcs::self_leave),

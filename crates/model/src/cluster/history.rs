@@ -7,6 +7,8 @@
 mod comparison;
 mod data;
 mod replay;
+pub mod splits;
+mod unlogged;
 mod views;
 
 use std::cmp::Reverse;
@@ -30,11 +32,14 @@ pub struct SavedPosition {
     pub node: String,
     /// The seqno is -1 while the server runs and after a crash.
     pub gtid: Gtid,
+    /// The file has `safe_to_bootstrap: 1`.
+    pub is_marked_safe: bool,
 }
 
 /// What happened to the data of one cluster. Node names are display names and are not escaped.
 #[derive(Clone, Debug, Default)]
 pub struct DataHistory {
+    pub cluster: ClusterId,
     /// The data nodes, sorted by name. Arbitrators are not included.
     pub nodes: Vec<NodeData>,
     /// The nodes of each primary component, if several are running (split brain); otherwise empty. The first side is the
@@ -72,6 +77,10 @@ pub struct NodeData {
     pub forks: Vec<Fork>,
     /// The seqno of a write-set that the node applied and the winners of a vote did not, unless an SST has followed.
     pub outvoted_at: Option<i64>,
+    /// The table of the vote that the node has lost, as `schema.table`, if known.
+    vote_table: Option<String>,
+    /// The node is in service, even if no view that includes it was logged.
+    is_serving: bool,
 }
 
 /// The point after which two nodes have different write-sets under the same seqnos.
@@ -114,6 +123,26 @@ pub struct Divergence {
     ranges: Vec<SeqnoRange>,
 }
 
+/// Data on one node that may exist nowhere else, and must be saved before the node starts.
+#[derive(Clone, Debug)]
+pub struct UniqueData {
+    pub divergence: Divergence,
+    /// Only a person can tell whether this data or that of the main component is right. Otherwise it needs only a backup.
+    pub is_contested: bool,
+    pub side: SideId,
+    /// The table of a lost vote as `schema.table`, if known.
+    pub table: Option<String>,
+}
+
+/// Identifies a set of data that differs from that of the main component. Nodes with the same history share it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SideId {
+    /// The data of the running component with this index in [`DataHistory::sides`].
+    Component(ClusterId, usize),
+    /// The data of the node with this index in [`DataHistory::nodes`].
+    Node(ClusterId, usize),
+}
+
 /// Why a node may hold writes that the main primary component lacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reason {
@@ -123,8 +152,8 @@ pub enum Reason {
     OtherComponent,
     /// The node lost an inconsistency vote.
     LostVote {
-        /// The node applied the write-set on which the winners failed.
-        may_be_right: bool,
+        /// The vote was tied, or the node applied the write-set on which the winners failed.
+        is_disputed: bool,
     },
     /// The node's data has a state UUID that the component never had.
     OtherUuid,
@@ -255,6 +284,15 @@ impl NodeData {
         self.position.as_ref().filter(|_| self.is_exact).map(|position| position.seqno)
     }
 
+    /// Returns the bootstrap that began behind this node, if the node has not joined since.
+    fn passed_over_at(&self) -> Option<&BootstrapPoint> {
+        let divergence = self.divergence()?;
+        if self.is_member || divergence.reason != Reason::AheadOfBootstrap {
+            return None;
+        }
+        divergence.point.as_ref()
+    }
+
     /// Returns how the node's data differs from that of the main component, if it does or may.
     pub fn divergence(&self) -> Option<&Divergence> {
         match &self.standing {
@@ -309,6 +347,45 @@ impl DataHistory {
         (has_writes || divergence.skips_writes).then_some(DataAnswer::MayDiffer)
     }
 
+    /// Returns whether a running primary component is proven to have all the data of the node with this display name.
+    pub fn is_contained(&self, name: &str) -> bool {
+        self.is_running
+            && self.node(name).is_some_and(|node| matches!(node.standing, Standing::Contained | Standing::Empty))
+    }
+
+    /// Iterates over the nodes that may have writes that the main component lacks, by display name.
+    pub fn unique_data(&self) -> impl Iterator<Item = (&str, UniqueData)> {
+        self.nodes.iter().enumerate().filter_map(|(index, node)| {
+            let divergence = node.divergence()?.clone();
+            let (is_contested, side) = (self.is_contested(node, &divergence), self.side_of(index));
+            Some((node.name.as_str(), UniqueData { divergence, is_contested, side, table: node.vote_table.clone() }))
+        })
+    }
+
+    fn is_contested(&self, node: &NodeData, divergence: &Divergence) -> bool {
+        let is_disputed = divergence.reason == Reason::LostVote { is_disputed: true };
+        let serves_other_rows = node.is_member || (node.is_serving && divergence.skips_writes);
+        if is_disputed || serves_other_rows || self.is_in_other_component(&node.name) {
+            return true;
+        }
+        // Whoever sets pc.bootstrap has already chosen that component over the absent nodes.
+        let was_chosen = divergence.reason == Reason::AheadOfBootstrap
+            && divergence.point.as_ref().is_some_and(|point| point.formation == Formation::Forced);
+        divergence.is_likely && !was_chosen
+    }
+
+    /// Returns the side of the node with this index.
+    fn side_of(&self, index: usize) -> SideId {
+        let node = &self.nodes[index];
+        if let Some(side) = self.sides.iter().skip(1).position(|side| side.contains(&node.name)) {
+            return SideId::Component(self.cluster, side + 1);
+        }
+        // Stopped nodes that a bootstrap has passed over differ only in how far they got.
+        let Some(point) = node.passed_over_at() else { return SideId::Node(self.cluster, index) };
+        let first = self.nodes.iter().position(|other| other.passed_over_at() == Some(point));
+        SideId::Node(self.cluster, first.unwrap_or(index))
+    }
+
     /// Returns whether the node is in a running primary component other than the main one.
     pub fn is_in_other_component(&self, name: &str) -> bool {
         self.sides.iter().skip(1).flatten().any(|member| member == name)
@@ -330,7 +407,9 @@ impl ClusterModel<'_> {
         }
         let main_view = replay.main_view(&sides);
         let with_file = replay.apply_saved_positions(saved, main_view);
-        replay.finish(main_view, sides, &with_file)
+        let mut history = replay.finish(main_view, sides, &with_file);
+        self.add_unlogged_evidence(cluster, saved, &mut history);
+        history
     }
 
     /// Returns the id and the history of each cluster that has a member's log. It is replayed on first use, and again
@@ -424,7 +503,7 @@ impl Replay<'_, '_> {
             }
         }
         let mut with_file = BTreeSet::new();
-        for SavedPosition { node, gtid } in saved.iter().filter(|saved| !is_nil_uuid(&saved.gtid.uuid)) {
+        for SavedPosition { node, gtid, .. } in saved.iter().filter(|saved| !is_nil_uuid(&saved.gtid.uuid)) {
             let index = self.node_named(node);
             with_file.insert(index);
             let is_member = main_view.is_some_and(|view| self.is_running(view) && self.is_in(index, view));
@@ -460,7 +539,7 @@ impl Replay<'_, '_> {
     fn finish(mut self, main_view: Option<usize>, sides: Vec<Vec<String>>, with_file: &BTreeSet<usize>) -> DataHistory {
         let main = main_view.map(|view| self.main_data(view)).unwrap_or_default();
         let is_running = main_view.is_some_and(|view| self.is_running(view)) || !sides.is_empty();
-        let mut history = DataHistory { sides, is_running, ..DataHistory::default() };
+        let mut history = DataHistory { cluster: self.cluster, sides, is_running, ..DataHistory::default() };
         for (index, node) in self.nodes.iter().enumerate() {
             let is_in_main = main_view.is_some_and(|view| self.is_in(index, view)) && node.has_state;
             let is_in_main_side = history.sides.first().is_some_and(|side| side.contains(&node.name));
@@ -477,6 +556,8 @@ impl Replay<'_, '_> {
                 standing,
                 forks,
                 outvoted_at: node.outvoted_at,
+                vote_table: None,
+                is_serving: false,
             });
         }
         self.adjust_standings(&mut history, &main, with_file);

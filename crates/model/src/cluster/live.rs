@@ -57,6 +57,12 @@ pub struct StatusReport {
     pub state: OperationalState,
     /// `wsrep_last_committed`.
     pub seqno: Option<i64>,
+    /// `wsrep_cluster_state_uuid`.
+    pub state_uuid: Option<String>,
+    /// `wsrep_local_state_comment` is `Inconsistent`.
+    pub is_inconsistent: bool,
+    /// `wsrep_desync`, if the settings were queried too.
+    pub is_desync_on: Option<bool>,
     /// `wsrep_gcomm_uuid`.
     pub member_id: Option<String>,
     /// `wsrep_cluster_size`, which includes arbitrators.
@@ -192,7 +198,7 @@ impl<'a> ClusterModel<'a> {
                 LiveFact::Probe(probe) => node.live.probe = Some(*probe),
             }
             self.nodes.insert(key, node);
-            self.data_histories.take();
+            self.forget_answers();
         }
     }
 

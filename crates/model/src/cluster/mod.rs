@@ -32,7 +32,10 @@ pub mod operations;
 mod own_log;
 mod peers;
 pub mod positions;
+pub mod present;
 pub mod quorum;
+pub mod runs;
+pub mod separate;
 pub mod sightings;
 pub mod silence;
 pub mod transfers;
@@ -85,6 +88,8 @@ pub struct ClusterModel<'a> {
     derived_bursts: derived::DerivedBursts,
     /// The result of [`Self::data_histories`]. New evidence about a node's state clears it.
     data_histories: OnceCell<Vec<(ClusterId, DataHistory)>>,
+    /// The result of [`Self::present_states`], in the order of `nodes`. New evidence clears it too.
+    present_states: OnceCell<Vec<Option<present::PresentState>>>,
 }
 
 /// A period in which no node of a cluster served clients.
@@ -130,6 +135,7 @@ impl<'a> ClusterModel<'a> {
             silent_ends: BTreeMap::new(),
             derived_bursts: Vec::new(),
             data_histories: OnceCell::new(),
+            present_states: OnceCell::new(),
         };
         let mut own_intervals = BTreeMap::new();
         for (key @ (cluster, name), own_logs) in logs_by_node(logs) {
@@ -173,13 +179,13 @@ impl<'a> ClusterModel<'a> {
     }
 
     /// Returns the primary components that the node's data went through according to one log.
-    pub fn lineage(&self, log: LogId) -> &DataLineage<'a> {
+    pub(crate) fn lineage(&self, log: LogId) -> &DataLineage<'a> {
         &self.lineages[log.index()]
     }
 
     /// Returns the lineage of each of a node's logs, which must be ordered oldest first. The logs before its last SST
     /// are left out, because the SST replaced their data.
-    pub fn current_lineages(&self, own_logs: &[LogId]) -> Vec<&DataLineage<'a>> {
+    pub(crate) fn current_lineages(&self, own_logs: &[LogId]) -> Vec<&DataLineage<'a>> {
         let mut lineages = Vec::new();
         for &log in own_logs {
             let lineage = self.lineage(log);
@@ -307,8 +313,7 @@ impl<'a> ClusterModel<'a> {
     /// was set back.
     pub fn shows_cluster_outages(&self, cluster: ClusterId) -> bool {
         let logs = self.data_nodes_of(cluster).filter_map(|node| self.log_of(node));
-        let views = logs.flat_map(|log| log.membership.views()).filter(|(_, view)| view.is_primary);
-        let largest_view = views.map(|(_, view)| view.members.len()).max();
+        let largest_view = logs.filter_map(Log::largest_primary_view).max();
         // Without a history for every member, an unnamed one may have kept serving.
         largest_view.is_some_and(|size| size <= self.nodes_of(cluster).count())
             && !self.data_nodes_of(cluster).any(NodeHistory::has_clock_step)
@@ -359,8 +364,8 @@ impl<'a> ClusterModel<'a> {
     /// Records that the host or a message reported the end of a node's last server process at `line`, which must follow
     /// everything that the server logged about its state. `reason` is the text of that line.
     pub fn record_exit(&mut self, node: NodeKey<'a>, state: OperationalState, line: Moment, reason: String) {
+        self.forget_answers();
         let Some(node) = self.nodes.get_mut(&node) else { return };
-        self.data_histories.take();
         // The peers only noticed what this line explains.
         let noticed = node.intervals.pop_if(|current| current.basis == Basis::PeerLog && !current.state.is_available());
         let not_before = noticed.and_then(|interval| interval.not_before).or(line.at).min(line.at);
@@ -373,6 +378,12 @@ impl<'a> ClusterModel<'a> {
             not_before,
         });
         node.update_outages();
+    }
+
+    /// Clears the cached answers that new evidence about a node can change.
+    fn forget_answers(&mut self) {
+        self.data_histories.take();
+        self.present_states.take();
     }
 
     /// Returns whether a node of the cluster returned to service after `from` and before `to`.

@@ -102,6 +102,11 @@ impl<'a> NodeHistory<'a> {
         self.current().map(|current| current.state).or(self.live.status().map(|status| status.state)).or(absence)
     }
 
+    /// Returns whether the node is in a primary component and has its data, as far as the evidence shows.
+    pub fn is_serving(&self) -> bool {
+        self.present_state().is_some_and(OperationalState::is_available)
+    }
+
     /// Returns the last known state.
     pub fn current(&self) -> Option<&StateInterval> {
         self.intervals.last()

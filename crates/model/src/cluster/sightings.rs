@@ -2,15 +2,18 @@
 //!
 //! A state file has no timestamp and a log may be an old copy, so only the peers can show that either is out of date.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
 
 use super::ClusterModel;
+use super::live::ProcessProbe;
 use crate::compare::lineage::PrimarySpan;
 use crate::identity::id::is_same_id;
-use crate::ids::LogId;
+use crate::ids::{ClusterId, LogId, logs_with_ids};
+use crate::log::Log;
 use crate::membership::MembershipChange;
+use crate::thresholds::STALE_LOG_MARGIN;
 
 /// The latest evidence in the logs of its peers that a node was a member.
 #[derive(Clone, Copy, Debug)]
@@ -23,7 +26,35 @@ pub struct PeerSighting {
     pub seqno: Option<i64>,
 }
 
+impl PeerSighting {
+    /// Returns whether the node was seen so long after the cluster time `log_end` that its log is an old copy.
+    pub fn outdates(&self, log_end: NaiveDateTime) -> bool {
+        self.at - log_end > STALE_LOG_MARGIN
+    }
+}
+
 impl<'a> ClusterModel<'a> {
+    /// Returns the data nodes that a peer saw as a member after their logs end. A node whose server or processes were
+    /// queried has current evidence even so.
+    pub fn nodes_with_stale_logs(&self) -> Vec<&'a str> {
+        let mut stale = Vec::new();
+        let clusters: BTreeSet<ClusterId> = self.logs.iter().map(|log| log.cluster).collect();
+        for cluster in clusters {
+            let logs = logs_with_ids(self.logs).filter(|(_, log)| log.cluster == cluster);
+            for (name, sighting) in self.last_sightings(&Vec::from_iter(logs.map(|(id, _)| id))) {
+                let own_logs = self.logs.iter().filter(|log| log.name() == name && log.has_events());
+                let Some(end) = own_logs.filter_map(Log::end_time).max() else { continue };
+                let is_probed = self.node(cluster, name).is_some_and(|node| {
+                    node.live.present.is_some() || node.live.probe == Some(ProcessProbe::WritesLog)
+                });
+                if sighting.outdates(end) && !is_probed && !self.is_arbitrator(cluster, name) {
+                    stale.push(name);
+                }
+            }
+        }
+        stale
+    }
+
     /// Returns the latest sighting of each node in the logs `observers`, keyed by its display name.
     pub fn last_sightings(&self, observers: &[LogId]) -> BTreeMap<&'a str, PeerSighting> {
         let logs = self.logs;

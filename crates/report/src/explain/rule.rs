@@ -3,13 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use galera_rca_diagnosis::diagnose::fill;
 use galera_rca_document::printable::printable;
 use galera_rca_document::run_on_label;
 use galera_rca_rules::placeholder::generic_title;
 use galera_rca_rules::schema::{Blame, CaptureType, NodeRelation, Risk, Role, Rule, Severity, TimeRelation};
 use galera_rca_rules::table::{CompiledCondition, CompiledRule, MatchId, RuleTable};
 use galera_rca_rules::tables::Normality;
+use galera_rca_text::fill;
 use serde::Serialize;
 
 /// What one rule or event says about a message.

@@ -1,10 +1,10 @@
 //! Describes incidents and their totals, in the same words for every format.
 
-use galera_rca_diagnosis::diagnose::title::format_name_list;
 use galera_rca_document::Document;
 use galera_rca_document::data::DataAnswer;
 use galera_rca_document::incident::{Availability, Incident, IncidentKind, NodeOutage};
 use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_text::prose::format_name_list;
 
 use crate::html::labels::count_with_noun;
 use crate::html::picture::time::format_duration;

@@ -9,15 +9,14 @@ mod layout;
 use std::io::{self, Write};
 
 use anstyle::Style;
-use galera_rca_diagnosis::plan::first_fix;
 use galera_rca_document::data::{DataAnswer, DataReport};
 use galera_rca_document::incident::IncidentKind;
 use galera_rca_document::node_status::NodeStatus;
-use galera_rca_document::recovery::FirstFix;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, EvidenceRole, UnexplainedSummary, Verdict};
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::state::OperationalState;
+use galera_rca_plan::FirstFix;
 use galera_rca_rules::schema::{Risk, Severity};
 use layout::LayoutPriority::{Always, High, Higher, Highest, Low, Lowest, Medium, VeryHigh};
 use layout::{MAX_ROWS, ScreenLayout, wrap_truncated};
@@ -73,11 +72,6 @@ pub fn write(out: &mut dyn Write, document: &Document, options: TextOptions) -> 
     screen.layout.add_text("MORE", "Add --full for details.", &[(Always, 1)]);
     screen.layout.extend_last_section(Medium, screen.layout.wrap(more));
     screen.layout.into_lines().iter().try_for_each(|line| writeln!(out, "{line}"))
-}
-
-/// Returns what the FIX section shows, or `None` if there is nothing to do.
-pub fn fix(document: &Document) -> Option<FirstFix> {
-    document.redacted_fix.clone().or_else(|| first_fix(document, document.headline_diagnosis()))
 }
 
 /// Returns the text of a fix with its risk. A low risk is omitted, so that the risks that call for caution stand out.
@@ -342,7 +336,7 @@ impl<'a> SummaryScreen<'a> {
 
     /// Adds the first step of the recovery plan that repairs something, with its commands. `lead_in` precedes its text.
     fn add_fix(&mut self, lead_in: &str) {
-        let Some(fix) = fix(self.document) else { return };
+        let Some(fix) = self.document.fix.clone() else { return };
         let step = self.layout.wrap(&format!("{lead_in}{}", describe_fix(&fix)));
         let too_long = self.layout.wrap(TOO_LONG);
         self.layout.add_section("FIX", [(Always, too_long.clone())]);

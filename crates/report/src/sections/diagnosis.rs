@@ -8,7 +8,7 @@ use galera_rca_model::template::template;
 use super::{Block, Detail, Item, field, text_field};
 use crate::labels::describe_faulty_node;
 use crate::labels::describe_location;
-use crate::{screen, summary};
+use crate::summary;
 
 /// Maximum number of evidence lines in a condensed report.
 const MAX_EVIDENCE_LINES: usize = 4;
@@ -71,7 +71,7 @@ pub(super) fn digest<'a>(document: &'a Document, diagnosis: &'a Diagnosis) -> Ve
     let mut blocks = Vec::from(cause_and_result(diagnosis));
     blocks.push(text_field("NODE", Some(describe_faulty_node(diagnosis))));
     blocks.extend(document.next_check().map(check_field));
-    if let Some(fix) = screen::fix(document) {
+    if let Some(fix) = document.fix.clone() {
         blocks.push(field("FIX", [Item::Step(None, fix.text, fix.risk), Item::Command(fix.lines.join("\n"))]));
     }
     blocks.push(field("EVIDENCE", [Item::Evidence(diagnosis, distinct_evidence(diagnosis, 1))]));

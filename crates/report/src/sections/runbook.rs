@@ -1,6 +1,6 @@
 //! Lists the content of a recovery plan and of a procedure.
 
-use galera_rca_diagnosis::plan::{Branch, Plan, Step, default_branch};
+use galera_rca_plan::{Branch, Plan, Step, default_branch};
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::{Procedure, RunbookStage};
 

@@ -91,7 +91,7 @@ pub fn redact_ticket(mut ticket: Ticket, redactor: &mut Redactor) -> serde_json:
     }
     // `Ticket` flattens the document, so the other fields are taken out and the rest is deserialized as a `Document`.
     let mut json = serde_json::to_value(&ticket)?;
-    json["fix"] = serde_json::to_value(crate::screen::fix(&ticket.document))?;
+    json["fix"] = serde_json::to_value(&ticket.document.fix)?;
     let mut json = redactor.redact_value(json);
     let redacted_fix = serde_json::from_value(json["fix"].take())?;
     let (files, excerpts) =
@@ -101,7 +101,7 @@ pub fn redact_ticket(mut ticket: Ticket, redactor: &mut Redactor) -> serde_json:
     let crashes = serde_json::from_value(json["crashes"].take())?;
     let mut document: Document = serde_json::from_value(json)?;
     document.copy_unserialized_from(&ticket.document);
-    document.redacted_fix = redacted_fix;
+    document.fix = redacted_fix;
     Ok(Ticket {
         document,
         settings,

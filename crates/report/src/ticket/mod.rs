@@ -12,8 +12,8 @@ pub mod settings;
 
 use crash::CrashReport;
 use excerpt::Excerpt;
-use galera_rca_diagnosis::plan::{Plan, plan_recovery};
 use galera_rca_document::Document;
+use galera_rca_plan::Plan;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use settings::NodeSettings;
@@ -40,9 +40,9 @@ pub struct Ticket {
 }
 
 impl Ticket {
-    /// Creates an unredacted ticket and builds its runbooks.
+    /// Creates an unredacted ticket.
     pub fn new(document: Document, files: Vec<StoredFile>, excerpts: Vec<Excerpt>) -> Self {
-        let runbooks = Vec::from_iter(plan_recovery(&document));
+        let runbooks = Vec::from_iter(document.plan.clone());
         Self {
             runbooks,
             document,

@@ -3,7 +3,6 @@
 
 use std::io;
 
-use galera_rca_diagnosis::plan::plan_recovery;
 use galera_rca_document::Document;
 use ratatui_core::layout::Rect;
 use ratatui_core::style::{Color, Style};
@@ -92,8 +91,7 @@ impl TextOverlay {
                 explain::print::write(&mut out, explanation, options).map(|()| "What this line means")
             }
             (OverlayContent::Runbook, Some(_)) => {
-                runbook::write_text(&mut out, plan_recovery(document).as_ref(), options)
-                    .map(|()| "Runbook (no commands are run)")
+                runbook::write_text(&mut out, document.plan.as_ref(), options).map(|()| "Runbook (no commands are run)")
             }
             (OverlayContent::Details, Some(diagnosis)) => {
                 text::write_diagnosis(&mut out, document, diagnosis, options).map(|()| "Diagnosis")

@@ -9,7 +9,7 @@
 mod lookup;
 pub mod print;
 
-use galera_rca_diagnosis::diagnose::history::{log_position, node_name};
+use galera_rca_diagnosis::diagnose::text::history::{log_position, node_name};
 use galera_rca_document::history::LogPosition;
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;

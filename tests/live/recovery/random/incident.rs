@@ -5,7 +5,7 @@ use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
-use galera_rca_diagnosis::plan::{Action, Step};
+use galera_rca_plan::{Action, Step};
 use regex::Regex;
 
 use super::catalog::{Blame, Catalog, Primitive};

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use galera_rca_diagnosis::diagnose::fill;
 use galera_rca_document::run_on_label;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
@@ -13,6 +12,7 @@ use galera_rca_rules::schema::{Alternative, Blame, CommandClass, Remedy, Role, R
 use galera_rca_rules::table::{MatchId, RuleTable};
 use galera_rca_rules::tables::stall::{StallRule, StallRuleSet};
 use galera_rca_rules::tables::{ConfigCheck, Normality, config_checks, event_description};
+use galera_rca_text::fill;
 
 use super::article::{Article, ArticleItem, ArticleKind, ArticleLink, slug};
 use super::lists::EVENTS_AREA;

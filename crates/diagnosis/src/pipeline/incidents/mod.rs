@@ -18,8 +18,8 @@ pub(super) use outline::add_recovery;
 
 use super::effect::ClusterEffects;
 use super::fold::Fault;
-use crate::diagnose::history::sanitize;
-use crate::diagnose::title::format_name_list;
+use galera_rca_text::printable::sanitize;
+use galera_rca_text::prose::format_name_list;
 
 /// The rules that show two primary components at the same time.
 const SPLIT_BRAIN_RULES: [&str; 3] = ["second-group-bootstrapped", "two-primary-components", "split-brain-ignored"];

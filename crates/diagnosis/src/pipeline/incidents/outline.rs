@@ -10,7 +10,8 @@ use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::CLOCK_SKEW;
 use galera_rca_rules::schema::{RemedyKind, Risk, Severity};
 
-use crate::diagnose::history::{log_position, sanitize};
+use crate::diagnose::text::history::log_position;
+use galera_rca_text::printable::sanitize;
 
 /// A reader takes in this many events at a glance.
 const MAX_KEY_EVENTS: usize = 10;

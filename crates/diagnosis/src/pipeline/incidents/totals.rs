@@ -12,9 +12,10 @@ use galera_rca_model::ids::ClusterId;
 use galera_rca_rules::table::RuleTable;
 
 use super::cluster_outages;
-use crate::diagnose::history::{node_name, sanitize};
-use crate::diagnose::title::format_name_list;
+use crate::diagnose::text::history::node_name;
 use crate::pipeline::ReadSummary;
+use galera_rca_text::printable::sanitize;
+use galera_rca_text::prose::format_name_list;
 
 /// A period in cluster time.
 #[derive(Clone, Copy)]

@@ -14,7 +14,7 @@ impl Replay<'_, '_> {
         }
         let may_be_right = node.outvoted_at.is_some();
         let (reason, is_likely) = match &by_position {
-            _ if node.has_lost_vote => (Reason::LostVote { may_be_right }, may_be_right),
+            _ if node.has_lost_vote => (Reason::LostVote { is_disputed: may_be_right }, may_be_right),
             _ if node.ran_standalone => (Reason::Standalone, false),
             Standing::Unique(_) => return by_position,
             _ if node.was_rejected => (Reason::AheadOfCluster, true),

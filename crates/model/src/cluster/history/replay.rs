@@ -84,7 +84,7 @@ pub(super) struct NodeState<'a> {
 /// The state of a cluster's data, from the first view to the end of the logs.
 pub(super) struct Replay<'m, 'a> {
     pub model: &'m ClusterModel<'a>,
-    cluster: ClusterId,
+    pub cluster: ClusterId,
     pub nodes: Vec<NodeState<'a>>,
     node_by_name: BTreeMap<String, usize>,
     pub arbitrators: BTreeSet<&'a str>,
@@ -254,7 +254,7 @@ impl<'m, 'a> Replay<'m, 'a> {
         node.next_event += 1;
         let continues = entry.formation.is_none() && has_parent && entry.previous.is_some();
         let had_state = node.has_state && continues;
-        (node.view, node.is_in_view, node.has_state, node.is_unlogged) = (Some(index), true, false, false);
+        node.enter_view(index);
         if had_state {
             node.data.reach(gtid.seqno);
         } else if !entry.has_state {
@@ -350,7 +350,8 @@ impl<'m, 'a> Replay<'m, 'a> {
             if !continues && (branch > 0 || !is_new_branch || self.branches[branch].point.is_some()) {
                 self.doubts.insert(Doubt::MissingLog(node.name.clone()));
             }
-            (node.view, node.is_in_view, node.has_state, node.is_unlogged) = (Some(index), true, false, true);
+            node.enter_view(index);
+            node.is_unlogged = true;
             if !has_state {
                 continue;
             }
@@ -622,6 +623,14 @@ impl<'m, 'a> Replay<'m, 'a> {
 }
 
 impl NodeState<'_> {
+    /// Makes the node a member of the view with this index. It does not have the state of that view yet.
+    fn enter_view(&mut self, view: usize) {
+        self.view = Some(view);
+        self.is_in_view = true;
+        self.has_state = false;
+        self.is_unlogged = false;
+    }
+
     /// Keeps a position that a start reads. It is applied later, because `grastate.dat` overrides a recovered position.
     fn store(&mut self, gtid: Gtid, line: Moment) {
         if is_nil_uuid(&gtid.uuid) {

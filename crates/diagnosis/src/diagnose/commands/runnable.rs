@@ -1,0 +1,139 @@
+//! Writes the commands of the diagnoses and node states so that they work as printed: with values from the option files, in the
+//! form for a stopped server where needed, and with `sudo`.
+//!
+//! Each command is written anew from its template and its values. `galera-rca verify` does not run these forms. It uses
+//! the unchanged [`CheckSpec`].
+
+use galera_rca_document::check::{CheckSpec, NodeCommand};
+use galera_rca_document::command::PendingCommand;
+use galera_rca_document::{DiagnosisCheck, Document};
+use galera_rca_rules::command::platform::AdaptedCommand;
+use galera_rca_rules::schema::{CaptureType, RunOn};
+use galera_rca_text::fill::CommandValues;
+
+use crate::node_config::NodeConfig;
+use galera_rca_text::fill::fill_with;
+use galera_rca_text::sudo::with_sudo;
+
+/// Where the copy of a pod is offered for a check.
+const IN_COPY_OF_POD: &str = "a copy of the pod, if the container is not running (delete the copy afterward)";
+
+/// Writes all commands of the diagnoses and node states. `configurations` are the option files of the nodes.
+pub(crate) fn make_commands_runnable(document: &mut Document, configurations: &[NodeConfig]) {
+    let writer = CommandWriter {
+        stopped: document.now.iter().filter(|node| node.state.has_ended()).map(|node| &node.node).collect(),
+        copies: document.inputs.iter().map(|input| &input.name).filter(|name| !name.starts_with("/var/")).collect(),
+    };
+    for diagnosis in &mut document.diagnoses {
+        let is_open = !diagnosis.is_resolved();
+        // A command for every node is written for the node that logged the fault.
+        let observer = diagnosis.observed_by.first();
+        let node_of =
+            |spec: &CheckSpec| spec.nodes.first().or(observer.filter(|_| spec.target == RunOn::Every)).cloned();
+        let is_stopped =
+            |spec: &CheckSpec| !spec.nodes.is_empty() && spec.nodes.iter().all(|node| writer.stopped.contains(&node));
+        let must_wait = |check: &DiagnosisCheck| {
+            is_open && is_stopped(&check.spec) && check.spec.source.template.needs_running_server
+        };
+        for check in &mut diagnosis.verify {
+            if let Some(configuration) = configurations.iter().find(|configuration| configuration.name == check.on) {
+                add_configured_values(check, configuration);
+            }
+            let node = node_of(&check.spec);
+            check.run = writer.write(&check.spec.source, &check.spec, node.as_ref());
+            check.lookup_command = writer.write_lookups(&check.spec, node.as_ref());
+            for variant in &mut check.node_variants {
+                variant.run = writer.write(&variant.source, &check.spec, Some(&variant.on));
+            }
+            if must_wait(check) {
+                check.on.push_str(" (once the server is running)");
+            } else if is_stopped(&check.spec) {
+                check.node_variants.extend(in_copy_of_pod(&check.spec.source));
+            }
+        }
+        diagnosis.verify.sort_by_key(must_wait);
+        for alternative in diagnosis.alternatives.iter_mut().filter(|other| !other.spec.source.template.run.is_empty())
+        {
+            let node = node_of(&alternative.spec);
+            alternative.check = writer.write(&alternative.spec.source, &alternative.spec, node.as_ref());
+            alternative.lookup_command = writer.write_lookups(&alternative.spec, node.as_ref());
+        }
+    }
+    for node in &mut document.now {
+        node.run = with_sudo(&node.run);
+    }
+}
+
+/// Writes the checks of one document.
+struct CommandWriter<'a> {
+    /// The nodes whose server is not running.
+    stopped: Vec<&'a String>,
+    /// The inputs that are copies of logs, which the user who supplied them can read.
+    copies: Vec<&'a String>,
+}
+
+impl CommandWriter<'_> {
+    /// Writes one form of the check `spec` for `node`.
+    fn write(&self, command: &PendingCommand, spec: &CheckSpec, node: Option<&String>) -> String {
+        let text = fill_with(self.template_for(&command.template, node), &command.values).text;
+        let reads_copy = spec.reads_log && command.values.get("log").is_some_and(|(log, _)| self.copies.contains(&log));
+        if spec.target == RunOn::Client || reads_copy { text } else { with_sudo(&text) }
+    }
+
+    /// Writes the commands that print the missing values of a check, joined by semicolons.
+    fn write_lookups(&self, spec: &CheckSpec, node: Option<&String>) -> String {
+        let mut commands = Vec::new();
+        for (_, template) in &spec.lookups {
+            commands.push(with_sudo(&fill_with(self.template_for(template, node), &CommandValues::new()).text));
+        }
+        commands.join("; ")
+    }
+
+    fn template_for<'t>(&self, template: &'t AdaptedCommand, node: Option<&String>) -> &'t str {
+        let is_stopped = node.is_some_and(|node| self.stopped.contains(&node));
+        template.when_stopped.as_ref().filter(|_| is_stopped).unwrap_or(&template.run)
+    }
+}
+
+/// Returns the form of a check for a pod whose container keeps exiting. Kubernetes restarts a container, so the original
+/// command may work, and it creates nothing.
+fn in_copy_of_pod(command: &PendingCommand) -> Option<NodeCommand> {
+    let run = fill_with(command.template.in_copy.as_ref()?, &command.values).text;
+    Some(NodeCommand { on: IN_COPY_OF_POD.to_owned(), run, source: PendingCommand::default() })
+}
+
+/// Takes the values that a check lacks from the node's option files, if they have them.
+fn add_configured_values(check: &mut DiagnosisCheck, configuration: &NodeConfig) {
+    let source = &mut check.spec.source;
+    for name in &check.missing {
+        if let Some(value) = option_value(name, configuration) {
+            source.values.insert(name.clone(), (value.to_owned(), CaptureType::Path));
+        }
+    }
+    check.missing = fill_with(&source.template.run, &source.values).missing;
+    let missing = &check.missing;
+    check.spec.lookups.retain(|(prefix, _)| missing.iter().any(|name| name.starts_with(prefix)));
+}
+
+/// Returns the configured value for a placeholder. A relative path is not returned, because commands run elsewhere.
+fn option_value<'a>(placeholder: &str, node: &'a NodeConfig) -> Option<&'a str> {
+    let sst_option = |names: [&str; 2]| {
+        let mut options = node.configuration.options.iter();
+        let line = options.rfind(|option| option.group == "sst" && names.contains(&option.name.as_str()));
+        line.and_then(|line| line.value.as_deref()).or_else(|| node.server.value(names[1]))
+    };
+    let path = match placeholder {
+        "ssl_cipher" | "cipher" => return node.provider.get("socket.ssl_cipher"),
+        "node_address" => return node.server.value("wsrep_node_address").filter(|address| !address.contains(':')),
+        "method" => return node.server.value("wsrep_sst_method"),
+        "ssl_cert" | "ssl_key" | "ssl_ca" => node.provider.get(&format!("socket.{placeholder}")),
+        "sst_cert" => sst_option(["tcert", "ssl_cert"]),
+        "sst_key" => sst_option(["tkey", "ssl_key"]),
+        "sst_ca" => sst_option(["tca", "ssl_ca"]),
+        "datadir" => node.server.value("datadir").or(Some("/var/lib/mysql")),
+        "provider" => node.server.value("wsrep_provider"),
+        "log" => node.server.value("log_error"),
+        _ => None,
+    };
+    path.filter(|path| path.starts_with('/'))
+}

@@ -1,0 +1,514 @@
+//! Groups the rule matches that nothing else explains into findings: one for each rule, node at fault and incident.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use chrono::NaiveDateTime;
+use galera_rca_document::history::LogPosition;
+use galera_rca_document::id::cluster_key;
+use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::printable::printable;
+use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_document::{Evidence, EvidenceRole, FoldedSymptom};
+use galera_rca_log::block::file_line_number;
+use galera_rca_model::burst::Hit;
+use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::cluster::incidents::{IncidentId, Incidents};
+use galera_rca_model::cluster::{NodeHistory, Span};
+use galera_rca_model::facts::LogFact;
+use galera_rca_model::ids::{ClusterId, LogId};
+use galera_rca_model::log::Log;
+use galera_rca_model::process::ServerProcess;
+use galera_rca_model::state::OperationalState;
+use galera_rca_model::thresholds::{INCIDENT_GAP, QUIET_PERIOD};
+use galera_rca_rules::placeholder::generic_title;
+use galera_rca_rules::schema::{Maturity, ResolvedBy, Role, Rule, Severity};
+use galera_rca_rules::table::{CompiledRule, MatchId, RuleTable};
+
+use super::blame::BlamedNode;
+use super::causality::Causality;
+use super::finding::{Finding, ObservedFault, Resolved, Scope};
+use super::progress::{self, Progress};
+use super::recovery::{self, FaultScope};
+use super::rule_match::{RuleMatch, RuleMatchId};
+use super::simultaneous::{self, LastOccurrence, NodeFinding};
+use crate::diagnose::text::coverage;
+use crate::diagnose::text::diagnosis::MAX_EVIDENCE_LINES;
+use crate::diagnose::text::highlight;
+use crate::diagnose::text::history::log_position;
+use crate::diagnose::text::missing;
+use crate::diagnose::text::quorum::{QuorumAnswers, RuleLines};
+use crate::diagnose::text::values::MatchPlaceholders;
+use galera_rca_text::printable::sanitize;
+
+/// Limits the evidence lines per node and role, so that one node cannot crowd out the others.
+const MAX_EVIDENCE_LINES_PER_NODE: usize = 4;
+
+/// The confidence in a crash that the server has logged itself, however well the rule for its signal is proven.
+const LOGGED_CRASH_CONFIDENCE: f64 = 0.95;
+
+/// Returns the findings of the logs. `parents` holds, for each rule match, the id of the root match that explains
+/// it, if there is one. A fault that belongs to no outage is added to `incidents`.
+pub(crate) fn log_findings<'a>(
+    causality: &'a Causality<'a>,
+    parents: &[Option<RuleMatchId>],
+    incidents: &mut Incidents<'_>,
+) -> Vec<Finding<'a>> {
+    let (table, logs, rule_matches) = (causality.table, causality.model.logs(), causality.rule_matches);
+    let mut roots: BTreeMap<(MatchId, &BlamedNode), Vec<RuleMatchId>> = BTreeMap::new();
+    let mut folded = vec![Vec::new(); rule_matches.len()];
+    for (id, rule_match) in RuleMatchId::all(rule_matches).zip(rule_matches) {
+        match parents[id] {
+            Some(parent) => folded[parent].push(id),
+            None => roots.entry((rule_match.rule, &causality.blamed[id])).or_default().push(id),
+        }
+    }
+    let builder = FindingBuilder {
+        causality,
+        table,
+        model: causality.model,
+        logs,
+        rule_matches,
+        folded,
+        cluster_keys: cluster_keys(logs),
+    };
+    let groups = builder.group_by_incident(roots.into_values(), incidents);
+    let (groups, scopes): (Vec<_>, Vec<_>) =
+        groups.into_iter().filter_map(|group| builder.scope(&group.recent).map(|scope| (group, scope))).unzip();
+    let resolutions = recovery::resolve_all(causality.model, &scopes);
+    let has_error = scopes.iter().any(|scope| scope.rule.severity >= Severity::Error);
+    let lacks_member_log = has_error && !missing::absent_members(logs).is_empty();
+    let mut findings = Vec::new();
+    for ((group, scope), resolved) in groups.iter().zip(&scopes).zip(resolutions) {
+        findings.extend(builder.build(group, scope, resolved, lacks_member_log));
+    }
+    simultaneous::merge(findings, &Rc::new(QuorumAnswers::new(causality.model)))
+}
+
+/// The root matches of one rule and node at fault that become one finding. Both lists are in time order.
+struct MatchGroup {
+    /// The matches of earlier occurrences.
+    older: Vec<RuleMatchId>,
+    /// The matches of the latest occurrence. Never empty.
+    recent: Vec<RuleMatchId>,
+    incident: Option<IncidentId>,
+}
+
+/// The inputs shared by all findings of one analysis.
+struct FindingBuilder<'a> {
+    causality: &'a Causality<'a>,
+    table: &'a RuleTable,
+    model: &'a ClusterModel<'a>,
+    logs: &'a [Log],
+    rule_matches: &'a [RuleMatch],
+    /// For each rule match, the ids of the matches that are folded under it.
+    folded: Vec<Vec<RuleMatchId>>,
+    /// For each cluster, the key that identifies the cluster in diagnosis ids.
+    cluster_keys: BTreeMap<ClusterId, String>,
+}
+
+impl<'a> FindingBuilder<'a> {
+    /// Divides the root matches of each rule and node by incident.
+    ///
+    /// A new group begins only where the fault has been resolved, because otherwise it is still the same fault. A
+    /// warning that takes no node out of service stays one finding, which belongs to the incident of its last lines.
+    fn group_by_incident(
+        &self,
+        roots: impl Iterator<Item = Vec<RuleMatchId>>,
+        incidents: &mut Incidents<'_>,
+    ) -> Vec<MatchGroup> {
+        let model = self.causality.model;
+        let mut groups: Vec<MatchGroup> = Vec::new();
+        for members in roots {
+            let mut previous: Option<MatchGroup> = None;
+            for recent in self.split_into_occurrences(members) {
+                let Some(scope) = self.scope(&recent) else { continue };
+                let mut group = MatchGroup { older: Vec::new(), incident: scope.incident(model, incidents), recent };
+                if let Some(earlier) = previous.take() {
+                    let is_other_incident = earlier.incident.is_none() || earlier.incident != group.incident;
+                    let is_separate = is_other_incident
+                        && (scope.rule.severity >= Severity::Error || earlier.incident.is_some())
+                        && self.scope(&earlier.recent).is_some_and(|scope| scope.resolve(model, &[]).is_some());
+                    if is_separate {
+                        groups.push(earlier);
+                    } else {
+                        group.older = [earlier.older, earlier.recent].concat();
+                    }
+                }
+                previous = Some(group);
+            }
+            groups.extend(previous);
+        }
+        let mut without_outage = Vec::from_iter(groups.iter_mut().filter(|group| group.incident.is_none()));
+        without_outage.sort_by_key(|group| self.match_period(group.recent[0]));
+        for group in without_outage {
+            let first = &self.rule_matches[group.recent[0]];
+            let rule = self.table.rule(first.rule).map(|compiled| &compiled.rule);
+            if let Some(rule) = rule.filter(|rule| rule.severity >= Severity::Warning) {
+                let period = self.period_with_consequences(&group.recent, rule);
+                group.incident = Some(incidents.add_fault(self.logs[first.log].cluster, period));
+            }
+        }
+        groups
+    }
+
+    /// Builds the finding of one group. The most confident match of the latest occurrence supplies the values for the
+    /// rule text. `lacks_member_log` means that the log of a member is not among the inputs.
+    fn build(
+        &self,
+        group: &MatchGroup,
+        scope: &FaultScope<'_>,
+        mut resolved: Option<Resolved>,
+        lacks_member_log: bool,
+    ) -> Option<NodeFinding<'a>> {
+        let (model, rule_matches) = (self.causality.model, self.rule_matches);
+        let members = [group.older.as_slice(), &group.recent].concat();
+        let recent = Vec::from_iter(group.recent.iter().map(|&id| &rule_matches[id]));
+        let best = *recent.iter().max_by(|left, right| left.confidence.total_cmp(&right.confidence))?;
+        let (newest, blamed) = (*recent.last()?, &self.causality.blamed[group.recent[0]]);
+        let compiled = self.table.rule(best.rule)?;
+        let rule = &compiled.rule;
+
+        let mut severity = rule.severity;
+        let consequences = group.recent.iter().flat_map(|&id| &self.folded[id]).map(|&id| &rule_matches[id]);
+        let progress = progress::progress(model, self.table, scope, &recent, consequences);
+        if let Progress::Succeeded(end) = progress {
+            (severity, resolved) = (Severity::Info, resolved.or(end));
+        }
+        let mut latest = self.period_with_consequences(&group.recent, rule);
+        if let Some(((_, end), resolved)) = latest.as_mut().zip(resolved) {
+            *end = resolved.at.max(*end);
+        }
+
+        let bursts = Vec::from_iter(members.iter().filter_map(|&id| rule_matches[id].burst(self.model)));
+        let mut observed_by =
+            Vec::from_iter(members.iter().map(|&id| sanitize(self.logs[rule_matches[id].log].name())));
+        observed_by.sort();
+        observed_by.dedup();
+        let spans = || members.iter().filter_map(|&id| rule_matches[id].span(self.model));
+        let lines = || spans().flat_map(|span| [span.first, span.last]).filter(|line| line.position.time.is_some());
+        let (first, last) = (lines().min_by_key(|line| line.at), lines().max_by_key(|line| line.at));
+        let onset =
+            recent.iter().filter_map(|rule_match| rule_match.span(self.model)?.first.report_time(self.logs)).min();
+        let values = MatchPlaceholders::new(model, compiled, best, blamed, &observed_by);
+        let (confidence, maturity) = self.confidence(compiled, best, lacks_member_log);
+        let observed = ObservedFault {
+            confidence,
+            node: blamed.names.as_ref().map(NodeNames::escaped),
+            observed_by,
+            peers: self.causality.parties(group.recent[0]).into_iter().flatten().map(sanitize).collect(),
+            first_seen: first.and_then(|line| line.report_time(self.logs)).map(ReportTimestamp::from),
+            last_seen: last.and_then(|line| line.report_time(self.logs)).map(ReportTimestamp::from),
+            began: first.and_then(|line| line.at),
+            onset: onset.map(ReportTimestamp::from),
+            cluster: self.cluster_keys.get(&self.logs[best.log].cluster).cloned(),
+            latest,
+            first_lost_contact: self.first_lost_contact(&group.recent),
+            follows_error: rule.follows_error || recent.iter().all(|own| self.was_killed_outside_cluster(own)),
+            count: bursts.iter().map(|burst| burst.count).sum::<u64>() + self.evicted_hit_count(&members),
+            evidence: self.collect_evidence(&group.recent, &group.older),
+            explains: self.summarize_consequences(&members),
+            resolved,
+        };
+        let mut nodes_out = scope.nodes_out(model);
+        nodes_out.extend(self.waiting_joiners(&group.recent, scope.cluster));
+        let is_stopped = |node: &&NodeHistory<'_>| node.present_state() == Some(OperationalState::Stopped);
+        let is_on_stopped_nodes = rule.resolved_by == Some(ResolvedBy::Reconnect)
+            && !scope.at_fault.is_empty()
+            && scope.at_fault.iter().all(is_stopped);
+        let is_silent_end = self.silently_ended_process(newest).is_some();
+        let scope = Scope {
+            is_on_stopped_nodes,
+            is_silent_end,
+            incident: group.incident,
+            nodes_out: nodes_out.into_iter().map(|node| sanitize(node.name)).collect(),
+            resolved_by: Some(rule.resolved_by.unwrap_or_default()),
+            is_retried: matches!(progress, Progress::Retrying),
+            prevents_bootstrap: rule.prevents_bootstrap,
+            ..Scope::default()
+        };
+        let last_occurrence = LastOccurrence::from_match(self.model, newest, is_silent_end);
+        Some(NodeFinding {
+            rule,
+            severity,
+            precedence: best.confidence,
+            maturity,
+            observed,
+            scope,
+            values,
+            last_occurrence,
+            lines: self.rule_lines(&group.recent),
+        })
+    }
+
+    /// Returns the rules and lines of these root matches and their consequences.
+    fn rule_lines(&self, members: &[RuleMatchId]) -> Vec<RuleLines<'a>> {
+        let mut lines = Vec::new();
+        for &id in members.iter().chain(members.iter().flat_map(|&member| &self.folded[member])) {
+            let rule_match = &self.rule_matches[id];
+            if let Some((compiled, span)) = self.table.rule(rule_match.rule).zip(rule_match.span(self.model)) {
+                lines.push(RuleLines { rule: &compiled.rule, span });
+            }
+        }
+        lines
+    }
+
+    /// Returns the joiners that make no progress, if these root matches or their consequences are about state transfers.
+    /// The donor and the other members do not always name the joiner that waits for them.
+    fn waiting_joiners(&self, members: &[RuleMatchId], cluster: ClusterId) -> Vec<&'a NodeHistory<'a>> {
+        let model = self.causality.model;
+        let mut all = members.iter().chain(members.iter().flat_map(|&member| &self.folded[member]));
+        let is_transfer =
+            all.any(|&id| self.table.rule(self.rule_matches[id].rule).is_some_and(|rule| rule.rule.transfer));
+        let is_waiting =
+            |node: &&NodeHistory<'_>| node.present_state() == Some(OperationalState::Joining) && model.is_failing(node);
+        model.nodes_of(cluster).filter(|_| is_transfer).filter(is_waiting).collect()
+    }
+
+    /// Returns the confidence to report for a match, and the maturity of the rule if it has been taken into account.
+    fn confidence(&self, compiled: &CompiledRule, best: &RuleMatch, lacks_member_log: bool) -> (f64, Option<Maturity>) {
+        let reports_only_the_crash = compiled.rule.role == Role::Cause && best.supports.is_empty();
+        if reports_only_the_crash && self.is_crash_line(best) {
+            return (best.confidence.max(LOGGED_CRASH_CONFIDENCE), None);
+        }
+        let maturity = compiled.rule.maturity();
+        let confidence = (best.confidence - maturity.map_or(0.0, Maturity::confidence_penalty)).max(0.0);
+        (if lacks_member_log { coverage::without_peer_log(compiled, confidence) } else { confidence }, maturity)
+    }
+
+    /// Returns whether the first line of a match is the one at which its server reported a fatal signal.
+    fn is_crash_line(&self, rule_match: &RuleMatch) -> bool {
+        let Some(burst) = rule_match.burst(self.model) else { return false };
+        let crashed = self.logs[rule_match.log].process(burst.process).filter(|process| process.signal.is_some());
+        crashed.and_then(|process| process.ended).is_some_and(|end| (end.file, end.line) == burst.first.position())
+    }
+
+    /// Splits matches into occurrences, in time order. An occurrence ends with its outage, or after a gap of more than
+    /// [`INCIDENT_GAP`].
+    fn split_into_occurrences(&self, mut members: Vec<RuleMatchId>) -> Vec<Vec<RuleMatchId>> {
+        members.sort_by_key(|&member| self.match_period(member).map(|(from, _)| from));
+        let (mut occurrences, mut latest) = (Vec::<Vec<RuleMatchId>>::new(), None::<Span>);
+        for member in members {
+            let span = self.rule_matches[member].span(self.model);
+            let is_separate = latest.zip(span).is_some_and(|(latest, span)| {
+                let has_gap =
+                    span.first.at.zip(latest.last.at).is_some_and(|(from, until)| from - until > INCIDENT_GAP);
+                has_gap || self.causality.model.are_separated(latest, span)
+            });
+            match occurrences.last_mut().filter(|_| !is_separate) {
+                Some(occurrence) => occurrence.push(member),
+                None => occurrences.push(vec![member]),
+            }
+            if latest.zip(span).is_none_or(|(latest, span)| span.last.at >= latest.last.at) {
+                latest = span.or(latest);
+            }
+        }
+        occurrences
+    }
+
+    /// Returns the times of the first and last line of the match with this id, if both are known.
+    fn match_period(&self, rule_match: RuleMatchId) -> Option<(NaiveDateTime, NaiveDateTime)> {
+        self.rule_matches[rule_match].burst(self.model)?.period()
+    }
+
+    /// Returns the period in which these matches and their consequences were logged.
+    ///
+    /// For a symptom, the period starts with the outage that its node was already in, so that a failed restart does not
+    /// outrank the original cause as a newer event.
+    fn period_with_consequences(&self, members: &[RuleMatchId], rule: &Rule) -> Option<(NaiveDateTime, NaiveDateTime)> {
+        let (first, (from, _)) =
+            members.iter().find_map(|&member| Some((&self.rule_matches[member], self.match_period(member)?)))?;
+        let all = members.iter().chain(members.iter().flat_map(|&member| &self.folded[member]));
+        let to = all.filter_map(|&id| self.match_period(id)).map(|(_, to)| to).max()?;
+        let model = self.causality.model;
+        let node = model.node_of_log(first.log).filter(|_| rule.role != Role::Cause);
+        let outage = node.and_then(|node| model.outage_of(node, first.span(self.model)?.first));
+        let earliest = from - QUIET_PERIOD;
+        Some((outage.map_or(from, |outage| outage.not_before.unwrap_or(earliest).clamp(earliest, from)), to))
+    }
+
+    /// Returns the time of the first loss of contact among the consequences of these matches.
+    fn first_lost_contact(&self, members: &[RuleMatchId]) -> Option<NaiveDateTime> {
+        let is_lost_contact = |id: &&RuleMatchId| {
+            let compiled = self.table.rule(self.rule_matches[**id].rule);
+            compiled.is_some_and(|compiled| compiled.rule.resolved_by == Some(ResolvedBy::Reconnect))
+        };
+        let consequences = members.iter().flat_map(|&member| &self.folded[member]);
+        consequences.filter(is_lost_contact).filter_map(|&id| Some(self.match_period(id)?.0)).min()
+    }
+
+    /// Describes the fault that these root matches and their consequences show.
+    fn scope(&self, members: &[RuleMatchId]) -> Option<FaultScope<'a>> {
+        let consequences: Vec<RuleMatchId> = members.iter().flat_map(|&member| &self.folded[member]).copied().collect();
+        self.causality.fault(members, &consequences)
+    }
+
+    /// Counts the hits that were evicted to bound memory. They belong with the oldest burst that a log has retained.
+    fn evicted_hit_count(&self, members: &[RuleMatchId]) -> u64 {
+        let mut count = 0;
+        for rule_match in members.iter().map(|&id| &self.rule_matches[id]) {
+            let oldest = self.model.bursts_with_ids(rule_match.log, rule_match.rule).next();
+            if oldest.is_some_and(|(id, _)| id == rule_match.burst) {
+                count += self.model.bursts(rule_match.log, rule_match.rule).map_or(0, |bursts| bursts.dropped_hits);
+            }
+        }
+        count
+    }
+
+    /// Returns the server process that a match reports as having ended without a shutdown, or `None` for any other
+    /// match.
+    fn silently_ended_process(&self, rule_match: &RuleMatch) -> Option<&ServerProcess> {
+        let signals = self.table.events_by_kind.get("process-ended")?;
+        signals.iter().find(|&&signal| self.table.events[signal].match_id == rule_match.rule)?;
+        let burst = rule_match.burst(self.model)?;
+        let log = &self.logs[rule_match.log];
+        let (_, end) = self.model.process_end(rule_match.log, burst.process.checked_sub(log.dropped_processes)?);
+        let ends_here = end.is_some_and(|end| (end.file, end.line) == burst.last().position());
+        if ends_here { log.process(burst.process) } else { None }
+    }
+
+    /// Returns whether a match reports the end of a server that had already left the cluster, as after a lost vote, or
+    /// that was waiting in vain for a primary component. Such a kill is usually the first step of the repair, and it did
+    /// not cause the outage.
+    fn was_killed_outside_cluster(&self, rule_match: &RuleMatch) -> bool {
+        let Some(process) = self.silently_ended_process(rule_match) else { return false };
+        let has_left = process.availability.last().is_some_and(|change| change.state == OperationalState::Disconnected);
+        has_left || (process.provider_loaded.is_some() && process.availability.awaits_first_primary)
+    }
+
+    /// Returns the last line of a process that ended silently. A killed server cannot log its own end, so the evidence
+    /// is that nothing follows this line.
+    fn last_line_evidence(&self, rule_match: &RuleMatch) -> Option<Evidence> {
+        let (log, last_line) = (&self.logs[rule_match.log], self.silently_ended_process(rule_match)?.last_output()?);
+        let LogPosition { input, time, .. } = log_position(log, last_line.position);
+        let (node, text, note) =
+            (sanitize(log.name()), printable(&last_line.text), "last line that the server logged".to_owned());
+        Some(Evidence {
+            input,
+            line: last_line.position.line,
+            node,
+            time,
+            text,
+            role: EvidenceRole::Decisive,
+            note,
+            deciding: String::new(),
+        })
+    }
+
+    /// Collects the evidence lines of a diagnosis, sorted by role. Within a role, lines of the most recent occurrence
+    /// come first.
+    fn collect_evidence(&self, recent: &[RuleMatchId], older: &[RuleMatchId]) -> Vec<Evidence> {
+        let mut lines =
+            Vec::from_iter(recent.last().and_then(|&last| self.last_line_evidence(&self.rule_matches[last])));
+        for members in [recent, older] {
+            self.cite_matches(&mut lines, &members.iter().map(|&id| &self.rule_matches[id]).collect::<Vec<_>>());
+        }
+        lines.sort_by_key(|line| line.role);
+        lines.iter_mut().for_each(|line| line.line = file_line_number(line.line));
+        lines
+    }
+
+    /// Appends the decisive, supporting and contradicting lines of the matches, sorted by role and position.
+    fn cite_matches(&self, lines: &mut Vec<Evidence>, group: &[&RuleMatch]) {
+        let existing_count = lines.len();
+        for rule_match in group {
+            let decisive = rule_match.burst(self.model).into_iter().flat_map(galera_rca_model::burst::Burst::hits);
+            self.add_lines(lines, rule_match.log, decisive, EvidenceRole::Decisive);
+        }
+        for rule_match in group {
+            for (list, role) in
+                [(&rule_match.supports, EvidenceRole::Supports), (&rule_match.contradicts, EvidenceRole::Contradicts)]
+            {
+                for burst_ref in list {
+                    let first_hit = self.model.burst(*burst_ref).map(|burst| &burst.first);
+                    self.add_lines(lines, burst_ref.log, first_hit.into_iter(), role);
+                }
+            }
+        }
+        lines[existing_count..]
+            .sort_by(|left, right| (left.role, &left.input, left.line).cmp(&(right.role, &right.input, right.line)));
+    }
+
+    /// Appends hits as evidence, skipping duplicates and respecting the total and per-node limits.
+    fn add_lines<'h>(
+        &self,
+        lines: &mut Vec<Evidence>,
+        log: LogId,
+        hits: impl Iterator<Item = &'h Hit>,
+        role: EvidenceRole,
+    ) {
+        let log = &self.logs[log];
+        let node = sanitize(log.name());
+        for hit in hits {
+            if lines.len() >= MAX_EVIDENCE_LINES {
+                return;
+            }
+            let same_node = lines.iter().filter(|line| line.node == node && line.role == role).count();
+            let input = log.files.get(hit.file).map_or_else(String::new, |file| sanitize(&file.path));
+            let is_duplicate = lines.iter().any(|line| line.input == input && line.line == hit.line);
+            if is_duplicate || same_node >= MAX_EVIDENCE_LINES_PER_NODE {
+                continue;
+            }
+            let text = printable(&hit.text);
+            lines.push(Evidence {
+                input,
+                line: hit.line,
+                node: node.clone(),
+                time: hit.time.map(|time| log.report_time(time).into()),
+                deciding: highlight::event_reason(hit, &text),
+                note: String::new(),
+                text,
+                role,
+            });
+        }
+    }
+
+    /// Counts the hits that are folded under these matches, per rule and node.
+    fn summarize_consequences(&self, members: &[RuleMatchId]) -> Vec<FoldedSymptom> {
+        let mut counts: BTreeMap<(MatchId, &str), (u64, RuleMatchId)> = BTreeMap::new();
+        for &id in members.iter().flat_map(|&member| &self.folded[member]) {
+            let rule_match = &self.rule_matches[id];
+            let count = rule_match.burst(self.model).map_or(0, |burst| burst.count);
+            counts.entry((rule_match.rule, self.logs[rule_match.log].name())).or_insert((0, id)).0 += count;
+        }
+        counts
+            .into_iter()
+            .filter_map(|((rule, node), (count, id))| {
+                let rule = &self.table.rule(rule)?.rule;
+                let title = generic_title(&rule.title);
+                Some(FoldedSymptom {
+                    rule: rule.id.clone(),
+                    title,
+                    node: sanitize(node),
+                    count,
+                    first: self.first_line_evidence(id),
+                })
+            })
+            .collect()
+    }
+
+    /// Returns the corrected time and the first line of a match, or `None` if its log has no line index to navigate
+    /// with.
+    fn first_line_evidence(&self, rule_match: RuleMatchId) -> Option<Box<(Option<NaiveDateTime>, Evidence)>> {
+        let (rule_match, mut lines) = (&self.rule_matches[rule_match], Vec::new());
+        let log = Some(&self.logs[rule_match.log]).filter(|log| log.index.row_count() > 0)?;
+        let hit = &rule_match.burst(self.model)?.first;
+        self.add_lines(&mut lines, rule_match.log, std::iter::once(hit), EvidenceRole::Supports);
+        Some(Box::new((log.cluster_time(hit.time), lines.pop()?)))
+    }
+}
+
+/// Returns the key of each cluster for use in diagnosis ids. A key does not depend on which other clusters are
+/// analyzed.
+fn cluster_keys(logs: &[Log]) -> BTreeMap<ClusterId, String> {
+    let mut names_by_cluster: BTreeMap<ClusterId, (Option<&str>, Option<&str>)> = BTreeMap::new();
+    for log in logs {
+        let (label, name) = names_by_cluster.entry(log.cluster).or_default();
+        *label = log.cluster_label.as_deref().max(*label);
+        *name = log.facts.get(LogFact::ClusterName).max(*name);
+    }
+    names_by_cluster
+        .into_iter()
+        .map(|(cluster, (label, name))| (cluster, sanitize(&cluster_key(label, name))))
+        .collect()
+}

@@ -1,0 +1,303 @@
+//! Decides whether a fault is over, from what its rule declares in `resolved_by` and from the outages in the cluster
+//! model.
+//!
+//! A fault belongs to the outage of the node at fault. If that node stayed in service, as a donor does, the fault
+//! belongs to the outages of the nodes that it affected. A clean shutdown neither resolves a fault nor reopens one.
+
+use std::collections::BTreeSet;
+
+use galera_rca_document::Resolution;
+use galera_rca_model::cluster::incidents::{IncidentId, Incidents};
+use galera_rca_model::cluster::{ClusterModel, Moment, NodeHistory, NodeKey, Outage};
+use galera_rca_model::ids::{ClusterId, logs_with_ids};
+use galera_rca_model::process::ServerProcess;
+use galera_rca_model::thresholds::QUIET_PERIOD;
+use galera_rca_rules::schema::{ResolvedBy, Role, Rule, Severity};
+
+use super::finding::Resolved;
+
+/// One occurrence of a fault, with the nodes that it concerns.
+pub(crate) struct FaultScope<'a> {
+    pub rule: &'a Rule,
+    /// Index of the cluster.
+    pub cluster: ClusterId,
+    /// The nodes at fault. Empty if they are unknown.
+    pub at_fault: Vec<&'a NodeHistory<'a>>,
+    /// The node that the line names as its `peer`, such as the other side of a split brain.
+    pub named_peer: Option<&'a NodeHistory<'a>>,
+    /// The last line of the fault.
+    pub last: Moment,
+    /// Index of the server process that logged `last`.
+    pub process: usize,
+    /// The nodes that logged the fault or an error that it caused, or that such a line is about.
+    pub involved: Vec<Involvement<'a>>,
+}
+
+/// A node and a line that shows its part in a fault.
+pub(crate) struct Involvement<'a> {
+    pub node: &'a NodeHistory<'a>,
+    pub line: Moment,
+}
+
+/// An outage that a fault belongs to.
+#[derive(Clone, Copy)]
+struct NodeOutage<'a> {
+    node: &'a NodeHistory<'a>,
+    outage: &'a Outage,
+}
+
+/// Returns the resolution of each fault, or `None` for a fault that may still be active.
+///
+/// A fault whose own node has recovered stays open while a node that it took down is still out of service, unless
+/// another open fault accounts for that node.
+pub(crate) fn resolve_all(model: &ClusterModel<'_>, faults: &[FaultScope<'_>]) -> Vec<Option<Resolved>> {
+    let mut resolutions: Vec<_> = faults.iter().map(|fault| fault.resolve(model, faults)).collect();
+    let mut accounted_for = BTreeSet::new();
+    for (fault, resolved) in faults.iter().zip(&resolutions) {
+        if resolved.is_none() && fault.rule.severity >= Severity::Error {
+            accounted_for.extend(fault.at_fault.iter().map(|node| (node.cluster, node.name)));
+            accounted_for.extend(fault.nodes_still_down(model));
+        }
+    }
+    for (fault, resolved) in faults.iter().zip(&mut resolutions) {
+        let is_at_fault = |(_, name): NodeKey<'_>| fault.at_fault.iter().any(|node| node.name == name);
+        if fault.nodes_still_down(model).any(|node| !is_at_fault(node) && !accounted_for.contains(&node)) {
+            *resolved = None;
+        }
+    }
+    resolutions
+}
+
+impl<'a> FaultScope<'a> {
+    /// Returns the incident of the outages that the fault belongs to, or `None` if it belongs to none.
+    pub(crate) fn incident(&self, model: &'a ClusterModel<'a>, incidents: &Incidents<'_>) -> Option<IncidentId> {
+        // The latest outage is the one that the fault has caused. An earlier one was already in progress.
+        let own = self.own_outages(model);
+        let outages = if own.is_empty() { self.involved_outages(model) } else { own };
+        let tied = outages.into_iter().max_by_key(|tied| tied.outage.start.at)?;
+        incidents.of_outage(tied.node, tied.outage)
+    }
+
+    /// Returns the nodes that are still in an outage that the fault belongs to.
+    pub(crate) fn nodes_out(&self, model: &'a ClusterModel<'a>) -> Vec<&'a NodeHistory<'a>> {
+        let mut outages = self.own_outages(model);
+        outages.extend(self.involved_outages(model));
+        if outages.is_empty() && self.may_concern_any_node() {
+            outages = outages_at(model, model.nodes_of(self.cluster), self.last);
+        }
+        outages.into_iter().filter(|tied| tied.outage.end.is_none()).map(|tied| tied.node).collect()
+    }
+
+    /// Returns the resolution according to the fault's rule. `faults` holds all faults of the analysis.
+    pub(crate) fn resolve(&self, model: &ClusterModel<'_>, faults: &[FaultScope<'_>]) -> Option<Resolved> {
+        let (line, how) = match self.rule.resolved_by.unwrap_or_default() {
+            ResolvedBy::Restart => (self.next_restart(model)?, Resolution::Restart),
+            ResolvedBy::Sst | ResolvedBy::SharedHistory => match self.recovery_by_sst(model) {
+                Some(recovery) => (recovery, Resolution::Sst),
+                None => (self.next_restart(model).filter(|&restart| is_long_ago(model, restart))?, Resolution::Restart),
+            },
+            ResolvedBy::Resync => (self.recovery_by_sst(model)?, Resolution::Sst),
+            ResolvedBy::History => return None,
+            ResolvedBy::Replication => (self.resumed_replication(model)?, Resolution::Replication),
+            ResolvedBy::Time => self.end_of_event(model)?,
+            ResolvedBy::Rejoin | ResolvedBy::Reconnect | ResolvedBy::Setting => self.end_of_outage(model, faults)?,
+        };
+        resolved_at(model, line, how)
+    }
+
+    /// Resolves a fault that takes nodes out of service or keeps them from joining.
+    fn end_of_outage(&self, model: &ClusterModel<'_>, faults: &[FaultScope<'_>]) -> Option<(Moment, Resolution)> {
+        let own = self.own_outages(model);
+        if !own.is_empty() {
+            let ends: Option<Vec<_>> = own.iter().map(|&tied| self.end_for_node(model, tied, faults)).collect();
+            return ends?.into_iter().max_by_key(|(line, _)| line.at);
+        }
+        let mut others = self.involved_outages(model);
+        if others.is_empty() && self.may_concern_any_node() {
+            others = outages_at(model, model.nodes_of(self.cluster), self.last);
+        }
+        let ends = others.iter().filter_map(|&tied| self.end_for_node(model, tied, faults));
+        if let Some(end) = ends.max_by_key(|(line, _)| line.at) {
+            return Some(end);
+        }
+        if others.is_empty() && self.is_abandoned_transfer() {
+            return Some((self.last, Resolution::Rejoin));
+        }
+        // A node without a log that stays away for so long has probably been removed.
+        let may_expire = others.iter().all(|tied| tied.node.log.is_none() || !tied.outage.has_failure);
+        let restart = self.next_restart(model).filter(|_| others.is_empty()).map(|line| (line, Resolution::Restart));
+        restart.or_else(|| self.expiry(model).filter(|_| may_expire && self.was_logged_in_service(model)))
+    }
+
+    /// Returns whether a donor blames a joiner that had already rejoined. The donor's script does not notice that its
+    /// joiner has restarted and used another donor, and fails when it next connects.
+    fn is_abandoned_transfer(&self) -> bool {
+        let has_rejoined = |node: &&NodeHistory<'_>| {
+            node.log != Some(self.last.log) && node.outages.iter().any(|outage| outage.end.is_some())
+        };
+        self.rule.transfer && !self.at_fault.is_empty() && self.at_fault.iter().all(has_rejoined)
+    }
+
+    /// Returns the line that shows that the fault no longer keeps one node out of service.
+    fn end_for_node(
+        &self,
+        model: &ClusterModel<'_>,
+        tied: NodeOutage<'_>,
+        faults: &[FaultScope<'_>],
+    ) -> Option<(Moment, Resolution)> {
+        if let Some(end) = tied.outage.end {
+            return Some((end, Resolution::Rejoin));
+        }
+        match self.rule.resolved_by {
+            Some(ResolvedBy::Reconnect) => {
+                let is_later =
+                    |entry: &&Moment| self.last.may_precede(**entry) && tied.outage.start.may_precede(**entry);
+                tied.node.primary_entries.iter().find(is_later).map(|entry| (*entry, Resolution::Reconnect))
+            }
+            Some(ResolvedBy::Setting) => {
+                Some((self.superseding_start(model, tied.node, faults)?, Resolution::LaterStart))
+            }
+            _ => None,
+        }
+    }
+
+    /// Resolves an event on a running node.
+    fn end_of_event(&self, model: &ClusterModel<'_>) -> Option<(Moment, Resolution)> {
+        let node = self.subject(model)?;
+        match node.outages_from(self.last).next().and_then(|outage| outage.end) {
+            Some(end) => Some((end, Resolution::Rejoin)),
+            None if model.outage_of(node, self.last).is_some_and(|outage| outage.has_failure) => None,
+            None => self.expiry(model),
+        }
+    }
+
+    /// Returns the line at which a later server process of the node was in service.
+    fn next_restart(&self, model: &ClusterModel<'_>) -> Option<Moment> {
+        let is_later_process = |outage: &&Outage| {
+            let is_same_log = outage.end.is_some_and(|end| end.log == self.last.log);
+            !is_same_log || outage.end_process.is_none_or(|process| process > self.process)
+        };
+        self.subject(model)?.outages_from(self.last).find(is_later_process)?.end
+    }
+
+    /// Returns the line at which the node at fault, or the other side of a split, was in service after a full SST.
+    /// For a new history, it may also be the line at which the last of the other nodes was.
+    fn recovery_by_sst(&self, model: &ClusterModel<'_>) -> Option<Moment> {
+        let recovery = |node: &&NodeHistory<'_>| {
+            let sst = node.ssts.iter().find(|sst| self.last.may_precede(**sst))?;
+            node.outages_from(*sst).next()?.end
+        };
+        let own_recovery = self.at_fault.iter().chain(&self.named_peer).find_map(recovery);
+        if own_recovery.is_some() || self.rule.resolved_by != Some(ResolvedBy::SharedHistory) {
+            return own_recovery;
+        }
+        let others = model.nodes_of(self.cluster).filter(|node| self.at_fault.iter().all(|own| own.name != node.name));
+        // A node can join a cluster with another history only by SST, which only its own log would show.
+        let rejoin = |node: &NodeHistory<'_>| node.outages_from(self.last).find_map(|outage| outage.end);
+        let recoveries: Option<Vec<Moment>> =
+            others.map(|node| if node.log.is_some() { recovery(&node) } else { rejoin(node) }).collect();
+        recoveries?.into_iter().max_by_key(|line| line.at)
+    }
+
+    /// Returns the line at which a replica started after the fault. Another member may have taken over that role.
+    fn resumed_replication(&self, model: &ClusterModel<'_>) -> Option<Moment> {
+        let logs = logs_with_ids(model.logs()).filter(|(_, log)| log.cluster == self.cluster);
+        let mut starts = logs.filter_map(|(id, log)| Some(Moment::new(model.logs(), id, log.replica_resumed?)));
+        starts.find(|start| self.last.is_above(*start) || (start.log != self.last.log && start.at > self.last.at))
+    }
+
+    /// Returns the start line of a later process of `node` that got further than the one that failed, or that failed for
+    /// another cause. It did not log this fault, because `self.last` is the fault's last line.
+    fn superseding_start(
+        &self,
+        model: &ClusterModel<'_>,
+        node: &NodeHistory<'_>,
+        faults: &[FaultScope<'_>],
+    ) -> Option<Moment> {
+        let (log_id, log) = node.log.zip(model.log_of(node))?;
+        let stage =
+            |process: &ServerProcess| (process.provider_loaded.is_some(), !process.availability.awaits_first_primary);
+        let has_other_cause = |start: Moment| {
+            faults.iter().any(|other| {
+                let is_cause = other.rule.role == Role::Cause && other.rule.severity >= Severity::Error;
+                let is_later =
+                    other.last.at >= start.at && start.may_precede(other.last) && other.rule.id != self.rule.id;
+                is_cause && is_later && other.at_fault.iter().any(|blamed| blamed.name == node.name)
+            })
+        };
+        let mut failed_stage = None;
+        for (process, index) in log.processes.iter().zip(log.dropped_processes..) {
+            let started = process.started.filter(|_| !process.is_auxiliary());
+            let Some(start) = started.map(|position| Moment::new(model.logs(), log_id, position)) else { continue };
+            let is_later = if log_id == self.last.log { index > self.process } else { start.at > self.last.at };
+            if !is_later {
+                failed_stage = Some(stage(process));
+            } else if failed_stage.is_some_and(|failed| stage(process) > failed) || has_other_cause(start) {
+                return Some(start);
+            }
+        }
+        None
+    }
+
+    fn expiry(&self, model: &ClusterModel<'_>) -> Option<(Moment, Resolution)> {
+        is_long_ago(model, self.last).then_some((self.last, Resolution::QuietPeriod))
+    }
+
+    /// Returns whether the server had been in service before it logged the last line. A problem that is detected during
+    /// startup does not recur, so silence does not show that it is gone.
+    fn was_logged_in_service(&self, model: &ClusterModel<'_>) -> bool {
+        let Some(process) = model.logs()[self.last.log].process(self.process) else { return true };
+        let line = self.last.position;
+        !process.start_seen
+            || process.synced_at.is_some_and(|synced| (synced.file, synced.line) < (line.file, line.line))
+    }
+
+    /// Returns whether the fault can be about a node that its lines do not name, such as a joiner that never got in.
+    fn may_concern_any_node(&self) -> bool {
+        let Rule { role, transfer, resolved_by, .. } = self.rule;
+        self.at_fault.is_empty() || *role == Role::Symptom || *transfer || *resolved_by == Some(ResolvedBy::Setting)
+    }
+
+    /// Returns the node at fault, or else the node that logged the last line.
+    fn subject<'m>(&'m self, model: &'m ClusterModel<'_>) -> Option<&'m NodeHistory<'m>> {
+        self.at_fault.first().copied().or_else(|| model.node_of_log(self.last.log))
+    }
+
+    fn own_outages(&self, model: &ClusterModel<'_>) -> Vec<NodeOutage<'a>> {
+        outages_at(model, self.at_fault.iter().copied(), self.last)
+    }
+
+    fn involved_outages(&self, model: &ClusterModel<'_>) -> Vec<NodeOutage<'a>> {
+        let outages = self.involved.iter().flat_map(|part| outages_at(model, [part.node], part.line));
+        outages.collect()
+    }
+
+    /// Returns the involved nodes that failed and have not returned.
+    fn nodes_still_down(&self, model: &ClusterModel<'_>) -> impl Iterator<Item = NodeKey<'a>> {
+        let is_down = |tied: &NodeOutage<'_>| tied.outage.end.is_none() && tied.outage.has_failure;
+        self.involved_outages(model).into_iter().filter(is_down).map(|tied| (tied.node.cluster, tied.node.name))
+    }
+}
+
+/// Returns the outages of `nodes` that `line` belongs to.
+fn outages_at<'a>(
+    model: &ClusterModel<'_>,
+    nodes: impl IntoIterator<Item = &'a NodeHistory<'a>>,
+    line: Moment,
+) -> Vec<NodeOutage<'a>> {
+    nodes.into_iter().filter_map(|node| Some(NodeOutage { node, outage: model.outage_of(node, line)? })).collect()
+}
+
+/// Returns whether the logs continue for at least the quiet period after `line`.
+fn is_long_ago(model: &ClusterModel<'_>, line: Moment) -> bool {
+    model.end_time().zip(line.at).is_some_and(|(end, at)| end - at >= QUIET_PERIOD)
+}
+
+/// Returns the resolution that a line shows, or `None` if the line has no timestamp.
+pub(crate) fn resolved_at(model: &ClusterModel<'_>, line: Moment, how: Resolution) -> Option<Resolved> {
+    let at = line.at?;
+    if line.is_after_log() {
+        return Some(Resolved { since: at.into(), at, how: Resolution::Status });
+    }
+    Some(Resolved { since: line.report_time(model.logs())?.into(), at, how })
+}

@@ -1,0 +1,232 @@
+//! Merges the findings that several nodes report about themselves at the same time, so that one event is reported once,
+//! and writes the text of a finding from the logs.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use chrono::{NaiveDateTime, TimeDelta};
+use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::{Diagnosis, DiagnosisCheck, Source};
+use galera_rca_log::parse::event::GaleraId;
+use galera_rca_log::parse::vocabulary::ProcessEnding;
+use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::ids::ClusterId;
+use galera_rca_model::thresholds::{EvsTimeouts, SAME_EVENT_WINDOW};
+use galera_rca_rules::schema::{Blame, CaptureType, Maturity, Rule, Severity};
+
+use super::finding::{Finding, FindingText, ObservedFault, Scope};
+use super::rule_match::RuleMatch;
+use crate::diagnose::commands::checks::{Placeholders, build_checks};
+use crate::diagnose::text::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
+use crate::diagnose::text::quorum::{QuorumAnswers, RuleLines};
+use crate::diagnose::text::title::DiagnosisNodes;
+use crate::diagnose::text::values::MatchPlaceholders;
+use galera_rca_text::fill;
+use galera_rca_text::prose::format_name_list;
+
+/// A finding of one rule about one node at fault, before it is merged with those of other nodes.
+pub(crate) struct NodeFinding<'a> {
+    pub rule: &'a Rule,
+    pub severity: Severity,
+    pub precedence: f64,
+    pub maturity: Option<Maturity>,
+    pub observed: ObservedFault,
+    pub scope: Scope<'a>,
+    pub values: MatchPlaceholders<'a>,
+    pub last_occurrence: LastOccurrence,
+    /// The matches of the latest occurrence, and their consequences.
+    pub lines: Vec<RuleLines<'a>>,
+}
+
+/// The cluster and time of the most recent rule match of a finding.
+#[derive(Clone, Copy)]
+pub(crate) struct LastOccurrence {
+    cluster: ClusterId,
+    at: Option<NaiveDateTime>,
+    /// The largest time difference at which another occurrence is the same event.
+    tolerance: TimeDelta,
+    /// The last view of a server that ended without logging its end. The last lines of idle servers can be hours apart,
+    /// but servers that share their last view never saw each other leave and therefore died together.
+    view_at_death: Option<(GaleraId, u64)>,
+}
+
+impl LastOccurrence {
+    /// Describes a rule match. `is_silent_end` means that it reports a log that stops without a shutdown.
+    pub(crate) fn from_match(model: &ClusterModel<'_>, rule_match: &RuleMatch, is_silent_end: bool) -> Self {
+        let (log, burst) = (&model.logs()[rule_match.log], rule_match.burst(model));
+        let has_died = |number: &usize| {
+            is_silent_end && log.process(*number).is_some_and(|process| process.ending != ProcessEnding::Unknown)
+        };
+        let view_at_death =
+            burst.map(|burst| burst.process).filter(has_died).and_then(|process| log.last_view(process));
+        // A surviving peer would notice a death within the suspect timeout.
+        let tolerance = if is_silent_end { EvsTimeouts::of(log).suspect } else { SAME_EVENT_WINDOW };
+        Self { cluster: log.cluster, at: burst.and_then(|burst| burst.first.instant()), tolerance, view_at_death }
+    }
+
+    /// Returns whether both are the same event: in one cluster, and in the same last view or, if a view is unknown,
+    /// close in time.
+    fn coincides_with(self, other: Self) -> bool {
+        let in_time = self.at.zip(other.at).is_some_and(|(left, right)| (left - right).abs() <= self.tolerance);
+        self.cluster == other.cluster
+            && self.view_at_death.zip(other.view_at_death).map_or(in_time, |(left, right)| left == right)
+    }
+}
+
+/// Merges the findings that describe one event on different nodes. Findings that blame a peer are not merged into
+/// others. The finding of an event that fits the evidence best supplies the text.
+pub(crate) fn merge<'a>(mut findings: Vec<NodeFinding<'a>>, answers: &Rc<QuorumAnswers<'a>>) -> Vec<Finding<'a>> {
+    findings.sort_by(|left, right| {
+        let order =
+            |finding: &NodeFinding<'_>| (finding.observed.resolved.is_some(), std::cmp::Reverse(finding.severity));
+        let by_precedence = right.precedence.total_cmp(&left.precedence);
+        let by_symptoms = right.observed.explains.len().cmp(&left.observed.explains.len());
+        order(left)
+            .cmp(&order(right))
+            .then(by_precedence)
+            .then(by_symptoms)
+            .then(left.observed.began.cmp(&right.observed.began))
+    });
+    let mut events: BTreeMap<&str, Vec<Vec<NodeFinding<'_>>>> = BTreeMap::new();
+    for finding in findings {
+        let together = finding.rule.diagnosis.together.as_ref();
+        let similar_events = events.entry(together.map_or(&finding.rule.id, |texts| &texts.title)).or_default();
+        let accepts = |event: &&mut Vec<NodeFinding<'_>>| {
+            let first = &event[0];
+            let is_past_fault = first.observed.resolved.is_some() && first.severity > Severity::Info;
+            let is_other_incident = is_past_fault && first.scope.incident != finding.scope.incident;
+            // Servers that died together remain one event even if only some of them have been restarted.
+            let has_same_status = finding.scope.is_silent_end
+                || (first.observed.resolved.is_some() == finding.observed.resolved.is_some()
+                    && !is_other_incident
+                    && (first.severity == Severity::Info) == (finding.severity == Severity::Info));
+            first.last_occurrence.coincides_with(finding.last_occurrence)
+                && has_same_status
+                && (together.is_some() || first.values.have_same_cause(&finding.values))
+                && event.iter().all(|other| other.observed.node != finding.observed.node)
+        };
+        match similar_events.iter_mut().find(accepts).filter(|_| finding.rule.blame == Blame::Own) {
+            Some(event) => event.push(finding),
+            None => similar_events.push(vec![finding]),
+        }
+    }
+    events.into_values().flatten().filter_map(|event| merge_event(event, answers)).collect()
+}
+
+/// Merges the findings of one event into the first. Returns `None` if there are none.
+fn merge_event<'a>(event: Vec<NodeFinding<'a>>, answers: &Rc<QuorumAnswers<'a>>) -> Option<Finding<'a>> {
+    let mut event = event.into_iter();
+    let NodeFinding { rule, severity, precedence, maturity, mut observed, mut scope, values, lines, .. } =
+        event.next()?;
+    let (node, answers) = (observed.node.clone(), Rc::clone(answers));
+    let mut text = LogText { rule, maturity, node, values, others: Vec::new(), answers, lines };
+    for other in event {
+        text.others.push((other.observed.node.clone().unwrap_or_default(), other.values));
+        text.lines.extend(other.lines);
+        scope.nodes_out.extend(other.scope.nodes_out);
+        scope.is_retried &= other.scope.is_retried;
+        scope.is_on_stopped_nodes &= other.scope.is_on_stopped_nodes;
+        merge_into(&mut observed, other.observed);
+    }
+    let (source, role) = (Source::Log, Some(rule.role));
+    Some(Finding { source, rule: &rule.id, role, severity, precedence, observed, scope, text: Box::new(text) })
+}
+
+/// Adds the nodes, counts, times, evidence and consequences of `other`. The merged fault is over only if both are.
+fn merge_into(into: &mut ObservedFault, other: ObservedFault) {
+    let nodes: BTreeSet<&str> = into.node.iter().chain(&other.node).flat_map(NodeNames::iter).collect();
+    into.observed_by = nodes.into_iter().map(String::from).collect();
+    into.node = Some(into.observed_by.iter().collect());
+    into.count += other.count;
+    into.first_seen = into.first_seen.min(other.first_seen);
+    into.onset = into.onset.min(other.onset);
+    into.last_seen = into.last_seen.max(other.last_seen);
+    into.resolved = into.resolved.zip(other.resolved).map(|(own, other)| if other.at > own.at { other } else { own });
+    into.latest = into.latest.zip(other.latest).map(|(left, right)| (left.0.min(right.0), left.1.max(right.1)));
+
+    let mut cited = BTreeSet::new();
+    into.evidence.extend(other.evidence);
+    into.evidence.sort_by_key(|line| line.role);
+    into.evidence.retain(|line| cited.insert((line.input.clone(), line.line)));
+    into.evidence.truncate(MAX_EVIDENCE_LINES);
+    into.explains.extend(other.explains);
+    into.explains.sort_by(|left, right| (&left.rule, &left.node).cmp(&(&right.rule, &right.node)));
+    into.explains.dedup_by(|next, known| {
+        let is_same = (&next.rule, &next.node) == (&known.rule, &known.node);
+        known.count += if is_same { next.count } else { 0 };
+        is_same
+    });
+}
+
+/// The rule and the values from which the text of a finding in the logs is written.
+struct LogText<'a> {
+    rule: &'a Rule,
+    maturity: Option<Maturity>,
+    /// The node at fault that `values` are about.
+    node: Option<NodeNames>,
+    values: MatchPlaceholders<'a>,
+    /// The further nodes on which the event happened, each with its values.
+    others: Vec<(NodeNames, MatchPlaceholders<'a>)>,
+    answers: Rc<QuorumAnswers<'a>>,
+    /// The lines of the event on all nodes, which select among the `answers`.
+    lines: Vec<RuleLines<'a>>,
+}
+
+impl FindingText for LogText<'_> {
+    fn write(&self, observed: ObservedFault) -> Diagnosis {
+        let mut diagnosis = self.write_rule_text(observed);
+        self.answers.explain(&mut diagnosis, self.rule, &self.lines);
+        diagnosis
+    }
+}
+
+impl LogText<'_> {
+    fn write_rule_text(&self, observed: ObservedFault) -> Diagnosis {
+        let Rule { id, title, area: category, alternatives, verify, remedy, sources, diagnosis: texts, .. } = self.rule;
+        let (cause, why, impact) = (&texts.cause, &texts.why, &texts.impact);
+        let template =
+            DiagnosisTemplate { id, title, category, cause, why, impact, alternatives, verify, remedy, sources };
+        let mut diagnosis = build_diagnosis(&template, observed, &self.values);
+        diagnosis.maturity = self.maturity;
+        for (node, values) in &self.others {
+            add_checks(&mut diagnosis.verify, node, build_checks(verify, values));
+        }
+        if let Some(together) = texts.together.as_deref().filter(|_| !self.others.is_empty()) {
+            let names = format_name_list(&Vec::from_iter(diagnosis.node.iter()));
+            let lookup = |name: &str| (name == "node").then(|| (names.clone(), CaptureType::Text));
+            diagnosis.title = fill::fill_text(&together.title, &lookup);
+            diagnosis.cause = fill::fill_text(&together.cause, &lookup);
+            diagnosis.impact = fill::fill_text(&together.impact, &lookup);
+            if let Some(first) = &together.ask_first {
+                diagnosis.verify.sort_by_key(|check| !check.run.starts_with(first));
+            }
+            return diagnosis;
+        }
+        let nodes = Vec::from_iter(self.node.iter().flat_map(NodeNames::iter));
+        let also_on = diagnosis.node.iter().filter(|node| !self.others.is_empty() && !nodes.contains(node)).collect();
+        let observers = if self.others.is_empty() {
+            diagnosis.observed_by.iter().map(String::as_str).collect()
+        } else {
+            nodes.clone()
+        };
+        let subject = DiagnosisNodes { nodes, observers, also_on };
+        let render = |text: &str| self.values.render_text(text);
+        (diagnosis.title, diagnosis.cause) = (subject.title(title, render), subject.cause(cause, render));
+        diagnosis
+    }
+}
+
+/// Adds the checks for another node of an event. Nodes that need the same command share one check.
+fn add_checks(checks: &mut Vec<DiagnosisCheck>, node: &NodeNames, added: Vec<DiagnosisCheck>) {
+    for check in added {
+        match checks.iter_mut().find(|known| known.run == check.run) {
+            Some(known) if *node == check.on.as_str() && !known.spec.nodes.contains(&check.on) => {
+                known.spec.nodes.push(check.on);
+                known.spec.nodes.sort();
+                known.on = known.spec.nodes.join(", ");
+            }
+            Some(_) => {}
+            None => checks.push(check),
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Finds gaps in the given logs: logs that begin too late or end too early, and missing rotated files.
+//!
+//! It also lowers the confidence of diagnoses that the log of an absent peer could change.
+
+use chrono::NaiveDateTime;
+use galera_rca_document::node_status::{Liveness, NodeStatus};
+use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_document::{Document, MissingEvidence, Source};
+use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::cluster::gaps::LogGaps;
+use galera_rca_model::thresholds::LATE_LOG_START;
+use galera_rca_rules::schema::{Blame, NodeRelation, Severity};
+use galera_rca_rules::table::CompiledRule;
+
+use super::history::node_name;
+use super::missing::{foreign_cluster_logs, misordered_logs, missing_member_logs, suppressed};
+
+/// Multiplies the confidence of a diagnosis that a missing peer log could have confirmed or refuted.
+const MISSING_PEER_CONFIDENCE_FACTOR: f64 = 0.95;
+
+/// Requests the logs and lines that could change the ranked diagnoses of `document`.
+pub(crate) fn missing_log_evidence(model: &ClusterModel<'_>, document: &Document) -> Vec<MissingEvidence> {
+    let (logs, gaps) = (model.logs(), model.gaps());
+    let first = document.diagnoses.iter().find(|diagnosis| matches!(diagnosis.source, Source::Log | Source::Model));
+    let first = first.filter(|first| first.severity >= Severity::Error || document.recovered);
+    let mut requests = first.map(|first| missing_member_logs(logs, first)).unwrap_or_default();
+    requests.extend(foreign_cluster_logs(logs));
+    requests.extend(misordered_logs(logs));
+    requests.extend(suppressed(&gaps));
+    if let Some(first) = first.filter(|first| first.severity >= Severity::Error) {
+        let incident = document.incidents.iter().find(|incident| incident.diagnoses.contains(&first.rank));
+        let fault_start = incident.and_then(|incident| incident.from).map(ReportTimestamp::instant);
+        for log in &gaps {
+            requests.extend(fault_start.and_then(|fault_start| late_start_gap(log, fault_start)));
+            // The state of a container shows whether its server has died.
+            if !model.nodes().any(|node| node.name == log.log.name() && node.live.container.is_some()) {
+                requests.extend(early_end_gap(log, &document.now));
+            }
+        }
+    }
+    requests.extend(gaps.iter().flat_map(rotation_gaps));
+    requests
+}
+
+/// Reports a log that begins after the fault although its server may already have been running.
+fn late_start_gap(gaps: &LogGaps<'_>, fault_start: NaiveDateTime) -> Option<MissingEvidence> {
+    let (log, begins) = (gaps.log, gaps.late_start?);
+    (begins > fault_start + LATE_LOG_START).then(|| MissingEvidence {
+        what: format!("the log of {} before {}", node_name(log), ReportTimestamp::from(begins).format_date_time()),
+        why: format!(
+            "the problem began at {}, before this log starts",
+            ReportTimestamp::from(fault_start).format_date_time()
+        ),
+    })
+}
+
+/// Reports a log that stops without a shutdown while the logs of its peers continue, unless its server was seen running.
+fn early_end_gap(gaps: &LogGaps<'_>, states: &[NodeStatus]) -> Option<MissingEvidence> {
+    let (node, last_entry) = (node_name(gaps.log), ReportTimestamp::from(gaps.early_end?));
+    let liveness = states.iter().find(|status| status.node == node).and_then(|status| status.alive);
+    liveness.is_none_or(|liveness| liveness == Liveness::Peer).then(|| MissingEvidence {
+        what: format!(
+            "the log of {node} after {} and the system journal from that host",
+            last_entry.format_date_time()
+        ),
+        why: format!("the other nodes kept logging, so {node} may have died"),
+    })
+}
+
+/// Reports rotation numbers that are missing between the lowest and the highest file given. At most eight are listed.
+fn rotation_gaps(gaps: &LogGaps<'_>) -> Vec<MissingEvidence> {
+    let (log, missing) = (gaps.log, gaps.missing_rotations.iter().copied());
+    let missing =
+        missing.map(|number| if number == 0 { "the current file".to_owned() } else { format!("number {number}") });
+    let list: Vec<String> = missing.collect();
+    if list.is_empty() {
+        return Vec::new();
+    }
+    let why = "the rotated files have a gap, so events in that period are unknown".to_owned();
+    vec![MissingEvidence { what: format!("the rotated log of {} ({})", node_name(log), list.join(", ")), why }]
+}
+
+/// Returns the confidence in a finding of `rule` if the log of a peer is missing. It is lower if that log could have
+/// changed the finding. The ranking is not affected.
+pub(crate) fn without_peer_log(rule: &CompiledRule, confidence: f64) -> f64 {
+    let mut conditions = rule.require.iter().chain(&rule.evidence);
+    if rule.rule.blame != Blame::Peer && conditions.all(|condition| condition.node == NodeRelation::Same) {
+        return confidence;
+    }
+    let lowered = (confidence * 100.0).round() / 100.0 * MISSING_PEER_CONFIDENCE_FACTOR;
+    tracing::debug!("rule {}: a missing peer log lowered the confidence to {lowered:.2}", rule.rule.id);
+    lowered
+}

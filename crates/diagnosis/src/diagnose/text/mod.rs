@@ -1,0 +1,12 @@
+//! Writes findings and the answers of the cluster model as the text and the records of a document.
+
+pub(crate) mod coverage;
+pub(crate) mod diagnosis;
+pub(crate) mod highlight;
+pub mod history;
+pub(crate) mod missing;
+pub(crate) mod node_state;
+pub(crate) mod quorum;
+pub(crate) mod summary;
+pub(crate) mod title;
+pub(crate) mod values;

@@ -1,0 +1,278 @@
+//! Reports the last state of each node in the cluster model, with a command that checks what the logs cannot show.
+
+use std::collections::BTreeMap;
+
+use chrono::NaiveDateTime;
+use galera_rca_document::MissingEvidence;
+use galera_rca_document::history::{LogPosition, QuotedLine};
+use galera_rca_document::node_status::{Liveness, NodeStatus, STATE_QUERY, ShutdownInitiator};
+use galera_rca_document::printable::printable;
+use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_log::parse::vocabulary::ProcessEnding;
+use galera_rca_model::burst::Hit;
+use galera_rca_model::cluster::live::UnitState;
+use galera_rca_model::cluster::present::PresentState;
+use galera_rca_model::cluster::{Basis, ClusterModel, Moment, NodeHistory, NodeKey, StateInterval};
+use galera_rca_model::ids::{LogId, logs_with_ids};
+use galera_rca_model::log::Log;
+use galera_rca_model::process::ServerProcess;
+use galera_rca_model::state::OperationalState;
+use galera_rca_model::thresholds::STOP_SIGNAL_WINDOW;
+use galera_rca_rules::command::platform::Supervisor;
+use galera_rca_rules::schema::{Blame, ExitCause, ResolvedBy, Role, Rule, Severity};
+use galera_rca_rules::table::RuleTable;
+
+use super::history::{log_position, node_name};
+use crate::diagnose::matching::progress::is_fatal;
+use crate::diagnose::matching::rule_match::RuleMatch;
+use galera_rca_model::platform::detect_platform;
+use galera_rca_text::fill;
+use galera_rca_text::printable::sanitize;
+
+/// A line that shows who or what ended a server.
+pub(crate) struct ExitEvidence {
+    cause: ExitCause,
+    log: LogId,
+    hit: Hit,
+}
+
+/// The exit evidence of each node.
+pub(crate) type ExitsByNode<'a> = BTreeMap<NodeKey<'a>, Vec<ExitEvidence>>;
+
+/// Collects the lines of rules that declare how a server ended. Lines of a process that is no longer retained, or that
+/// a later start has already marked as killed, are skipped.
+pub(crate) fn collect_exit_evidence<'a>(
+    table: &RuleTable,
+    model: &ClusterModel<'a>,
+    rule_matches: &[RuleMatch],
+) -> ExitsByNode<'a> {
+    let logs = model.logs();
+    let mut bursts: Vec<_> =
+        rule_matches.iter().map(|rule_match| (rule_match.rule, rule_match.log, rule_match.burst(model))).collect();
+    for (id, _) in logs_with_ids(logs) {
+        let is_context = |subject: &_| table.rule(*subject).is_some_and(|compiled| compiled.rule.role == Role::Context);
+        for subject in model.match_ids(id).into_iter().filter(is_context) {
+            bursts.push((subject, id, model.bursts(id, subject).and_then(|bursts| bursts.list.last())));
+        }
+    }
+    let mut exits = ExitsByNode::new();
+    for (subject, id, burst) in bursts {
+        let Some((compiled, burst)) = table.rule(subject).zip(burst) else { continue };
+        // A server that logs an error about a setting which fails every start does not continue.
+        let Rule { ends, resolved_by, severity, blame, .. } = compiled.rule;
+        let fails_start =
+            resolved_by == Some(ResolvedBy::Setting) && severity == Severity::Critical && blame == Blame::Own;
+        let is_starting = logs[id].process(burst.process).is_some_and(|process| !process.synced);
+        let is_abort = fails_start && is_starting && !compiled.rule.transfer && is_fatal(burst.last());
+        let Some(cause) = ends.or(is_abort.then_some(ExitCause::Abort)) else { continue };
+        let log = &logs[id];
+        if log.process(burst.process).is_some_and(|process| process.ending != ProcessEnding::Killed) {
+            exits.entry((log.cluster, log.name())).or_default().push(ExitEvidence {
+                cause,
+                log: id,
+                hit: burst.last().clone(),
+            });
+        }
+    }
+    exits
+}
+
+/// Adds to the model each exit, such as an OOM kill, that follows everything that a server logged about itself.
+pub(crate) fn record_exits<'a>(model: &mut ClusterModel<'a>, exits: &ExitsByNode<'a>) {
+    let logs = model.logs();
+    for (&(cluster, name), evidence) in exits {
+        let Some(log_id) = model.node(cluster, name).and_then(|node| node.log) else { continue };
+        let log = &logs[log_id];
+        let process = log.last_process();
+        if log.is_reversed() || process.is_some_and(|last| last.has_ended() && last.ending != ProcessEnding::Unknown) {
+            continue;
+        }
+        let last_line = log.last_activity();
+        for ExitEvidence { cause, log: source, hit } in evidence {
+            let is_last =
+                if *source == log_id { Some(hit.position()) >= last_line } else { hit.instant() >= log.end_time() };
+            let state = match cause {
+                ExitCause::Kill => OperationalState::Killed,
+                ExitCause::Crash => OperationalState::Crashed,
+                ExitCause::Abort => OperationalState::Aborted,
+                ExitCause::Stop if log.has_arbitrator_failed() => OperationalState::Aborted,
+                ExitCause::Stop => OperationalState::Stopped,
+                ExitCause::Systemd | ExitCause::Probe => continue,
+            };
+            if is_last {
+                model.record_exit((cluster, name), state, Moment::of_hit(*source, hit), printable(&hit.text));
+                break;
+            }
+        }
+    }
+}
+
+/// Returns the last known state of every node, sorted by name. This includes nodes that appear only in the logs of
+/// their peers.
+pub(crate) fn node_states(model: &ClusterModel<'_>, exits: &ExitsByNode<'_>) -> Vec<NodeStatus> {
+    let mut states = Vec::new();
+    for (node, present) in model.present_states() {
+        let exits = exits.get(&(node.cluster, node.name)).map_or(&[][..], Vec::as_slice);
+        let status = match (model.log_of(node), node.current()) {
+            (Some(log), _) => with_check(status_with_log(model, node, log, exits), node, log, present),
+            (None, Some(current)) if node.live.present.is_none() => status_from_interval(model, node, current),
+            (None, _) => status_from_observation(node, present.state),
+        };
+        let PresentState { state, last_state, alive, has_own_evidence: own_log, suppressed_lines, .. } = present;
+        states.push(NodeStatus { state, last_state, alive, own_log, suppressed_lines, ..status });
+    }
+    states.sort_by(|left, right| left.node.cmp(&right.node));
+    states
+}
+
+/// Returns the state that each node had at a past cluster time, sorted by name.
+pub(crate) fn node_states_at(model: &ClusterModel<'_>, time: NaiveDateTime) -> Vec<NodeStatus> {
+    let mut states = Vec::new();
+    for node in model.nodes() {
+        let Some(interval) = node.interval_at(time) else { continue };
+        // The other members would have logged the loss of a node.
+        let alive = (!interval.state.has_ended()).then_some(Liveness::Peer);
+        states.push(NodeStatus { own_log: node.log.is_some(), alive, ..status_from_interval(model, node, interval) });
+    }
+    states.sort_by(|left, right| left.node.cmp(&right.node));
+    states
+}
+
+fn status_from_interval(model: &ClusterModel<'_>, node: &NodeHistory<'_>, interval: &StateInterval) -> NodeStatus {
+    if interval.basis == Basis::Live {
+        return status_from_observation(node, interval.state);
+    }
+    let log = &model.logs()[interval.start.log];
+    let place = log_position(log, interval.start.position);
+    let proof = QuotedLine { node: node_name(log), place, text: interval.reason.to_string() };
+    NodeStatus::new(sanitize(node.name), interval.state, Some(proof))
+}
+
+/// Returns a status that cites the observation from which the model has the node's present state.
+fn status_from_observation(node: &NodeHistory<'_>, state: OperationalState) -> NodeStatus {
+    let name = sanitize(node.name);
+    let proof = node.live.present.and_then(|observation| observation.citation.as_ref()).map(|line| QuotedLine {
+        node: name.clone(),
+        place: LogPosition { input: sanitize(&line.input), line: line.line, time: None, at: None },
+        text: sanitize(&line.text),
+    });
+    NodeStatus::new(name, state, proof)
+}
+
+/// Returns the line that shows the last state of a node whose server log is `log`, and how its server ended.
+fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, exits: &[ExitEvidence]) -> NodeStatus {
+    let Some(current) = node.reliable_state(log) else {
+        return NodeStatus::new(sanitize(node.name), OperationalState::Unknown, None);
+    };
+    let status = status_from_interval(model, node, current);
+    let source = &model.logs()[current.start.log];
+    match (current.state, current.process.and_then(|index| source.process(index))) {
+        (OperationalState::Stopped | OperationalState::Stopping, Some(process)) => {
+            with_shutdown_initiator(status, process, current.start, exits)
+        }
+        (OperationalState::Aborted, _) => {
+            let startup_failed = log.last_process().is_some_and(|process| process.start_seen && !process.synced);
+            NodeStatus { startup_failed, ..status }
+        }
+        // This line shows how far the node got, whereas the first line of the state shows only that it began to join.
+        (OperationalState::Joining, Some(process)) if let Some(position) = process.availability.post_processing => {
+            let text = "Starting the MySQL server used for post-processing".to_owned();
+            let proof = QuotedLine { node: node_name(source), place: log_position(source, position), text };
+            NodeStatus { proof: Some(proof), ..status }
+        }
+        _ => status,
+    }
+}
+
+/// Records who initiated the shutdown that was logged at `request`: an SQL account, a liveness probe, systemd, or a
+/// signal of unknown origin.
+fn with_shutdown_initiator(
+    node: NodeStatus,
+    process: &ServerProcess,
+    request: Moment,
+    exits: &[ExitEvidence],
+) -> NodeStatus {
+    let is_near =
+        |hit: &Hit| hit.instant().zip(request.at).is_some_and(|(sent, at)| (at - sent).abs() <= STOP_SIGNAL_WINDOW);
+    let was_sent_by = |by| exits.iter().any(|exit| exit.cause == by && is_near(&exit.hit));
+    let account = process.stopped_by.as_deref().filter(|by| !matches!(*by, "unknown" | "signal" | "<via user signal>"));
+    let stopped_by = match account {
+        Some(_) => Some(ShutdownInitiator::Operator),
+        None if was_sent_by(ExitCause::Probe) => Some(ShutdownInitiator::Probe),
+        None if was_sent_by(ExitCause::Systemd) => Some(ShutdownInitiator::Systemd),
+        None => process.stopped_by.as_ref().map(|_| ShutdownInitiator::Signal),
+    };
+    NodeStatus { stopped_by, detail: account.map(sanitize), ..node }
+}
+
+/// Adds the node's systemd unit, and a command that shows what its log does not.
+fn with_check(mut status: NodeStatus, node: &NodeHistory<'_>, log: &Log, present: PresentState) -> NodeStatus {
+    status.unit = node.live.unit.map(|(unit, _)| UnitState { name: sanitize(&unit.name), ..*unit });
+    let can_be_queried = (present.alive.is_some() || present.suppressed_lines.is_some()) && !log.is_arbitrator();
+    let is_stopped = present.state == OperationalState::Stopped && present.alive.is_none();
+    if is_stopped && status.stopped_by != Some(ShutdownInitiator::Operator) {
+        status.run = shutdown_initiator_command(log);
+    } else if present.needs_check && can_be_queried {
+        status.run = platform_command(log, STATE_QUERY);
+    } else if present.needs_check {
+        status.run = liveness_command(log);
+    }
+    if present.needs_check && present.state == OperationalState::Unknown && present.suppressed_lines.is_none() {
+        status.since = log.last_time.map(|time| ReportTimestamp::from(log.report_time(time)));
+    }
+    status
+}
+
+/// Returns a command that shows whether the server is running.
+fn liveness_command(log: &Log) -> String {
+    // Not every server on a host is a systemd service, and `pgrep` cannot run in a container that has exited.
+    let template = match (detect_platform(log).supervisor, log.is_arbitrator()) {
+        (Supervisor::Systemd, true) => "pgrep -a garbd".to_owned(),
+        (Supervisor::Systemd, false) => "pgrep -a 'mariadbd|mysqld'".to_owned(),
+        _ => format!("systemctl status {}", service(log)),
+    };
+    platform_command(log, &template)
+}
+
+/// Returns a command that helps to find out who stopped the server.
+fn shutdown_initiator_command(log: &Log) -> String {
+    let template = match detect_platform(log).supervisor {
+        Supervisor::Kubernetes => format!("systemctl show {}", service(log)),
+        _ => format!("systemctl status {} --no-pager", service(log)),
+    };
+    platform_command(log, &template)
+}
+
+/// Returns the name of the systemd service that writes this log on a host.
+fn service(log: &Log) -> &'static str {
+    if log.is_arbitrator() { "garb" } else { "mariadb" }
+}
+
+/// Adapts a command written for a systemd host to the platform of this log.
+fn platform_command(log: &Log, template: &str) -> String {
+    fill::fill_command(&detect_platform(log).adapt(template).run, &|_| None).text
+}
+
+/// Requests the rest of each log that ends while its node is starting or joining. This is used when the logs give no
+/// verdict.
+pub(crate) fn unfinished_joins(model: &ClusterModel<'_>) -> Vec<MissingEvidence> {
+    let is_joining =
+        |node: &&NodeHistory<'_>| node.current().is_some_and(|current| current.state == OperationalState::Joining);
+    model.nodes().filter(is_joining).filter_map(|node| model.log_of(node)).map(request_rest_of_log).collect()
+}
+
+fn request_rest_of_log(log: &Log) -> MissingEvidence {
+    let end = log.end_time().map(ReportTimestamp::from);
+    let after = end.map_or_else(String::new, |at| format!(" after {}", at.format_date_time()));
+    let is_post_processing = log.last_process().is_some_and(|process| process.availability.post_processing.is_some());
+    let activity = match log.current_donor() {
+        Some((donor, true)) => format!("is applying the complete copy that it received from {}", sanitize(donor)),
+        _ if is_post_processing => "is applying the SST data that it received".to_owned(),
+        Some((donor, false)) => format!("is joining with {} as its donor", sanitize(donor)),
+        None => "is starting or joining".to_owned(),
+    };
+    MissingEvidence {
+        what: format!("the log of {}{after}", node_name(log)),
+        why: format!("it ends while the node {activity}, so the outcome is in later lines"),
+    }
+}

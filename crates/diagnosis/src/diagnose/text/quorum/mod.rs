@@ -1,0 +1,170 @@
+//! Adds what the cluster model knows about quorum to a diagnosis, whichever rule turned out to be its root cause.
+//!
+//! A killed node explains why its peers became non-Primary, but not why that one node was enough. The model's answer is
+//! therefore appended to the cause: the arithmetic of the loss, what a waiting node waits for, or that a vote was tied.
+//! The tags of a diagnosis's rule and symptoms select the answer.
+
+pub(crate) mod sentences;
+
+use galera_rca_document::recovery::RemedyDetail;
+use galera_rca_document::{Diagnosis, RemedyStep};
+use galera_rca_model::cluster::quorum::QuorumLoss;
+use galera_rca_model::cluster::votes::Ballot;
+use galera_rca_model::cluster::waiting::{DonorWait, RecoveryWait};
+use galera_rca_model::cluster::{ClusterModel, Moment, NodeHistory, Span};
+use galera_rca_model::thresholds::{CLOCK_SKEW, EvsTimeouts, VOTE_TRIGGER_WINDOW};
+use galera_rca_rules::schema::{RemedyKind, Risk, Rule, Severity};
+
+use crate::diagnose::matching::finding::{Finding, FindingText, ObservedFault};
+
+/// Tags of the rules that report a loss of the primary component.
+const LOSS_TAGS: [&str; 2] = ["non-primary", "quorum-lost"];
+
+/// Tags of the rules that report a wait for `pc.recovery`.
+const RECOVERY_TAGS: [&str; 1] = ["waits-for-saved-view"];
+
+/// Tags of the rules that report a start whose peers are not in a primary component.
+const START_TAGS: [&str; 1] = ["waits-for-primary"];
+
+/// Tags of the rules that report a joiner without a donor.
+const DONOR_TAGS: [&str; 1] = ["no-donor"];
+
+/// Tags of the rules that report a write-set that could not be applied.
+const VOTE_TAGS: [&str; 2] = ["apply-error", "vote-error"];
+
+/// The lines on which one rule fired.
+#[derive(Clone, Copy)]
+pub(crate) struct RuleLines<'a> {
+    pub rule: &'a Rule,
+    pub span: Span,
+}
+
+/// The answers of the cluster model about quorum, for all diagnoses of one analysis.
+pub(crate) struct QuorumAnswers<'a> {
+    model: &'a ClusterModel<'a>,
+    losses: Vec<QuorumLoss<'a>>,
+    recovery_waits: Vec<RecoveryWait<'a>>,
+    donor_waits: Vec<DonorWait<'a>>,
+    tied_votes: Vec<Ballot<'a>>,
+}
+
+impl<'a> QuorumAnswers<'a> {
+    /// Runs the queries.
+    pub(crate) fn new(model: &'a ClusterModel<'a>) -> Self {
+        Self {
+            model,
+            losses: model.quorum_losses(),
+            recovery_waits: model.recovery_waits(),
+            donor_waits: model.donor_waits(),
+            tied_votes: model.votes().into_iter().filter(Ballot::is_tied).collect(),
+        }
+    }
+
+    /// Appends the answers that concern `diagnosis` to its cause, and advice on the layout to its remedies. `rule` is its
+    /// root cause, and `lines` holds the matches of its latest occurrence with their consequences.
+    pub(crate) fn explain(&self, diagnosis: &mut Diagnosis, rule: &Rule, lines: &[RuleLines<'_>]) {
+        let start = diagnosis.latest.map(|(start, _)| start - EvsTimeouts::DEFAULT.inactive);
+        let tagged = |tags: &[&str]| -> Vec<Span> {
+            let has_tag = |lines: &&RuleLines<'_>| lines.rule.tags.iter().any(|tag| tags.contains(&tag.as_str()));
+            lines.iter().filter(has_tag).map(|lines| lines.span).filter(|span| span.last.at >= start).collect()
+        };
+        let votes = tagged(&VOTE_TAGS);
+        if let Some(ballot) = self.tied_votes.iter().rfind(|ballot| votes.iter().any(|span| is_about(*span, ballot))) {
+            let cluster = self.model.logs()[votes[0].first.log].cluster;
+            let has_arbitrator = self.model.nodes_of(cluster).any(|node| node.is_arbitrator);
+            append(diagnosis, &sentences::tied_vote(ballot, has_arbitrator));
+        }
+        let non_primary = tagged(&LOSS_TAGS);
+        let is_related = |loss: &&QuorumLoss<'_>| {
+            let mut moments = loss.observations.iter().map(|observation| observation.moment);
+            moments.any(|moment| non_primary.iter().any(|span| contains(*span, moment)))
+                || (rule.severity >= Severity::Error && self.has_removed_member(diagnosis, lines, loss))
+        };
+        if let Some(loss) = self.losses.iter().rfind(is_related) {
+            append_loss(diagnosis, loss);
+        }
+        let waiting = tagged(&RECOVERY_TAGS);
+        let is_waiting = |wait: &&RecoveryWait<'_>| {
+            let start = Moment::new(self.model.logs(), wait.log, wait.start.line.position);
+            !wait.missing.is_empty() && waiting.iter().any(|span| start.is_above(span.last))
+        };
+        let recovery = self.recovery_waits.iter().find(is_waiting).map(sentences::recovery_wait);
+        let refused = tagged(&DONOR_TAGS);
+        let is_refused = |wait: &&DonorWait<'_>| refused.iter().any(|span| overlaps(*span, wait.span));
+        let donor = self.donor_waits.iter().rfind(is_refused).and_then(sentences::donor_wait);
+        let reached = tagged(&START_TAGS).last().map(|span| self.model.only_arbitrators_reached(span.last));
+        let arbitrators = reached.filter(|names| !names.is_empty()).map(|names| sentences::only_arbitrators(&names));
+        for sentence in recovery.iter().chain(&donor).chain(&arbitrators) {
+            append(diagnosis, sentence);
+        }
+    }
+
+    /// Returns whether `diagnosis` is about what took one of the lost members down just before `loss`.
+    fn has_removed_member(&self, diagnosis: &Diagnosis, lines: &[RuleLines<'_>], loss: &QuorumLoss<'_>) -> bool {
+        let Some(((start, end), at)) = diagnosis.latest.zip(loss.at) else { return false };
+        let is_same_cluster = lines.iter().any(|lines| self.model.logs()[lines.span.first.log].cluster == loss.cluster);
+        let slack =
+            if diagnosis.in_service_since.is_some() { CLOCK_SKEW } else { EvsTimeouts::DEFAULT.impact_window() };
+        let is_at_fault =
+            loss.lost_members().any(|member| member.fate.is_down() && diagnosis.node.contains(member.voter.name));
+        is_same_cluster && is_at_fault && start <= at + CLOCK_SKEW && at <= end + slack
+    }
+}
+
+/// The text of a finding, followed by the arithmetic of a loss.
+struct TextWithLoss<'a> {
+    text: Box<dyn FindingText + 'a>,
+    loss: QuorumLoss<'a>,
+}
+
+impl FindingText for TextWithLoss<'_> {
+    fn write(&self, observed: ObservedFault) -> Diagnosis {
+        let mut diagnosis = self.text.write(observed);
+        append_loss(&mut diagnosis, &self.loss);
+        diagnosis
+    }
+}
+
+/// Adds the arithmetic to a finding that no rule has produced, if `node` left service in a loss of quorum.
+pub(crate) fn with_loss_of<'a>(finding: Finding<'a>, model: &ClusterModel<'a>, node: &NodeHistory<'_>) -> Finding<'a> {
+    let Some(start) = node.open_outage().and_then(|outage| outage.start.at) else { return finding };
+    let is_related = |loss: &QuorumLoss<'_>| {
+        loss.cluster == node.cluster
+            && loss.members.iter().any(|member| member.voter.name == node.name)
+            && loss.at.is_some_and(|at| (at - start).abs() <= EvsTimeouts::DEFAULT.impact_window())
+    };
+    match model.quorum_losses().into_iter().rfind(is_related) {
+        Some(loss) => Finding { text: Box::new(TextWithLoss { text: finding.text, loss }), ..finding },
+        None => finding,
+    }
+}
+
+/// Appends the arithmetic of a loss to the cause, and advice on the layout to the remedies.
+fn append_loss(diagnosis: &mut Diagnosis, loss: &QuorumLoss<'_>) {
+    append(diagnosis, &sentences::quorum_loss(loss));
+    for flaw in loss.layout_flaws() {
+        let detail = RemedyDetail { kind: RemedyKind::Prevention, ..RemedyDetail::default() };
+        let step = sentences::prevention(&flaw);
+        diagnosis.remedy.push(RemedyStep { step, risk: Risk::Low, paste: String::new(), detail });
+    }
+}
+
+fn append(diagnosis: &mut Diagnosis, sentence: &str) {
+    diagnosis.cause = format!("{} {sentence}", diagnosis.cause);
+}
+
+/// Returns whether a line is in the log of `span`, and at most [`CLOCK_SKEW`] outside it.
+fn contains(span: Span, line: Moment) -> bool {
+    span.first.log == line.log && overlaps(span, Span { first: line, last: line })
+}
+
+fn overlaps(left: Span, right: Span) -> bool {
+    let starts_by_end_of = |early: Span, late: Span| early.first.at <= late.last.at.map(|at| at + CLOCK_SKEW);
+    starts_by_end_of(left, right) && starts_by_end_of(right, left)
+}
+
+/// Returns whether the vote was taken during or just after the lines of `span`.
+fn is_about(span: Span, ballot: &Ballot<'_>) -> bool {
+    span.first.at <= ballot.at.map(|at| at + VOTE_TRIGGER_WINDOW)
+        && ballot.at <= span.last.at.map(|at| at + VOTE_TRIGGER_WINDOW)
+}

@@ -1,0 +1,167 @@
+//! Describes the logs in the parts of a document that do not depend on any finding: the inputs, the nodes, the latest
+//! cluster outage, and the messages that are unexplained or harmless.
+
+use std::collections::BTreeMap;
+
+use galera_rca_document::printable::printable;
+use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_document::{
+    BenignCount, ClusterInfo, ClusterOutage, Document, InputSummary, NodeInfo, ToolInfo, UnexplainedSummary,
+};
+use galera_rca_log::block::file_line_number;
+use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::facts::LogFact;
+use galera_rca_model::ids::ClusterId;
+use galera_rca_model::ids::{LogId, logs_with_ids};
+use galera_rca_model::log::Log;
+use galera_rca_model::time_zone::ReportZone;
+use galera_rca_rules::placeholder::generic_title;
+use galera_rca_rules::schema::Role;
+use galera_rca_rules::table::{MatchId, RuleTable};
+
+use galera_rca_model::versions;
+use galera_rca_text::printable::sanitize;
+
+/// Number of most recent UUIDs reported per node. A node can get a new UUID at each start.
+const MAX_UUIDS_PER_NODE: usize = 5;
+
+/// Returns a document without diagnoses that describes the logs of `model`.
+pub(crate) fn describe_logs(table: &RuleTable, model: &ClusterModel<'_>) -> Document {
+    let logs = model.logs();
+    Document {
+        inputs: summarize_inputs(logs),
+        cluster: summarize_cluster(model),
+        cluster_outage: cluster_outage(model),
+        unexplained: collect_unexplained(logs),
+        benign: count_benign(table, logs),
+        ..Document::empty(ToolInfo::with_rules(table.rules.len()))
+    }
+}
+
+/// Returns the latest period in which the cluster with the most logs had no node in service.
+fn cluster_outage(model: &ClusterModel<'_>) -> Option<ClusterOutage> {
+    let outage = model.last_cluster_outage(ClusterId::MAIN)?;
+    let start = outage.start.at?;
+    let end = outage.end.map_or_else(|| model.end_of_open_period(start), |end| end.at)?;
+    Some(ClusterOutage {
+        from: outage.start.report_time(model.logs())?.into(),
+        to: outage.end.and_then(|end| end.report_time(model.logs())).map(ReportTimestamp::from),
+        seconds: (end - start).num_seconds().max(0),
+    })
+}
+
+/// Returns whether any input has a line with a recognized log prefix or a line that matches a rule or event.
+pub(crate) fn has_server_lines(logs: &[Log]) -> bool {
+    logs.iter().flat_map(|log| &log.files).any(|file| file.prefixed_lines > 0 || file.hits > 0)
+}
+
+fn summarize_inputs(logs: &[Log]) -> Vec<InputSummary> {
+    let mut inputs = Vec::new();
+    for log in logs {
+        for file in log.merged_files() {
+            inputs.push(InputSummary {
+                name: sanitize(&file.path),
+                node: sanitize(log.name()),
+                format: file.format.to_owned(),
+                lines: file.lines,
+                bytes: file.bytes,
+                first_time: file.first_time.map(|time| log.report_time(time).into()),
+                last_time: file.last_time.map(|time| log.report_time(time).into()),
+                problems: file.problems.iter().map(|problem| sanitize(problem)).collect(),
+            });
+        }
+    }
+    inputs.sort_by(|left, right| left.name.cmp(&right.name));
+    inputs
+}
+
+/// Describes the cluster and each node that has a log.
+pub(crate) fn summarize_cluster(model: &ClusterModel<'_>) -> ClusterInfo {
+    let logs = model.logs();
+    let mut names: Vec<&str> = logs.iter().filter_map(|log| log.facts.get(LogFact::ClusterName)).collect();
+    names.sort();
+    names.dedup();
+    // The backup program writes separate logs, so its version is looked up by node name.
+    let backups: BTreeMap<&str, &str> =
+        logs.iter().filter_map(|log| Some((log.name(), log.facts.get(LogFact::BackupVersion)?))).collect();
+    let mut nodes: Vec<NodeInfo> = logs_with_ids(logs)
+        .filter(|(_, log)| log.is_member())
+        .map(|(id, log)| summarize_node(model, id, backups.get(log.name()).copied()))
+        .collect();
+    nodes.sort_by(|left, right| left.name.cmp(&right.name));
+    let label = logs.first().and_then(|log| log.cluster_label.as_deref());
+    let label = label.filter(|_| logs.iter().all(|log| log.cluster_label.as_deref() == label)).map(sanitize);
+    ClusterInfo {
+        label,
+        name: (!names.is_empty()).then(|| sanitize(&names.join(", "))),
+        mixed: versions::has_mixed_versions(logs),
+        time_zone: logs.iter().find_map(|log| log.report_zone.as_ref()).map(|zone| match zone {
+            ReportZone::Utc => "UTC".to_owned(),
+            ReportZone::LocalTimeOf(node) => format!("the local time of {}", sanitize(node)),
+        }),
+        nodes,
+    }
+}
+
+fn summarize_node(model: &ClusterModel<'_>, id: LogId, backup: Option<&str>) -> NodeInfo {
+    let log = &model.logs()[id];
+    let fact = |fact| log.facts.get(fact).map(sanitize);
+    NodeInfo {
+        name: sanitize(log.name()),
+        server_version: fact(LogFact::ServerVersion),
+        provider_version: fact(LogFact::ProviderVersion),
+        protocols: fact(LogFact::Protocols),
+        backup_version: backup.map(sanitize),
+        address: fact(LogFact::ListenAddress),
+        starts: log.dropped_starts + log.processes.iter().filter(|process| process.start_seen).count(),
+        last_ending: model.process_end(id, log.processes.len().saturating_sub(1)).0,
+        host: log.files.iter().find_map(|file| file.host.as_deref().map(sanitize)),
+        uuids: recent_uuids(log),
+    }
+}
+
+fn recent_uuids(log: &Log) -> Vec<String> {
+    let uuids: Vec<&str> = log.identity.uuid_lifetimes(&log.clock).map(|run| run.uuid).collect();
+    uuids[uuids.len().saturating_sub(MAX_UUIDS_PER_NODE)..].iter().map(|uuid| sanitize(uuid)).collect()
+}
+
+/// Collects the messages that no rule matched, sorted by level and then by descending count.
+fn collect_unexplained(logs: &[Log]) -> Vec<UnexplainedSummary> {
+    let mut messages: Vec<UnexplainedSummary> = logs
+        .iter()
+        .flat_map(|log| {
+            log.unexplained.iter().map(|(template, message)| UnexplainedSummary {
+                level: message.level,
+                template: sanitize(template),
+                count: message.count,
+                node: sanitize(log.name()),
+                input: log.files.get(message.file).map_or_else(String::new, |file| sanitize(&file.path)),
+                line: file_line_number(message.line),
+                time: message.time.map(|time| log.report_time(time).into()),
+                text: printable(&message.text),
+            })
+        })
+        .collect();
+    messages.sort_by(|left, right| {
+        let by_position = || (&left.input, left.line).cmp(&(&right.input, right.line));
+        left.level.cmp(&right.level).then(right.count.cmp(&left.count)).then_with(by_position)
+    });
+    messages
+}
+
+/// Counts the hits of each benign rule across all logs.
+fn count_benign(table: &RuleTable, logs: &[Log]) -> Vec<BenignCount> {
+    let mut counts: BTreeMap<MatchId, u64> = BTreeMap::new();
+    for log in logs {
+        for (&subject, &count) in &log.count_only_hits {
+            *counts.entry(subject).or_default() += count;
+        }
+    }
+    counts
+        .into_iter()
+        .filter_map(|(subject, count)| {
+            let rule = &table.rule(subject).filter(|rule| rule.rule.role == Role::Benign)?.rule;
+            Some(BenignCount { rule: rule.id.clone(), title: generic_title(&rule.title), count })
+        })
+        .collect()
+}

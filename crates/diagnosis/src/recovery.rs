@@ -1,0 +1,220 @@
+//! Hands the open diagnoses to the planner as typed faults, and writes its plan and FIX into the document.
+
+use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, RemedyStep, Source};
+use galera_rca_plan::fault::{Basis, Check, Fault, Refutation, Remedy, Requirement, Start};
+use galera_rca_plan::{ClusterState, FirstFix, NodeRole, Repairs, first_fix, plan};
+use galera_rca_rules::schema::{RemedyKind, Risk, Role, RunOn, Severity, StepTarget};
+use galera_rca_rules::tables::procedures;
+
+/// Limits the diagnoses that get a FIX of their own, because each takes time in proportion to the number of nodes.
+const MAX_DIAGNOSES_WITH_FIX: usize = 20;
+
+/// Programs that minimal hosts usually lack.
+const OPTIONAL_PROGRAMS: [&str; 9] =
+    ["chronyc", "iostat", "iptables", "last", "nc", "nm", "ping", "readelf", "tcpdump"];
+
+/// Plans the recovery of the `observed` cluster, and adds the result to a document that has its diagnoses and headline.
+pub fn add_plan(document: &mut Document, observed: &ClusterState) {
+    if document.describes_past() {
+        document.fix = document.headline_diagnosis().map(prevention_fix);
+        return;
+    }
+    let repairs = repairs(&document.diagnoses, observed);
+    let plan = plan(observed, &repairs);
+    let fix_for = |diagnosis: &Diagnosis| {
+        if diagnosis.is_resolved() {
+            return Some(prevention_fix(diagnosis));
+        }
+        let planned = first_fix(&repairs.state, plan.as_ref(), Some(&to_fault(diagnosis, observed)));
+        if planned.is_some() || diagnosis.source != Source::Model {
+            return planned;
+        }
+        let remedy = diagnosis.remedy.first()?;
+        Some(FirstFix { text: remedy.step.clone(), risk: remedy.risk, lines: Vec::new() })
+    };
+    for diagnosis in document.diagnoses.iter_mut().take(MAX_DIAGNOSES_WITH_FIX) {
+        diagnosis.fix = fix_for(diagnosis);
+    }
+    document.fix = match document.headline_diagnosis() {
+        Some(headline) => headline.fix.clone(),
+        None => first_fix(&repairs.state, plan.as_ref(), None),
+    };
+    document.plan = plan;
+}
+
+/// Returns the input of the planner for ranked diagnoses: the open failures, and the warnings about running servers.
+pub fn repairs(diagnoses: &[Diagnosis], observed: &ClusterState) -> Repairs {
+    let is_about_service = |diagnosis: &&Diagnosis| matches!(diagnosis.source, Source::Log | Source::Stall);
+    let mut selected = independent_faults(diagnoses, Severity::Error);
+    if selected.is_empty() {
+        selected.extend(independent_faults(diagnoses, Severity::Warning).into_iter().filter(is_about_service));
+    }
+    Repairs::new(observed, selected.into_iter().map(|diagnosis| to_fault(diagnosis, observed)).collect())
+}
+
+/// Returns the unresolved diagnoses of at least the given severity, without those that another one covers.
+fn independent_faults(diagnoses: &[Diagnosis], min_severity: Severity) -> Vec<&Diagnosis> {
+    let is_open = |diagnosis: &&Diagnosis| {
+        diagnosis.severity >= min_severity && !diagnosis.is_resolved() && !diagnosis.is_refuted()
+    };
+    let open: Vec<&Diagnosis> = diagnoses.iter().filter(is_open).collect();
+    let has_cause = |node: &str| {
+        open.iter().any(|cause| cause.role == Some(Role::Cause) && !cause.follows_error && cause.node.contains(node))
+    };
+    let is_explained = |diagnosis: &Diagnosis| {
+        (diagnosis.role == Some(Role::Symptom) || diagnosis.follows_error) && diagnosis.nodes().all(has_cause)
+    };
+    // A configuration check often finds the same fault again, in the files instead of the logs.
+    let is_repeated = |check: &Diagnosis| {
+        let covers = |logged: &&Diagnosis| {
+            logged.role.is_some()
+                && logged.category == check.category
+                && check.nodes().all(|node| logged.node.contains(node))
+        };
+        check.role.is_none() && check.stall.is_none() && open.iter().any(covers)
+    };
+    open.iter().copied().filter(|diagnosis| !is_explained(diagnosis) && !is_repeated(diagnosis)).collect()
+}
+
+/// Places the checks and remedies of a diagnosis on the nodes of a cluster.
+fn to_fault(diagnosis: &Diagnosis, cluster: &ClusterState) -> Fault {
+    let basis = match diagnosis.source {
+        Source::Model => Basis::Effect,
+        Source::Status => Basis::Status,
+        Source::Log | Source::Check | Source::Stall | Source::Compare => Basis::Finding,
+    };
+    // An outage without a known cause has no remedy besides the steps that the planner derives from the states.
+    let steps = if basis == Basis::Effect { &[] } else { &diagnosis.remedy[..] };
+    let mut remedies: Vec<Remedy> = Vec::new();
+    for step in steps {
+        let mut remedy = to_remedy(step, diagnosis, cluster);
+        // A configuration check has put an exact correction before the general form of the same fix.
+        let follows_correction = matches!(&remedies[..], [Remedy { paste, .. }] if !paste.is_empty());
+        if follows_correction && diagnosis.role.is_some() && remedy.kind == RemedyKind::Fix {
+            remedy.kind = RemedyKind::Alternative;
+        }
+        remedies.push(remedy);
+    }
+    let needs_restart = remedies.iter().any(|fix| fix.kind == RemedyKind::Fix && fix.risk >= Risk::Restart);
+    let changes_tls_files = remedies.iter().any(|remedy| remedy.kind == RemedyKind::ReloadTls)
+        || (diagnosis.category == "tls" && !needs_restart);
+    Fault {
+        rank: diagnosis.rank,
+        title: diagnosis.title.clone(),
+        basis,
+        is_failure: diagnosis.severity >= Severity::Error,
+        is_inconsistency: diagnosis.category == "consistency",
+        nodes: diagnosis.nodes().map(str::to_owned).collect(),
+        are_nodes_known: diagnosis.node_known,
+        observed_by: diagnosis.observed_by.clone(),
+        last_seen: diagnosis.latest.map(|(_, end)| end),
+        checks: diagnosis.verify.iter().filter_map(|check| to_check(check, cluster)).collect(),
+        remedies,
+        changes_tls_files,
+        prevention: prevention(diagnosis),
+    }
+}
+
+/// Returns `None` for a check that changes something, lacks a value, or asks for what the inputs already show.
+fn to_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Option<Check> {
+    let spec = &check.spec;
+    if !check.safe || !check.missing.is_empty() || check.answer.is_some() || spec.reads_log {
+        return None;
+    }
+    let (program, template) = (spec.run.split(' ').next().unwrap_or_default(), &spec.source.template);
+    let requires = match program {
+        "mariadb" | "mysql" if spec.run.contains("SELECT") && !spec.run.contains("wsrep_dirty_reads") => {
+            Requirement::Quorum
+        }
+        "mariadb" | "mysql" => Requirement::Connection,
+        _ if template.needs_running_server => Requirement::Process,
+        _ if template.is_in_container && template.when_stopped.is_none() => Requirement::Process,
+        _ if template.is_in_container => Requirement::Container,
+        _ => Requirement::Host,
+    };
+    let refutation = if template.misses_arguments {
+        Refutation::MissesArguments
+    } else if check.refutes.is_empty() {
+        Refutation::Inconclusive
+    } else {
+        Refutation::Conclusive(check.refutation_with("The cause is ruled out if"))
+    };
+    let every_node = || cluster.nodes.iter().map(|node| node.name.clone()).collect();
+    Some(Check {
+        nodes: if spec.target == RunOn::Every { every_node() } else { spec.nodes.clone() },
+        on: check.on.clone(),
+        run: check.run.clone(),
+        variants: check.node_variants.iter().map(|variant| (variant.on.clone(), variant.run.clone())).collect(),
+        requires,
+        optional_program: OPTIONAL_PROGRAMS.into_iter().find(|optional| *optional == program),
+        // What a rule concludes after a semicolon is for readers without a plan.
+        confirms: check.confirms.split("; ").next().unwrap_or_default().to_owned(),
+        refutation,
+    })
+}
+
+fn to_remedy(remedy: &RemedyStep, diagnosis: &Diagnosis, cluster: &ClusterState) -> Remedy {
+    let detail = &remedy.detail;
+    let mut nodes: Vec<String> = Vec::new();
+    for target in &detail.targets {
+        match target.role {
+            StepTarget::Node if diagnosis.node_known => nodes.extend(diagnosis.nodes().map(str::to_owned)),
+            StepTarget::Every => nodes.extend(cluster.nodes.iter().map(|node| node.name.clone())),
+            _ => nodes.extend_from_slice(&target.nodes),
+        }
+    }
+    nodes.sort();
+    nodes.dedup();
+    let role = match detail.targets.first().map(|target| target.role) {
+        None => NodeRole::Operator,
+        Some(StepTarget::Node) if !diagnosis.node_known => NodeRole::Peer,
+        Some(StepTarget::Node | StepTarget::Observer) => NodeRole::Faulty,
+        Some(StepTarget::Peer) => NodeRole::Peer,
+        Some(StepTarget::Donor) => NodeRole::Donor,
+        Some(StepTarget::Joiner) => NodeRole::Joiner,
+        Some(StepTarget::Every) => NodeRole::Every,
+    };
+    Remedy {
+        kind: detail.kind,
+        role,
+        nodes,
+        text: remedy.step.clone(),
+        then: detail.then.as_ref().map(|then| Start {
+            action: then.action,
+            fix_text: then.fix_text.clone(),
+            joiners: then.joiners.clone(),
+            completes_fix: detail.kind == RemedyKind::Fix,
+        }),
+        is_online: detail.is_online,
+        run: detail.run.clone(),
+        values: detail.values.clone(),
+        paste: remedy.paste.clone(),
+        risk: remedy.risk,
+    }
+}
+
+/// Returns the prevention advice of a diagnosis, and the built-in procedures that cover it.
+fn prevention(diagnosis: &Diagnosis) -> Vec<String> {
+    let remedies = diagnosis.remedy.iter().filter(|remedy| remedy.detail.kind == RemedyKind::Prevention);
+    let related = procedures().iter().filter(|procedure| procedure.rules.contains(&diagnosis.rule));
+    let related = related.map(|procedure| format!("{}: see `galera-rca runbook {}`.", procedure.title, procedure.id));
+    remedies.map(|remedy| remedy.step.clone()).chain(related).collect()
+}
+
+/// Returns what keeps a resolved fault from recurring. No step that restores service is needed any more.
+fn prevention_fix(diagnosis: &Diagnosis) -> FirstFix {
+    let of_kind =
+        |kind| diagnosis.remedy.iter().find(|remedy| remedy.detail.kind == kind && remedy.risk != Risk::DataLoss);
+    if let Some(remedy) = of_kind(RemedyKind::Prevention).or_else(|| of_kind(RemedyKind::Investigate)) {
+        let lines = remedy.paste.lines().map(str::to_owned).collect();
+        return FirstFix { text: remedy.step.clone(), risk: remedy.risk, lines };
+    }
+    let text = match of_kind(RemedyKind::Fix) {
+        Some(fix) => {
+            let step = fix.detail.then.as_ref().map_or(&fix.step, |then| &then.fix_text);
+            format!("If the cause has not been fixed yet: {step}")
+        }
+        None => "Nothing is left to repair.".to_owned(),
+    };
+    FirstFix { text, risk: Risk::None, lines: Vec::new() }
+}

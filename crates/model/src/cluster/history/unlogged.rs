@@ -1,0 +1,157 @@
+//! Completes a history with what the replay of the logs cannot show, because the lines that led to it are missing.
+//!
+//! Logs are rotated, and users often pass those of only some nodes. A state file, a status snapshot or a vote in the log
+//! of a peer can then still show that a node outside the cluster may have writes that the cluster lacks.
+
+use galera_rca_log::parse::event::Gtid;
+
+use super::{DataHistory, Divergence, Doubt, NodeData, Reason, SavedPosition, Standing, Writes};
+use crate::cluster::votes::Ballot;
+use crate::cluster::{ClusterModel, NodeHistory};
+use crate::identity::id::is_nil_uuid;
+use crate::ids::ClusterId;
+use crate::state::OperationalState;
+use crate::thresholds::VOTE_TRIGGER_WINDOW;
+
+impl ClusterModel<'_> {
+    /// Returns whether the node was the only data node of its last primary component, according to its log or its state
+    /// file.
+    pub fn was_last_member(&self, node: &NodeHistory<'_>) -> bool {
+        saved_position(self.saved_positions, node.name).is_some_and(|saved| saved.is_marked_safe)
+            || self.was_last_data_node(node.log.as_slice())
+    }
+
+    /// Corrects the standings in the replayed `history` of a cluster. `saved` holds the positions in its state files.
+    pub(super) fn add_unlogged_evidence(&self, cluster: ClusterId, saved: &[SavedPosition], history: &mut DataHistory) {
+        let ballots = if self.nodes().all(NodeHistory::is_serving) { Vec::new() } else { self.votes() };
+        for data in &mut history.nodes {
+            data.is_serving = self.node(cluster, &data.name).is_some_and(NodeHistory::is_serving);
+            data.apply_own_vote(&ballots);
+            // The replay loses track of a member whose log begins after its last view.
+            if data.is_serving && !data.is_member && data.divergence().is_some_and(may_only_be_ahead) {
+                data.standing = Standing::Unknown;
+            }
+        }
+        let (members, others): (Vec<_>, Vec<_>) = self.data_nodes_of(cluster).partition(|node| node.is_serving());
+        // A primary component ends with its last member, so one that runs without that node has been bootstrapped since.
+        let lacks_last_member =
+            others.iter().any(|other| self.was_last_member(other) && !history.is_contained(other.name));
+        for node in others {
+            if history.node(node.name).is_some_and(|data| data.divergence().is_some()) {
+                continue;
+            }
+            if let Some(ballot) = vote_lost_according_to_peers(node, &ballots) {
+                let may_be_right = ballot.has_success_won == Some(false);
+                let reason = Reason::LostVote { is_disputed: may_be_right || ballot.is_tied() };
+                let data = history.mark_unique(node.name, reason, may_be_right);
+                data.outvoted_at = may_be_right.then_some(ballot.gtid.seqno);
+            } else if node.live.status().is_some_and(|status| status.is_inconsistent) {
+                history.mark_unique(node.name, Reason::LostVote { is_disputed: false }, false);
+            } else if members.is_empty() || history.is_contained(node.name) {
+                continue;
+            } else if let Some(reason) = compare_with_snapshots(saved_position(saved, node.name), &members) {
+                history.mark_unique(node.name, reason, true);
+            } else if lacks_last_member {
+                history.mark_unique(node.name, Reason::AheadOfCluster, false);
+            } else if has_left_while_running(node) {
+                history.mark_unique(node.name, Reason::UnexplainedPosition, false);
+            }
+        }
+    }
+}
+
+impl DataHistory {
+    /// Records that a node may have writes that the main component lacks. The node is added if the replay lacks it.
+    fn mark_unique(&mut self, name: &str, reason: Reason, is_likely: bool) -> &mut NodeData {
+        let index = self.nodes.partition_point(|node| node.name.as_str() < name);
+        if self.nodes.get(index).is_none_or(|node| node.name != name) {
+            self.nodes.insert(index, NodeData::unknown(name));
+        }
+        if !self.doubts.iter().any(|doubt| doubt.node() == Some(name)) {
+            self.doubts.push(Doubt::UncomparedData(name.to_owned()));
+            self.doubts.sort();
+        }
+        let node = &mut self.nodes[index];
+        node.standing = Standing::Unique(Divergence { is_likely, ..Divergence::new(reason, Writes::Possible) });
+        node.is_member = false;
+        node
+    }
+}
+
+impl NodeData {
+    fn unknown(name: &str) -> Self {
+        Self {
+            name: name.to_owned(),
+            position: None,
+            is_exact: false,
+            is_unexplained: false,
+            line: None,
+            is_member: false,
+            standing: Standing::Unknown,
+            forks: Vec::new(),
+            outvoted_at: None,
+            vote_table: None,
+            is_serving: false,
+        }
+    }
+
+    /// Adds what the votes of all members show about a vote that the node lost according to its own log.
+    fn apply_own_vote(&mut self, ballots: &[Ballot<'_>]) {
+        let Standing::Unique(Divergence { reason: Reason::LostVote { is_disputed }, .. }) = &mut self.standing else {
+            return;
+        };
+        let Some(ballot) = ballots.iter().rfind(|ballot| ballot.expelled.contains(&self.name.as_str())) else { return };
+        *is_disputed |= ballot.is_tied();
+        self.vote_table = ballot.table.map(str::to_owned);
+    }
+}
+
+/// Returns whether the only sign of a difference is that nothing limits the position of a node.
+fn may_only_be_ahead(divergence: &Divergence) -> bool {
+    matches!(divergence.reason, Reason::AheadOfBootstrap | Reason::AheadOfCluster)
+        && !divergence.is_likely
+        && !divergence.skips_writes
+}
+
+/// Returns the last vote that the node lost, if its own log does not show that and it has not joined since.
+fn vote_lost_according_to_peers<'b>(node: &NodeHistory<'_>, ballots: &'b [Ballot<'b>]) -> Option<&'b Ballot<'b>> {
+    let is_loser = |ballot: &&Ballot<'_>| {
+        ballot.has_success_won.is_some_and(|has_won| ballot.votes.get(node.name) == Some(&!has_won))
+    };
+    let ballot = ballots.iter().rfind(is_loser)?;
+    // A peer that is behind logs the loser's earlier states after the vote.
+    let settled_at = ballot.at.map(|at| at + VOTE_TRIGGER_WINDOW);
+    let has_joined = node.intervals.iter().any(|interval| {
+        (interval.state.is_available() || interval.state == OperationalState::Joining) && interval.start.at > settled_at
+    });
+    if has_joined || ballot.expelled.contains(&node.name) {
+        return None;
+    }
+    Some(ballot)
+}
+
+/// Compares a state file with the snapshots that `collect` took of the `members`, and returns how it differs.
+fn compare_with_snapshots(saved: Option<&SavedPosition>, members: &[&NodeHistory<'_>]) -> Option<Reason> {
+    let Gtid { uuid, seqno } = saved?.gtid;
+    let statuses = members.iter().filter_map(|member| member.live.status());
+    // A desynced member may be behind its cluster.
+    let current = statuses.filter(|status| status.state == OperationalState::Synced && status.follows_logs);
+    let most_advanced = current.max_by_key(|status| status.seqno)?;
+    let cluster_seqno = most_advanced.seqno?;
+    if uuid != *most_advanced.state_uuid.as_deref()? {
+        // The first view of a new history has the seqno 1.
+        return (!(0..=1).contains(&seqno)).then_some(Reason::OtherUuid);
+    }
+    (seqno > cluster_seqno).then_some(Reason::AheadOfCluster)
+}
+
+/// Returns whether the node's server runs outside its cluster. The usual reason for that is that its data differs.
+fn has_left_while_running(node: &NodeHistory<'_>) -> bool {
+    let has_own_evidence = node.log.is_some() || node.live.status().is_some();
+    has_own_evidence && node.present_state() == Some(OperationalState::Disconnected)
+}
+
+/// Returns the node's `grastate.dat`, unless it has no history. A new one has the all-zero UUID and is marked as safe.
+fn saved_position<'s>(saved: &'s [SavedPosition], name: &str) -> Option<&'s SavedPosition> {
+    saved.iter().find(|file| file.node == name).filter(|file| !is_nil_uuid(&file.gtid.uuid))
+}

@@ -1,0 +1,150 @@
+//! Decides in which state each node is at the end of the evidence.
+//!
+//! A log can prove that its server ended, but never that it is still running. A node that was available at the end of
+//! its log is therefore `Unknown` unless something else shows that it is alive.
+
+use galera_rca_log::keyword_enum;
+
+use super::live::ProcessProbe;
+use super::{Basis, ClusterModel, NodeHistory, StateInterval};
+use crate::log::Log;
+use crate::state::OperationalState;
+
+keyword_enum! {
+    /// Evidence that a server is still alive. The content of its own log can never prove that.
+    pub enum Liveness {
+        /// Its process runs on this machine.
+        Process,
+        /// Its log file is still growing.
+        GrowingLog,
+        /// Another member would have logged the loss of this node, and has not.
+        Peer,
+        /// It answered a status query.
+        Status,
+    }
+}
+
+/// What the evidence proves about the state of one node at its end.
+#[derive(Clone, Copy, Debug)]
+pub struct PresentState {
+    pub state: OperationalState,
+    /// If `state` is `Unknown`, the last state that the node was seen in.
+    pub last_state: Option<OperationalState>,
+    pub alive: Option<Liveness>,
+    /// The node's own log or status is among the inputs.
+    pub has_own_evidence: bool,
+    /// The number of lines that journald dropped after the last logged state.
+    pub suppressed_lines: Option<u64>,
+    /// The server may have ended or changed its state since its last line, which only a command on the node can show.
+    pub needs_check: bool,
+}
+
+impl PresentState {
+    /// Creates a state that the node's own evidence proves.
+    pub fn new(state: OperationalState) -> Self {
+        Self {
+            state,
+            last_state: None,
+            alive: None,
+            has_own_evidence: true,
+            suppressed_lines: None,
+            needs_check: false,
+        }
+    }
+}
+
+impl NodeHistory<'_> {
+    /// Returns the last state, unless it comes from a log whose lines are in reverse order. `log` is the node's own.
+    pub fn reliable_state(&self, log: &Log) -> Option<&StateInterval> {
+        self.current().filter(|current| !log.is_reversed() || current.basis == Basis::Live)
+    }
+}
+
+impl<'a> ClusterModel<'a> {
+    /// Iterates over the nodes about which there is any evidence, with their states, ordered by cluster and name.
+    pub fn present_states(&self) -> impl Iterator<Item = (&NodeHistory<'a>, PresentState)> {
+        let states = self.present_states.get_or_init(|| self.decide_present_states());
+        self.nodes().zip(states).filter_map(|(node, state)| Some((node, (*state)?)))
+    }
+
+    fn decide_present_states(&self) -> Vec<Option<PresentState>> {
+        let confirmed = self.confirmed_by_peers();
+        let mut states = Vec::new();
+        for node in self.nodes() {
+            states.push(match (self.log_of(node), node.live.status()) {
+                (Some(log), _) => Some(self.state_with_log(node, log, confirmed.contains(&(node.cluster, node.name)))),
+                (None, Some(status)) => {
+                    Some(PresentState { alive: Some(Liveness::Status), ..PresentState::new(status.state) })
+                }
+                (None, None) if node.live.is_not_running() => {
+                    Some(PresentState { has_own_evidence: false, ..PresentState::new(OperationalState::Down) })
+                }
+                (None, None) => None,
+            });
+        }
+        // The state in which the peers last saw a node holds only if one of them would have logged a change.
+        let is_watched = states.iter().flatten().any(|known| known.state.is_available());
+        for (node, state) in self.nodes().zip(&mut states).filter(|(_, state)| state.is_none()) {
+            let Some(current) = node.current() else { continue };
+            let seen = PresentState { has_own_evidence: false, ..PresentState::new(current.state) };
+            let has_departed = matches!(seen.state, OperationalState::Unreachable | OperationalState::Disconnected);
+            *state = Some(if has_departed || is_watched {
+                seen
+            } else {
+                PresentState { state: OperationalState::Unknown, last_state: Some(seen.state), ..seen }
+            });
+        }
+        states
+    }
+
+    /// Returns the last state of a node whose server log is `log`, whether or not that state still holds.
+    fn logged_state(&self, node: &NodeHistory<'_>, log: &Log) -> PresentState {
+        let Some(current) = node.reliable_state(log) else { return PresentState::new(OperationalState::Unknown) };
+        let (mut logged, source) = (PresentState::new(current.state), &self.logs[current.start.log]);
+        match (current.state, current.process.and_then(|index| source.process(index))) {
+            (OperationalState::Synced, _) if !log.is_member() => logged.state = OperationalState::Standalone,
+            (OperationalState::Unknown, Some(process)) => {
+                logged.suppressed_lines = source.hidden_state(process).map(|(_, lines)| lines);
+            }
+            (OperationalState::Joining | OperationalState::Disconnected, _) if current.basis == Basis::PeerLog => {
+                logged.alive = Some(Liveness::Peer);
+            }
+            _ => {}
+        }
+        logged
+    }
+
+    /// Changes an available state to `Unknown` unless there is a sign that the server is alive. `is_watched` means that
+    /// a running peer would have logged the loss of the node.
+    fn state_with_log(&self, node: &NodeHistory<'_>, log: &Log, is_watched: bool) -> PresentState {
+        let logged = self.logged_state(node, log);
+        if node.live.status().is_some() {
+            return PresentState { alive: Some(Liveness::Status), ..logged };
+        }
+        if logged.alive.is_some() || logged.state.has_ended() {
+            return logged;
+        }
+        let has_logged_state = logged.state != OperationalState::Unknown;
+        let is_member = logged.state.is_available() || !has_logged_state;
+        let is_log_complete = logged.suppressed_lines.is_none();
+        // Each sign of life, and whether it also shows that the last logged state still holds.
+        let (alive, is_state_current) = match node.live.probe {
+            _ if log.is_growing && is_log_complete => (Some(Liveness::GrowingLog), true),
+            _ if is_member && is_watched && is_log_complete => (Some(Liveness::Peer), true),
+            Some(ProcessProbe::WritesLog) => (Some(Liveness::Process), has_logged_state),
+            Some(ProcessProbe::GrowingLog) => (Some(Liveness::GrowingLog), is_log_complete),
+            Some(ProcessProbe::Running) => (Some(Liveness::Process), false),
+            None => (None, false),
+        };
+        if is_state_current || (alive.is_some() && !is_member) {
+            let state = if has_logged_state { logged.state } else { OperationalState::Running };
+            return PresentState { state, alive, ..logged };
+        }
+        let unproven = PresentState { alive, needs_check: true, ..logged };
+        if !is_member || !is_log_complete {
+            return unproven;
+        }
+        let last_state = has_logged_state.then_some(logged.state);
+        PresentState { state: OperationalState::Unknown, last_state, ..unproven }
+    }
+}

@@ -1,0 +1,125 @@
+//! Determines how the latest starts of a node's server went.
+
+use chrono::NaiveDateTime;
+use galera_rca_log::parse::event::Event;
+use galera_rca_log::parse::vocabulary::ProcessEnding;
+
+use super::ClusterModel;
+use crate::ids::LogId;
+use crate::process::ServerProcess;
+
+/// How far the last server process in a log got.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum LastRun {
+    /// No log shows a server process.
+    #[default]
+    Unknown,
+    /// It has been Synced or began before the log, and nothing shows its end.
+    Serving,
+    /// It is running, and has never been Synced.
+    Starting,
+    /// It was started after a crash, and has not been in a primary component yet. `pc.recovery` restores one when all
+    /// members of the saved view are back.
+    AwaitsSavedView {
+        /// The process was given the position of its data.
+        has_position: bool,
+    },
+    /// It was shut down cleanly, which deletes the saved view.
+    Stopped,
+    /// It aborted, crashed or was killed.
+    Died,
+}
+
+/// The latest server processes in one log.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct ServerRuns {
+    pub last: LastRun,
+    /// The cluster time at which the last process started, if the log shows that.
+    pub started_at: Option<NaiveDateTime>,
+    /// The number of consecutive starts that did not reach Synced. After a failure, it includes a start in progress.
+    pub failed_starts: usize,
+    /// The last start was a bootstrap, or was refused as one.
+    pub has_tried_bootstrap: bool,
+    /// The server has not been Synced since it last started an SST script.
+    pub has_interrupted_sst_script: bool,
+    /// The position of the data was recovered after the last run.
+    pub ends_with_recovery: bool,
+}
+
+impl LastRun {
+    /// Returns whether the process is running and has never been Synced.
+    pub fn is_starting(self) -> bool {
+        matches!(self, Self::Starting | Self::AwaitsSavedView { .. })
+    }
+}
+
+impl<'a> ClusterModel<'a> {
+    /// Returns the processes of a log that show server activity, each with its index in the log's list. The lines before
+    /// the first start often come only from a wrapper script.
+    pub fn server_processes(&self, log: LogId) -> Vec<(usize, &'a ServerProcess)> {
+        let mut processes = Vec::from_iter(self.logs[log].processes.iter().enumerate());
+        processes.retain(|&(index, process)| {
+            let has_ended = self.process_end(log, index).0 != ProcessEnding::Running;
+            process.start_seen || process.synced || process.connected.is_some() || has_ended
+        });
+        processes
+    }
+
+    /// Returns the number of consecutive failed starts at the end of a log, as in [`ServerRuns::failed_starts`].
+    pub fn failed_starts(&self, log: LogId) -> usize {
+        let processes = self.server_processes(log).into_iter().rev().filter(|(_, process)| !process.is_auxiliary());
+        let mut starts = processes
+            .take_while(|(_, process)| process.start_seen && !process.synced)
+            .map(|(index, _)| self.process_end(log, index).0)
+            .peekable();
+        // A restart loop is often in the middle of an attempt when its log is read.
+        let is_starting = starts.next_if_eq(&ProcessEnding::Running).is_some();
+        let has_failed = |ending: &ProcessEnding| {
+            !matches!(ending, ProcessEnding::Running | ProcessEnding::Shutdown | ProcessEnding::Unknown)
+        };
+        let failures = starts.take_while(has_failed).count();
+        failures + usize::from(failures > 0 && is_starting)
+    }
+
+    /// Describes the latest server processes in a log.
+    pub fn server_runs(&self, id: LogId) -> ServerRuns {
+        let log = &self.logs[id];
+        let last_start = self.server_processes(id).last().and_then(|(_, process)| process.started);
+        ServerRuns {
+            last: self.last_run(id),
+            started_at: log.cluster_time(last_start.and_then(|start| start.time)),
+            failed_starts: self.failed_starts(id),
+            has_tried_bootstrap: log.has_tried_bootstrap(),
+            has_interrupted_sst_script: log.has_interrupted_sst_script(),
+            ends_with_recovery: log.processes.last().is_some_and(|process| process.ending == ProcessEnding::Recovery),
+        }
+    }
+
+    fn last_run(&self, id: LogId) -> LastRun {
+        let log = &self.logs[id];
+        let mut runs = log.processes.iter().rev().filter(|process| !process.is_auxiliary());
+        let Some(last) = runs.next() else { return LastRun::Unknown };
+        if last.ending == ProcessEnding::Shutdown {
+            return LastRun::Stopped;
+        }
+        if last.ending != ProcessEnding::Running {
+            return LastRun::Died;
+        }
+        if let Some(end) = self.silent_end(id) {
+            return if end.is_lost_by_peers { LastRun::Died } else { LastRun::Unknown };
+        }
+        if last.synced || !last.start_seen {
+            return LastRun::Serving;
+        }
+        // Lines before the first start line, such as those of an entrypoint, do not show that a member ran.
+        let has_restored_view = log.last_process_events().any(|timed| matches!(timed.event, Event::ViewRestored));
+        let follows_crash = runs.next().is_some_and(|previous| {
+            let was_member = previous.synced || (!previous.start_seen && has_restored_view);
+            was_member && !matches!(previous.ending, ProcessEnding::Shutdown | ProcessEnding::Abort)
+        });
+        if last.availability.awaits_first_primary && follows_crash {
+            return LastRun::AwaitsSavedView { has_position: self.final_position(&[id]).stored.is_some() };
+        }
+        LastRun::Starting
+    }
+}

@@ -1,0 +1,284 @@
+//! Determines whether a server runs under systemd, Docker or Kubernetes, and what manages it. The description of its
+//! container decides, or else the user, or else the format, path and content of its log. Commands are adapted to the
+//! result.
+
+use std::collections::BTreeMap;
+
+use crate::facts::LogFact;
+use crate::log::{Log, LogFileStats};
+use galera_rca_log::format::LogFormat;
+use galera_rca_node::container::{Container, Engine, MountSource, OperatorKind, Runtime};
+use galera_rca_node::layout;
+use galera_rca_node::pod::SERVER_CONTAINERS;
+use galera_rca_rules::command::platform::{Platform, Supervisor};
+use galera_rca_rules::table::RuleTable;
+use galera_rca_rules::tables::platform::Manager;
+
+/// The platform that the user has named.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PlatformChoice {
+    Systemd,
+    Pacemaker,
+    Docker,
+    Podman,
+    Kubernetes,
+}
+
+/// Records in each log what the other inputs show about its platform. `containers` has the collected containers with the
+/// names of their nodes.
+pub fn assign_platforms(logs: &mut [Log], containers: &[(&str, &Container)], table: &RuleTable) {
+    let is_agent_rule = |id| table.rule(id).is_some_and(|compiled| compiled.rule.id.starts_with("pacemaker-"));
+    let has_pacemaker = logs.iter().any(|log| {
+        log.facts.get(LogFact::PacemakerLines).is_some()
+            || log.bursts.keys().chain(log.count_only_hits.keys()).any(|id| is_agent_rule(*id))
+    });
+    for log in logs {
+        let inferred = infer_platform(log, None);
+        log.platform = match containers.iter().find(|(node, _)| *node == log.name()) {
+            Some((_, container)) => {
+                Some(platform_of_container(container, containers.iter().map(|(_, other)| *other), &inferred))
+            }
+            None if has_pacemaker && inferred.is_host() => Some(chosen_platform(log, PlatformChoice::Pacemaker)),
+            // Redaction needs the names of the namespace and the StatefulSet.
+            None => (inferred.supervisor == Supervisor::Kubernetes).then_some(inferred),
+        };
+    }
+}
+
+/// Gives the platform that the user has named to all logs whose container was not collected.
+pub fn choose_platform(logs: &mut [Log], containers: &[(&str, &Container)], choice: PlatformChoice) {
+    for log in logs.iter_mut().filter(|log| containers.iter().all(|(node, _)| *node != log.name())) {
+        log.platform = Some(chosen_platform(log, choice));
+    }
+}
+
+/// Returns the platform of a log's server. The default is a host with systemd.
+pub fn detect_platform(log: &Log) -> Platform {
+    log.platform.clone().unwrap_or_else(|| infer_platform(log, None))
+}
+
+/// Returns the platform of each node that has a log or a container, by its name. `is_mysql` applies to containers without
+/// a log. The result is empty if all nodes are hosts, whose commands do not name their node.
+pub fn container_platforms(
+    logs: &[Log],
+    containers: &[(&str, &Container)],
+    is_mysql: bool,
+) -> BTreeMap<String, Platform> {
+    let mut platforms = BTreeMap::from_iter(logs.iter().map(|log| (log.name().to_owned(), detect_platform(log))));
+    let inferred = platforms.values().next().cloned().unwrap_or_else(|| Platform { is_mysql, ..Platform::default() });
+    for (node, container) in containers {
+        let platform = || platform_of_container(container, containers.iter().map(|(_, other)| *other), &inferred);
+        platforms.entry((*node).to_owned()).or_insert_with(platform);
+    }
+    if platforms.values().all(Platform::is_host) { BTreeMap::new() } else { platforms }
+}
+
+/// Returns the platform of one of the `cluster`'s containers. `inferred` says which server runs in it.
+pub fn platform_of_container<'a>(
+    container: &Container,
+    cluster: impl Iterator<Item = &'a Container>,
+    inferred: &Platform,
+) -> Platform {
+    let safe = |name: &String| is_safe_name(name).then(|| name.clone());
+    // Archives of older releases have only the state of a container.
+    let is_described = !container.mounts.is_empty() || !container.args.is_empty();
+    let source = |container: &Container| container.data_mount(None).map(|mount| mount.source.clone());
+    let users = cluster.filter(|other| source(other) == source(container)).count();
+    let common = Platform {
+        target: safe(&container.name),
+        has_own_volume: source(container).is_some() && users == 1,
+        has_bootstrap_flag: is_described.then_some(container.bootstrap_flag.is_some()),
+        is_mysql: inferred.is_mysql,
+        is_arbitrator: inferred.is_arbitrator,
+        ..Platform::default()
+    };
+    match &container.runtime {
+        Runtime::Engine(engine) => Platform {
+            supervisor: Supervisor::Docker,
+            manager: inferred.manager.filter(|manager| *manager == Manager::BitnamiImage),
+            is_podman: engine.engine == Engine::Podman,
+            compose_service: engine.compose.as_ref().and_then(|compose| safe(&compose.service)),
+            is_outside_compose: is_described && engine.compose.is_none(),
+            ..common
+        },
+        Runtime::Kubernetes(pod) => {
+            let mut claims = Vec::new();
+            for mount in &container.mounts {
+                if let MountSource::Claim(claim) = &mount.source {
+                    claims.extend(safe(claim).filter(|claim| !claims.contains(claim)));
+                }
+            }
+            let set = pod.stateful_set.as_ref();
+            let is_in_template = set.is_some_and(|set| set.template_bootstrap_flag.is_some());
+            Platform {
+                supervisor: Supervisor::Kubernetes,
+                manager: pod.operator.as_ref().map(|operator| match operator.kind {
+                    OperatorKind::MariadbOperator => Manager::MariadbOperator,
+                    OperatorKind::Percona => Manager::PerconaOperator,
+                    OperatorKind::Bitnami => Manager::BitnamiChart,
+                }),
+                resource: pod.operator.as_ref().and_then(|operator| safe(&operator.resource)),
+                namespace: safe(&pod.namespace),
+                container: safe(&pod.container),
+                claims: is_described.then_some(claims),
+                updates_on_delete: set.is_some_and(|set| set.updates_on_delete),
+                has_bootstrap_flag: common.has_bootstrap_flag.map(|is_in_pod| is_in_pod || is_in_template),
+                ..common
+            }
+        }
+    }
+}
+
+fn chosen_platform(log: &Log, choice: PlatformChoice) -> Platform {
+    let supervisor = match choice {
+        PlatformChoice::Systemd | PlatformChoice::Pacemaker => Supervisor::Systemd,
+        PlatformChoice::Docker | PlatformChoice::Podman => Supervisor::Docker,
+        PlatformChoice::Kubernetes => Supervisor::Kubernetes,
+    };
+    let platform = infer_platform(log, Some(supervisor));
+    let manager = if choice == PlatformChoice::Pacemaker { Some(Manager::Pacemaker) } else { platform.manager };
+    Platform { is_assumed: false, manager, is_podman: choice == PlatformChoice::Podman, ..platform }
+}
+
+/// Returns the platform as one log shows it. `supervisor` replaces the one that the log suggests.
+fn infer_platform(log: &Log, supervisor: Option<Supervisor>) -> Platform {
+    let is_mysql = match log.facts.get(LogFact::ServerVersion) {
+        Some(version) => {
+            !version.contains("MariaDB") && ["5.", "8.", "9."].iter().any(|series| version.starts_with(series))
+        }
+        None => log.facts.get(LogFact::MysqlLines).is_some(),
+    };
+    let common = Platform { is_assumed: true, is_mysql, is_arbitrator: log.is_arbitrator(), ..Platform::default() };
+    // A log may include system logs of the host, so prefer the last file of the server itself.
+    let files = log.merged_files();
+    let Some(file) = files.iter().rfind(|file| !file.is_optional || file.prefixed_lines > 0).or(files.last()) else {
+        return common;
+    };
+    let is_bitnami = log.facts.get(LogFact::StateDir).is_some_and(|directory| directory.starts_with("/bitnami/"));
+    match supervisor.unwrap_or_else(|| detect_runner(log, file)) {
+        Supervisor::Systemd => {
+            let logs_to_journal = file.format.starts_with("journald");
+            Platform { logs_to_journal, is_assumed: !logs_to_journal && !log.is_collected, ..common }
+        }
+        supervisor @ Supervisor::Docker => Platform {
+            supervisor,
+            manager: is_bitnami.then_some(Manager::BitnamiImage),
+            target: container_argument(file),
+            ..common
+        },
+        supervisor @ Supervisor::Kubernetes => {
+            let container = file
+                .container
+                .clone()
+                .or_else(|| log.facts.get(LogFact::KubectlContainer).map(str::to_owned))
+                .filter(|name| is_safe_name(name) && SERVER_CONTAINERS.contains(&name.as_str()));
+            let namespace = pod_from_path(file).map(|(namespace, _)| namespace).or_else(|| namespace_of_peers(log));
+            let platform = Platform {
+                supervisor,
+                target: pod_name(log, file),
+                namespace: namespace.map(str::to_owned),
+                container,
+                ..common
+            };
+            let (manager, resource) =
+                if is_bitnami { (Some(Manager::BitnamiChart), None) } else { infer_operator(log, &platform) };
+            Platform { manager, resource, ..platform }
+        }
+    }
+}
+
+/// Recognizes an operator by the names that it gives to the cluster and its pods. Also returns its custom resource.
+fn infer_operator(log: &Log, platform: &Platform) -> (Option<Manager>, Option<String>) {
+    let set = platform.stateful_set().map(|(set, _)| set);
+    if log.facts.get(LogFact::ClusterName) == Some("mariadb-operator") {
+        return (Some(Manager::MariadbOperator), set.map(str::to_owned));
+    }
+    let resource = set.and_then(|set| set.strip_suffix("-pxc")).map(str::to_owned);
+    let is_percona = resource.is_some() || platform.container.as_deref() == Some("pxc");
+    (is_percona.then_some(Manager::PerconaOperator), resource)
+}
+
+/// Iterates over the labels of each host name in `wsrep_cluster_address`.
+fn peer_labels(log: &Log) -> impl Iterator<Item = Vec<&str>> {
+    log.facts.get(LogFact::ClusterAddress).unwrap_or_default().split(',').map(|peer| peer.split(['.', ':']).collect())
+}
+
+/// Returns the namespace in a peer name such as `db-1.db.prod.svc.cluster.local`, if all such names agree.
+fn namespace_of_peers(log: &Log) -> Option<&str> {
+    let mut namespaces =
+        peer_labels(log).filter_map(|labels| Some(labels.windows(2).find(|pair| pair[1] == "svc")?[0]));
+    let first = namespaces.next().filter(|name| is_safe_name(name))?;
+    namespaces.all(|other| other == first).then_some(first)
+}
+
+fn detect_runner(log: &Log, file: &LogFileStats) -> Supervisor {
+    let has_format = |formats: &[LogFormat]| formats.iter().any(|transport| transport.name() == file.format);
+    let has_service = log.facts.get(LogFact::ClusterAddress).is_some_and(|peers| peers.contains(".svc"));
+    let is_first_process = log.processes.iter().any(|process| process.pid == Some(1));
+    // A pod is reached as POD.SERVICE, and the service is usually named after the StatefulSet.
+    let has_pod_as_peer = peer_labels(log).any(|labels| match labels[..] {
+        [pod, service, ..] => {
+            is_stateful_set_pod(pod) && pod.rsplit_once('-').is_some_and(|(set, _)| service.starts_with(set))
+        }
+        _ => false,
+    });
+    let is_in_container = file.container.is_some()
+        || layout::container_from_path(&file.path).is_some()
+        || has_format(&[LogFormat::DockerJson, LogFormat::ContainerPrefix])
+        || log.facts.get(LogFact::EntrypointLines).is_some();
+    if file.is_from_pod
+        || has_service
+        || (is_first_process && has_pod_as_peer)
+        || log.facts.get(LogFact::KubectlContainer).is_some()
+        || (has_format(&[LogFormat::OperatorJson]) && is_stateful_set_pod(log.name()))
+        || has_format(&[LogFormat::Cri, LogFormat::FluentBit])
+        || pod_from_path(file).is_some()
+    {
+        Supervisor::Kubernetes
+    } else if is_in_container {
+        Supervisor::Docker
+    } else {
+        Supervisor::Systemd
+    }
+}
+
+fn pod_name(log: &Log, file: &LogFileStats) -> Option<String> {
+    if let Some((_, pod)) = pod_from_path(file) {
+        return Some(pod.to_owned());
+    }
+    let labeled_pod = file.host.as_deref().filter(|name| file.is_from_pod && is_safe_name(name));
+    labeled_pod
+        .or_else(|| [log.name(), &log.stem].into_iter().find(|name| is_stateful_set_pod(name)))
+        .map(str::to_owned)
+}
+
+/// Returns the namespace and pod that the path of a file names, if both are safe to use in a command.
+fn pod_from_path(file: &LogFileStats) -> Option<(&str, &str)> {
+    file.pod_from_path()
+        .or(layout::pod_from_path(&file.path))
+        .filter(|(namespace, pod)| is_safe_name(namespace) && is_safe_name(pod))
+}
+
+/// Returns the `docker` argument that selects the container: its name, its short id, or a subcommand that looks it up.
+fn container_argument(file: &LogFileStats) -> Option<String> {
+    let Some(name) =
+        file.container.as_deref().or(layout::container_from_path(&file.path)).filter(|name| is_safe_name(name))
+    else {
+        let id = file.path.rsplit('/').next()?.split_once("-json.log")?.0.get(..12)?;
+        return is_safe_name(id).then(|| id.to_owned());
+    };
+    // Docker Compose prints the prefix `db-1` for the container `shop-db-1`, so the full name must be looked up.
+    let is_short = file.format == LogFormat::ContainerPrefix.name() && is_stateful_set_pod(&name.replace('_', "-"));
+    Some(if is_short { format!("$(docker ps -lqf name={name})") } else { name.to_owned() })
+}
+
+/// Returns whether a name looks like that of a StatefulSet pod, such as `galera-2`.
+pub fn is_stateful_set_pod(name: &str) -> bool {
+    is_safe_name(name) && name.rsplit_once('-').is_some_and(|(_, number)| number.parse::<u8>().is_ok())
+}
+
+/// Returns whether a name has no shell metacharacters and cannot be mistaken for an option.
+fn is_safe_name(name: &str) -> bool {
+    let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c));
+    is_plain && name.starts_with(|c: char| c.is_ascii_alphanumeric())
+}

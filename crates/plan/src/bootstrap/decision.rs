@@ -1,0 +1,337 @@
+//! Decides which node may be bootstrapped.
+//!
+//! Takes the evidence about all nodes and returns a [`BootstrapDecision`]: either a node, or
+//! every reason why no node can be recommended.
+
+use galera_rca_node::state_file::NIL_STATE_UUID;
+use galera_rca_rules::tables::platform::Operation;
+use galera_rca_text::printable::printable;
+use galera_rca_text::timestamp::ReportTimestamp;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::excluded::ExcludedNode;
+use super::{BootstrapAdvice, BootstrapCandidate, BootstrapEvidence, ProvenPosition, Refusal, SplitSide};
+use crate::shell::Shell;
+use galera_rca_text::quote::node_argument;
+
+/// Schema identifier of the JSON output of the `bootstrap` command.
+pub const SCHEMA: &str = "galera-rca/bootstrap/1";
+
+/// The end of the name of the file into which a position is recovered.
+pub(crate) const RECOVERY_FILE_SUFFIX: &str = "recovered.log";
+
+/// The node to bootstrap, or the reasons why no node is safe to bootstrap.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct BootstrapDecision {
+    /// Identifier and version of this output format.
+    pub schema: &'static str,
+    /// Name of the node that has the complete history. Absent if there is any refusal.
+    pub bootstrap: Option<String>,
+    /// The reasons why no node can be recommended, each with what would resolve it.
+    pub refusals: Vec<Refusal>,
+    /// What is known about each node.
+    pub nodes: Vec<BootstrapCandidate>,
+    /// The nodes that were excluded with `--without`. Transactions that only they have are lost by a bootstrap.
+    pub excluded: Vec<ExcludedNode>,
+    /// The sides of a split brain, each with the seqnos that it has written since the split. Empty if all nodes share
+    /// one history.
+    pub sides: Vec<SplitSide>,
+    /// The names of the arbitrators. Not serialized.
+    #[serde(skip)]
+    pub arbitrators: Vec<String>,
+    /// Whether the inputs may not cover all nodes. Not serialized.
+    #[serde(skip)]
+    pub may_lack_nodes: bool,
+}
+
+impl BootstrapDecision {
+    /// Withdraws the recommendation because an input could not be read to its end. The unread part could contain a
+    /// later start or a split brain.
+    pub fn refuse_for_incomplete_input(&mut self, problem: &str) {
+        let doubt = format!("Some input could not be read: {}.", printable(problem.as_bytes()));
+        self.refuse(Refusal::new(doubt, "the complete file, or omit it. The missing part may show later writes"));
+    }
+
+    /// Adds a refusal and withdraws the recommended node.
+    pub fn refuse(&mut self, refusal: Refusal) {
+        self.refusals.push(refusal);
+        self.bootstrap = None;
+    }
+
+    /// Returns the short form that diagnoses include: the node and the reasons, escaped for display.
+    pub fn summary(&self) -> BootstrapAdvice {
+        let escape = |text: &String| printable(text.as_bytes());
+        let best = self.nodes.iter().find(|node| Some(&node.name) == self.bootstrap.as_ref());
+        let position = best.and_then(|node| node.position.as_ref());
+        let justification = position.map(|position| {
+            format!("all nodes are down, and none is ahead of its seqno, {} (see {})", position.seqno, position.proof)
+        });
+        let reasons = justification.iter().chain(self.refusals.iter().map(|refusal| &refusal.doubt));
+        BootstrapAdvice { node: self.bootstrap.as_ref().map(escape), reasons: reasons.map(escape).collect() }
+    }
+}
+
+/// Chooses the node to bootstrap, or lists every reason why no node can be chosen.
+pub fn decide(evidence: BootstrapEvidence) -> BootstrapDecision {
+    let mut refusals: Vec<Refusal> = split_brain_refusal(&evidence).into_iter().collect();
+    refusals.extend(evidence.divergence_refusals.iter().cloned());
+    let missing_nodes = missing_node_refusals(&evidence);
+    let may_lack_nodes = !missing_nodes.is_empty();
+    refusals.extend(missing_nodes);
+    let best = most_advanced_node(&evidence, &mut refusals);
+    for node in evidence.nodes.iter().filter(|node| !is_provably_not_ahead(node, best)) {
+        refusals.extend(node_refusals(node, is_likely_most_advanced(node, &evidence)));
+    }
+    refusals.extend(evidence.nodes.iter().filter_map(|node| lost_data_refusal(node, best?)));
+    if let Some(copy) = evidence
+        .duplicates
+        .iter()
+        .find(|copy| refusals.is_empty() && best.is_some_and(|best| best.name == copy.original_node))
+    {
+        refusals.push(copy.refusal.clone());
+    }
+    let best = best.filter(|_| refusals.is_empty()).cloned();
+    let BootstrapEvidence { nodes, sides, arbitrators, .. } = evidence;
+    BootstrapDecision {
+        schema: SCHEMA,
+        bootstrap: best.map(|node| node.name),
+        refusals,
+        nodes,
+        excluded: Vec::new(),
+        sides,
+        arbitrators: arbitrators.into_iter().collect(),
+        may_lack_nodes,
+    }
+}
+
+/// Returns a refusal if the cluster had a split brain, so that each side has writes that the others lack.
+fn split_brain_refusal(evidence: &BootstrapEvidence) -> Option<Refusal> {
+    let sides = &evidence.sides;
+    let others = sides.iter().skip(1).flat_map(|side| &side.nodes);
+    let without: Vec<String> = others.map(|name| format!("--without {}", node_argument(name))).collect();
+    let descriptions: Vec<String> = sides.iter().map(describe_side).collect();
+    (!sides.is_empty()).then(|| {
+        Refusal::new(
+            format!(
+                "the cluster has split, and each side has writes that are missing on the others: {}",
+                descriptions.join("; ")
+            ),
+            format!(
+                "a decision on which side to keep. Compare the data as shown below and save the rows that exist \
+                 only on the other sides. Then exclude those nodes, for example with {}",
+                without.join(" ")
+            ),
+        )
+    })
+}
+
+/// Describes one side of a split brain, such as `node1, node2 have seqno 16 to 1406, 2026-11-24 19:26:46 to 2026-11-24
+/// 19:26:57`.
+fn describe_side(side: &SplitSide) -> String {
+    let first = side.after.map(|after| after + 1);
+    let seqnos = match (first, side.until) {
+        (Some(first), Some(until)) if until < first => format!("no writes after seqno {until}"),
+        (Some(first), Some(until)) => format!("seqno {first} to {until}"),
+        (None, Some(until)) => format!("seqno up to {until}"),
+        _ => "an unknown range".to_owned(),
+    };
+    let when = match (side.from.map(ReportTimestamp::format_date_time), side.to.map(ReportTimestamp::format_date_time))
+    {
+        (Some(from), Some(to)) => format!(", {from} to {to}"),
+        (None, Some(to)) => format!(", until {to}"),
+        _ => String::new(),
+    };
+    let verb = if side.nodes.len() == 1 { "has" } else { "have" };
+    format!("{} {verb} {seqnos}{when}", side.nodes.join(", "))
+}
+
+/// Returns refusals for cluster members without any input, and for an unknown cluster size. Inputs that were dropped as
+/// duplicates are then reported too, since they may explain the gap.
+fn missing_node_refusals(evidence: &BootstrapEvidence) -> Vec<Refusal> {
+    let is_accounted_for =
+        |name: &String| evidence.exempt_members.contains(name) || evidence.nodes.iter().any(|node| node.name == *name);
+    let mut refusals: Vec<Refusal> = evidence
+        .members
+        .iter()
+        .filter(|name| !is_accounted_for(name))
+        .map(|name| {
+            let argument = node_argument(name);
+            let ask = format!(
+                "its log, or its grastate.dat as --node {argument}=FILE. If the node is permanently gone or is an \
+                 arbitrator, use --without {argument}"
+            );
+            Refusal::new(
+                format!("there are no files for {name}, a former member that may still be running or have newer data"),
+                ask,
+            )
+        })
+        .collect();
+    let node_count = evidence.nodes.len();
+    match evidence.cluster_size {
+        Some(size) if node_count + evidence.exempt_members.len() < size => {
+            refusals.push(Refusal::new(
+                format!("the cluster has {size} nodes, but the input covers only {node_count}"),
+                "the state files or logs of the other nodes. For an arbitrator, use --without NAME",
+            ));
+        }
+        None if evidence.members.len() + evidence.exempt_members.len() < 2 => {
+            refusals.push(Refusal::new(
+                "the cluster size is unknown".to_owned(),
+                "--size N with the number of nodes, or error logs that go back to when the cluster was running",
+            ));
+        }
+        _ => {}
+    }
+    if !refusals.is_empty() {
+        refusals.extend(evidence.duplicates.iter().map(|copy| copy.refusal.clone()));
+    }
+    refusals
+}
+
+/// Returns the refusals that concern one node: contradictory evidence, a server that may still be running, or an
+/// unknown position. `is_likely_best` adds that the node was the last member.
+fn node_refusals(node: &BootstrapCandidate, is_likely_best: bool) -> Vec<Refusal> {
+    let name = &node.name;
+    let shell = Shell { name: name.clone(), host: node.host(), ..Shell::default() };
+    let mut refusals = Vec::new();
+    if let Some(contradiction) = &node.contradiction {
+        refusals.push(Refusal::new(
+            format!("the files of {name} were captured at different times: {contradiction}"),
+            "fresh copies of the files",
+        ));
+    }
+    let has_data = node.position.as_ref().is_none_or(|position| position.uuid != NIL_STATE_UUID);
+    let may_be_running = node.stopped.is_none() && has_data;
+    if may_be_running {
+        refusals.push(Refusal::with_command(
+            format!("the server on {name} may still be running"),
+            format!(
+                "proof that it has stopped. Run this command on {name}. If the server is down, recover its position \
+                 with the next command, whose output is that proof"
+            ),
+            shell
+                .commands(Operation::IsActive)
+                .pop()
+                .unwrap_or_else(|| shell.commands(Operation::ServiceStatus).concat()),
+        ));
+    }
+    let doubt = match &node.position {
+        Some(_) if !may_be_running => return refusals,
+        Some(position) => format!("the position of {name} may have changed since it was recorded ({})", position.proof),
+        None if is_likely_best => format!(
+            "the position of {name} is unknown. It was the last member of the primary component, so it is probably \
+             the node to bootstrap, but a crash can lose the latest transactions"
+        ),
+        None => format!("the position of {name} is unknown"),
+    };
+    let run = shell.commands_to_file(Operation::RecoverPositionToFile, RECOVERY_FILE_SUFFIX).join("; ");
+    let file = shell.file_name(RECOVERY_FILE_SUFFIX);
+    refusals.push(Refusal::with_command(
+        doubt,
+        format!(
+            "the file that this command writes. Run it on {name} with the server stopped, and pass --node \
+             {}={file}",
+            node_argument(name)
+        ),
+        run,
+    ));
+    refusals
+}
+
+/// Returns whether `node` was the last member of its primary component, and no other node is known to have got further.
+fn is_likely_most_advanced(node: &BootstrapCandidate, evidence: &BootstrapEvidence) -> bool {
+    let highest = |node: &BootstrapCandidate| node.position.as_ref().map(|position| position.seqno).max(node.at_least);
+    evidence.last_members.contains(&node.name)
+        && evidence.sides.is_empty()
+        && evidence.nodes.iter().all(|other| highest(other) <= highest(node))
+}
+
+/// Returns a refusal if `node` has no data now but once reached a higher seqno than `best` has.
+fn lost_data_refusal(node: &BootstrapCandidate, best: &BootstrapCandidate) -> Option<Refusal> {
+    let (name, reached, best_seqno) = (&node.name, node.at_least?, best.position.as_ref()?.seqno);
+    (node.position.as_ref()?.uuid == NIL_STATE_UUID && reached > best_seqno).then(|| {
+        Refusal::new(
+            format!(
+                "{name} has lost its position but had reached seqno {reached}, and {} is only at {best_seqno}",
+                best.name
+            ),
+            format!(
+                "the data directory of {name}, or a backup of it. If those writes are permanently lost, use \
+                 --without {}",
+                node_argument(name)
+            ),
+        )
+    })
+}
+
+/// Returns whether `node` is known to have nothing that `best` lacks, even though its exact position is unknown.
+fn is_provably_not_ahead(node: &BootstrapCandidate, best: Option<&BootstrapCandidate>) -> bool {
+    let Some(position) = best.and_then(|best| best.position.as_ref()) else { return false };
+    let at_most = node.at_most.filter(|_| node.position.is_none() && node.stopped.is_some());
+    node.history.as_ref() == Some(&position.uuid) && at_most.is_some_and(|max_seqno| max_seqno <= position.seqno)
+}
+
+/// Returns the node with the highest seqno. Ties go to the node with `safe_to_bootstrap: 1`, then to the first name.
+///
+/// Returns `None` if no node has a known position with data, if the history UUIDs differ, or if the `safe_to_bootstrap`
+/// flags do not fit the positions. The reason is added to `refusals`, unless it is an unknown position, which
+/// [`node_refusals`] reports.
+fn most_advanced_node<'a>(
+    evidence: &'a BootstrapEvidence,
+    refusals: &mut Vec<Refusal>,
+) -> Option<&'a BootstrapCandidate> {
+    let with_data: Vec<(&BootstrapCandidate, &ProvenPosition)> = evidence
+        .nodes
+        .iter()
+        .filter_map(|node| Some((node, node.position.as_ref()?)))
+        .filter(|(_, position)| position.uuid != NIL_STATE_UUID)
+        .collect();
+    let Some((_, first)) = with_data.first() else {
+        if evidence.nodes.iter().all(|node| node.position.is_some()) {
+            refusals.push(Refusal::new("no node has any data".to_owned(), "a backup, or the correct data directories"));
+        }
+        return None;
+    };
+    if let Some((other, position)) = with_data.iter().find(|(_, position)| position.uuid != first.uuid) {
+        refusals.push(Refusal::new(
+            format!(
+                "{} has a different history ({}) from {} ({})",
+                other.name, position.uuid, with_data[0].0.name, first.uuid
+            ),
+            "a decision on which of the two clusters to keep. Exclude each node of the other one with --without NAME; \
+             its data will be lost",
+        ));
+        return None;
+    }
+    let highest = with_data.iter().map(|(_, position)| position.seqno).max()?;
+    let marked: Vec<&(&BootstrapCandidate, &ProvenPosition)> =
+        with_data.iter().filter(|(node, _)| node.marked_safe == Some(true)).collect();
+    // The `safe_to_bootstrap` flag is only a substitute for logs. If every node has a log, the positions decide.
+    let all_have_logs = evidence.nodes.iter().all(|node| node.has_log);
+    if !all_have_logs && (marked.len() > 1 || marked.iter().any(|(_, position)| position.seqno < highest)) {
+        let names: Vec<&str> = marked.iter().map(|(node, _)| node.name.as_str()).collect();
+        refusals.push(Refusal::new(
+            format!("safe_to_bootstrap is 1 on {}, which contradicts the positions", names.join(", ")),
+            "fresh copies of the state files of all nodes. Also find out who changed the flag",
+        ));
+        return None;
+    }
+    // The last node to shut down cleanly gets `safe_to_bootstrap: 1`, unless the last nodes left simultaneously. If no
+    // node has the flag, a state file may be stale or another node may have been last. Only the logs of all nodes rule
+    // that out.
+    let unmarked = with_data.iter().all(|(node, position)| position.clean && node.marked_safe == Some(false));
+    if unmarked && !all_have_logs {
+        // A node with an unknown position may have been the last to leave. It gets its own refusal.
+        if evidence.nodes.iter().any(|node| node.position.is_none()) {
+            return None;
+        }
+        refusals.push(Refusal::new(
+            "all nodes shut down cleanly, but none is marked as the last one to leave".to_owned(),
+            "fresh copies of the state files, including those of any other nodes, or the logs of all nodes",
+        ));
+        return None;
+    }
+    let best = with_data.iter().filter(|(_, position)| position.seqno == highest);
+    best.max_by_key(|(node, _)| (node.marked_safe == Some(true), std::cmp::Reverse(&node.name))).map(|(node, _)| *node)
+}

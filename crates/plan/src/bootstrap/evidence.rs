@@ -1,0 +1,464 @@
+//! Combines `grastate.dat` files, `--wsrep-recover` output and error logs into the evidence for a bootstrap decision.
+//!
+//! A position counts only for the node that it came from, and only if nothing shows that the node kept running
+//! afterward. Conflicts are not errors: they are recorded in the result and later become refusals.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use chrono::NaiveDateTime;
+use galera_rca_log::parse::event::Gtid;
+use galera_rca_log::parse::vocabulary::ProcessEnding;
+use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::cluster::arbitrator;
+use galera_rca_model::cluster::history::SavedPosition;
+use galera_rca_model::cluster::history::splits::{StoppedNode, split_sides};
+use galera_rca_model::cluster::sightings::PeerSighting;
+use galera_rca_model::ids::{LogId, logs_with_ids};
+use galera_rca_model::log::Log;
+use galera_rca_node::container::Container;
+use galera_rca_node::state_file::{NIL_STATE_UUID, SavedState};
+use galera_rca_rules::command::platform::Platform;
+use galera_rca_text::printable::printable;
+use galera_rca_text::timestamp::ReportTimestamp;
+
+use super::candidate::{candidate_from_logs, node_name, proven_position};
+use super::split_brain::{lost_vote_refusal, suspected_split_refusals, unverified_data_refusal};
+use super::{BootstrapCandidate, BootstrapEvidence, DuplicateInput, ProvenPosition, Refusal};
+use galera_rca_model::platform::{detect_platform, platform_of_container};
+
+/// Device and inode number of a file. Two paths with the same ID are the same file.
+pub type FileId = (u64, u64);
+
+/// The inputs of a bootstrap decision other than the logs.
+#[derive(Debug, Default)]
+pub struct BootstrapInputs<'a> {
+    pub state_files: Vec<NodeStateFile>,
+    /// Number of nodes, as given by the user or listed in a `gvwstate.dat`.
+    pub cluster_size: Option<usize>,
+    /// Nodes that the user excluded with `--without` because they are permanently gone.
+    pub excluded_nodes: &'a [String],
+    /// The file ID of each input, keyed by its path as given.
+    pub file_ids: BTreeMap<String, FileId>,
+    /// The collected containers, with the names of their nodes.
+    pub containers: &'a [(&'a str, &'a Container)],
+}
+
+/// The `grastate.dat` of one node.
+#[derive(Clone, Debug)]
+pub struct NodeStateFile {
+    pub node_name: String,
+    pub path: String,
+    pub state: SavedState,
+}
+
+impl NodeStateFile {
+    /// Returns the position in the form that the cluster model takes.
+    pub fn saved_position(&self) -> SavedPosition {
+        let gtid = Gtid { uuid: self.state.uuid.as_str().into(), seqno: self.state.seqno };
+        SavedPosition { node: self.node_name.clone(), gtid, is_marked_safe: self.state.safe_to_bootstrap == Some(true) }
+    }
+}
+
+/// A `grastate.dat` or the output of `--wsrep-recover`: evidence of a node's final position other than its error log.
+struct PositionSource {
+    /// What this source alone shows about the node.
+    node: BootstrapCandidate,
+    path: String,
+    /// When the recovery ran. `None` for a state file, which has no timestamp.
+    recovered_at: Option<NaiveDateTime>,
+    /// Process ID of the server that ran the recovery.
+    recovery_pid: Option<u64>,
+    /// The UUID in a state file. If it is all zeros, the data may be either gone or intact.
+    saved_uuid: Option<String>,
+}
+
+/// What is known about a node from its logs and from the sources that have been merged so far.
+#[derive(Default)]
+struct NodeEvidence {
+    node: BootstrapCandidate,
+    /// Whether nothing shows that the last server process has ended.
+    may_be_running: bool,
+    /// Whether the last process that was a cluster member shut down cleanly, and therefore saved its position.
+    shut_down_cleanly: bool,
+    /// Whether the log ends with a start that never joined, which resets the seqno in the state file.
+    has_failed_start: bool,
+    /// Whether the log ends with a position recovery, which reads the data but does not update the state file.
+    ends_with_recovery: bool,
+    /// Whether the node was the only member of its last view, which makes Galera set `safe_to_bootstrap`.
+    was_only_member: bool,
+    /// The position that the node logged at its clean shutdown. It is used if no source has a position.
+    shutdown_position: Option<ProvenPosition>,
+    /// Time of the last log line by the clock of the node's own host.
+    end_local_time: Option<NaiveDateTime>,
+    /// When the last server process started, by the same clock, if it has never been in a primary component. It has not
+    /// changed the data since then.
+    waiting_since: Option<NaiveDateTime>,
+    /// Whether `collect` has found no server process, or a container that is not running. That is newer than the log.
+    was_seen_stopped: bool,
+}
+
+/// Builds the evidence about all nodes from the model and the inputs, leaving out excluded nodes and duplicate inputs.
+pub fn gather_evidence(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>) -> BootstrapEvidence {
+    let logs = model.logs();
+    let is_excluded = |name: &str| inputs.excluded_nodes.iter().any(|excluded| excluded == name);
+    let aliases = node_aliases(logs);
+    let resolve_alias = |member: &str| aliases.get(member).cloned().unwrap_or_else(|| member.to_owned());
+    let members: BTreeSet<String> =
+        logs.iter().flat_map(|log| log.identity.member_names()).map(resolve_alias).collect();
+    let mut arbitrators: BTreeSet<String> = members.get(arbitrator::DEFAULT_NAME).cloned().into_iter().collect();
+    let mut recoveries = Vec::new();
+    let mut by_name: BTreeMap<String, Vec<LogId>> = BTreeMap::new();
+    for (id, log) in logs_with_ids(logs).filter(|(_, log)| log.is_member() && log.has_events()) {
+        let name = node_name(log);
+        if log.is_arbitrator() {
+            arbitrators.insert(name);
+        } else if is_excluded(&name) {
+            continue;
+        } else if log.is_only_recovery() {
+            recoveries.push(id);
+        } else {
+            by_name.entry(name).or_default().push(id);
+        }
+    }
+    let mut copies = Vec::new();
+    remove_duplicate_logs(&mut by_name, logs, inputs, &mut copies);
+    by_name.values_mut().for_each(|own_logs| own_logs.sort_by_key(|&id| logs[id].end_time()));
+
+    let node_logs: Vec<LogId> = by_name.values().flatten().copied().collect();
+    let sightings = model.last_sightings(&node_logs).into_iter();
+    let last_sightings: BTreeMap<String, PeerSighting> =
+        sightings.map(|(name, sighting)| (printable(name.as_bytes()), sighting)).collect();
+    let mut states = BTreeMap::new();
+    for (name, own_logs) in &by_name {
+        let mut state = state_from_logs(model, own_logs);
+        if let Some(sighting) = last_sightings.get(name) {
+            invalidate_if_stale(&mut state, sighting, own_logs, logs);
+        }
+        states.insert(name.clone(), state);
+    }
+
+    let inferred = logs.first().map(|log| detect_platform(log).without_target()).unwrap_or_default();
+    for (node, container) in
+        inputs.containers.iter().copied().filter(|(node, _)| !is_excluded(node) && !arbitrators.contains(*node))
+    {
+        let name = printable(node.as_bytes());
+        let state = states.entry(name.clone()).or_insert_with(|| state_from_sighting(last_sightings.get(&name)));
+        state.node.name = name;
+        state.node.platform =
+            platform_of_container(container, inputs.containers.iter().map(|(_, other)| *other), &inferred);
+        if container.is_stopped() {
+            state.node.stopped.get_or_insert_with(|| "its container is not running".to_owned());
+            (state.was_seen_stopped, state.may_be_running) = (true, false);
+        }
+    }
+
+    let state_files =
+        inputs.state_files.iter().filter(|saved| !is_excluded(&saved.node_name)).map(|saved| PositionSource {
+            node: BootstrapCandidate::from_state_file(&saved.state, saved.node_name.clone(), &saved.path),
+            path: saved.path.clone(),
+            recovered_at: None,
+            recovery_pid: None,
+            saved_uuid: Some(saved.state.uuid.clone()),
+        });
+    let recovered = recoveries.into_iter().map(|id| PositionSource {
+        node: BootstrapCandidate { has_log: false, ..state_from_logs(model, &[id]).node },
+        path: logs[id].files.first().map_or_else(String::new, |file| file.path.clone()),
+        recovered_at: logs[id].last_time.map(|time| time.utc_or_local()),
+        recovery_pid: logs[id].processes.last().and_then(|process| process.pid),
+        saved_uuid: None,
+    });
+    let mut sources: Vec<PositionSource> = state_files.chain(recovered).collect();
+    sources.sort_by(|left, right| {
+        (&left.node.name, left.recovered_at, &left.path).cmp(&(&right.node.name, right.recovered_at, &right.path))
+    });
+    remove_duplicate_sources(&mut sources, &states, inputs, &mut copies);
+    for source in sources {
+        let state = states
+            .entry(source.node.name.clone())
+            .or_insert_with(|| state_from_sighting(last_sightings.get(&source.node.name)));
+        merge_source(state, source);
+    }
+
+    let mut nodes = Vec::new();
+    let mut last_members = BTreeSet::new();
+    for NodeEvidence { mut node, shutdown_position, .. } in states.into_values() {
+        if node.position.is_none() && node.contradiction.is_none() && node.stopped.is_some() {
+            node.position = shutdown_position;
+        }
+        if by_name.get(&node.name).is_some_and(|own_logs| model.was_last_data_node(own_logs)) {
+            last_members.insert(node.name.clone());
+        }
+        nodes.push(node);
+    }
+    let no_logs = Vec::new();
+    let mut saved: Vec<SavedPosition> = inputs.state_files.iter().map(NodeStateFile::saved_position).collect();
+    // The output of a position recovery may not be among the logs that the history attributes to its node.
+    for node in &nodes {
+        let Some(position) = &node.position else { continue };
+        let last_log = by_name.get(&node.name).and_then(|own_logs| own_logs.last());
+        let name = last_log.map_or(node.name.as_str(), |&id| logs[id].name());
+        saved.push(SavedPosition { node: name.to_owned(), gtid: position.gtid(), is_marked_safe: false });
+    }
+    let histories = model.data_histories_with(&saved);
+    let mut candidates = Vec::new();
+    for node in &nodes {
+        let own_logs = by_name.get(&node.name).unwrap_or(&no_logs);
+        let data = histories.iter().find_map(|(cluster, history)| match own_logs.last() {
+            Some(&id) => history.node(logs[id].name()).filter(|_| logs[id].cluster == *cluster),
+            None => history.node(&node.name),
+        });
+        let position = node.position.as_ref().map(ProvenPosition::gtid);
+        candidates.push(StoppedNode { name: &node.name, logs: own_logs, position, data });
+    }
+    let sides = split_sides(&candidates, model, inputs.excluded_nodes);
+    let mut divergence_refusals =
+        if sides.is_empty() { suspected_split_refusals(&candidates, model, &last_sightings) } else { Vec::new() };
+    divergence_refusals.extend(candidates.iter().filter_map(lost_vote_refusal));
+    divergence_refusals.extend(unverified_data_refusal(&candidates));
+    let exempt =
+        arbitrators.iter().chain(inputs.excluded_nodes).filter(|name| !nodes.iter().any(|node| node.name == **name));
+    BootstrapEvidence {
+        exempt_members: exempt.cloned().collect(),
+        members: members.into_iter().filter(|name| !is_excluded(name)).collect(),
+        cluster_size: inputs
+            .cluster_size
+            // A rotated log may name fewer members than its views have, or only its own node.
+            .or_else(|| logs.iter().filter_map(Log::largest_primary_view).max())
+            .or_else(|| configured_pod_count(logs, inputs.containers)),
+        arbitrators,
+        duplicates: copies,
+        sides: sides.into_iter().map(Into::into).collect(),
+        divergence_refusals,
+        last_members,
+        nodes,
+    }
+}
+
+/// Returns the number of collected pods if the logs show a `wsrep_cluster_address` with several peers, and none but
+/// these pods. The log of a new pod has no view of the cluster.
+fn configured_pod_count(logs: &[Log], containers: &[(&str, &Container)]) -> Option<usize> {
+    let pods = Vec::from_iter(containers.iter().map(|(_, container)| *container).filter(|pod| pod.pod().is_some()));
+    let addresses = BTreeSet::from_iter(logs.iter().flat_map(Log::configured_peers));
+    let names = BTreeSet::from_iter(addresses.iter().filter_map(|address| address.split(['.', ':']).next()));
+    // Two addresses with one pod name may be in different namespaces.
+    let are_collected =
+        names.len() == addresses.len() && names.iter().all(|name| pods.iter().any(|pod| pod.name == *name));
+    (names.len() > 1 && are_collected).then_some(pods.len())
+}
+
+/// Returns the initial state of the node that wrote `own_logs`, which must be ordered oldest first.
+fn state_from_logs(model: &ClusterModel<'_>, own_logs: &[LogId]) -> NodeEvidence {
+    let position = model.final_position(own_logs);
+    let node = candidate_from_logs(model, own_logs, &position);
+    let end_times = own_logs.iter().filter_map(|&id| model.logs()[id].last_time);
+    let last_process = own_logs.last().and_then(|&id| model.logs()[id].last_process());
+    let is_silent = own_logs.last().is_some_and(|&id| model.silent_end(id).is_some());
+    let waiting =
+        last_process.filter(|process| !is_silent && process.is_running() && process.availability.awaits_first_primary);
+    NodeEvidence {
+        waiting_since: waiting.and_then(|process| Some(process.started.as_ref()?.time?.utc_or_local())),
+        was_seen_stopped: own_logs.iter().filter_map(|&id| model.node_of_log(id)).any(|own| own.live.is_not_running()),
+        may_be_running: node.stopped.is_none(),
+        shut_down_cleanly: position.left_cleanly,
+        has_failed_start: position.has_failed_start,
+        ends_with_recovery: model.server_exit(own_logs).is_some_and(|exit| exit.ending == ProcessEnding::Recovery),
+        was_only_member: position.was_only_member,
+        shutdown_position: position.at_shutdown.as_ref().map(|logged| proven_position(model, logged)),
+        end_local_time: end_times.map(|time| time.utc_or_local()).max(),
+        node,
+    }
+}
+
+/// Maps the names that nodes use for themselves in their logs to the names that the user gave them.
+fn node_aliases(logs: &[Log]) -> BTreeMap<String, String> {
+    let aliases_of = |log: &'_ Log| {
+        let display_name = node_name(log);
+        log.identity.own_names().map(|fact| (fact.value.clone(), display_name.clone())).collect::<Vec<_>>()
+    };
+    logs.iter().rev().flat_map(aliases_of).collect()
+}
+
+/// Removes nodes whose log is also given under an alphabetically earlier name, and records them in `copies`.
+fn remove_duplicate_logs(
+    by_name: &mut BTreeMap<String, Vec<LogId>>,
+    logs: &[Log],
+    inputs: &BootstrapInputs<'_>,
+    copies: &mut Vec<DuplicateInput>,
+) {
+    let names: Vec<String> = by_name.keys().cloned().collect();
+    for (index, name) in names.iter().enumerate() {
+        let is_copy = |other: &&String| {
+            let pairs = by_name[*other]
+                .iter()
+                .flat_map(|other_log| by_name[name].iter().map(move |log| (&logs[*other_log], &logs[*log])));
+            pairs
+                .into_iter()
+                .any(|(other_log, log)| share_a_file(other_log, log, inputs) || share_identity_line(other_log, log))
+        };
+        if let Some(first) = names[..index].iter().filter(|other| by_name.contains_key(*other)).find(is_copy) {
+            let doubt = Refusal::new(
+                format!("the logs of {first} and {name} are from the same node"),
+                format!("the actual log of {name}. If there is no such node, omit the file"),
+            );
+            copies.push(DuplicateInput { original_node: first.clone(), refusal: doubt });
+            by_name.remove(name);
+        }
+    }
+}
+
+fn share_a_file(log: &Log, other: &Log, inputs: &BootstrapInputs<'_>) -> bool {
+    let ids = |source: &Log| {
+        source.files.iter().filter_map(|file| inputs.file_ids.get(&file.path)).copied().collect::<Vec<_>>()
+    };
+    let other_ids = ids(other);
+    ids(log).iter().any(|id| other_ids.contains(id))
+}
+
+/// Returns whether both logs contain the same line, timestamp included, in which a server prints its own UUID.
+fn share_identity_line(log: &Log, other: &Log) -> bool {
+    log.identity
+        .own_ids()
+        .any(|own_id| other.identity.own_ids().any(|fact| own_id.first_line.text == fact.first_line.text))
+}
+
+/// Removes sources that are, or may be, copies of another node's source, so that a copy does not count as a second
+/// node. The removed ones are recorded in `copies`.
+fn remove_duplicate_sources(
+    sources: &mut Vec<PositionSource>,
+    states: &BTreeMap<String, NodeEvidence>,
+    inputs: &BootstrapInputs<'_>,
+    copies: &mut Vec<DuplicateInput>,
+) {
+    let has_log = |source: &PositionSource| states.contains_key(&source.node.name);
+    // A node with its own log or container certainly exists, so its sources take precedence.
+    sources.sort_by_key(|source| !has_log(source));
+    let mut distinct: Vec<PositionSource> = Vec::new();
+    for source in std::mem::take(sources) {
+        let id = |candidate: &PositionSource| inputs.file_ids.get(&candidate.path).copied();
+        let position_of = |candidate: &PositionSource| {
+            candidate.node.position.as_ref().map(|position| (position.uuid.clone(), position.seqno))
+        };
+        let is_copy = |other: &&PositionSource| {
+            let is_same_file = id(other).is_some() && id(other) == id(&source);
+            let alike = position_of(other) == position_of(&source) && other.node.marked_safe == source.node.marked_safe;
+            let alike = alike && (other.recovered_at, other.recovery_pid) == (source.recovered_at, source.recovery_pid);
+            // Two files with `safe_to_bootstrap: 1` are reported as a contradiction, not as copies.
+            let alike = alike && source.node.marked_safe != Some(true);
+            let has_seqno = source.node.position.as_ref().is_some_and(|position| position.seqno >= 0);
+            other.node.name != source.node.name && (is_same_file || (alike && has_seqno && !has_log(&source)))
+        };
+        let Some(first) = distinct.iter().find(is_copy) else {
+            distinct.push(source);
+            continue;
+        };
+        let (name, other) = (&source.node.name, &first.node.name);
+        let doubt = Refusal::new(
+            format!(
+                "{} and {} are identical, so both may be from the same node, {other} or {name}",
+                first.path, source.path
+            ),
+            format!("the log of {name}, to confirm that it is a separate node. If the file is a copy, omit it"),
+        );
+        copies.push(DuplicateInput { original_node: other.clone(), refusal: doubt });
+    }
+    *sources = distinct;
+}
+
+/// Returns the initial state of a node that has no log of its own, based on what its peers logged.
+fn state_from_sighting(sighting: Option<&PeerSighting>) -> NodeEvidence {
+    let Some(sighting) = sighting else { return NodeEvidence::default() };
+    NodeEvidence {
+        node: BootstrapCandidate { at_least: sighting.seqno, ..BootstrapCandidate::default() },
+        may_be_running: true,
+        shut_down_cleanly: true,
+        end_local_time: Some(sighting.at),
+        ..NodeEvidence::default()
+    }
+}
+
+/// Discards what `own_logs` show, and records a contradiction, if a peer saw the node as a member after they end.
+fn invalidate_if_stale(state: &mut NodeEvidence, sighting: &PeerSighting, own_logs: &[LogId], logs: &[Log]) {
+    let end = own_logs.iter().filter_map(|&id| logs[id].end_time()).max();
+    let Some(end) = end.filter(|end| sighting.outdates(*end)) else { return };
+    let peer_log = &logs[sighting.log];
+    let mut node = std::mem::take(&mut state.node);
+    node.contradiction = Some(format!(
+        "its log ends at {}, but {} saw it as a member at {}",
+        ReportTimestamp::format_or(Some(ReportTimestamp::from(end)), ""),
+        peer_log.files.first().map_or(&peer_log.stem, |file| &file.path),
+        ReportTimestamp::format_or(Some(ReportTimestamp::from(sighting.at)), "")
+    ));
+    (node.position, node.marked_safe, node.at_most, node.stopped) = (None, None, None, None);
+    node.at_least = node.at_least.max(sighting.seqno);
+    *state = NodeEvidence { node, ..state_from_sighting(Some(sighting)) };
+}
+
+/// Applies the position from `source` if it is newer than everything known about the node. Otherwise records a
+/// contradiction.
+fn merge_source(state: &mut NodeEvidence, source: PositionSource) {
+    let PositionSource { node: source_node, path, recovered_at: at, saved_uuid, .. } = source;
+    let node = &mut state.node;
+    node.name = source_node.name;
+    if !node.has_log && node.platform == Platform::default() {
+        node.platform = source_node.platform;
+    }
+    node.datadir = node.datadir.take().or(source_node.datadir);
+    node.state_dir = node.state_dir.take().or(source_node.state_dir);
+    let Some(position) = source_node.position else {
+        // A failed start leaves the UUID and the flag as it found them, and only resets the seqno.
+        let has_same_uuid = node.position.as_ref().is_some_and(|known| Some(&known.uuid) == saved_uuid.as_ref());
+        let is_from_failed_start =
+            state.has_failed_start && has_same_uuid && node.marked_safe == source_node.marked_safe;
+        // The provider sets the flag only in a primary component with one member, which the log would have to show.
+        let is_newly_marked =
+            source_node.marked_safe == Some(true) && node.marked_safe != Some(true) && !state.was_only_member;
+        // An all-zero UUID may mean that the data was replaced after the position was logged. A recovery settles that.
+        node.position.take_if(|_| saved_uuid.as_deref() == Some(NIL_STATE_UUID) && !state.ends_with_recovery);
+        node.marked_safe = source_node.marked_safe.or(node.marked_safe);
+        state.shutdown_position = None;
+        // A node that was bootstrapped without logging it can have passed the position at which its peers dropped it.
+        node.at_most.take_if(|_| is_newly_marked);
+        // The log does not explain the contents of the file, so the server may have been started again.
+        if is_newly_marked || (state.shut_down_cleanly && !is_from_failed_start) {
+            if state.was_seen_stopped {
+                // A recovery at the end of the log has read the data as it is now.
+                node.position.take_if(|_| !state.ends_with_recovery);
+            } else {
+                (node.stopped, state.may_be_running) = (None, true);
+            }
+        }
+        return;
+    };
+    let reached = node.at_least;
+    let is_later = match (at, state.end_local_time) {
+        (Some(at), Some(ends)) => at >= ends || state.waiting_since.is_some_and(|start| at > start),
+        _ if position.seqno < 0 => !state.may_be_running,
+        // A clean shutdown saves the seqno that was reached, and a restart begins with it, so an equal seqno is not
+        // stale.
+        _ if state.shut_down_cleanly && (!state.may_be_running || !node.has_log) => {
+            reached.is_none_or(|reached| position.seqno >= reached)
+        }
+        _ => reached.map_or(!state.may_be_running, |reached| position.seqno > reached),
+    };
+    if !is_later {
+        let conflict = match (reached.filter(|reached| *reached != position.seqno), state.may_be_running) {
+            (Some(reached), _) => format!("it had reached {reached}"),
+            (None, true) => "its log shows that the server is running".to_owned(),
+            (None, false) => "the node's log records later activity".to_owned(),
+        };
+        node.contradiction = Some(format!("{path} shows {}:{}, but {conflict}", position.uuid, position.seqno));
+        return;
+    }
+    let differs = |previous: &ProvenPosition| previous.uuid != position.uuid || previous.seqno != position.seqno;
+    node.contradiction = node.position.as_ref().filter(|previous| differs(previous)).map(|previous| {
+        format!(
+            "{} shows {}:{}, but {} shows {}:{}",
+            previous.proof, previous.uuid, previous.seqno, position.proof, position.uuid, position.seqno
+        )
+    });
+    node.stopped = node.stopped.take().or(source_node.stopped);
+    node.marked_safe = source_node.marked_safe.or(node.marked_safe);
+    node.position = Some(position);
+    state.may_be_running = node.stopped.is_none();
+    state.end_local_time = at.or(state.end_local_time);
+}

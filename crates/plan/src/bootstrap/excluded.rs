@@ -1,0 +1,67 @@
+//! Describes the nodes that the user excluded with `--without`, so that the answer shows what is given up.
+
+use std::collections::BTreeSet;
+
+use galera_rca_model::cluster::ClusterModel;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::candidate::node_name;
+use super::evidence::{BootstrapInputs, gather_evidence};
+use super::{BootstrapCandidate, ProvenPosition};
+
+/// A node that was excluded from the decision.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct ExcludedNode {
+    pub name: String,
+    /// Its last proven position, if the inputs contain one.
+    pub position: Option<ProvenPosition>,
+    /// The highest seqno that any log shows for it.
+    pub at_least: Option<i64>,
+    /// How far its seqno exceeds that of the node to bootstrap. Absent if it is not ahead, if it has another cluster
+    /// UUID, or if no node is named.
+    pub ahead_by: Option<i64>,
+}
+
+/// Returns each node of `inputs.excluded_nodes` with its position, sorted by name. `chosen` is the position of the node to
+/// bootstrap, if there is one.
+pub fn excluded_nodes(
+    model: &ClusterModel<'_>,
+    inputs: &BootstrapInputs<'_>,
+    chosen: Option<&ProvenPosition>,
+) -> Vec<ExcludedNode> {
+    let names: BTreeSet<&String> = inputs.excluded_nodes.iter().collect();
+    let mut excluded = Vec::new();
+    for name in names {
+        let node = describe(model, inputs, name);
+        let ahead_by = chosen.and_then(|chosen| lead_over(&node, chosen));
+        excluded.push(ExcludedNode { name: name.clone(), position: node.position, at_least: node.at_least, ahead_by });
+    }
+    excluded
+}
+
+/// Gathers the evidence about one node, as if it had not been excluded.
+fn describe(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>, name: &str) -> BootstrapCandidate {
+    let gather = |without: &[String]| {
+        let saved = inputs.state_files.iter().filter(|saved| saved.node_name == name).cloned().collect();
+        let node_inputs = BootstrapInputs {
+            state_files: saved,
+            cluster_size: None,
+            excluded_nodes: without,
+            file_ids: inputs.file_ids.clone(),
+            containers: inputs.containers,
+        };
+        gather_evidence(model, &node_inputs).nodes.into_iter().find(|node| node.name == name)
+    };
+    // The logs of the other nodes can show that this node went on, but they can also make its files look like copies.
+    let others: Vec<String> = model.logs().iter().map(node_name).filter(|other| other != name).collect();
+    gather(&[]).or_else(|| gather(&others)).unwrap_or_default()
+}
+
+fn lead_over(node: &BootstrapCandidate, chosen: &ProvenPosition) -> Option<i64> {
+    let (uuid, seqno) = match &node.position {
+        Some(position) => (&position.uuid, position.seqno),
+        None => (node.history.as_ref()?, node.at_least?),
+    };
+    (*uuid == chosen.uuid && seqno > chosen.seqno).then(|| seqno.saturating_sub(chosen.seqno))
+}

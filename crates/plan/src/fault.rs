@@ -1,0 +1,122 @@
+//! The faults that a plan repairs, as typed values. The planner knows nothing about the rules that found them.
+
+use chrono::NaiveDateTime;
+use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk};
+use galera_rca_text::fill::CommandValues;
+
+use crate::NodeRole;
+
+/// An open fault, with the steps that the planner does not generate itself. All text and names are escaped.
+#[derive(Clone, Debug, Default)]
+pub struct Fault {
+    /// The rank of its diagnosis, starting at 1.
+    pub rank: usize,
+    pub title: String,
+    pub basis: Basis,
+    /// Whether it is an error, and not only a warning.
+    pub is_failure: bool,
+    /// Whether it is a write-set or a statement that some nodes could not apply.
+    pub is_inconsistency: bool,
+    /// The nodes at fault or, unless `are_nodes_known`, those that observed the fault.
+    pub nodes: Vec<String>,
+    pub are_nodes_known: bool,
+    /// The nodes whose logs show the fault.
+    pub observed_by: Vec<String>,
+    /// The cluster time of its last line.
+    pub last_seen: Option<NaiveDateTime>,
+    /// The commands that confirm it, best first.
+    pub checks: Vec<Check>,
+    pub remedies: Vec<Remedy>,
+    /// Whether its fixes may replace a certificate, key or CA file, which a running server must then load.
+    pub changes_tls_files: bool,
+    /// Advice for after the recovery.
+    pub prevention: Vec<String>,
+}
+
+/// What is known about a fault.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Basis {
+    /// A log line, a file or a comparison shows its cause or a symptom.
+    #[default]
+    Finding,
+    /// A status query or a container shows the state of a node.
+    Status,
+    /// Only the model shows that a member is out of service.
+    Effect,
+}
+
+/// A read-only command that confirms a fault, and that works as printed.
+#[derive(Clone, Debug, Default)]
+pub struct Check {
+    /// The nodes on which it is run. Empty if the logs do not name them.
+    pub nodes: Vec<String>,
+    /// Where it is run if `nodes` is empty, for display.
+    pub on: String,
+    pub run: String,
+    /// The node name and the command for each node that needs another form than `run`.
+    pub variants: Vec<(String, String)>,
+    pub requires: Requirement,
+    /// Its program, if minimal hosts usually lack it.
+    pub optional_program: Option<&'static str>,
+    /// The output that confirms the fault, as a clause.
+    pub confirms: String,
+    pub refutation: Refutation,
+}
+
+/// What a command needs on its node. Each variant includes the earlier ones.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Requirement {
+    #[default]
+    Host,
+    /// The node's container, running or not.
+    Container,
+    /// A server process.
+    Process,
+    /// A server that accepts connections.
+    Connection,
+    /// A server in a primary component.
+    Quorum,
+}
+
+/// What it means if a check does not confirm its fault.
+#[derive(Clone, Debug, Default)]
+pub enum Refutation {
+    /// A negative result does not rule out the cause.
+    #[default]
+    Inconclusive,
+    /// The check reads option files, and misses an option on the command line of a container.
+    MissesArguments,
+    /// This sentence says which output rules out the cause.
+    Conclusive(String),
+}
+
+/// A remedy step with the nodes on which it is done.
+#[derive(Clone, Debug)]
+pub struct Remedy {
+    pub kind: RemedyKind,
+    pub role: NodeRole,
+    /// Empty if the logs do not name the nodes.
+    pub nodes: Vec<String>,
+    /// The instruction, including the start that follows it.
+    pub text: String,
+    pub then: Option<Start>,
+    /// Whether it needs a primary component.
+    pub is_online: bool,
+    /// The templates of the commands for a root shell on a systemd host, and their values.
+    pub run: Vec<String>,
+    pub values: CommandValues,
+    pub paste: String,
+    pub risk: Risk,
+}
+
+/// The start or restart that follows a remedy step.
+#[derive(Clone, Debug)]
+pub struct Start {
+    pub action: FollowUp,
+    /// The text of the remedy without this start.
+    pub fix_text: String,
+    /// The joiner of the state transfer, if the logs name it.
+    pub joiners: Vec<String>,
+    /// Whether the fault lasts until this start, because it completes a fix and not an optional step.
+    pub completes_fix: bool,
+}

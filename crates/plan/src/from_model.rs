@@ -1,0 +1,306 @@
+//! Reads the state of a cluster from the cluster model. No fault has any influence on it.
+
+use std::collections::BTreeMap;
+
+use galera_rca_log::parse::vocabulary::TransferOutcome;
+use galera_rca_model::cluster::history::{DataHistory, Reason};
+use galera_rca_model::cluster::present::PresentState;
+use galera_rca_model::cluster::runs::LastRun;
+use galera_rca_model::cluster::separate::RelatedNodes;
+use galera_rca_model::cluster::transfers::{StateTransfer, TransferFacts};
+use galera_rca_model::cluster::{ClusterModel, NodeHistory};
+use galera_rca_model::facts::LogFact;
+use galera_rca_model::log::Log;
+use galera_rca_model::platform::{detect_platform, platform_of_container};
+use galera_rca_model::state::OperationalState;
+use galera_rca_node::configuration::ServerSettings;
+use galera_rca_text::printable::sanitize;
+
+use crate::bootstrap::BootstrapCandidate;
+use crate::bootstrap::decision::BootstrapDecision;
+use crate::host::Host;
+use crate::state::{
+    ClusterState, Condition, EvidenceGap, LastService, LastTransfer, Node, OperatorChoices, Origin, Position, Side,
+    UniqueData,
+};
+
+/// What the state depends on besides the model. Node names are not escaped.
+#[derive(Debug, Default)]
+pub struct Sources<'a> {
+    /// The name and the settings of each node that has option files.
+    pub settings: Vec<(&'a str, &'a ServerSettings)>,
+    /// The nodes that `collect` could not reach.
+    pub unreachable_hosts: Vec<&'a str>,
+    /// The nodes on which `collect` could not fetch everything. That it tried shows that their logs are no old copies.
+    pub attempted_hosts: Vec<&'a str>,
+    /// Needed only if no node is serving.
+    pub decision: Option<&'a BootstrapDecision>,
+    /// Whether `--since` or `--until` has excluded lines.
+    pub has_time_window: bool,
+}
+
+impl ClusterState {
+    /// Reads the state of all nodes from `model`. A kept node that is not a data node is ignored.
+    pub fn from_model(model: &ClusterModel<'_>, sources: &Sources<'_>, choices: &OperatorChoices) -> Self {
+        let mut state = Self { choices: choices.clone(), ..Self::default() };
+        let is_excluded = |name: &str| choices.without.contains(&sanitize(name));
+        let groups = model.related_nodes(is_excluded);
+        let mut unique = unique_data(model, &groups);
+        if groups.len() > 1 {
+            state.add_other_clusters(model, &groups, &mut unique);
+        }
+        state.add_platforms(model);
+        state.add_nodes(model, sources, &unique);
+
+        for name in model.nodes_with_stale_logs() {
+            if !is_excluded(name) && !sources.attempted_hosts.contains(&name) {
+                state.gaps.push(EvidenceGap::StaleLog { node: sanitize(name) });
+            }
+        }
+        state.gaps.extend(sources.has_time_window.then_some(EvidenceGap::TimeWindow));
+        // The other side of a component that stayed primary without quorum may have done the same.
+        if model.nodes().filter_map(|node| model.log_of(node)).any(Log::has_allowed_split_brain)
+            && let Some(unseen) = state.nodes.iter().find(|node| node.host.is_none() && !node.condition.is_member())
+        {
+            state.gaps.push(EvidenceGap::OtherSideMissing { node: unseen.name.clone() });
+        }
+        if let Some(decision) = sources.decision {
+            let advice = decision.summary();
+            state.bootstrap_doubts = if advice.node.is_none() { advice.reasons } else { Vec::new() };
+            (state.bootstrap, state.may_lack_nodes) = (advice.node, decision.may_lack_nodes);
+        }
+        if state.kept_node().is_none() {
+            state.choices.keep = None;
+        }
+        state
+    }
+
+    /// Records that the logs are from several clusters. If these have the same name, they may be meant to be one, and
+    /// `--keep` then says which of them the others must join.
+    fn add_other_clusters(
+        &mut self,
+        model: &ClusterModel<'_>,
+        groups: &[RelatedNodes<'_>],
+        unique: &mut BTreeMap<String, UniqueData>,
+    ) {
+        let mut clusters: Vec<Vec<String>> = Vec::new();
+        for group in groups {
+            let nodes = model.nodes_of(group.id).filter(|node| group.members.contains(node.name));
+            clusters.push(nodes.map(|node| sanitize(node.name)).collect());
+        }
+        let have_same_name = model.has_one_cluster_name();
+        let (Some(keep), true) = (&self.choices.keep, have_same_name) else {
+            self.gaps.push(EvidenceGap::SeveralClusters { clusters, have_same_name });
+            return;
+        };
+        let origin = Origin::History { reason: Reason::OtherUuid, is_likely: true };
+        for (index, nodes) in clusters.iter().enumerate().filter(|(_, nodes)| !nodes.contains(keep)) {
+            for node in nodes {
+                unique.entry(node.clone()).or_insert(UniqueData::contested(origin, Side::Group(index)));
+            }
+        }
+    }
+
+    fn add_platforms(&mut self, model: &ClusterModel<'_>) {
+        let first_log = model.nodes().find_map(|node| model.log_of(node));
+        let inferred = first_log.map(|log| detect_platform(log).without_target()).unwrap_or_default();
+        let containers = Vec::from_iter(model.nodes().filter_map(|node| Some((node.name, node.live.container?))));
+        for (name, container) in &containers {
+            let platform = platform_of_container(container, containers.iter().map(|(_, other)| *other), &inferred);
+            self.platforms.insert(sanitize(name), platform);
+        }
+    }
+
+    fn add_nodes(&mut self, model: &ClusterModel<'_>, sources: &Sources<'_>, unique: &BTreeMap<String, UniqueData>) {
+        let mut states = Vec::from_iter(model.present_states());
+        states.sort_by_key(|(node, _)| node.name);
+        let is_synced = |node: &NodeHistory<'_>| node.present_state() == Some(OperationalState::Synced);
+        let transfers = if model.nodes().all(is_synced) { Vec::new() } else { model.transfers() };
+        let has_serving_node = states.iter().any(|(_, present)| present.state.is_available());
+        let reader = NodeReader { model, sources, transfers: &transfers, has_serving_node };
+        for &(history, present) in &states {
+            let name = sanitize(history.name);
+            let is_member = history.is_arbitrator || model.log_of(history).is_none_or(Log::is_member);
+            if !is_member || self.choices.without.contains(&name) {
+                continue;
+            }
+            let supervisor = self.platforms.get(&name).map(|platform| platform.supervisor);
+            let node = Node { supervisor, ..reader.read(history, present, unique.get(&name).cloned()) };
+            if !history.is_arbitrator {
+                self.nodes.push(node);
+            } else if present.has_own_evidence || present.state != OperationalState::Disconnected {
+                // An arbitrator that left in order and has no log may only have taken a backup.
+                self.arbitrators.push(node);
+            }
+        }
+        if self.nodes.iter().any(|node| node.condition.is_member()) {
+            return;
+        }
+        // While the cluster is down, a host that no log mentions may have the newest data.
+        for &host in &sources.unreachable_hosts {
+            let name = sanitize(host);
+            if !self.choices.without.contains(&name) && states.iter().all(|(node, _)| node.name != host) {
+                let condition = Condition::Unreachable;
+                self.nodes.push(Node { name, condition, is_host_unreachable: true, ..Node::default() });
+            }
+        }
+    }
+}
+
+/// Returns the nodes that may have writes that their main primary component lacks, by escaped name.
+fn unique_data(model: &ClusterModel<'_>, groups: &[RelatedNodes<'_>]) -> BTreeMap<String, UniqueData> {
+    let mut unique = BTreeMap::new();
+    for (cluster, history) in model.data_histories() {
+        // A node that has moved on to another cluster is judged there.
+        if !groups.is_empty() && groups.iter().all(|group| group.id != *cluster) {
+            continue;
+        }
+        for (name, data) in history.unique_data() {
+            let (reason, is_likely) = (data.divergence.reason, data.divergence.is_likely);
+            // A server that was never part of a cluster has not diverged from one.
+            if groups.is_empty() && reason == Reason::Standalone {
+                continue;
+            }
+            let (origin, side) = (Origin::History { reason, is_likely }, Side::History(data.side));
+            let table = data.table.as_deref().map(sanitize);
+            unique.insert(sanitize(name), UniqueData { origin, is_contested: data.is_contested, side, table });
+        }
+    }
+    unique
+}
+
+/// Converts the nodes of one model.
+struct NodeReader<'r> {
+    model: &'r ClusterModel<'r>,
+    sources: &'r Sources<'r>,
+    transfers: &'r [StateTransfer<'r>],
+    has_serving_node: bool,
+}
+
+impl NodeReader<'_> {
+    fn read(&self, history: &NodeHistory<'_>, present: PresentState, unique: Option<UniqueData>) -> Node {
+        let mut node = Node {
+            name: sanitize(history.name),
+            unique,
+            last_transfer: self.last_transfer(history.name),
+            is_host_unreachable: self.sources.unreachable_hosts.contains(&history.name),
+            ..Node::default()
+        };
+        let mut live_state = None;
+        if let Some(id) = history.log {
+            let log = &self.model.logs()[id];
+            let settings = self.sources.settings.iter().find(|(name, _)| *name == history.name);
+            let candidates = self.sources.decision.map_or(&[][..], |decision| &decision.nodes);
+            let candidate = candidates.iter().find(|candidate| candidate.name == node.name);
+            live_state = observed_state(history);
+            node.is_observed = live_state.is_some();
+            node.host = Some(Host::from_log(log, settings.map(|(_, settings)| *settings)));
+            node.runs = self.model.server_runs(id);
+            node.unit = history.live.unit.map(|(unit, _)| unit.clone());
+            node.position = self.position(history, log, candidate);
+            node.is_marked_safe = candidate.is_some_and(|candidate| candidate.marked_safe == Some(true));
+            node.is_data_in_cluster = self.data_history(history).is_some_and(|data| data.is_contained(history.name));
+        }
+        let is_standalone = history.present_state() == Some(OperationalState::Standalone);
+        if (!is_standalone || node.unique.is_some()) && history.log.is_some() && self.model.was_last_member(history) {
+            node.last_service = LastService::LastMember;
+        } else if is_standalone {
+            node.last_service = LastService::Standalone;
+        }
+        node.condition = node.condition_in(PresentState { state: live_state.unwrap_or(present.state), ..present });
+        // Nothing is known about a host that does not answer, unless a peer would have noticed its loss.
+        let is_unproven = matches!(node.condition, Condition::Unknown | Condition::PresumedMember);
+        if is_unproven && node.is_host_unreachable && !self.has_serving_node {
+            node.condition = Condition::Unreachable;
+        }
+        let is_desync_on = history.live.status().and_then(|status| status.is_desync_on);
+        let is_idle_donor = || present.state == OperationalState::Donor && !self.is_donating(history.name);
+        node.is_desynced = node.condition.is_member() && is_desync_on.unwrap_or_else(is_idle_donor);
+        node.has_saved_view = node.runs.failed_starts == 0
+            && node.runs.last != LastRun::Stopped
+            && !matches!(present.state, OperationalState::Aborted | OperationalState::Disconnected);
+        node
+    }
+
+    fn data_history(&self, node: &NodeHistory<'_>) -> Option<&DataHistory> {
+        let mut histories = self.model.data_histories().iter();
+        histories.find(|(cluster, _)| *cluster == node.cluster).map(|(_, history)| history)
+    }
+
+    /// Returns the position from the newest evidence: a status query, the stopped server, its state file or its log.
+    fn position(&self, node: &NodeHistory<'_>, log: &Log, candidate: Option<&BootstrapCandidate>) -> Position {
+        if let Some(seqno) = node.live.status().and_then(|status| status.seqno) {
+            return Position::Current(seqno);
+        }
+        if let Some(position) = candidate.and_then(BootstrapCandidate::stopped_position) {
+            return position;
+        }
+        let saved = self.model.saved_positions().iter().find(|saved| saved.node == node.name);
+        match saved.map(|saved| saved.gtid.seqno) {
+            Some(seqno @ 0..) => Position::Current(seqno),
+            _ => {
+                let logged = log.facts.get(LogFact::Seqno).and_then(|seqno| seqno.parse().ok());
+                logged.map_or(Position::Unknown, Position::AtLeast)
+            }
+        }
+    }
+
+    fn last_transfer(&self, joiner: &str) -> LastTransfer {
+        match self.transfers.iter().rfind(|transfer| transfer.joiner == joiner) {
+            Some(transfer) if transfer.donor.is_none() => LastTransfer::WithoutDonor,
+            Some(transfer) if !is_complete(transfer) => LastTransfer::Unfinished,
+            _ => LastTransfer::Complete,
+        }
+    }
+
+    fn is_donating(&self, donor: &str) -> bool {
+        self.transfers.iter().rfind(|transfer| transfer.donor == Some(donor)).is_some_and(|last| !is_complete(last))
+    }
+}
+
+fn is_complete(transfer: &StateTransfer<'_>) -> bool {
+    TransferFacts::new(transfer).outcome(transfer) == TransferOutcome::Complete
+}
+
+/// Returns the state according to a status query or the process list.
+fn observed_state(node: &NodeHistory<'_>) -> Option<OperationalState> {
+    match node.live.status().map(|status| status.state) {
+        _ if node.live.is_not_running() => Some(OperationalState::Down),
+        // The answer to a query proves the membership that `Running` in a log only suggests.
+        Some(OperationalState::Running) => Some(OperationalState::Synced),
+        state => state,
+    }
+}
+
+impl Node {
+    /// Describes a server of which only the answer to a status query is known. `name` must be escaped.
+    pub fn from_status(name: String, state: OperationalState, host: Option<Host>) -> Self {
+        let is_standalone = state == OperationalState::Standalone;
+        let last_service = if is_standalone { LastService::Standalone } else { LastService::Shared };
+        let node = Self { name, host, last_service, is_desynced: state == OperationalState::Donor, ..Self::default() };
+        Self { condition: node.condition_in(PresentState::new(state)), ..node }
+    }
+
+    /// Returns the node's relation to the primary component in this state.
+    fn condition_in(&self, present: PresentState) -> Condition {
+        use OperationalState::{
+            Disconnected, Joining, NonPrimary, Running, Standalone, Stopping, Synced, Unknown, Unreachable,
+        };
+        let has_run_standalone = self.reason() == Some(Reason::Standalone) && !self.is_contested();
+        // A server that waits for a primary component during startup has no state and accepts no connections.
+        let is_starting = self.runs.last.is_starting() || (self.runs.failed_starts > 0 && !self.is_observed);
+        match present.state {
+            Synced | Running | Unknown if has_run_standalone => Condition::Detached,
+            NonPrimary if is_starting => Condition::Joining,
+            NonPrimary => Condition::NonPrimary,
+            Joining => Condition::Joining,
+            Disconnected | Standalone if present.has_own_evidence => Condition::Detached,
+            Disconnected | Unreachable | Stopping => Condition::Unreachable,
+            Running => Condition::PresumedMember,
+            Unknown if present.last_state.is_some_and(OperationalState::is_available) => Condition::PresumedMember,
+            Unknown | Standalone => Condition::Unknown,
+            state if state.has_ended() => Condition::Down,
+            _ => Condition::Member,
+        }
+    }
+}

@@ -1,0 +1,228 @@
+//! Plans the recovery of a cluster from the cluster model and a list of faults. It does no IO and runs nothing.
+//!
+//! [`ClusterState::from_model`] reads the state of each node, and [`Repairs::new`] adds what the faults demand. The
+//! planner then orders the steps: stop further damage, confirm the cause, fix it, restore the primary component, rejoin
+//! the nodes one at a time, and verify. It tracks the effect of each step, so a step whose precondition would be false is
+//! never generated. Finally [`safety`] checks the steps against the state that came from the model alone. If the evidence
+//! does not allow a safe plan, the plan ends with the steps that obtain the missing evidence or decision.
+//!
+//! This is the only generator of steps: `runbook`, `bootstrap`, `compare` and the FIX line all print its output.
+//! [`bootstrap`] decides from which node a stopped cluster can be started.
+//!
+//! ```
+//! use galera_rca_plan::state::{Condition, Node};
+//! use galera_rca_plan::{Action, ClusterState, Repairs, plan};
+//!
+//! let node = |name: &str, condition| Node { name: name.to_owned(), condition, ..Node::default() };
+//! let nodes = vec![node("db1", Condition::Member), node("db2", Condition::Down)];
+//! let observed = ClusterState { nodes, ..ClusterState::default() };
+//! let plan = plan(&observed, &Repairs::none(&observed)).expect("a plan");
+//! assert!(plan.steps.iter().any(|step| step.action == Action::Start && step.on == "db2"));
+//! ```
+
+pub mod bootstrap;
+pub mod fault;
+mod fix;
+pub mod from_model;
+pub mod host;
+mod planner;
+mod repairs;
+pub mod safety;
+mod shell;
+pub mod state;
+mod steps;
+
+pub use fix::{FirstFix, first_fix};
+use galera_rca_rules::schema::Risk;
+use galera_rca_rules::tables::RunbookStage;
+pub use planner::{plan, unchecked_plan};
+pub use repairs::Repairs;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+pub use state::{ClusterState, OperatorChoices};
+
+/// The transient systemd unit in which a plan recovers a node's position, so that the result is in the journal.
+pub const RECOVERY_UNIT: &str = "mariadb-recover.service";
+
+/// The steps that lead from the current state to a cluster in which all nodes are synced.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Plan {
+    /// The rank of the first diagnosis that the plan addresses. Absent if it only starts nodes.
+    pub diagnosis: Option<usize>,
+    pub title: String,
+    /// The state of the nodes on which the plan is based.
+    pub situation: String,
+    /// Says which platform the commands assume, if only the logs suggest it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub assumption: Option<String>,
+    /// The missing evidence that keeps the plan from reaching a repaired cluster. Empty if the plan is complete.
+    pub obstacles: Vec<String>,
+    /// The steps, in the order in which they must be done.
+    pub steps: Vec<Step>,
+    /// Advice for after the recovery.
+    pub prevention: Vec<String>,
+}
+
+/// Returns what to do if one of `steps` fails and has no advice of its own. Reports print it once, after the steps.
+pub fn default_branch(steps: &[Step]) -> Option<&Branch> {
+    steps.iter().flat_map(|step| &step.branches).find(|branch| branch.is_default)
+}
+
+/// One step of a plan.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Step {
+    pub stage: RunbookStage,
+    pub action: Action,
+    /// The role of the nodes on which the step is done.
+    pub role: NodeRole,
+    /// The nodes on which the step is done. Empty if they are unknown, or if it is done on a workstation.
+    pub nodes: Vec<String>,
+    /// Where to do the step, for display: the node names or a role. Empty if it is not done on a node.
+    pub on: String,
+    /// The state that the preceding steps have established, and that this step requires.
+    pub precondition: Precondition,
+    pub text: String,
+    /// The commands to run on each of `nodes`, in order. Empty if a person must carry out `text`.
+    pub run: Vec<String>,
+    /// Suggested text for an option file, or a suggested command, to review before use.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub paste: String,
+    pub risk: Risk,
+    /// What must be true before the next step, in words. May be empty.
+    pub check: String,
+    /// A test of `check` that a program can run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub postcondition: Option<Postcondition>,
+    /// The alternatives to this step.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub branches: Vec<Branch>,
+    /// The step in a form that can be read without the other steps. Empty if `text` can. Not serialized.
+    #[serde(skip)]
+    pub summary: String,
+}
+
+impl Step {
+    /// Returns the words that precede `check`. The check of a cause describes the fault, which nobody should wait for.
+    pub fn check_lead_in(&self) -> &'static str {
+        let confirms_cause = self.stage == RunbookStage::Confirm && self.action == Action::Inspect;
+        if confirms_cause && self.postcondition.is_none() { "The cause is confirmed if" } else { "Continue when" }
+    }
+
+    /// Iterates over the branches that are specific to this step.
+    pub fn own_branches(&self) -> impl Iterator<Item = &Branch> {
+        self.branches.iter().filter(|branch| !branch.is_default)
+    }
+}
+
+/// A read-only command, and the output that shows that a step has succeeded on a node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Postcondition {
+    pub run: String,
+    /// Words that must all appear in the output, delimited by white space.
+    pub expected_words: Vec<String>,
+    /// Words that must not appear in the output.
+    pub forbidden_words: Vec<String>,
+}
+
+/// An alternative to a step.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Branch {
+    /// When to take the branch, and any instruction that needs no steps.
+    pub text: String,
+    /// True if the branch is taken when the step's command or postcondition fails. Otherwise a person decides.
+    pub on_failure: bool,
+    /// True for the branch that all steps take on failure unless they have their own.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_default: bool,
+    /// The steps of the branch. Unless the last one is `collect`, the plan then continues after the branching step.
+    pub steps: Vec<Step>,
+}
+
+/// What a step does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Action {
+    /// Avoids something that would make the outage worse.
+    Protect,
+    /// Makes a server read-only.
+    StopWrites,
+    /// Saves the data of a running server to a file.
+    Dump,
+    /// Copies the data directory of a stopped server, and dumps the copy.
+    CopyData,
+    /// Shows how two dumps differ.
+    Compare,
+    /// Examines a node without changing it.
+    Inspect,
+    /// Leaves a decision about data to a person.
+    Decide,
+    /// Removes a cause.
+    Fix,
+    ReloadTls,
+    Stop,
+    /// Moves the contents of the data directory to a backup directory, which forces an SST.
+    MoveDataAside,
+    /// Logs the position of a stopped server's data.
+    RecoverPosition,
+    /// Sets `safe_to_bootstrap: 1`.
+    MarkSafe,
+    /// Starts a stopped server as a new primary component.
+    Bootstrap,
+    /// Makes a running non-primary component primary with `pc.bootstrap`.
+    ForcePrimary,
+    Start,
+    Restart,
+    /// Waits until nodes are synced.
+    Wait,
+    /// Applies saved rows to the cluster.
+    Merge,
+    Verify,
+    /// Collects new evidence for the next plan.
+    Collect,
+}
+
+impl Action {
+    /// Returns whether the action changes a server, its files or its configuration.
+    pub fn is_change(self) -> bool {
+        use Action::{Collect, Compare, Decide, Inspect, Protect, Verify, Wait};
+        !matches!(self, Protect | Compare | Inspect | Decide | Wait | Verify | Collect)
+    }
+}
+
+/// The role of a node in a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum NodeRole {
+    /// The node at fault.
+    Faulty,
+    /// The node on the other side of a connection.
+    Peer,
+    Joiner,
+    Donor,
+    /// A node that lost an inconsistency vote.
+    Outvoted,
+    /// A node whose history differs from that of the cluster.
+    Diverged,
+    /// The node from which the primary component is restored.
+    MostAdvanced,
+    /// A running member.
+    Member,
+    Every,
+    /// No node: the step is done on a workstation, or its text says where.
+    Operator,
+}
+
+/// The state that a step requires.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Precondition {
+    None,
+    /// The server runs on the step's nodes.
+    NodeRunning,
+    /// The server does not run on the step's nodes.
+    NodeStopped,
+    /// No server runs on any node.
+    AllStopped,
+    PrimaryComponent,
+    NoPrimaryComponent,
+}

@@ -1,0 +1,1001 @@
+//! Decides which steps a cluster needs, and in which order.
+
+mod platform;
+
+use galera_rca_model::cluster::history::Reason;
+use galera_rca_rules::schema::{RemedyKind, Risk};
+use galera_rca_rules::tables::RunbookStage;
+use galera_rca_text::prose::capitalized;
+
+use super::fault::{Check, Fault, Remedy, Requirement};
+use super::state::{ClusterState, Condition, LastTransfer, Node, Origin, Position, Side, Suspicion, UniqueData};
+use super::steps::{Steps, list};
+use super::{Action, NodeRole, Plan, Repairs, Step, safety};
+use galera_rca_text::quote::node_argument;
+
+/// Returns the shortest safe plan for the cluster, or `None` if there is nothing to repair.
+///
+/// The [`safety`] check reads only `observed`. If a step fails it, the plan ends before that step and says what is missing.
+pub fn plan(observed: &ClusterState, repairs: &Repairs) -> Option<Plan> {
+    let (mut plan, steps) = (unchecked_plan(repairs)?, Steps::new(&repairs.state));
+    if let Err(violation) = safety::check(observed, &plan.steps) {
+        tracing::debug!("plan: step {} is not safe: {}", violation.index + 1, violation.missing);
+        plan.steps.truncate(violation.index);
+        let stage = plan.steps.last().map_or(RunbookStage::Rejoin, |last| last.stage.max(RunbookStage::Rejoin));
+        plan.steps.push(Step { stage, ..steps.close_gap() });
+        plan.obstacles = vec![violation.missing];
+    }
+    let collect = steps.collect();
+    plan.steps.iter_mut().for_each(|step| step.add_default_branch(&collect));
+    Some(plan)
+}
+
+/// Returns the plan as it is before the safety check. It must not be printed.
+pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
+    let Repairs { state, faults, prevention } = repairs;
+    if faults.is_empty() && !state.nodes.iter().any(must_rejoin) && !state.arbitrators.iter().any(is_absent) {
+        return None;
+    }
+    let nodes = decide_on_data(state);
+    let mut planner = Planner {
+        state,
+        faults,
+        steps: Steps::new(state),
+        situation: Situation::of(state, faults, &nodes),
+        nodes,
+        arbitrators: state.arbitrators.clone(),
+        planned: Vec::new(),
+        online_fixes: Vec::new(),
+        fixes_after_saving: Vec::new(),
+        arbitrator_fixes: Vec::new(),
+        obstacles: Vec::new(),
+    };
+    planner.isolate();
+    planner.save_running_nodes();
+    planner.confirm();
+    planner.prepare_containers();
+    planner.fix();
+    if planner.restore_primary_component() && planner.rejoin() {
+        planner.start_arbitrators();
+        planner.apply_pending_changes();
+        planner.allow_rollouts();
+        planner.verify();
+    }
+    planner.respect_manager();
+    let headline = faults.first();
+    let title = match planner.situation {
+        Situation::Running | Situation::PresumedRunning => "Rejoin the nodes that are not in the cluster",
+        Situation::Undecided => "Decide which data to keep",
+        _ => "Restore the primary component",
+    };
+    Some(Plan {
+        diagnosis: headline.map(|fault| fault.rank),
+        title: headline.map_or(title, |fault| &fault.title).to_owned(),
+        situation: describe_nodes(&state.nodes),
+        assumption: planner.steps.platform().assumption(),
+        obstacles: planner.obstacles,
+        steps: planner.planned,
+        prevention: prevention.clone(),
+    })
+}
+
+/// Returns the nodes with the planner's view of their data: a diagnosis may add doubts to those of the model, and
+/// `--keep` turns one side into the cluster's history.
+fn decide_on_data(state: &ClusterState) -> Vec<Node> {
+    let mut nodes = state.nodes.clone();
+    let kept = state.kept_node();
+    for (index, node) in nodes.iter_mut().enumerate() {
+        if node.unique.is_none() && node.needs.data == Suspicion::MayHaveDiverged {
+            let origin = if state.is_comparison { Origin::Comparison } else { Origin::Fault };
+            node.unique = Some(UniqueData::contested(origin, Side::Suspected(index)));
+        }
+        // A server that waits for its peers has not failed, unless a fix needs its restart.
+        node.needs.is_failing_to_start &= !node.is_waiting() || node.needs.restart;
+        let Some(kept) = kept else {
+            if node.is_damaged() && node.condition.is_member() {
+                node.needs.data = Suspicion::None;
+            }
+            continue;
+        };
+        let is_unproven_bootstrap = needs_bootstrap(kept) && state.bootstrap.as_ref() != Some(&kept.name);
+        let has_other_history = kept.unique.is_some() || kept.needs.data == Suspicion::MayHaveDiverged;
+        if node.name == kept.name {
+            (node.unique, node.needs.data) = (None, Suspicion::None);
+        } else if kept.unique.is_some() && kept.runs_with(&state.nodes[index]) {
+            node.unique = None;
+        } else if node.unique.is_none() && (has_other_history || is_unproven_bootstrap) {
+            node.unique = Some(UniqueData::contested(Origin::NotKept, Side::NotKept));
+        }
+    }
+    nodes
+}
+
+/// Returns whether the cluster must be bootstrapped to continue with the data of `kept`. A component without a state
+/// UUID would not give an SST to an empty node.
+fn needs_bootstrap(kept: &Node) -> bool {
+    !kept.condition.is_member() || kept.reason() == Some(Reason::NoPosition)
+}
+
+/// Returns whether a node can rejoin with the data that it has.
+fn is_trusted(node: &Node) -> bool {
+    node.unique.is_none() && !node.is_damaged()
+}
+
+/// Returns whether a node needs more than a check to be a healthy member.
+fn must_rejoin(node: &Node) -> bool {
+    !is_trusted(node) || !(node.condition.is_member() || node.condition == Condition::Unknown)
+}
+
+fn is_absent(node: &Node) -> bool {
+    matches!(node.condition, Condition::Down | Condition::Unreachable)
+}
+
+/// Returns whether a member must stop taking writes while a person chooses between two histories. Every further write
+/// would have to be merged by hand, but a majority of the nodes stays in service.
+fn stops_writes_for_choice(node: &Node, nodes: &[Node]) -> bool {
+    use Reason::{AheadOfBootstrap, AheadOfCluster, NoPosition, OtherComponent, OtherUuid};
+    let is_split = |other: &Node| match other.unique {
+        Some(UniqueData { origin: Origin::History { reason, is_likely }, is_contested: true, .. }) => match reason {
+            OtherComponent | OtherUuid | NoPosition => true,
+            AheadOfBootstrap | AheadOfCluster => is_likely,
+            _ => false,
+        },
+        _ => false,
+    };
+    let component_size = nodes.iter().filter(|other| other.name == node.name || node.runs_with(other)).count();
+    node.condition.is_member() && nodes.iter().any(is_split) && 2 * component_size <= nodes.len()
+}
+
+/// The state of the primary component, which determines how it is restored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Situation {
+    /// There is a primary component to join.
+    Running,
+    /// There probably is one, on nodes whose state is not proven.
+    PresumedRunning,
+    /// Some members run, and none has quorum.
+    QuorumLost,
+    /// All nodes crashed, and pc.recovery restores the primary component once all are back.
+    Recovering,
+    /// No node serves, and a host that may have the newest data cannot be reached.
+    HostsMissing,
+    /// There may be a primary component that the evidence does not show, and it would lack the writes of some node.
+    EvidenceMissing,
+    /// The cluster must be bootstrapped.
+    Stopped,
+    /// There are several sets of data, and a person must choose one.
+    Undecided,
+}
+
+impl Situation {
+    fn has_primary_component(self) -> bool {
+        matches!(self, Self::Running | Self::PresumedRunning)
+    }
+
+    fn of(state: &ClusterState, faults: &[Fault], nodes: &[Node]) -> Self {
+        let has = |condition| nodes.iter().any(|node| node.condition == condition);
+        let has_trusted = |condition| nodes.iter().any(|node| node.condition == condition && node.unique.is_none());
+        // The log of a single node does not show whether there are others.
+        let may_have_other_nodes =
+            nodes.len() <= 1 && state.choices.without.is_empty() && state.choices.size != Some(1);
+        // A node whose own log shows that it has failed is not the primary component.
+        let is_out_of_sight =
+            |node: &Node| node.condition == Condition::Unreachable && !(node.needs.restart && node.host.is_some());
+        // A start that shows no problem may have reached a member whose log is missing.
+        let mut remedies = faults.iter().flat_map(|fault| &fault.remedies);
+        let is_seen =
+            |node: &Node| node.host.is_some() || (node.supervisor.is_some() && node.condition == Condition::Down);
+        let is_known_to_be_down =
+            nodes.iter().all(is_seen) && remedies.any(|remedy| remedy.kind == RemedyKind::Bootstrap);
+        let is_starting = |node: &Node| {
+            node.condition == Condition::Joining
+                && !node.needs.is_failing_to_start
+                && !node.is_waiting()
+                && !is_known_to_be_down
+        };
+        let may_be_running =
+            state.bootstrap.is_none() && nodes.iter().any(|node| is_out_of_sight(node) || is_starting(node));
+        if state.kept_node().is_some_and(needs_bootstrap) {
+            Self::Stopped
+        } else if state.choices.keep.is_none() && nodes.iter().any(Node::is_contested) {
+            Self::Undecided
+        } else if has_trusted(Condition::Member) {
+            Self::Running
+        } else if has_trusted(Condition::PresumedMember) {
+            Self::PresumedRunning
+        } else if has(Condition::Member) || has(Condition::PresumedMember) {
+            Self::Undecided
+        } else if has(Condition::NonPrimary) {
+            Self::QuorumLost
+        } else if nodes.iter().any(|node| node.is_host_unreachable) {
+            Self::HostsMissing
+        } else if can_recover(state, nodes) {
+            Self::Recovering
+        } else if has(Condition::Unknown) || may_have_other_nodes || may_be_running {
+            if state.describe_unseen_cluster_risk().is_some() { Self::EvidenceMissing } else { Self::PresumedRunning }
+        } else {
+            Self::Stopped
+        }
+    }
+}
+
+/// Returns whether pc.recovery is under way and can safely complete: every node still has its saved view, and comes up
+/// with its position.
+fn can_recover(state: &ClusterState, nodes: &[Node]) -> bool {
+    let takes_part = |node: &Node| {
+        let can_return = (is_absent(node) || node.condition == Condition::Unknown) && node.has_saved_view;
+        let is_ready =
+            if node.is_waiting() { !node.needs.restart } else { can_return && !node.needs.is_failing_to_start };
+        is_ready && is_trusted(node) && node.starts_with_position(node.condition)
+    };
+    state.choices.without.is_empty()
+        && nodes.len() + state.arbitrators.len() > 1
+        && nodes.iter().any(Node::is_waiting)
+        && nodes.iter().all(takes_part)
+}
+
+struct Planner<'a> {
+    state: &'a ClusterState,
+    faults: &'a [Fault],
+    steps: Steps<'a>,
+    situation: Situation,
+    /// The nodes as they are after the steps planned so far.
+    nodes: Vec<Node>,
+    arbitrators: Vec<Node>,
+    planned: Vec<Step>,
+    /// The fixes that must wait until there is a primary component.
+    online_fixes: Vec<Step>,
+    /// The fixes that can lose data, which must wait until the data of their nodes has been moved aside.
+    fixes_after_saving: Vec<Step>,
+    /// The fixes on arbitrators, which must wait until the data nodes have rejoined.
+    arbitrator_fixes: Vec<Step>,
+    obstacles: Vec<String>,
+}
+
+impl Planner<'_> {
+    /// Appends a step unless it is already planned, and records its effect on the nodes.
+    fn push(&mut self, step: Step) {
+        let step = self.with_changes_applied(step);
+        for node in self.nodes.iter_mut().chain(&mut self.arbitrators).filter(|node| step.nodes.contains(&node.name)) {
+            match step.action {
+                Action::Stop => node.condition = Condition::Down,
+                Action::Start | Action::Restart | Action::Bootstrap | Action::ForcePrimary | Action::Wait => {
+                    (node.condition, node.needs.restart) = (Condition::Member, false);
+                    node.unique = None;
+                    if node.is_damaged() {
+                        node.needs.data = Suspicion::None;
+                    }
+                    node.needs.has_pending_change &= matches!(step.action, Action::ForcePrimary | Action::Wait);
+                }
+                _ => {}
+            }
+        }
+        if !self.planned.iter().any(|earlier| earlier.covers(&step)) {
+            append(&mut self.planned, step);
+        }
+    }
+
+    fn select(&self, is_wanted: impl Fn(&Node) -> bool) -> Vec<Node> {
+        self.nodes.iter().filter(|node| is_wanted(node)).cloned().collect()
+    }
+
+    /// Returns the names of the members whose data is trusted.
+    fn donors(&self) -> Vec<String> {
+        names(&self.select(|node| node.condition.is_member() && is_trusted(node)))
+    }
+
+    /// Returns whether a primary component serves clients when the plan begins.
+    fn has_primary_component(&self) -> bool {
+        self.situation.has_primary_component() || (self.situation == Situation::Undecided && !self.donors().is_empty())
+    }
+
+    /// Returns whether there is a primary component, and none of the named nodes is known to be outside it.
+    fn can_run_sql(&self, names: &[String]) -> bool {
+        let is_outside = |node: &Node| !node.condition.is_member() && node.condition != Condition::Unknown;
+        self.has_primary_component() && !self.nodes.iter().any(|node| names.contains(&node.name) && is_outside(node))
+    }
+
+    /// Stops further damage: a restart of the last member, a restart loop, and writes to data that will be replaced.
+    fn isolate(&mut self) {
+        let (state, steps) = (self.state, self.steps);
+        if let [last] = self.select(|node| node.condition.is_member()).as_slice()
+            && last.condition == Condition::Member
+            && self.situation != Situation::Stopped
+            && self.nodes.iter().any(must_rejoin)
+            && !self.nodes.iter().any(|node| node.condition == Condition::Unknown)
+        {
+            self.push(steps.keep_running(last));
+        }
+        if self.situation != Situation::Stopped {
+            for remedy in self.faults.iter().flat_map(|fault| &fault.remedies) {
+                if remedy.kind == RemedyKind::Protect {
+                    self.push(Step::new(RunbookStage::Isolate, Action::Protect, remedy.text.clone()));
+                }
+            }
+        }
+        if !state.choices.without.is_empty() {
+            self.push(steps.give_up(&state.choices.without));
+        }
+        let is_undecided = self.situation == Situation::Undecided;
+        for node in self.select(|node| is_undecided && node.unique.is_some() && !node.condition.is_member()) {
+            self.push(steps.keep_out(&node));
+        }
+        for node in self.select(|node| node.unique.is_some() && node.condition == Condition::Joining) {
+            self.push(steps.stop_starting(&node, RunbookStage::Isolate, " at once, before an SST replaces its data"));
+        }
+        // Pods are then stopped all at once, or not at all.
+        let is_left_to_platform = self.stops_all_pods() || self.is_left_to_manager();
+        let is_looping = |node: &Node| {
+            let has_given_up =
+                node.condition == Condition::Down && node.unit.as_ref().is_some_and(|unit| !unit.is_active);
+            node.needs.is_failing_to_start && !node.condition.is_member() && !has_given_up && !is_left_to_platform
+        };
+        let looping: Vec<Node> = self.select(|node| is_looping(node) && !self.has_planned(Action::Stop, node));
+        for node in looping {
+            let reason = ", because it fails to start and may keep restarting automatically";
+            let mut step = steps.stop_starting(&node, RunbookStage::Isolate, reason);
+            if node.condition == Condition::Joining {
+                step = step
+                    .unless("If you have already fixed the cause, let the current start finish instead.", Vec::new());
+            }
+            self.push(step);
+        }
+        let must_stop_writes = |node: &Node| match is_undecided {
+            true if node.condition.is_member() => stops_writes_for_choice(node, &state.nodes),
+            _ => node.unique.is_some() && node.is_serving(),
+        };
+        for node in self.select(must_stop_writes) {
+            self.push(steps.stop_writes(&node));
+        }
+    }
+
+    fn has_planned(&self, action: Action, node: &Node) -> bool {
+        self.planned.iter().any(|step| step.action == action && step.nodes.contains(&node.name))
+    }
+
+    /// Saves each side of a choice, or else dumps the running nodes whose data the plan replaces.
+    fn save_running_nodes(&mut self) {
+        let steps = self.steps;
+        if self.situation == Situation::Undecided {
+            for node in self.sides_to_save() {
+                if node.condition != Condition::Down && !node.condition.accepts_connections() {
+                    self.push(steps.stop(&node, RunbookStage::Isolate, ", so that its files can be copied"));
+                }
+                if node.condition == Condition::Down && !steps.platform().is_host() {
+                    self.ensure_stopped(&node, RunbookStage::Isolate);
+                }
+                self.push(steps.save_for_comparison(&node));
+            }
+            return;
+        }
+        let running = self.select(|node| node.unique.is_some() && node.condition.accepts_connections());
+        for (index, node) in running.iter().enumerate() {
+            if !running[..index].iter().any(|earlier| earlier.runs_with(node)) {
+                self.push(steps.dump(node));
+            }
+        }
+    }
+
+    /// Returns one node for each set of data that a person may choose: one that runs, or else the most advanced one.
+    fn sides(&self) -> Vec<Node> {
+        let is_candidate =
+            |node: &Node| node.is_contested() || (is_trusted(node) && node.condition != Condition::Unknown);
+        let merit = |node: &Node| (node.condition.is_member(), node.condition.accepts_connections(), node.seqno());
+        let mut sides: Vec<Node> = Vec::new();
+        for node in self.select(is_candidate) {
+            match sides.iter_mut().find(|known| known.side() == node.side()) {
+                Some(known) if merit(&node) > merit(known) => *known = node,
+                Some(_) => {}
+                None => sides.push(node),
+            }
+        }
+        sides
+    }
+
+    /// Returns the sides that can be saved without stopping a node whose data is not in doubt.
+    fn sides_to_save(&self) -> Vec<Node> {
+        let mut sides = self.sides();
+        sides.retain(|node| {
+            node.unique.is_some() || node.condition == Condition::Down || node.condition.accepts_connections()
+        });
+        sides
+    }
+
+    fn confirm(&mut self) {
+        let steps = self.steps;
+        if self.situation == Situation::PresumedRunning && self.nodes.iter().any(must_rejoin) {
+            let candidates = [Condition::PresumedMember, Condition::Unknown, Condition::Unreachable];
+            let with_condition = |condition: &Condition| {
+                self.nodes
+                    .iter()
+                    .find(|node| node.condition == *condition && node.unique.is_none() && !node.needs.restart)
+            };
+            self.push(steps.check_primary(candidates.iter().find_map(with_condition)));
+        }
+        let mut investigated: Vec<&String> = Vec::new();
+        for fault in self.faults {
+            // The plan itself compares the positions or the data, which is all that the checks of such a fault ask for.
+            let has_kind = |kind| fault.remedies.iter().any(|remedy| remedy.kind == kind);
+            let is_settled_by_plan = match self.situation {
+                Situation::Stopped | Situation::HostsMissing => has_kind(RemedyKind::Bootstrap),
+                _ => false,
+            };
+            if is_settled_by_plan && !has_kind(RemedyKind::Fix) {
+                continue;
+            }
+            let mut checks: Vec<&Check> = fault.checks.iter().collect();
+            checks.sort_by_key(|check| check.optional_program.is_some());
+            let confirmation =
+                checks.into_iter().map(|check| self.confirmation(fault, check)).find(|steps| !steps.is_empty());
+            confirmation.into_iter().flatten().for_each(|step| self.push(step));
+            let earlier = investigated.clone();
+            for remedy in fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Investigate) {
+                // Several faults of one node tend to ask for the same examination in other words.
+                let is_repeated = !remedy.nodes.is_empty() && remedy.nodes.iter().all(|node| earlier.contains(&node));
+                // Without a member there is nowhere to run an online step, and the plan does not wait for its result.
+                if is_repeated || (remedy.is_online && !self.has_primary_component()) {
+                    continue;
+                }
+                investigated.extend(&remedy.nodes);
+                for step in steps.remedy(remedy, RunbookStage::Confirm, Action::Inspect) {
+                    self.push(step);
+                }
+            }
+        }
+    }
+
+    /// Returns the steps that run `check` on the nodes where it works as printed.
+    fn confirmation(&self, fault: &Fault, check: &Check) -> Vec<Step> {
+        // The first fault is the title of the plan.
+        let other_title = (self.faults.first().map(|first| first.rank) != Some(fault.rank)).then_some(&*fault.title);
+        // A check for several nodes is written for a server, and not for garbd.
+        let is_for_servers = self.nodes.iter().any(|node| check.nodes.contains(&node.name));
+        let works_on = |name: &&String| {
+            let Some(node) = self.nodes.iter().find(|node| node.name == **name) else {
+                return !(is_for_servers && self.arbitrators.iter().any(|node| node.name == **name));
+            };
+            let available = match node.condition {
+                Condition::Down | Condition::Unreachable => Requirement::Container,
+                Condition::Joining => Requirement::Process,
+                Condition::NonPrimary | Condition::Detached => Requirement::Connection,
+                Condition::Member | Condition::PresumedMember | Condition::Unknown => Requirement::Quorum,
+            };
+            !node.is_host_unreachable && check.requires <= available
+        };
+        if check.nodes.is_empty() {
+            let works = check.requires == Requirement::Host || !self.donors().is_empty();
+            return Vec::from_iter(works.then(|| Steps::confirm(other_title, check, None)));
+        }
+        check.nodes.iter().filter(works_on).map(|node| Steps::confirm(other_title, check, Some(node))).collect()
+    }
+
+    fn fix(&mut self) {
+        let (state, steps) = (self.state, self.steps);
+        // A repair could bring the two sides together, and the server would then make the choice.
+        if self.situation == Situation::Undecided && !state.is_comparison {
+            return;
+        }
+        for fault in self.faults {
+            let fixes = self.fixes_of(fault);
+            let changed: Vec<String> = fixes.iter().flat_map(|fix| fix.nodes.clone()).collect();
+            for fix in fixes {
+                let is_arbitrator = |name: &String| state.arbitrators.iter().any(|node| node.name == *name);
+                // Such a fix may include the start of garbd, which has no cluster to join before the bootstrap.
+                if !fix.nodes.is_empty() && fix.nodes.iter().all(is_arbitrator) && self.situation == Situation::Stopped
+                {
+                    self.arbitrator_fixes.push(Step { stage: RunbookStage::Rejoin, ..fix });
+                } else if self.endangers_unique_data(fix.risk, &fix.nodes) {
+                    self.fixes_after_saving.push(Step { stage: RunbookStage::Rejoin, ..fix });
+                } else {
+                    self.push_fix(fix);
+                }
+            }
+            if fault.changes_tls_files {
+                let keeps_running = |node: &Node| node.condition.is_member() || node.condition == Condition::NonPrimary;
+                for node in self.select(|node| keeps_running(node) && changed.contains(&node.name)) {
+                    self.push_fix(steps.reload_tls(&node));
+                }
+            }
+        }
+        self.reset_desync().into_iter().for_each(|step| self.push_fix(step));
+        for node in self.select(Node::is_masked) {
+            self.push_fix(steps.unmask(&node));
+        }
+    }
+
+    /// Appends a repair. It may let nodes reconnect, so those whose data must be saved are stopped first.
+    fn push_fix(&mut self, fix: Step) {
+        // The nodes of a comparison are connected already.
+        if !self.state.is_comparison {
+            self.stop_diverged_nodes(RunbookStage::Fix, Condition::may_connect);
+        }
+        self.push(fix);
+    }
+
+    /// Stops the nodes in the given conditions that may have writes that the cluster lacks.
+    fn stop_diverged_nodes(&mut self, stage: RunbookStage, is_affected: fn(Condition) -> bool) {
+        for node in self.select(|node| node.unique.is_some() && is_affected(node.condition)) {
+            self.push(self.steps.stop(&node, stage, ", so that it cannot rejoin before its data is saved"));
+        }
+    }
+
+    /// Returns the steps that reset `wsrep_desync` on the members that still have it.
+    fn reset_desync(&mut self) -> Vec<Step> {
+        let (can_reset, mut resets) = (self.situation.has_primary_component(), Vec::new());
+        for node in self.nodes.iter_mut().filter(|node| can_reset && node.is_desynced && is_trusted(node)) {
+            node.is_desynced = false;
+            append(&mut resets, self.steps.reset_desync(node));
+        }
+        resets
+    }
+
+    fn endangers_unique_data(&self, risk: Risk, names: &[String]) -> bool {
+        risk == Risk::DataLoss && self.nodes.iter().any(|node| node.unique.is_some() && names.contains(&node.name))
+    }
+
+    /// Returns the fixes of a fault, with their alternatives as branches. Those that need a primary component are
+    /// postponed if there is none.
+    fn fixes_of(&mut self, fault: &Fault) -> Vec<Step> {
+        let steps = self.steps;
+        let mut fixes: Vec<Step> = Vec::new();
+        for remedy in &fault.remedies {
+            let as_steps = || steps.remedy(remedy, RunbookStage::Fix, Action::Fix);
+            match remedy.kind {
+                RemedyKind::Fix if remedy.is_online && !self.has_primary_component() => {
+                    self.online_fixes.extend(steps.remedy(remedy, RunbookStage::Rejoin, Action::Fix));
+                }
+                RemedyKind::Fix => fixes.extend(as_steps()),
+                // An alternative cannot be postponed, because the node may not start until the cause is fixed.
+                RemedyKind::Alternative if remedy.is_online && !self.can_run_sql(&remedy.nodes) => {}
+                RemedyKind::Alternative if self.endangers_unique_data(remedy.risk, &remedy.nodes) => {}
+                RemedyKind::Alternative => match fixes.pop() {
+                    Some(fix) => fixes.push(fix.with_alternative(as_steps())),
+                    None => fixes.extend(as_steps()),
+                },
+                _ if self.lacks_nodes_for(remedy) => fixes.extend(as_steps()),
+                RemedyKind::ResetDesync => fixes.extend(self.reset_desync()),
+                _ => {}
+            }
+        }
+        fixes
+    }
+
+    /// Returns whether the planner cannot generate the steps for a remedy, because the evidence does not name its nodes.
+    fn lacks_nodes_for(&self, remedy: &Remedy) -> bool {
+        match remedy.kind {
+            RemedyKind::Restart | RemedyKind::Rebuild | RemedyKind::Discard => {
+                remedy.nodes.is_empty() && !self.nodes.iter().any(must_rejoin)
+            }
+            RemedyKind::ResetDesync => !self.state.nodes.iter().any(|node| node.is_desynced),
+            _ => false,
+        }
+    }
+
+    /// Returns whether there is a primary component after the planned steps.
+    fn restore_primary_component(&mut self) -> bool {
+        match self.situation {
+            Situation::Running | Situation::PresumedRunning => true,
+            _ if self.is_left_to_manager() => self.defer_to_manager(),
+            Situation::QuorumLost | Situation::Recovering => self.restore_quorum(),
+            Situation::HostsMissing => {
+                let hosts = names(&self.select(|node| node.is_host_unreachable));
+                self.obstacles.push(format!("The state of the data on {} is unknown.", list(&hosts)));
+                self.push(self.steps.await_hosts(&hosts));
+                false
+            }
+            Situation::EvidenceMissing => {
+                self.obstacles.extend(self.state.describe_unseen_cluster_risk());
+                self.push(self.steps.collect_before_joining());
+                false
+            }
+            Situation::Stopped => self.bootstrap(),
+            Situation::Undecided => self.ask_which_data(),
+        }
+    }
+
+    /// Ends the plan with the choice between the saved sides. Always returns false.
+    fn ask_which_data(&mut self) -> bool {
+        let contested = names(&self.select(Node::is_contested));
+        if contested.is_empty() {
+            return self.ask_for_source("No member has data that is known to be right.");
+        }
+        let obstacle = format!("Only you can decide whether to keep the data on {}.", list(&contested));
+        self.obstacles.push(obstacle);
+        // A comparison has already shown the differences.
+        let compare = self.steps.compare_dumps(&self.sides_to_save()).filter(|_| !self.state.is_comparison);
+        let choice = self.steps.choose_data(&self.sides());
+        // Such a node serves no clients, and would rejoin by itself if the network recovered in the meantime.
+        self.stop_diverged_nodes(RunbookStage::Rejoin, |condition| condition == Condition::NonPrimary);
+        compare.into_iter().chain([choice]).for_each(|step| self.push(step));
+        false
+    }
+
+    /// Ends the plan because no node is known to have usable data. Always returns false.
+    fn ask_for_source(&mut self, obstacle: &str) -> bool {
+        self.obstacles.push(obstacle.to_owned());
+        self.push(self.steps.choose_source(self.most_advanced_stopped_node().as_ref()));
+        false
+    }
+
+    /// Returns the node with the highest position among those whose data and position are not in doubt.
+    fn most_advanced_stopped_node(&self) -> Option<Node> {
+        let proven = self.select(|node| is_trusted(node) && has_final_position(node));
+        proven.into_iter().rev().max_by_key(Node::seqno)
+    }
+
+    /// Brings back the missing members, which loses nothing. `pc.bootstrap` is used only if all other nodes are known
+    /// to be non-primary or to have unusable data.
+    fn restore_quorum(&mut self) -> bool {
+        let steps = self.steps;
+        let is_recovering = self.situation == Situation::Recovering;
+        let is_present = |node: &Node| node.condition == Condition::NonPrimary || (is_recovering && node.is_waiting());
+        let survivors = self.select(|node| is_present(node) && is_trusted(node));
+        let missing = self.select(|node| !is_present(node) && is_trusted(node));
+        let Some(best) = survivors.iter().rev().max_by_key(|node| node.seqno()) else {
+            return self.ask_for_source("No running node has data that is known to be right.");
+        };
+        self.stop_diverged_nodes(RunbookStage::Rejoin, Condition::may_connect);
+        let may_be_primary = |node: &Node| matches!(node.condition, Condition::Unknown | Condition::Unreachable);
+        let can_force = !is_recovering
+            && missing.is_empty()
+            && !self.nodes.iter().any(may_be_primary)
+            && (survivors.len() == 1 || survivors.iter().all(|node| node.seqno().is_some()));
+        let has_lost_votes = !self.state.choices.without.is_empty() || !self.nodes.iter().all(is_trusted);
+        if can_force && has_lost_votes {
+            self.push(steps.force_primary(best));
+            return true;
+        }
+        let absent: Vec<&Node> =
+            missing.iter().filter(|node| node.condition == Condition::Down || may_be_primary(node)).collect();
+        absent.iter().for_each(|node| self.push(steps.start_for_quorum(node)));
+        for arbitrator in self.arbitrators.clone() {
+            // With no primary component left, a log that ends in one is that of a garbd that has died.
+            if is_absent(&arbitrator) || matches!(arbitrator.condition, Condition::PresumedMember | Condition::Unknown)
+            {
+                self.push(
+                    steps.start_arbitrator(&arbitrator, " The primary component recovers when its members reconnect."),
+                );
+            }
+        }
+        let wait = steps.wait(best, "Wait for the primary component to recover.");
+        let mut wait = if can_force {
+            wait.or_else("If it is still non-Primary after a minute:", vec![steps.force_primary(best)])
+        } else {
+            let mut fallback = Vec::new();
+            let reason = ", unless a node has become Primary";
+            fallback.extend(steps.stop_cluster(RunbookStage::Rejoin, reason));
+            for node in if fallback.is_empty() { &self.nodes[..] } else { &[] } {
+                let is_starting = is_recovering
+                    || missing.iter().any(|other| other.name == node.name && other.condition != Condition::Detached);
+                let stop = if is_starting { Steps::stop_starting } else { Steps::stop };
+                append(&mut fallback, stop(steps, node, RunbookStage::Rejoin, reason));
+            }
+            fallback.push(steps.collect());
+            wait.or_else("If no node is Primary after two minutes, the cluster needs a bootstrap:", fallback)
+        };
+        if let Some(first) = absent.first() {
+            let name = node_argument(&first.name);
+            let text = format!(
+                "If a node is permanently lost, run `galera-rca runbook` again and exclude it, as in `--without {name}`."
+            );
+            wait = wait.unless(text, Vec::new());
+        }
+        self.push(wait);
+        for node in absent {
+            self.push(steps.wait(node, WAIT_FOR_JOIN));
+        }
+        true
+    }
+
+    fn bootstrap(&mut self) -> bool {
+        let (state, steps) = (self.state, self.steps);
+        let name = state.choices.keep.as_ref().or(state.bootstrap.as_ref());
+        let chosen = self.nodes.iter().find(|node| Some(&node.name) == name).cloned();
+        if self.has_pods_without_claims() {
+            self.obstacles.push("The data of the pods is not on volume claims.".to_owned());
+            self.push(Steps::protect_ephemeral_data());
+            return false;
+        }
+        let running = self.select(|node| node.condition != Condition::Down);
+        // Somebody may have restored the cluster since the evidence was gathered.
+        if (chosen.is_some() || !steps.platform().is_host()) && !self.stops_all_pods() {
+            let role = if running.is_empty() { NodeRole::Every } else { NodeRole::Joiner };
+            for node in self.select(|node| node.condition == Condition::Down) {
+                self.push(steps.check_stopped(&node, role));
+            }
+        }
+        // A server that is starting accepts no queries.
+        let may_have_recovered = |node: &&Node| node.condition != Condition::Joining && !node.is_observed;
+        for node in running.iter().filter(may_have_recovered).filter(|_| state.choices.keep.is_none()) {
+            self.push(steps.check_not_primary(node));
+        }
+        for node in &running {
+            let stop = if node.condition == Condition::Joining { Steps::stop_starting } else { Steps::stop };
+            self.push(stop(steps, node, RunbookStage::Rejoin, ", because the cluster must be bootstrapped"));
+        }
+        let Some(chosen) = chosen else { return self.gather_positions() };
+        if !is_trusted(&chosen) {
+            return self
+                .ask_for_source(&format!("{} is the most advanced node, but its data may be wrong.", chosen.name));
+        }
+        for arbitrator in state.arbitrators.iter().filter(|node| node.condition != Condition::Down) {
+            self.push(steps.stop_arbitrator(arbitrator));
+        }
+        if !chosen.is_marked_safe {
+            self.push(steps.mark_safe(&chosen));
+        }
+        self.push(steps.bootstrap(&chosen));
+        self.end_bootstrap(&chosen);
+        true
+    }
+
+    /// Ends the plan with the steps that let the next one choose a node to bootstrap. Always returns false.
+    fn gather_positions(&mut self) -> bool {
+        let steps = self.steps;
+        let as_sentence = |doubt: &String| format!("{}.", capitalized(doubt.trim_end_matches('.')));
+        let doubts = Vec::from_iter(self.state.bootstrap_doubts.iter().map(as_sentence));
+        if !doubts.is_empty() {
+            self.obstacles.push(format!("No node can be bootstrapped yet. {}", doubts.join(" ")));
+        }
+        // Another recovery would report the same position again.
+        let unproven = self.select(|node| !has_final_position(node) && !node.runs.ends_with_recovery);
+        if unproven.is_empty() {
+            let best = self.most_advanced_stopped_node();
+            let older = self.select(|node| matches!(node.position, Position::OlderThanLog(_)));
+            self.push(match older.first() {
+                _ if self.state.may_lack_nodes => steps.count_nodes(),
+                Some(node) => steps.choose_without_older_data(node, best.as_ref()),
+                None => steps.choose_source(None),
+            });
+            return false;
+        }
+        // The log of a node that has none among the inputs may already show its position.
+        let mut in_files = Vec::new();
+        for node in unproven {
+            if node.host.is_some() || self.state.platforms.contains_key(&node.name) {
+                self.push(steps.recover_position(&node));
+                // `collect` finds the result on a host, but not that of a temporary container.
+                in_files.extend((!steps.shell(&node.name).is_host()).then_some(node));
+            }
+        }
+        self.push(steps.collect_with(&in_files));
+        false
+    }
+
+    /// Rejoins the nodes one at a time, those with trusted data first. Returns whether all are members afterward.
+    fn rejoin(&mut self) -> bool {
+        let (state, steps) = (self.state, self.steps);
+        let mut members = state.nodes.iter().filter(|node| node.condition.is_member()).peekable();
+        let has_no_intact_member = members.peek().is_some() && members.all(|node| node.is_damaged());
+        if has_no_intact_member && state.choices.keep.is_none() && self.nodes.iter().any(must_rejoin) {
+            return self
+                .ask_for_source("No member has data that is known to be intact, so there is no donor for an SST.");
+        }
+        for node in self.select(|node| !is_trusted(node) && node.condition != Condition::Down) {
+            let stop = if node.condition == Condition::Joining { Steps::stop_starting } else { Steps::stop };
+            let reason = if node.condition.is_member() { ", so that it cannot become a donor" } else { "" };
+            self.push(stop(steps, &node, RunbookStage::Rejoin, reason));
+        }
+        if state.choices.keep.is_some() && self.situation != Situation::Stopped {
+            let was_read_only = |node: &&Node| stops_writes_for_choice(node, &state.nodes);
+            for node in state.nodes.iter().filter(was_read_only) {
+                if self.donors().contains(&node.name) {
+                    self.push(steps.allow_writes(node));
+                }
+            }
+        }
+        for fix in std::mem::take(&mut self.online_fixes) {
+            let member = Vec::from_iter(self.donors().into_iter().take(1));
+            self.push(fix.on(NodeRole::Member, &member));
+        }
+        self.remove_sst_pid_files();
+        let untrusted = self.select(|node| !is_trusted(node));
+        if steps.has_stateful_set() {
+            // A StatefulSet creates its pods in its own order, so all volumes must be ready before the first start.
+            self.move_data_aside(&untrusted);
+            self.start_pods();
+        } else {
+            self.rejoin_trusted_nodes();
+            self.move_data_aside(&untrusted);
+        }
+        for node in self.select(|node| !is_trusted(node)) {
+            self.push(steps.start(&node, Some(&self.known_donors())));
+        }
+        for node in untrusted.iter().filter(|node| node.unique.is_some()) {
+            self.push(steps.merge(node));
+        }
+        true
+    }
+
+    /// Returns the donors, or none if a node in an unknown state may be one too.
+    fn known_donors(&self) -> Vec<String> {
+        let has_unknown_nodes = self.nodes.iter().any(|node| node.condition == Condition::Unknown);
+        if has_unknown_nodes { Vec::new() } else { self.donors() }
+    }
+
+    /// Saves and empties the data directories of stopped nodes, and then makes the fixes that had to wait for that.
+    fn move_data_aside(&mut self, nodes: &[Node]) {
+        let steps = self.steps;
+        for node in nodes {
+            self.ensure_stopped(node, RunbookStage::Rejoin);
+        }
+        for node in nodes {
+            steps.check_space(node, RunbookStage::Rejoin).into_iter().for_each(|step| self.push(step));
+        }
+        nodes.iter().for_each(|node| self.push(steps.move_data_aside(node)));
+        for fix in std::mem::take(&mut self.fixes_after_saving) {
+            self.push(fix);
+        }
+    }
+
+    fn rejoin_trusted_nodes(&mut self) {
+        let mut joiners = self.select(|node| must_rejoin(node) && is_trusted(node));
+        // Nodes that are already joining come first, and those whose start may fail again come last.
+        joiners.sort_by_key(|node| {
+            (
+                !matches!(node.condition, Condition::Joining | Condition::NonPrimary),
+                node.needs.restart,
+                node.is_host_unreachable,
+            )
+        });
+        self.rejoin_in_order(&joiners);
+    }
+
+    fn rejoin_in_order(&mut self, joiners: &[Node]) {
+        let steps = self.steps;
+        if joiners.iter().any(|node| node.needs.is_failing_to_start && node.last_transfer != LastTransfer::Complete) {
+            for member in self.select(|node| node.condition == Condition::Member && is_trusted(node)) {
+                // `push` would treat the wait as a rejoin, and forget that the member needs a restart.
+                append(&mut self.planned, steps.wait_for_donor(&member));
+            }
+        }
+        for node in joiners {
+            let keeps_data = node.condition == Condition::Down && is_trusted(node) && !node.may_need_rebuild();
+            if let Some(start) = steps.start_at_position(node).filter(|_| keeps_data) {
+                start.into_iter().for_each(|step| self.push(step));
+                continue;
+            }
+            let step = match node.condition {
+                _ if !is_trusted(node) => steps.start(node, Some(&self.known_donors())),
+                Condition::Joining if node.needs.restart => steps
+                    .wait(node, WAIT_FOR_JOIN)
+                    .or_else("If the server has exited, or its transfer has failed:", vec![steps.restart(node)]),
+                Condition::Joining => steps.wait(node, WAIT_FOR_JOIN),
+                Condition::NonPrimary if !node.needs.restart => steps
+                    .wait(node, "Wait for the node to reconnect to the primary component.")
+                    .or_else("If it is still non-Primary after a minute:", vec![steps.restart(node)]),
+                Condition::NonPrimary | Condition::Detached if node.may_need_rebuild() => {
+                    steps.restart(node).or_else(REBUILD_IF_START_FAILS, self.rebuild(node))
+                }
+                Condition::NonPrimary | Condition::Detached => steps.restart(node),
+                _ if node.may_need_rebuild() => {
+                    steps.start(node, None).or_else(REBUILD_IF_START_FAILS, self.rebuild(node))
+                }
+                _ => steps.start(node, None),
+            };
+            self.push(step);
+        }
+    }
+
+    /// Returns the steps of a branch that replaces the data of one node by an SST.
+    fn rebuild(&self, node: &Node) -> Vec<Step> {
+        let steps = self.steps;
+        let mut donors = self.donors();
+        donors.retain(|donor| *donor != node.name);
+        let mut rebuild = vec![steps.stop(node, RunbookStage::Rejoin, "")];
+        rebuild.extend(steps.check_space(node, RunbookStage::Rejoin));
+        rebuild.extend([steps.move_data_aside(node), steps.start(node, Some(&donors))]);
+        rebuild
+    }
+
+    fn start_arbitrators(&mut self) {
+        for fix in std::mem::take(&mut self.arbitrator_fixes) {
+            self.push(fix);
+        }
+        for arbitrator in self.arbitrators.clone().iter().filter(|node| is_absent(node)) {
+            self.push(self.steps.start_arbitrator(arbitrator, ""));
+        }
+    }
+
+    /// Restarts the members on which a fix has not taken effect yet, each while another member is known to run.
+    fn apply_pending_changes(&mut self) {
+        let steps = self.steps;
+        for node in self.select(|node| node.needs.has_pending_change && node.condition.is_member()) {
+            let has_other_member =
+                self.nodes.iter().any(|other| other.name != node.name && other.condition == Condition::Member);
+            if has_other_member {
+                self.remove_bootstrap_flag(&node, RunbookStage::Rejoin);
+            }
+            self.push(if has_other_member { steps.restart(&node) } else { Steps::restart_later(&node) });
+        }
+    }
+
+    fn verify(&mut self) {
+        let steps = self.steps;
+        let mut checks = Vec::new();
+        for node in &self.nodes {
+            append(&mut checks, steps.verify(node));
+        }
+        if checks.len() > 1 {
+            checks = checks.into_iter().map(|step| step.clone().on(NodeRole::Member, &step.nodes)).collect();
+        }
+        let Some(mut last) = checks.pop() else { return };
+        // A member is restarted only while another one keeps the primary component alive.
+        if self.donors().len() > 1 {
+            let members =
+                self.select(|node| node.needs.restart && !node.needs.has_pending_change && node.condition.is_member());
+            if !members.is_empty() {
+                let text = format!(
+                    "If the problem persists on {}, or a changed option needs a restart:",
+                    list(&names(&members))
+                );
+                last = last.unless(text, members.iter().map(|node| steps.restart(node)).collect());
+            }
+        }
+        let (state, donors) = (self.state, self.donors());
+        let is_doubtful = |node: &&Node| node.condition.is_member() && (node.is_damaged() || node.may_need_rebuild());
+        let doubtful: Vec<&Node> = state.nodes.iter().filter(is_doubtful).collect();
+        let doubtful_names: Vec<String> = doubtful.iter().map(|node| node.name.clone()).collect();
+        let option =
+            steps.describe_rebuild_option(&doubtful_names, donors.iter().find(|name| !doubtful_names.contains(name)));
+        let mut decision = None;
+        if state.choices.keep.is_some() {
+            let is_left = |node: &Node| node.may_need_rebuild() && doubtful_names.contains(&node.name);
+            for node in self.select(|node| is_left(node) && !self.has_planned(Action::MoveDataAside, node)) {
+                last =
+                    last.unless(format!("If the problem persists on {}, rebuild it:", node.name), self.rebuild(&node));
+            }
+        } else if doubtful.iter().any(|node| node.is_damaged()) {
+            let text =
+                format!("Decide whether the damage is confirmed, because the server is still a member. {option}");
+            decision = Some(Step::new(RunbookStage::Verify, Action::Decide, text));
+        } else if !doubtful.is_empty() {
+            last = last.unless(format!("If the fix does not help, an SST does. {option}"), Vec::new());
+        }
+        self.planned.extend(checks);
+        self.planned.push(last);
+        self.planned.extend(decision);
+    }
+}
+
+const WAIT_FOR_JOIN: &str = "Wait for the node to join. Do not interrupt its state transfer.";
+
+const REBUILD_IF_START_FAILS: &str = "If the start fails with the same error, rebuild the node:";
+
+fn has_final_position(node: &Node) -> bool {
+    node.position.at_stop().is_some()
+}
+
+/// Appends a step, or adds its nodes to the last one if that is the same step.
+fn append(steps: &mut Vec<Step>, step: Step) {
+    if !steps.last_mut().is_some_and(|last| last.absorb(&step)) {
+        steps.push(step);
+    }
+}
+
+fn names(nodes: &[Node]) -> Vec<String> {
+    nodes.iter().map(|node| node.name.clone()).collect()
+}
+
+/// Describes the state of the nodes, as in `db1 and db2 are in a primary component. db3 is down.`
+fn describe_nodes(nodes: &[Node]) -> String {
+    const DESCRIPTIONS: [(Condition, &str); 8] = [
+        (Condition::Member, "in a primary component"),
+        (Condition::PresumedMember, "probably still in a primary component"),
+        (Condition::NonPrimary, "running without quorum"),
+        (Condition::Detached, "running outside the cluster"),
+        (Condition::Joining, "starting"),
+        (Condition::Down, "down"),
+        (Condition::Unreachable, "not in the cluster"),
+        (Condition::Unknown, "in an unknown state"),
+    ];
+    let mut sentences = Vec::new();
+    for (condition, description) in DESCRIPTIONS {
+        let names: Vec<&str> =
+            nodes.iter().filter(|node| node.condition == condition).map(|node| &*node.name).collect();
+        if !names.is_empty() {
+            sentences.push(format!("{} {} {description}.", list(&names), if names.len() == 1 { "is" } else { "are" }));
+        }
+    }
+    sentences.join(" ")
+}

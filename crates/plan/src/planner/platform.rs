@@ -1,0 +1,200 @@
+//! Decides on the steps that only containers, StatefulSets and cluster managers need.
+
+use galera_rca_rules::tables::RunbookStage;
+use galera_rca_rules::tables::platform::Operation;
+
+use super::{Planner, Situation, is_trusted, must_rejoin};
+use crate::state::{Condition, LastTransfer, Node};
+use crate::{Action, NodeRole, Step};
+
+impl Planner<'_> {
+    /// Returns whether the primary component must be restored by the procedure of an operator or a chart.
+    pub(super) fn is_left_to_manager(&self) -> bool {
+        let platform = self.steps.platform();
+        let restores_quorum = platform.manager_table().is_some_and(|manager| manager.restores_quorum);
+        match self.situation {
+            Situation::Stopped => platform.supports(Operation::RecoverCluster),
+            Situation::QuorumLost | Situation::Recovering | Situation::HostsMissing => restores_quorum,
+            Situation::Running | Situation::PresumedRunning | Situation::EvidenceMissing | Situation::Undecided => {
+                false
+            }
+        }
+    }
+
+    /// Returns whether the plan scales a StatefulSet down in order to bootstrap it.
+    pub(super) fn stops_all_pods(&self) -> bool {
+        self.situation == Situation::Stopped && self.steps.can_stop_cluster()
+    }
+
+    /// Returns whether deleting a pod is known to delete its data.
+    pub(super) fn has_pods_without_claims(&self) -> bool {
+        self.steps.platform().claims.is_some_and(|claims| claims.is_empty())
+    }
+
+    /// Ends the plan with the manager's own procedure. Always returns false.
+    pub(super) fn defer_to_manager(&mut self) -> bool {
+        let name = self.state.choices.keep.as_ref().or(self.state.bootstrap.as_ref());
+        self.push(self.steps.show_positions());
+        self.push(self.steps.recover_cluster(name.map(String::as_str)));
+        false
+    }
+
+    /// Does what must precede any fix: a fix must not touch the volume of another container, and a change to the
+    /// template must not restart the pods of a cluster that is about to be bootstrapped.
+    pub(super) fn prepare_containers(&mut self) {
+        let steps = self.steps;
+        for node in self.select(must_rejoin) {
+            if self.situation.has_primary_component() && !node.condition.is_member() {
+                steps.check_own_volume(&node).into_iter().for_each(|step| self.push(step));
+            }
+        }
+        let reason = ", because the cluster must be bootstrapped";
+        if let Some(stop) = steps.stop_cluster(RunbookStage::Fix, reason).filter(|_| self.stops_all_pods()) {
+            // Somebody may have restored the cluster since the evidence was gathered.
+            for node in self.select(|_| self.state.choices.keep.is_none()) {
+                let is_down = node.condition == Condition::Down;
+                let check = if is_down { steps.check_not_ready(&node) } else { steps.check_not_primary(&node) };
+                self.push(Step { stage: RunbookStage::Confirm, ..check });
+            }
+            self.push(stop);
+        }
+        let chosen = self.state.choices.keep.as_ref().or(self.state.bootstrap.as_ref());
+        let will_start = |node: &Node| must_rejoin(node) || self.situation == Situation::Stopped;
+        for node in self.select(|node| will_start(node) && steps.shell(&node.name).may_have_bootstrap_flag()) {
+            match self.situation {
+                Situation::Undecided => self.push(steps.warn_of_bootstrap_flag(&node)),
+                // Until there is a node to bootstrap, nothing is started.
+                Situation::HostsMissing | Situation::EvidenceMissing => {}
+                Situation::Stopped if chosen.is_none() || self.has_pods_without_claims() => {}
+                // The flag does no harm until the next start after the bootstrap.
+                Situation::Stopped if chosen == Some(&node.name) && !steps.has_stateful_set() => {}
+                _ => self.remove_bootstrap_flag(&node, RunbookStage::Fix),
+            }
+        }
+    }
+
+    /// Removes the flag from the definition of a node's container, unless it has none or that is already planned.
+    pub(super) fn remove_bootstrap_flag(&mut self, node: &Node, stage: RunbookStage) {
+        let steps = self.steps;
+        let step = steps.remove_bootstrap_flag(node, stage);
+        // The pods of a StatefulSet share their template.
+        let is_same = |earlier: &Step| {
+            earlier.text == step.text && (steps.has_stateful_set() || earlier.nodes.contains(&node.name))
+        };
+        if !steps.shell(&node.name).may_have_bootstrap_flag() || self.planned.iter().any(is_same) {
+            return;
+        }
+        if stage == RunbookStage::Fix {
+            self.push_fix(step)
+        } else {
+            self.push(step)
+        }
+        // Each pod keeps the flag until it is deleted.
+        for pod in self.nodes.iter_mut().filter(|_| steps.has_stateful_set()) {
+            pod.needs.has_pending_change |= steps.shell(&pod.name).may_have_bootstrap_flag();
+        }
+    }
+
+    /// Keeps the next start of the bootstrapped container from being a bootstrap too.
+    pub(super) fn end_bootstrap(&mut self, chosen: &Node) {
+        let steps = self.steps;
+        let Some(step) = steps.end_bootstrap(chosen) else { return };
+        self.push(step);
+        let keeps_flag =
+            steps.has_stateful_set() || steps.shell(&chosen.name).host.platform.has_bootstrap_flag == Some(true);
+        for node in self.nodes.iter_mut().filter(|node| node.name == chosen.name) {
+            node.needs.has_pending_change |= keeps_flag;
+        }
+    }
+
+    /// Makes sure that a server that was down stays so while its files are used. Kubernetes would start it again.
+    pub(super) fn ensure_stopped(&mut self, node: &Node, stage: RunbookStage) {
+        if self.has_planned(Action::Stop, node) {
+            return;
+        }
+        self.push(match self.steps.has_stateful_set() {
+            true => self.steps.stop(node, stage, ", so that it is not restarted automatically"),
+            false => Step { stage, ..self.steps.check_stopped(node, NodeRole::Joiner) },
+        });
+    }
+
+    /// Removes the file that a container's next SST script would take for a sign of another script.
+    pub(super) fn remove_sst_pid_files(&mut self) {
+        let steps = self.steps;
+        let is_affected = |node: &Node| {
+            let was_interrupted = node.last_transfer != LastTransfer::Complete || node.runs.has_interrupted_sst_script;
+            node.condition == Condition::Down && was_interrupted && is_trusted(node)
+        };
+        for node in self.select(is_affected) {
+            if let Some(step) = steps.remove_sst_pid_file(&node) {
+                self.ensure_stopped(&node, RunbookStage::Rejoin);
+                self.push(step);
+            }
+        }
+    }
+
+    /// Starts the pods that are not members, in the order in which their StatefulSet creates them.
+    pub(super) fn start_pods(&mut self) {
+        let steps = self.steps;
+        let mut pods = self.select(must_rejoin);
+        pods.sort_by_key(|pod| steps.shell(&pod.name).host.platform.stateful_set().map(|(_, ordinal)| ordinal));
+        if !self.stops_all_pods() {
+            self.rejoin_in_order(&pods);
+        } else if !pods.is_empty() {
+            self.push(steps.start_cluster(&pods, pods.iter().any(|pod| !is_trusted(pod))));
+            pods.iter().for_each(|pod| self.push(steps.await_start(pod)));
+        }
+    }
+
+    /// Turns rollouts on again if the plan has turned them off.
+    pub(super) fn allow_rollouts(&mut self) {
+        let steps = self.steps;
+        let removes_flag = |node: &Node| must_rejoin(node) && steps.shell(&node.name).may_have_bootstrap_flag();
+        let has_held_rollouts = self.stops_all_pods() || self.state.nodes.iter().any(removes_flag);
+        if let Some(step) = steps.allow_rollouts().filter(|_| has_held_rollouts) {
+            self.push(step);
+        }
+    }
+
+    /// Adds the commands that make a container use its changed definition, if a person may have changed it before this
+    /// start.
+    pub(super) fn with_changes_applied(&self, step: Step) -> Step {
+        let is_start = matches!(step.action, Action::Start | Action::Restart | Action::Bootstrap);
+        let Some(node) = self.nodes.iter().find(|node| is_start && step.nodes == [node.name.as_str()]) else {
+            return step;
+        };
+        let is_change_by_hand = |earlier: &Step| {
+            let is_on_node = earlier.nodes.is_empty() || earlier.nodes.contains(&node.name);
+            earlier.action == Action::Fix && earlier.run.is_empty() && is_on_node
+        };
+        if self.planned.iter().any(is_change_by_hand) { self.steps.applying_changes(step, node) } else { step }
+    }
+
+    /// Names the manager at the beginning of the plan, and suspends it for as long as the plan starts and stops servers.
+    pub(super) fn respect_manager(&mut self) {
+        let steps = self.steps;
+        let Some(notice) = steps.manager_notice().filter(|_| self.planned.iter().any(needs_manager_notice)) else {
+            return;
+        };
+        let mut first = vec![notice];
+        let is_suspended = self.planned.iter().any(starts_or_stops) && !self.is_left_to_manager();
+        if let Some((suspend, resume)) = steps.suspend_and_resume().filter(|_| is_suspended) {
+            first.push(suspend);
+            // A plan that ends early leaves the manager suspended, and the next one resumes it.
+            if let Some(index) = self.planned.iter().position(|step| step.stage == RunbookStage::Verify) {
+                self.planned.insert(index, resume);
+            }
+        }
+        self.planned.splice(0..0, first);
+    }
+}
+
+fn needs_manager_notice(step: &Step) -> bool {
+    step.action.is_change() || step.action == Action::Decide || starts_or_stops(step)
+}
+
+/// Returns whether a step or one of its branches starts or stops a server.
+fn starts_or_stops(step: &Step) -> bool {
+    matches!(step.action, Action::Stop | Action::Start | Action::Restart | Action::Bootstrap)
+        || step.branches.iter().flat_map(|branch| &branch.steps).any(starts_or_stops)
+}

@@ -1,0 +1,185 @@
+//! Selects the faults that a plan addresses, and derives what they demand of each node.
+
+use chrono::SubsecRound;
+use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk};
+
+use crate::NodeRole;
+use crate::fault::{Basis, Fault, Remedy, Start};
+use crate::state::{ClusterState, Condition, LastService, LastTransfer, Node, Suspicion};
+
+/// The input of the planner: the faults to repair, and the cluster as they qualify it.
+#[derive(Clone, Debug, Default)]
+pub struct Repairs {
+    /// The observed state with the needs of each node. A fault can also show that a node of which nothing else is known
+    /// is out of service.
+    pub state: ClusterState,
+    /// Most important first.
+    pub faults: Vec<Fault>,
+    /// Advice for after the recovery.
+    pub prevention: Vec<String>,
+}
+
+impl Repairs {
+    /// Returns the input for a cluster without known faults, whose nodes only have to be started.
+    pub fn none(observed: &ClusterState) -> Self {
+        Self { state: observed.clone(), ..Self::default() }
+    }
+
+    /// Combines the `observed` state with the open `faults`, which must be in rank order.
+    pub fn new(observed: &ClusterState, faults: Vec<Fault>) -> Self {
+        let mut repairs = Self::none(observed);
+        let (failures, warnings): (Vec<Fault>, Vec<Fault>) = faults.into_iter().partition(|fault| fault.is_failure);
+        for node in &mut repairs.state.nodes {
+            let is_at_fault = node.unique.is_some() || failures.iter().any(|fault| fault.nodes.contains(&node.name));
+            // A server may run without Galera on purpose.
+            if node.last_service == LastService::Standalone && !is_at_fault {
+                node.condition = Condition::Unknown;
+            }
+            node.needs.is_failing_to_start = is_failing_to_start(node, is_at_fault, &failures);
+        }
+        // Warnings must not distract from an outage, but they are worth a plan of their own.
+        let is_intact = |node: &Node| node.condition.is_member() || node.condition == Condition::Unknown;
+        if failures.is_empty() && repairs.state.nodes.iter().all(is_intact) {
+            warnings.into_iter().for_each(|warning| repairs.add(warning));
+        }
+        for failure in failures {
+            // The absence of a node needs no steps of its own beside a cause.
+            let is_symptom = failure.basis == Basis::Effect || repairs.concerns_synced_joiner(&failure);
+            if !is_symptom || repairs.faults.is_empty() {
+                repairs.add(failure);
+            }
+        }
+        repairs
+    }
+
+    /// Returns whether the fix for a failed transfer is meant for a joiner that is a member. The transfer was then that of
+    /// another node with the same name, or is over.
+    fn concerns_synced_joiner(&self, fault: &Fault) -> bool {
+        let Some(fix) = fault.remedies.iter().find(|remedy| remedy.kind == RemedyKind::Fix) else { return false };
+        let is_member = |name: &String| {
+            self.state.nodes.iter().any(|node| node.name == *name && node.condition == Condition::Member)
+        };
+        fix.role == NodeRole::Joiner && !fix.nodes.is_empty() && fix.nodes.iter().all(is_member)
+    }
+
+    /// Adds a fault, together with its prevention advice and what its remedies demand of the nodes.
+    fn add(&mut self, mut fault: Fault) {
+        let known_nodes = if fault.are_nodes_known { &fault.nodes[..] } else { &[] };
+        for remedy in fault.remedies.iter_mut().filter(|remedy| remedy.kind != RemedyKind::Prevention) {
+            if let Some(then) = &remedy.then
+                && self.schedule_start(then, remedy, known_nodes)
+            {
+                remedy.text.clone_from(&then.fix_text);
+            }
+        }
+        for advice in &fault.prevention {
+            if !self.prevention.contains(advice) {
+                self.prevention.push(advice.clone());
+            }
+        }
+        if fault.is_failure {
+            self.apply_remedies(&fault);
+        }
+        self.faults.push(fault);
+    }
+
+    /// Marks the nodes that must be started after a remedy. Returns false if the plan will have no step for that,
+    /// because they are unknown or are arbitrators.
+    fn schedule_start(&mut self, then: &Start, remedy: &Remedy, nodes_at_fault: &[String]) -> bool {
+        let nodes = &mut self.state.nodes;
+        let names: Vec<String> = match (then.action, remedy.role) {
+            (FollowUp::RollingRestart, _) => nodes.iter().map(|node| node.name.clone()).collect(),
+            (FollowUp::StartJoiner, _) => then.joiners.clone(),
+            (_, NodeRole::Every | NodeRole::Operator) => nodes_at_fault.to_vec(),
+            _ => remedy.nodes.clone(),
+        };
+        if names.is_empty() {
+            return nodes.iter().any(|node| !node.condition.is_member() && node.condition != Condition::Unknown);
+        }
+        let is_restart = matches!(then.action, FollowUp::Restart | FollowUp::RollingRestart);
+        let mut is_planned = false;
+        for node in nodes.iter_mut().filter(|node| names.contains(&node.name)) {
+            node.needs.restart = true;
+            if then.completes_fix && is_restart {
+                node.needs.has_pending_change = true;
+            } else if then.completes_fix {
+                presume_out_of_service(node);
+            }
+            is_planned |= node.condition != Condition::Unknown;
+        }
+        is_planned
+    }
+
+    /// Records what the remedies of a failure say about the nodes: which need a restart, and whose data must go.
+    fn apply_remedies(&mut self, fault: &Fault) {
+        let ClusterState { nodes, is_comparison, .. } = &mut self.state;
+        // Which node has other data follows from votes and views, and not from who logged the error.
+        let is_divergence_known = nodes.iter().any(|node| node.unique.is_some());
+        // A server that has left after an apply error is inconsistent, even if the lines of the vote are missing.
+        for node in nodes.iter_mut().filter(|node| fault.is_inconsistency && fault.nodes.contains(&node.name)) {
+            if node.condition == Condition::Detached && node.unique.is_none() {
+                node.needs.data = node.needs.data.max(Suspicion::Damaged);
+            }
+        }
+        let mut has_milder_remedy = false;
+        for remedy in &fault.remedies {
+            let needs_restart = remedy.kind == RemedyKind::Restart
+                || (remedy.kind == RemedyKind::Fix && remedy.risk >= Risk::Restart && remedy.then.is_none());
+            let is_targeted = |node: &&mut Node| remedy.role != NodeRole::Every && remedy.nodes.contains(&node.name);
+            for node in nodes.iter_mut().filter(is_targeted) {
+                node.needs.restart |= needs_restart;
+                if remedy.kind == RemedyKind::Restart {
+                    presume_out_of_service(node);
+                }
+                // A healthy start is in progress, which may already be the SST that the remedy asks for.
+                if node.condition == Condition::Joining && !node.needs.is_failing_to_start {
+                    continue;
+                }
+                let has_won_vote = fault.is_inconsistency && node.condition.is_member();
+                let suspicion = match remedy.kind {
+                    RemedyKind::Discard if is_divergence_known || has_won_vote => Suspicion::None,
+                    RemedyKind::Discard => Suspicion::MayHaveDiverged,
+                    RemedyKind::Rebuild if *is_comparison && has_milder_remedy => Suspicion::MayNeedRebuild,
+                    RemedyKind::Rebuild if *is_comparison => Suspicion::MayHaveDiverged,
+                    RemedyKind::Rebuild if has_won_vote => Suspicion::None,
+                    RemedyKind::Rebuild if fault.is_inconsistency || has_milder_remedy => Suspicion::MayNeedRebuild,
+                    RemedyKind::Rebuild => Suspicion::Damaged,
+                    _ => Suspicion::None,
+                };
+                node.needs.data = node.needs.data.max(suspicion);
+            }
+            has_milder_remedy |= matches!(remedy.kind, RemedyKind::Fix | RemedyKind::Restart);
+        }
+    }
+}
+
+/// Records that a node which a remedy starts is not in the cluster, if nothing else is known about it.
+fn presume_out_of_service(node: &mut Node) {
+    if node.host.is_none() && node.condition == Condition::Unknown {
+        node.condition = Condition::Unreachable;
+    }
+}
+
+/// Returns whether the start of a node fails and may be repeated.
+fn is_failing_to_start(node: &Node, is_at_fault: bool, failures: &[Fault]) -> bool {
+    let failed_starts = node.runs.failed_starts;
+    let mut causes = failures.iter().filter(|fault| fault.basis != Basis::Effect);
+    match node.condition {
+        // A live probe may fall into the pause before the first automatic restart. A start that is requested during
+        // that attempt would only wait for it, and it has the old configuration.
+        Condition::Down => {
+            let may_restart = failed_starts == 1 || node.unit.as_ref().is_some_and(|unit| unit.is_active);
+            failed_starts >= 2 || (may_restart && node.is_observed && is_at_fault)
+        }
+        Condition::Joining if failed_starts >= 2 => causes.next().is_some(),
+        // A joiner keeps asking for a donor until one is free.
+        Condition::Joining if node.last_transfer != LastTransfer::WithoutDonor => {
+            let Some(start) = node.runs.started_at else { return false };
+            causes.any(|fault| {
+                let is_related = fault.nodes.contains(&node.name) || fault.observed_by.contains(&node.name);
+                is_related && fault.last_seen >= Some(start.trunc_subsecs(0))
+            })
+        }
+        _ => false,
+    }
+}

@@ -1,0 +1,231 @@
+//! Checks a plan against the cluster model before it is printed, so that a wrong diagnosis or a mistake in the planner
+//! cannot cost data.
+//!
+//! The check plays the steps and their branches through. It reads only what the model says about each node, the gaps in
+//! the evidence and the operator's choices, and it knows nothing about rules or faults. It enforces four rules:
+//!
+//! 1. Every start can end in an SST, so a node that may have writes that the cluster lacks starts only after its data
+//!    has been moved aside. A repair can reconnect such a node too, so it is stopped first.
+//! 2. The members of the main primary component keep their data and their quorum, unless `--keep` decides otherwise. A
+//!    plan has one source of the right data.
+//! 3. Where two sets of data compete, nothing is started or replaced until a person has chosen one.
+//! 4. A step that changes something needs current evidence from one cluster.
+
+use galera_rca_rules::schema::Risk;
+
+use super::state::{ClusterState, Condition, EvidenceGap, Node};
+use super::steps::list;
+use super::{Action, Precondition, Step};
+
+/// The first step of a plan that is not safe.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Violation {
+    /// The index of the step. The unsafe part may be in one of its branches.
+    pub index: usize,
+    /// A sentence that says what is missing for the step to be safe.
+    pub missing: String,
+}
+
+/// Checks that no step of a plan can lose data.
+///
+/// # Errors
+/// Returns the first step that breaks one of the rules.
+pub fn check(state: &ClusterState, steps: &[Step]) -> Result<(), Violation> {
+    let mut cluster = Simulation::new(state);
+    for (index, step) in steps.iter().enumerate() {
+        cluster.play(step).map_err(|missing| Violation { index, missing })?;
+    }
+    Ok(())
+}
+
+/// One node, as it is after the steps so far.
+#[derive(Clone)]
+struct SimulatedNode<'a> {
+    node: &'a Node,
+    condition: Condition,
+    /// Its data directory may contain writes that the source of the right data lacks.
+    has_unique_writes: bool,
+    /// The operator has chosen its data.
+    is_kept: bool,
+}
+
+#[derive(Clone)]
+struct Simulation<'a> {
+    state: &'a ClusterState,
+    nodes: Vec<SimulatedNode<'a>>,
+    has_bootstrapped: bool,
+}
+
+impl<'a> Simulation<'a> {
+    fn new(state: &'a ClusterState) -> Self {
+        let kept = state.kept_node();
+        let mut nodes = Vec::new();
+        for node in &state.nodes {
+            let has_unique_writes = match kept {
+                Some(kept) if kept.name == node.name => false,
+                Some(kept) if kept.unique.is_some() => !kept.runs_with(node),
+                _ => node.unique.is_some(),
+            };
+            let is_kept = kept.is_some_and(|kept| kept.name == node.name);
+            nodes.push(SimulatedNode { node, condition: node.condition, has_unique_writes, is_kept });
+        }
+        Self { state, nodes, has_bootstrapped: false }
+    }
+
+    fn play(&mut self, step: &Step) -> Result<(), String> {
+        if let Some(gap) = self.state.gaps.first().filter(|_| step.action.is_change()) {
+            return Err(describe_gap(gap));
+        }
+        if matches!(step.action, Action::Fix | Action::ReloadTls | Action::ForcePrimary)
+            && let Some(running) = self.nodes.iter().find(|node| node.has_unique_writes && node.condition.may_connect())
+        {
+            let name = &running.node.name;
+            return Err(format!(
+                "{name} may have writes that the cluster lacks, and could rejoin before they are saved."
+            ));
+        }
+        // A branch is taken instead of the step, or because the step has had no effect.
+        for branch in &step.branches {
+            let mut alternative = self.clone();
+            branch.steps.iter().try_for_each(|step| alternative.play(step))?;
+        }
+        for index in 0..self.nodes.len() {
+            if step.nodes.contains(&self.nodes[index].node.name) {
+                self.check_step(step, &self.nodes[index])?;
+                self.apply(step, index);
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks a step on one of its nodes.
+    fn check_step(&self, step: &Step, target: &SimulatedNode<'_>) -> Result<(), String> {
+        let (name, action) = (&target.node.name, step.action);
+        let is_decided = self.state.kept_node().is_some();
+        let starts = matches!(action, Action::Start | Action::Restart);
+        let creates_primary = matches!(action, Action::Bootstrap | Action::ForcePrimary);
+        let contested = self.state.nodes.iter().find(|node| node.is_contested()).filter(|_| !is_decided);
+
+        if let Some(contested) = contested.filter(|_| starts || creates_primary || action == Action::MoveDataAside) {
+            return Err(format!("Nobody has decided whether the data on {} is right.", contested.name));
+        }
+        let may_replace_data = starts || (action == Action::Fix && step.risk == Risk::DataLoss);
+        if target.has_unique_writes && (may_replace_data || creates_primary) {
+            return Err(format!("{name} may have writes that the cluster lacks, and its data has not been saved."));
+        }
+        if action == Action::MoveDataAside && (target.is_kept || target.condition != Condition::Down) {
+            return Err(format!("The data of {name} cannot be moved aside, because it is in use."));
+        }
+        let is_in_main_component = target.node.condition.is_member() && !target.node.is_contested();
+        let takes_out_of_service = match action {
+            Action::Stop | Action::MoveDataAside => true,
+            Action::StopWrites => contested.is_none(),
+            Action::Restart => !self.members().any(|member| member.node.name != *name),
+            _ => false,
+        };
+        if is_in_main_component && takes_out_of_service && !is_decided {
+            return Err(format!(
+                "{name} is a member of the primary component, and nothing proves that its data is wrong."
+            ));
+        }
+        if starts && let Some(donor) = self.members().find(|member| member.has_unique_writes) {
+            return Err(format!("{} has different data and could become the donor of {name}.", donor.node.name));
+        }
+        if step.precondition == Precondition::PrimaryComponent
+            && self.members().next().is_none()
+            && let Some(missing) = self.state.describe_unseen_cluster_risk()
+        {
+            return Err(missing);
+        }
+        if starts && self.may_restore_component_without_positions() {
+            return Err("pc.recovery could restore the cluster from nodes that do not know their positions.".to_owned());
+        }
+        if creates_primary { self.check_bootstrap(action, target) } else { Ok(()) }
+    }
+
+    /// Checks that a new primary component is the only one, and that its data is proven or chosen.
+    fn check_bootstrap(&self, action: Action, target: &SimulatedNode<'_>) -> Result<(), String> {
+        let name = &target.node.name;
+        let cannot_be_primary = |other: &SimulatedNode<'_>| match action {
+            Action::Bootstrap => other.condition == Condition::Down,
+            _ => {
+                !other.condition.is_member() && !matches!(other.condition, Condition::Unknown | Condition::Unreachable)
+            }
+        };
+        if self.has_bootstrapped || !self.nodes.iter().all(cannot_be_primary) {
+            return Err(format!("A primary component on {name} might not be the only one."));
+        }
+        if action == Action::Bootstrap && !target.is_kept && self.state.bootstrap.as_ref() != Some(name) {
+            return Err(format!("Nothing proves that {name} is the most advanced node."));
+        }
+        Ok(())
+    }
+
+    /// Returns whether no running node has the cluster's state, while some node would come up without its position.
+    /// pc.recovery then joins them without a state transfer, although their data differs.
+    fn may_restore_component_without_positions(&self) -> bool {
+        let may_have_state = |node: &SimulatedNode<'_>| {
+            !matches!(node.condition, Condition::Down | Condition::Joining | Condition::Detached)
+        };
+        let has_position = |node: &SimulatedNode<'_>| node.node.starts_with_position(node.condition);
+        // The log of a single node does not show whether the others are running.
+        self.nodes.len() > 1
+            && self.nodes.iter().any(|node| node.node.is_waiting())
+            && !self.nodes.iter().any(may_have_state)
+            && !self.nodes.iter().all(has_position)
+    }
+
+    /// Records the effect of a step on one node.
+    fn apply(&mut self, step: &Step, index: usize) {
+        let is_proven = self.state.bootstrap.as_ref() == Some(&self.nodes[index].node.name);
+        if matches!(step.action, Action::Bootstrap | Action::ForcePrimary) {
+            self.has_bootstrapped = true;
+            let seqno = self.nodes[index].node.seqno();
+            for (other_index, other) in self.nodes.iter_mut().enumerate() {
+                let is_behind = match step.action {
+                    Action::Bootstrap => is_proven,
+                    _ => {
+                        other.condition == Condition::NonPrimary
+                            && other.node.seqno().is_some_and(|own| Some(own) <= seqno)
+                    }
+                };
+                other.has_unique_writes |= other_index != index && !is_behind;
+            }
+        }
+        let node = &mut self.nodes[index];
+        match step.action {
+            Action::Stop => node.condition = Condition::Down,
+            Action::MoveDataAside => node.has_unique_writes = false,
+            Action::Start if step.postcondition.is_none() => node.condition = Condition::Joining,
+            Action::Start | Action::Restart | Action::Bootstrap | Action::ForcePrimary | Action::Wait => {
+                node.condition = Condition::Member;
+            }
+            _ => {}
+        }
+    }
+
+    fn members(&self) -> impl Iterator<Item = &SimulatedNode<'a>> {
+        self.nodes.iter().filter(|node| node.condition.is_member())
+    }
+}
+
+fn describe_gap(gap: &EvidenceGap) -> String {
+    match gap {
+        EvidenceGap::SeveralClusters { clusters, .. } => {
+            let clusters: Vec<String> = clusters.iter().map(|nodes| list(nodes)).collect();
+            format!("The logs are from separate clusters: one with {}.", clusters.join(", and another with "))
+        }
+        EvidenceGap::StaleLog { node } => {
+            format!(
+                "The log of {node} is out of date, because its peers still saw the node as a member after its last \
+                 log entry."
+            )
+        }
+        EvidenceGap::OtherSideMissing { node } => {
+            format!("{node} may be accepting writes in a primary component of its own, and its log is missing.")
+        }
+        EvidenceGap::TimeWindow => {
+            "--since or --until excludes a part of the logs, and a plan needs all of them.".to_owned()
+        }
+    }
+}

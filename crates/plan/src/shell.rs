@@ -1,0 +1,209 @@
+//! Turns operations into the commands for one node, with the table of its platform.
+//!
+//! A command must work as printed for a user with `sudo`. Templates are combined first, and the untrusted values are
+//! quoted and inserted last.
+
+use galera_rca_log::parse::event::Gtid;
+use galera_rca_model::platform::is_stateful_set_pod;
+use galera_rca_node::container::DEFAULT_DATADIRS;
+use galera_rca_node::state_file::NIL_STATE_UUID;
+use galera_rca_rules::command::platform::Supervisor;
+use galera_rca_rules::schema::CaptureType;
+use galera_rca_rules::tables::platform::Operation;
+use galera_rca_text::fill::{CommandValues, FilledCommand, fill_with};
+use galera_rca_text::quote::shell_word;
+use galera_rca_text::sudo::with_sudo;
+
+use crate::Postcondition;
+use crate::host::Host;
+use crate::state::ClusterState;
+
+const STATUS_QUERY: &str =
+    "SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_status','wsrep_local_state_comment','wsrep_cluster_size')";
+
+/// Builds the commands for one node.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Shell {
+    pub name: String,
+    pub host: Host,
+    /// The proven position of the stopped server.
+    pub position: Option<Gtid>,
+    /// Whether its last start was a bootstrap, or was refused as one.
+    pub has_tried_bootstrap: bool,
+}
+
+impl Shell {
+    /// Creates the commands for the node `name`. A node without a log is assumed to run like the first one with a log.
+    pub(crate) fn for_node(name: &str, state: &ClusterState) -> Self {
+        let own = state.nodes.iter().chain(&state.arbitrators).find(|node| node.name == name);
+        let mut host = own.and_then(|node| node.host.clone()).unwrap_or_else(|| {
+            let model = state.nodes.iter().find_map(|node| node.host.as_ref());
+            let platform = state.platforms.get(name).cloned();
+            let platform = platform.or_else(|| Some(model?.platform.without_target())).unwrap_or_default();
+            Host { platform, may_have_provider_plugin: true, ..Host::default() }
+        });
+        host.platform.is_arbitrator |= state.arbitrators.iter().any(|node| node.name == name);
+        if host.platform.supervisor == Supervisor::Kubernetes && is_stateful_set_pod(name) {
+            host.platform.target.get_or_insert_with(|| name.to_owned());
+        }
+        Self {
+            name: name.to_owned(),
+            host,
+            position: own.and_then(|node| node.position.at_stop().cloned()),
+            has_tried_bootstrap: own.is_some_and(|node| node.runs.has_tried_bootstrap),
+        }
+    }
+
+    /// Returns the commands for an operation, or none if a person must carry it out.
+    pub(crate) fn commands(&self, operation: Operation) -> Vec<String> {
+        self.commands_with(operation, "", CommandValues::new())
+    }
+
+    /// Returns the commands for an operation that writes the file [`Self::file_name`] with this `suffix`.
+    pub(crate) fn commands_to_file(&self, operation: Operation, suffix: &str) -> Vec<String> {
+        let values = CommandValues::from([("file".to_owned(), (self.file_name(suffix), CaptureType::Path))]);
+        self.commands_with(operation, "", values)
+    }
+
+    /// Returns the commands for an operation. `arguments` is a template without untrusted text, whose placeholders
+    /// refer to `values`.
+    pub(crate) fn commands_with(&self, operation: Operation, arguments: &str, values: CommandValues) -> Vec<String> {
+        let templates = self.host.platform.templates(operation, arguments);
+        templates.iter().map(|template| self.fill(template, values.clone()).text).collect()
+    }
+
+    /// Returns the command that runs SQL. The statement must not contain untrusted text, or characters that are special
+    /// inside double quotes.
+    pub(crate) fn sql(&self, statement: &str) -> String {
+        self.commands_with(Operation::Sql, &format!("-e \"{statement}\""), CommandValues::new()).concat()
+    }
+
+    /// Returns the command that sets a provider option to 1. A server with the provider plugin enabled accepts only the
+    /// plugin's variable, with `plugin_value`.
+    pub(crate) fn set_provider_option(&self, option: &'static str, plugin_value: &'static str) -> String {
+        let classic = self.sql(&format!("SET GLOBAL wsrep_provider_options='{option}=1'"));
+        if self.host.platform.is_mysql || !self.host.may_have_provider_plugin {
+            return classic;
+        }
+        let variable = option.replace('.', "_");
+        format!("{classic} || {}", self.sql(&format!("SET GLOBAL wsrep_provider_{variable}={plugin_value}")))
+    }
+
+    /// Returns the commands of a rule's remedy, or none if one of them lacks a value. In a container only SQL is run,
+    /// because changes to its files or services would not last.
+    pub(crate) fn remedy(&self, templates: &[String], values: &CommandValues) -> Vec<String> {
+        let platform = &self.host.platform;
+        let mut commands = Vec::new();
+        for template in templates {
+            let adapted = platform.adapt(template);
+            let mut template = adapted.run;
+            // The server logs some paths relative to its data directory.
+            for (name, (value, kind)) in values {
+                if *kind == CaptureType::Path && value.starts_with("./") && self.host.datadir.is_none() {
+                    template = template.replace(&format!("{{{name}}}"), &format!("{{datadir}}/{{{name}}}"));
+                }
+            }
+            let command = self.fill(&template, values.clone());
+            if !command.missing.is_empty() || !(platform.is_host() || adapted.needs_running_server) {
+                return Vec::new();
+            }
+            commands.push(with_sudo(&command.text));
+        }
+        commands
+    }
+
+    /// Returns the relative file name `NODE-SUFFIX`, in which all special characters of the node's name are replaced.
+    pub(crate) fn file_name(&self, suffix: &str) -> String {
+        let plain = |letter: char| if letter.is_ascii_alphanumeric() || letter == '_' { letter } else { '-' };
+        let name: String = self.name.chars().map(plain).collect();
+        format!("{name}-{suffix}").trim_start_matches('-').to_owned()
+    }
+
+    /// Inserts `values` and what is known about the node. An unknown data directory is asked from the server on a host,
+    /// and is the default one in a container.
+    fn fill(&self, template: &str, mut values: CommandValues) -> FilledCommand {
+        let mut template = template.replace("{archive}", &self.file_name("saved"));
+        // This is the server's own value for an unknown position.
+        let position = self.position.as_ref().map_or_else(|| format!("{NIL_STATE_UUID}:-1"), Gtid::to_string);
+        values.insert("position".to_owned(), (position, CaptureType::Host));
+        values.extend(self.host.provider.clone().map(|path| ("provider".to_owned(), (path, CaptureType::Path))));
+        match self.host.state_dir.as_ref().or(self.host.datadir.as_ref()) {
+            Some(directory) => {
+                values.insert("state_file".to_owned(), (format!("{directory}/grastate.dat"), CaptureType::Path));
+            }
+            None => template = template.replace("{state_file}", "{datadir}/grastate.dat"),
+        }
+        if let Some(datadir) = &self.host.datadir {
+            values.insert("datadir".to_owned(), (datadir.clone(), CaptureType::Path));
+        } else if let Some(query) = self.host.platform.templates(Operation::PrintDatadir, "").pop() {
+            template = template.replace("{datadir}", &format!("\"$({query})\""));
+        } else {
+            let datadir = self.host.state_dir.as_deref().unwrap_or(DEFAULT_DATADIRS[0]);
+            values.insert("datadir".to_owned(), (datadir.to_owned(), CaptureType::Path));
+        }
+        fill_with(&template, &values)
+    }
+
+    pub(crate) fn is_host(&self) -> bool {
+        self.host.platform.is_host()
+    }
+
+    pub(crate) fn supports(&self, operation: Operation) -> bool {
+        self.host.platform.supports(operation)
+    }
+
+    /// Returns whether a start of the container may be a bootstrap. If its command is unknown, its last start decides,
+    /// unless a manager made that one.
+    pub(crate) fn may_have_bootstrap_flag(&self) -> bool {
+        let platform = &self.host.platform;
+        !self.is_host() && platform.manager.is_none() && platform.has_bootstrap_flag.unwrap_or(self.has_tried_bootstrap)
+    }
+
+    pub(crate) fn is_synced(&self) -> Postcondition {
+        let expected_words = vec!["Primary".to_owned(), "Synced".to_owned()];
+        Postcondition { run: self.sql(STATUS_QUERY), expected_words, forbidden_words: Vec::new() }
+    }
+
+    pub(crate) fn is_stopped(&self) -> Option<Postcondition> {
+        let running_states =
+            if self.is_host() { ["active", "activating", "deactivating"] } else { ["running", "restarting", "paused"] };
+        Some(Postcondition {
+            run: self.commands(Operation::IsActive).pop()?,
+            expected_words: Vec::new(),
+            forbidden_words: running_states.map(str::to_owned).into(),
+        })
+    }
+
+    /// Returns the postcondition that `operation` prints `word`, if the platform has that operation.
+    pub(crate) fn prints(&self, operation: Operation, word: &str) -> Option<Postcondition> {
+        let run = self.commands(operation).pop()?;
+        Some(Postcondition { run, expected_words: vec![word.to_owned()], forbidden_words: Vec::new() })
+    }
+}
+
+/// What a dump contains, and how it is made consistent.
+pub(crate) struct DumpScope<'a> {
+    /// One table as `schema.table`, or `None` for all databases.
+    pub table: Option<&'a str>,
+    /// Whether clients may write during the dump.
+    pub is_serving: bool,
+}
+
+impl DumpScope<'_> {
+    /// Returns the template of the dump's options, and its values. The rows are sorted and have one line each, so that
+    /// `diff` can compare two dumps.
+    pub(crate) fn arguments(&self) -> (String, CommandValues) {
+        let mut values = CommandValues::new();
+        if let Some((schema, table)) = self.table.and_then(|table| table.split_once('.')) {
+            for (name, value) in [("schema", schema), ("table", table)] {
+                if shell_word(value, CaptureType::Identifier).is_some() {
+                    values.insert(name.to_owned(), (value.to_owned(), CaptureType::Identifier));
+                }
+            }
+        }
+        let objects = if values.len() == 2 { "{schema} {table}" } else { "--all-databases" };
+        // On a node outside the cluster, the SAVEPOINT of `--single-transaction` fails (error 1030).
+        let locking = if self.is_serving { "--single-transaction" } else { "--skip-lock-tables" };
+        (format!("{locking} --order-by-primary --skip-extended-insert {objects}"), values)
+    }
+}

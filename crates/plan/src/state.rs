@@ -1,0 +1,355 @@
+//! The state of a cluster as the planner and its safety check read it.
+
+use std::collections::BTreeMap;
+
+use galera_rca_log::parse::event::Gtid;
+use galera_rca_model::cluster::history::{Reason, SideId};
+use galera_rca_model::cluster::live::UnitState;
+use galera_rca_model::cluster::runs::{LastRun, ServerRuns};
+use galera_rca_rules::command::platform::{Platform, Supervisor};
+
+use crate::host::Host;
+
+/// Everything that a plan knows about the cluster. All node names are escaped.
+#[derive(Clone, Debug, Default)]
+pub struct ClusterState {
+    /// The data nodes, without those that the operator gave up.
+    pub nodes: Vec<Node>,
+    /// The members without data.
+    pub arbitrators: Vec<Node>,
+    /// The platforms of the nodes whose containers were collected.
+    pub platforms: BTreeMap<String, Platform>,
+    /// The node that is safe to bootstrap according to the positions of all nodes, once they are all stopped.
+    pub bootstrap: Option<String>,
+    /// The reasons why the positions do not prove such a node.
+    pub bootstrap_doubts: Vec<String>,
+    /// Whether one of those reasons is that the inputs may not cover all nodes.
+    pub may_lack_nodes: bool,
+    /// The reasons why the evidence is not current, or not from one cluster.
+    pub gaps: Vec<EvidenceGap>,
+    pub choices: OperatorChoices,
+    /// Whether the state comes from `galera-rca compare`.
+    pub is_comparison: bool,
+}
+
+/// The decisions that only a person can make.
+#[derive(Clone, Debug, Default)]
+pub struct OperatorChoices {
+    /// The node whose data is right, if the nodes disagree.
+    pub keep: Option<String>,
+    /// The nodes that are permanently lost.
+    pub without: Vec<String>,
+    /// The number of nodes in the cluster, if the logs do not show it.
+    pub size: Option<usize>,
+}
+
+/// A reason why the evidence does not show the present state of one cluster, so that a plan must not change anything.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum EvidenceGap {
+    /// The logs are from clusters that have never shared a view or a history. Each has a list of its nodes.
+    SeveralClusters { clusters: Vec<Vec<String>>, have_same_name: bool },
+    /// Peers saw the node as a member after its log ends.
+    StaleLog { node: String },
+    /// A node stayed primary without quorum, and this node of the other side has no log.
+    OtherSideMissing { node: String },
+    /// `--since` or `--until` has excluded lines.
+    TimeWindow,
+}
+
+/// One node of the cluster.
+#[derive(Clone, Debug, Default)]
+pub struct Node {
+    pub name: String,
+    pub condition: Condition,
+    /// Whether a status query or the process list shows the condition. Those are newer than the log.
+    pub is_observed: bool,
+    /// Set if the model shows that it may have writes that the cluster lacks. No fault changes this.
+    pub unique: Option<UniqueData>,
+    /// Whether the evidence proves that a running primary component has all of its data.
+    pub is_data_in_cluster: bool,
+    pub position: Position,
+    /// Whether `grastate.dat` has `safe_to_bootstrap: 1`.
+    pub is_marked_safe: bool,
+    pub last_service: LastService,
+    pub runs: ServerRuns,
+    pub last_transfer: LastTransfer,
+    /// Whether its server ended while it was a member and has not been started since, so that it still has the view
+    /// that pc.recovery needs.
+    pub has_saved_view: bool,
+    /// Whether it is a member that is desynced without being the donor of a transfer.
+    pub is_desynced: bool,
+    /// What its commands depend on. `None` if the node is known only from other logs.
+    pub host: Option<Host>,
+    /// What runs its container, if `collect` has described that. A pod that does not exist has no log to show it.
+    pub supervisor: Option<Supervisor>,
+    /// The state of its systemd unit, if `collect` has recorded it.
+    pub unit: Option<UnitState>,
+    /// Whether `collect` could not reach its host.
+    pub is_host_unreachable: bool,
+    /// What the faults demand. It has its default value in the state that the safety check reads.
+    pub needs: Needs,
+}
+
+/// The relation of a node to the primary component.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Condition {
+    /// It is in a primary component.
+    Member,
+    /// It was in a primary component when its log ended.
+    PresumedMember,
+    /// It is starting, or receiving a state transfer.
+    Joining,
+    /// It runs in a component without quorum.
+    NonPrimary,
+    /// It runs outside the cluster, for example after it lost an inconsistency vote.
+    Detached,
+    /// Its server does not run.
+    Down,
+    /// It is not in the cluster, and its server may or may not be running.
+    Unreachable,
+    #[default]
+    Unknown,
+}
+
+impl Condition {
+    /// Returns whether the node is in a primary component, as far as is known.
+    pub fn is_member(self) -> bool {
+        matches!(self, Self::Member | Self::PresumedMember)
+    }
+
+    /// Returns whether the server may be running, and then joins any primary component that it can reach.
+    pub fn may_connect(self) -> bool {
+        !matches!(self, Self::Down | Self::Detached)
+    }
+
+    /// Returns whether the server accepts connections, as far as is known.
+    pub fn accepts_connections(self) -> bool {
+        self.is_member() || matches!(self, Self::NonPrimary | Self::Detached)
+    }
+}
+
+/// Where the data of a node ends.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Position {
+    #[default]
+    Unknown,
+    /// The server logged this seqno while it was running.
+    AtLeast(i64),
+    /// A status query or a state file shows this seqno, but nothing proves that the server has stopped there.
+    Current(i64),
+    /// The server has stopped, and saved this position in a clean shutdown.
+    Saved(Gtid),
+    /// The server has stopped, and a recovery read this position from its data. It is not in `grastate.dat`.
+    Recovered(Gtid),
+    /// The data is at this seqno, although the log shows that the node had reached a higher one.
+    OlderThanLog(i64),
+}
+
+impl Position {
+    /// Returns the last seqno that the node is known to have reached.
+    pub fn seqno(&self) -> Option<i64> {
+        match self {
+            Self::Unknown => None,
+            Self::AtLeast(seqno) | Self::Current(seqno) | Self::OlderThanLog(seqno) => Some(*seqno),
+            Self::Saved(gtid) | Self::Recovered(gtid) => Some(gtid.seqno),
+        }
+    }
+
+    /// Returns the position at which the server is proven to have stopped.
+    pub fn at_stop(&self) -> Option<&Gtid> {
+        match self {
+            Self::Saved(gtid) | Self::Recovered(gtid) => Some(gtid),
+            _ => None,
+        }
+    }
+}
+
+/// With which other nodes a server last accepted writes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum LastService {
+    /// With other data nodes, as far as is known.
+    #[default]
+    Shared,
+    /// As the only data node of a primary component.
+    LastMember,
+    /// Without Galera, and it still runs like that.
+    Standalone,
+}
+
+/// How the last state transfer to a node went.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum LastTransfer {
+    /// It is complete, or there was none.
+    #[default]
+    Complete,
+    /// It did not complete, so the donor may still be working on it.
+    Unfinished,
+    /// The node has not been given a donor.
+    WithoutDonor,
+}
+
+/// What the faults demand of a node.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Needs {
+    pub data: Suspicion,
+    /// Its start fails and may be repeated, so it must be stopped before the cause is fixed.
+    pub is_failing_to_start: bool,
+    /// It does not recover without a restart.
+    pub restart: bool,
+    /// A fix takes effect only at its next start, even if it is a member.
+    pub has_pending_change: bool,
+}
+
+/// What a fault says about the data of a node, from the mildest statement to the gravest.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Suspicion {
+    #[default]
+    None,
+    /// An SST helps if the fix does not.
+    MayNeedRebuild,
+    /// Its files are corrupt.
+    Damaged,
+    /// It may have writes that the cluster lacks.
+    MayHaveDiverged,
+}
+
+/// Data on one node that may exist nowhere else. It must be saved before the node starts.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UniqueData {
+    pub origin: Origin,
+    /// Whether only a person can tell if this data or that of the other nodes is right.
+    pub is_contested: bool,
+    pub side: Side,
+    /// The table of a lost vote as `schema.table`, if known.
+    pub table: Option<String>,
+}
+
+/// What says that a node may have writes that the cluster lacks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Origin {
+    /// The model's history of the data. The fields are those of its `Divergence`.
+    History { reason: Reason, is_likely: bool },
+    /// `compare` found that its data differs.
+    Comparison,
+    /// Only a fault says so.
+    Fault,
+    /// The operator chose the data of a node with another history.
+    NotKept,
+}
+
+/// Identifies a set of data other than the cluster's own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Side {
+    /// A side in the model's history of the data.
+    History(SideId),
+    /// The group with this index among unrelated clusters, or among the sides of a stopped cluster.
+    Group(usize),
+    /// The node with this index, which only a fault suspects.
+    Suspected(usize),
+    /// All nodes whose data the operator has rejected.
+    NotKept,
+}
+
+impl UniqueData {
+    /// Creates data about which only a person can decide.
+    pub fn contested(origin: Origin, side: Side) -> Self {
+        Self { origin, is_contested: true, side, table: None }
+    }
+}
+
+impl ClusterState {
+    /// Returns the node that `--keep` names.
+    pub fn kept_node(&self) -> Option<&Node> {
+        self.nodes.iter().find(|node| Some(&node.name) == self.choices.keep.as_ref())
+    }
+
+    /// Returns a sentence that says why the nodes must not join a primary component that the evidence does not show, if
+    /// there is a reason.
+    pub(crate) fn describe_unseen_cluster_risk(&self) -> Option<String> {
+        let (name, reason) =
+            self.nodes.iter().find_map(|node| Some((&node.name, node.reason_not_to_join_unseen_cluster()?)))?;
+        Some(format!(
+            "{name} {reason}, and it is not known whether a running cluster has its data. An SST would replace that data."
+        ))
+    }
+}
+
+impl Node {
+    /// Returns whether only a person can tell if this node's data or that of the other nodes is right.
+    pub fn is_contested(&self) -> bool {
+        self.unique.as_ref().is_some_and(|unique| unique.is_contested)
+    }
+
+    /// Identifies the set of data that the node has. It is `None` for the cluster's own history.
+    pub fn side(&self) -> Option<Side> {
+        self.unique.as_ref().map(|unique| unique.side)
+    }
+
+    /// Returns why the model's history says that the node may have writes that the cluster lacks, if it does.
+    pub fn reason(&self) -> Option<Reason> {
+        match self.unique.as_ref()?.origin {
+            Origin::History { reason, .. } => Some(reason),
+            Origin::Comparison | Origin::Fault | Origin::NotKept => None,
+        }
+    }
+
+    /// Returns whether `other` serves the same data as this node, in one primary component.
+    pub(crate) fn runs_with(&self, other: &Self) -> bool {
+        let has_history = self.reason() != Some(Reason::NoPosition);
+        has_history && self.condition.is_member() && other.condition.is_member() && self.side() == other.side()
+    }
+
+    /// Returns the last seqno that the node is known to have reached.
+    pub fn seqno(&self) -> Option<i64> {
+        self.position.seqno()
+    }
+
+    /// Returns whether a fault says that its files are corrupt.
+    pub fn is_damaged(&self) -> bool {
+        self.needs.data == Suspicion::Damaged
+    }
+
+    /// Returns whether a fault suggests an SST in case its fix does not help.
+    pub fn may_need_rebuild(&self) -> bool {
+        self.needs.data == Suspicion::MayNeedRebuild
+    }
+
+    /// Returns whether its systemd unit keeps it from being started.
+    pub fn is_masked(&self) -> bool {
+        !self.condition.is_member() && self.unit.as_ref().is_some_and(|unit| unit.is_masked)
+    }
+
+    /// Returns why the node must not join a primary component that the evidence does not show, as the predicate of a
+    /// sentence. Returns `None` if nothing suggests that such a component lacks some of its writes.
+    fn reason_not_to_join_unseen_cluster(&self) -> Option<&'static str> {
+        if self.host.is_none() || self.condition.is_member() || self.condition == Condition::Unknown {
+            return None;
+        }
+        match self.last_service {
+            LastService::Standalone if self.unique.is_none() => Some("runs without Galera"),
+            LastService::LastMember => Some("was the last member of its primary component"),
+            LastService::Standalone | LastService::Shared => None,
+        }
+    }
+
+    /// Returns whether clients can write to the node.
+    pub fn is_serving(&self) -> bool {
+        let is_standalone = self.reason() == Some(Reason::Standalone);
+        self.condition.is_member() || (self.condition == Condition::Detached && is_standalone)
+    }
+
+    /// Returns whether the node was started after a crash, and waits for the other members of its last view.
+    pub fn is_waiting(&self) -> bool {
+        self.condition == Condition::Joining && matches!(self.runs.last, LastRun::AwaitsSavedView { .. })
+    }
+
+    /// Returns whether the node's current or next start has the position of its data. A node is assumed to if nothing
+    /// shows its platform.
+    pub fn starts_with_position(&self, condition: Condition) -> bool {
+        if self.is_waiting() && condition == Condition::Joining {
+            return self.runs.last == LastRun::AwaitsSavedView { has_position: true };
+        }
+        let supervisor = self.host.as_ref().map(|host| host.platform.supervisor).or(self.supervisor);
+        supervisor.is_none_or(|supervisor| supervisor.table().recovers_position)
+    }
+}

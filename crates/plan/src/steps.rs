@@ -1,0 +1,872 @@
+//! Builds the individual steps of a plan, with their wording. The planner decides which are needed, and in which order.
+
+mod platform;
+
+use galera_rca_model::cluster::history::Reason;
+use galera_rca_rules::schema::{CaptureType, Risk};
+use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Verify};
+use galera_rca_rules::tables::platform::Operation;
+
+use super::fault::{Check, Refutation, Remedy};
+use super::shell::DumpScope;
+use super::state::{ClusterState, Condition, EvidenceGap, Node, Origin, Position};
+use super::{Action, Branch, NodeRole, Postcondition, Precondition, Step};
+use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
+use crate::shell::Shell;
+use galera_rca_text::prose::format_name_list;
+use galera_rca_text::quote::node_argument;
+
+/// The end of the name of the file into which a node is dumped for a comparison.
+const DUMP_SUFFIX: &str = "data.sql";
+
+/// Formats node names as in `db1, db2 and db3`.
+pub(crate) fn list<S: AsRef<str>>(names: &[S]) -> String {
+    format_name_list(&names.iter().map(AsRef::as_ref).collect::<Vec<&str>>())
+}
+
+impl Step {
+    pub(crate) fn new(stage: RunbookStage, action: Action, text: impl Into<String>) -> Self {
+        Self {
+            stage,
+            action,
+            role: NodeRole::Operator,
+            nodes: Vec::new(),
+            on: String::new(),
+            precondition: Precondition::None,
+            text: text.into(),
+            run: Vec::new(),
+            paste: String::new(),
+            risk: Risk::None,
+            check: String::new(),
+            postcondition: None,
+            branches: Vec::new(),
+            summary: String::new(),
+        }
+    }
+
+    /// Places the step on `nodes`, or on whichever nodes have `role` if their names are unknown.
+    pub(crate) fn on(mut self, role: NodeRole, nodes: &[String]) -> Self {
+        self.on = match role {
+            NodeRole::Every if nodes.len() != 1 => "every node".to_owned(),
+            _ if !nodes.is_empty() => nodes.join(", "),
+            NodeRole::Operator => String::new(),
+            NodeRole::Peer => "the peer".to_owned(),
+            NodeRole::Joiner => "the joiner".to_owned(),
+            NodeRole::Donor => "the donor".to_owned(),
+            NodeRole::Member => "another member".to_owned(),
+            _ => "the affected node".to_owned(),
+        };
+        Self { role, nodes: nodes.to_vec(), ..self }
+    }
+
+    fn on_node(self, role: NodeRole, node: &Node) -> Self {
+        self.on(role, std::slice::from_ref(&node.name))
+    }
+
+    fn running(self, commands: impl IntoIterator<Item = String>, risk: Risk) -> Self {
+        Self { run: commands.into_iter().collect(), risk, ..self }
+    }
+
+    /// Adds the commands of an operation, and what a person must know about it on the node's platform.
+    fn performing(self, shell: &Shell, operation: Operation, risk: Risk) -> Self {
+        self.with_note(shell, operation).running(shell.commands(operation), risk)
+    }
+
+    fn with_note(self, shell: &Shell, operation: Operation) -> Self {
+        let text = format!("{} {}", self.text, shell.host.platform.note(operation)).trim_end().to_owned();
+        Self { text, ..self }
+    }
+
+    fn summarized(self, summary: impl Into<String>) -> Self {
+        Self { summary: summary.into(), ..self }
+    }
+
+    fn requiring(self, precondition: Precondition) -> Self {
+        Self { precondition, ..self }
+    }
+
+    fn until_synced(self, shell: &Shell) -> Self {
+        Self { check: "the status is Primary and Synced".to_owned(), postcondition: Some(shell.is_synced()), ..self }
+    }
+
+    /// Adds the steps to follow if this one fails.
+    pub(crate) fn or_else(mut self, text: impl Into<String>, steps: Vec<Step>) -> Self {
+        self.branches.push(Branch { text: text.into(), on_failure: true, is_default: false, steps });
+        self
+    }
+
+    /// Adds an alternative that a person may choose.
+    pub(crate) fn unless(mut self, text: impl Into<String>, steps: Vec<Step>) -> Self {
+        self.branches.push(Branch { text: text.into(), on_failure: false, is_default: false, steps });
+        self
+    }
+
+    /// Gives this step and those of its branches the default outcome for a failure, unless they have their own.
+    pub(crate) fn add_default_branch(&mut self, collect: &Self) {
+        self.branches.iter_mut().flat_map(|branch| &mut branch.steps).for_each(|step| step.add_default_branch(collect));
+        let can_fail = self.action != Action::Collect && (!self.run.is_empty() || self.postcondition.is_some());
+        if can_fail && !self.branches.iter().any(|branch| branch.on_failure) {
+            let text = "If a step fails and has no instructions for that case, do not continue:".to_owned();
+            let steps = vec![Self { stage: self.stage, ..collect.clone() }];
+            self.branches.push(Branch { text, on_failure: true, is_default: true, steps });
+        }
+    }
+
+    /// Adds the steps of a rule's alternative remedy. Their text may start with "Alternatively" for reports, which have
+    /// no branches. Here, the label of the branch already says so.
+    pub(crate) fn with_alternative(self, mut steps: Vec<Step>) -> Self {
+        for step in &mut steps {
+            if let Some(rest) = step.text.strip_prefix("Alternatively, ") {
+                let mut letters = rest.chars();
+                let first: String = letters.next().into_iter().flat_map(char::to_uppercase).collect();
+                step.text = format!("{first}{}", letters.as_str());
+            }
+        }
+        self.unless("Alternative:", steps)
+    }
+
+    /// Returns whether `other` adds nothing to this step: it is the same, or makes the same inspection of the same nodes.
+    pub(crate) fn covers(&self, other: &Self) -> bool {
+        let is_same_inspection = [self.action, other.action] == [Action::Inspect; 2]
+            && self.run == other.run
+            && (!self.run.is_empty() || self.text == other.text);
+        let has_nodes = !other.nodes.is_empty() && other.nodes.iter().all(|node| self.nodes.contains(node));
+        self == other || (is_same_inspection && has_nodes)
+    }
+
+    /// Adds the nodes of `other` if it is the same step on other nodes, and returns whether it is. Starts are never
+    /// combined, because nodes must join one at a time.
+    pub(crate) fn absorb(&mut self, other: &Self) -> bool {
+        let is_sequential = self.postcondition.is_some() && matches!(self.action, Action::Start | Action::Restart);
+        let is_same = Self { nodes: self.nodes.clone(), on: self.on.clone(), ..other.clone() } == *self;
+        if is_sequential || !is_same || self.nodes.is_empty() {
+            return false;
+        }
+        let added: Vec<String> = other.nodes.iter().filter(|node| !self.nodes.contains(node)).cloned().collect();
+        *self = self.clone().on(self.role, &[self.nodes.clone(), added].concat());
+        true
+    }
+}
+
+fn role_of(node: &Node) -> NodeRole {
+    match node.reason() {
+        Some(Reason::LostVote { .. }) => NodeRole::Outvoted,
+        _ if node.unique.is_some() => NodeRole::Diverged,
+        _ => NodeRole::Joiner,
+    }
+}
+
+/// Says why a node may have writes that the cluster lacks, as in `it ran without Galera`.
+fn describe_divergence(node: &Node) -> &'static str {
+    let Some(unique) = &node.unique else { return "the cluster's history" };
+    let (reason, is_likely) = match unique.origin {
+        Origin::History { reason, is_likely } => (reason, is_likely),
+        Origin::Comparison => return "its data differs from that of the other members",
+        Origin::Fault => return "its history may differ from that of the other nodes",
+        Origin::NotKept => return "you chose the data of another node",
+    };
+    match reason {
+        Reason::Standalone => "it ran without Galera",
+        Reason::OtherComponent => "it ran in another primary component",
+        Reason::OtherUuid => "it has data from another cluster, with a different state UUID",
+        Reason::AheadOfBootstrap | Reason::AheadOfCluster if is_likely => {
+            "it is ahead of the position from which the cluster was bootstrapped"
+        }
+        Reason::AheadOfBootstrap | Reason::AheadOfCluster => {
+            "it may be ahead of the position from which the cluster was bootstrapped"
+        }
+        Reason::NoPosition => "it joined without a position or a state transfer",
+        Reason::UnexplainedPosition => "its log does not explain where its current data came from",
+        Reason::LostVote { is_disputed: false } => "it was found to be inconsistent and left the cluster",
+        Reason::LostVote { is_disputed: true } => "its data may be correct even though it lost an inconsistency vote",
+    }
+}
+
+/// Builds steps with the commands for the nodes of one cluster.
+#[derive(Clone, Copy)]
+pub(crate) struct Steps<'a> {
+    state: &'a ClusterState,
+}
+
+impl<'a> Steps<'a> {
+    pub(crate) fn new(state: &'a ClusterState) -> Self {
+        Self { state }
+    }
+
+    pub(crate) fn shell(self, name: &str) -> Shell {
+        Shell::for_node(name, self.state)
+    }
+
+    /// Returns the command that printed this plan, and prints the next one.
+    fn command(self) -> &'static str {
+        if self.state.is_comparison { "galera-rca compare" } else { "galera-rca runbook" }
+    }
+
+    pub(crate) fn keep_running(self, node: &Node) -> Step {
+        let text = "Do not stop or restart the server until another node has joined. It is the last running member, and \
+                    it cannot start again without a bootstrap.";
+        Step::new(Isolate, Action::Protect, text).on_node(NodeRole::Member, node).requiring(Precondition::NodeRunning)
+    }
+
+    pub(crate) fn keep_out(self, node: &Node) -> Step {
+        let reason = describe_divergence(node);
+        let text = format!("Do not start or restart the server, because {reason}. An SST would replace its data.");
+        Step::new(Isolate, Action::Protect, text).on_node(role_of(node), node)
+    }
+
+    pub(crate) fn give_up(self, lost: &[String]) -> Step {
+        let text = "Make sure that the server is stopped or the host is powered off. Transactions that exist only \
+                    there will be lost. Before it starts again, move its data aside so that it receives an SST.";
+        Step::new(Isolate, Action::Protect, text).on(NodeRole::Faulty, lost).running(None, Risk::DataLoss)
+    }
+
+    pub(crate) fn stop_writes(self, node: &Node) -> Step {
+        let text = "Route all clients away from this node and make it read-only, because its data differs from that \
+                    of other nodes.";
+        let role = if node.unique.is_some() { role_of(node) } else { NodeRole::Member };
+        let step = Step::new(Isolate, Action::StopWrites, text).on_node(role, node);
+        let command = self.shell(&node.name).sql("SET GLOBAL read_only=ON");
+        step.running([command], Risk::Low).requiring(Precondition::NodeRunning)
+    }
+
+    /// Undoes [`Self::stop_writes`] of the plan that asked which data to keep.
+    pub(crate) fn allow_writes(self, node: &Node) -> Step {
+        let text = "If you made this node read-only for the decision, allow writes again and route the clients to it.";
+        let step = Step::new(Rejoin, Action::Fix, text).on_node(NodeRole::Member, node);
+        let command = self.shell(&node.name).sql("SET GLOBAL read_only=OFF");
+        step.running([command], Risk::Low).requiring(Precondition::NodeRunning)
+    }
+
+    /// Dumps a running node whose data directory is moved aside later. The dump is easier to read than that directory,
+    /// but it fails on a corrupt table.
+    pub(crate) fn dump(self, node: &Node) -> Step {
+        let is_outvoted = node.reason() == Some(Reason::LostVote { is_disputed: false });
+        let table = node.unique.as_ref().and_then(|unique| unique.table.as_deref()).filter(|_| is_outvoted);
+        let (arguments, values) = DumpScope { table, is_serving: node.is_serving() }.arguments();
+        let commands = self.shell(&node.name).commands_with(Operation::Dump, &arguments, values);
+        let objects = table.unwrap_or("all databases");
+        let text = format!("Dump {objects}, because this node may have the only copy of some rows.");
+        let outcome = "If the dump fails, continue. A later step saves the whole data directory.";
+        self.dump_step(node, text, commands).or_else(outcome, Vec::new())
+    }
+
+    /// Saves one side of a choice into a file, without changing its data.
+    pub(crate) fn save_for_comparison(self, node: &Node) -> Step {
+        let shell = self.shell(&node.name);
+        let (arguments, mut values) = DumpScope { table: None, is_serving: node.is_serving() }.arguments();
+        values.insert("file".to_owned(), (shell.file_name(DUMP_SUFFIX), CaptureType::Path));
+        let outcome = "If this fails, continue. The next plan backs up each data directory before replacing it.";
+        if node.condition.accepts_connections() {
+            let commands = shell.commands_with(Operation::DumpToFile, &arguments, values);
+            let text = "Dump all databases, so that this node's data is saved and can be compared.".to_owned();
+            return self.dump_step(node, text, commands).or_else(outcome, Vec::new());
+        }
+        let text = match shell.supports(Operation::DumpCopy) {
+            true => {
+                "Copy the data directory and take a dump from the copy, so that this node's data is saved and can be \
+                 compared."
+            }
+            false => "Copy the data directory, to save this node's version.",
+        };
+        let text = format!("{text}{}", describe_other_directories(&shell));
+        let mut commands = shell.commands(Operation::CopyData);
+        // A server on the copy would open the original files in the other directories.
+        if shell.host.other_directories.is_empty() {
+            commands.extend(shell.commands_with(Operation::DumpCopy, &arguments, values));
+        }
+        let step = Step::new(Isolate, Action::CopyData, text).on_node(role_of(node), node);
+        let step = step.with_note(&shell, Operation::CopyData).running(commands, Risk::Low);
+        step.requiring(Precondition::NodeStopped).or_else(outcome, Vec::new())
+    }
+
+    fn dump_step(self, node: &Node, text: String, commands: Vec<String>) -> Step {
+        // A node outside the primary component refuses queries while replication is on.
+        let allow_queries =
+            (!node.is_serving()).then(|| self.shell(&node.name).sql("SET GLOBAL read_only=ON, GLOBAL wsrep_on=OFF"));
+        let role = if node.unique.is_some() { role_of(node) } else { NodeRole::Member };
+        let step = Step::new(Isolate, Action::Dump, text).on_node(role, node);
+        step.running(allow_queries.into_iter().chain(commands), Risk::Low).requiring(Precondition::NodeRunning)
+    }
+
+    /// Shows how the dumps of [`Self::save_for_comparison`] differ. Returns `None` for fewer than two nodes.
+    pub(crate) fn compare_dumps(self, nodes: &[Node]) -> Option<Step> {
+        let has_dump =
+            |node: &&Node| node.condition.accepts_connections() || self.shell(&node.name).supports(Operation::DumpCopy);
+        let files: Vec<String> =
+            nodes.iter().filter(has_dump).map(|node| self.shell(&node.name).file_name(DUMP_SUFFIX)).collect();
+        let (first, others) = files.split_first().filter(|(_, others)| !others.is_empty())?;
+        let text = "Copy the dumps to one host, and find the rows that exist on only one side. Ignore the \
+                    mysql.wsrep_* tables, which always differ.";
+        let commands = others.iter().map(|other| format!("diff {first} {other}"));
+        let step = Step::new(Rejoin, Action::Compare, text).running(commands, Risk::None);
+        Some(step.or_else(
+            "If a dump is missing, base the decision on the nodes' positions and on which nodes received writes.",
+            Vec::new(),
+        ))
+    }
+
+    pub(crate) fn stop(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {
+        let shell = self.shell(&node.name);
+        let step = Step::new(stage, Action::Stop, format!("Stop the server{reason}.")).on_node(role_of(node), node);
+        let step = step.performing(&shell, Operation::Stop, Risk::Restart);
+        let step = Step { check: "the server is not running".to_owned(), postcondition: shell.is_stopped(), ..step };
+        offer_to_give_up(step, node)
+    }
+
+    /// Stops a server that may be starting. While it waits for a primary component, or after a failed SST, a server can
+    /// ignore SIGTERM (seen on 10.11 and 11.8). `systemctl stop` then blocks for 15 minutes and leaves it running.
+    pub(crate) fn stop_starting(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {
+        let (shell, stop) = (self.shell(&node.name), self.stop(node, stage, reason));
+        let run = shell.commands(Operation::StopWithTimeout);
+        if run.is_empty() {
+            return stop;
+        }
+        if !shell.supports(Operation::Kill) {
+            return Step { run, ..stop };
+        }
+        let text = "Kill the server. It has accepted no writes since it started, so no data is lost.".to_owned();
+        let kill = Step { text, run: shell.commands(Operation::Kill), branches: Vec::new(), ..stop.clone() };
+        Step { run, ..stop }.or_else("If the command times out and the server never finished starting:", vec![kill])
+    }
+
+    pub(crate) fn stop_arbitrator(self, node: &Node) -> Step {
+        let shell = self.shell(&node.name);
+        let text = "Stop garbd. It would keep the old primary component alive, and never join the new one.";
+        let step = Step::new(Rejoin, Action::Stop, text).on_node(NodeRole::Member, node);
+        let step = step.performing(&shell, Operation::Stop, Risk::Low);
+        Step { check: "garbd is not running".to_owned(), postcondition: shell.is_stopped(), ..step }
+    }
+
+    /// Starts garbd. `reason` is a further sentence, or empty.
+    pub(crate) fn start_arbitrator(self, node: &Node, reason: &str) -> Step {
+        let step = Step::new(Rejoin, Action::Start, format!("Start garbd if it is not running.{reason}"));
+        step.on_node(NodeRole::Member, node).performing(&self.shell(&node.name), Operation::Start, Risk::Low)
+    }
+
+    /// Checks that the cluster is running on `node`, or on any other member if none is known.
+    pub(crate) fn check_primary(self, node: Option<&Node>) -> Step {
+        let mut text = "Check that the cluster is running. The logs do not show whether it is.".to_owned();
+        let is_unproven = |node: &&Node| {
+            let is_outside = !node.condition.is_member() && node.condition != Condition::Unknown;
+            is_outside && node.unique.is_none() && node.host.is_some() && !node.is_data_in_cluster
+        };
+        let unproven = Vec::from_iter(self.state.nodes.iter().filter(is_unproven).map(|node| &node.name));
+        if !unproven.is_empty() {
+            let names = list(&unproven);
+            text = format!(
+                "{text} If the cluster was bootstrapped after {names} left, do not continue, because it may be \
+                 missing some writes."
+            );
+        }
+        let nodes = Vec::from_iter(node.map(|node| node.name.clone()));
+        let shell = self.shell(nodes.first().map_or("", String::as_str));
+        let step = Step::new(Confirm, Action::Inspect, text).on(NodeRole::Member, &nodes).until_synced(&shell);
+        let mut step = step.or_else("If no node is Primary, do not continue with this plan:", vec![self.collect()]);
+        if let Some(node) = node {
+            step = offer_to_give_up(step, node);
+        }
+        self.offer_single_node(step)
+    }
+
+    /// Checks that a node which is about to be stopped for a bootstrap has not become Primary after its log ends.
+    pub(crate) fn check_not_primary(self, node: &Node) -> Step {
+        let text = "Check that the server has not joined or formed a primary component since the end of its log.";
+        let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
+        let (expected_words, forbidden_words) = (Vec::new(), vec!["Primary".to_owned()]);
+        let postcondition =
+            Some(Postcondition { expected_words, forbidden_words, ..self.shell(&node.name).is_synced() });
+        let step = Step {
+            check: "the status is not Primary, or the server does not answer".to_owned(),
+            postcondition,
+            ..step
+        };
+        step.or_else("If it is Primary, do not stop it:", vec![self.collect()])
+    }
+
+    /// Ends a plan whose nodes would otherwise join a cluster of which nothing is known.
+    pub(crate) fn collect_before_joining(self) -> Step {
+        let collect = self.collect();
+        let text = format!("Do not start or restart any server yet. {}", collect.text);
+        self.offer_single_node(Step { text, ..collect })
+    }
+
+    /// Adds the way to continue if the evidence shows a single node, which may be the whole cluster.
+    fn offer_single_node(self, step: Step) -> Step {
+        let [only] = &self.state.nodes[..] else { return step };
+        let (name, argument) = (&only.name, node_argument(&only.name));
+        step.unless(
+            format!("If {name} is the only node, run `galera-rca runbook` again with `--keep {argument}`."),
+            Vec::new(),
+        )
+    }
+
+    /// Confirms a cause with `check`, which is run on `node` or, if that is unknown, where the check says. `other_title`
+    /// names the fault unless it is the one that the plan is named after.
+    pub(crate) fn confirm(other_title: Option<&str>, check: &Check, node: Option<&str>) -> Step {
+        let variant = check.variants.iter().find(|(name, _)| Some(name.as_str()) == node);
+        let command = variant.map_or(&check.run, |(_, run)| run);
+        let mut text = match other_title {
+            None => "Confirm the cause.".to_owned(),
+            Some(title) => format!("Confirm the additional diagnosis \"{title}\"."),
+        };
+        if let Some(program) = check.optional_program {
+            text = format!("{text} Skip this step if {program} is not installed.");
+        }
+        let step = Step::new(Confirm, Action::Inspect, text).running([command.clone()], Risk::None);
+        let step = match node {
+            Some(node) => step.on(NodeRole::Faulty, &[node.to_owned()]),
+            None => Step { on: check.on.clone(), ..step },
+        };
+        let outcome = match &check.refutation {
+            Refutation::MissesArguments => {
+                "Continue regardless of the result, because the option may be set on the container's command line."
+            }
+            Refutation::Inconclusive => {
+                "Continue even if the check finds nothing, because a negative result does not rule out this cause."
+            }
+            Refutation::Conclusive(sentence) => &format!(
+                "{sentence} If the cause is not confirmed, skip its fix and see the other causes in `galera-rca --full`."
+            ),
+        };
+        Step { check: check.confirms.clone(), ..step }.or_else(outcome, Vec::new())
+    }
+
+    /// Returns a rule's remedy as one step for each node, or as a single step if the nodes are unknown.
+    pub(crate) fn remedy(self, remedy: &Remedy, stage: RunbookStage, action: Action) -> Vec<Step> {
+        // The restart is a step of its own.
+        let risk = if remedy.risk == Risk::Restart && action == Action::Fix { Risk::Low } else { remedy.risk };
+        let step = Step { paste: remedy.paste.clone(), ..Step::new(stage, action, remedy.text.clone()) };
+        let step_on = |nodes: &[String]| {
+            let shell = self.shell(nodes.first().map_or("", String::as_str));
+            let step = step.clone().on(remedy.role, nodes).running(shell.remedy(&remedy.run, &remedy.values), risk);
+            // The text to paste is then the same command, without `sudo` or the container.
+            if step.run.is_empty() { step } else { Step { paste: String::new(), ..step } }
+        };
+        if remedy.run.is_empty() || remedy.nodes.is_empty() {
+            return vec![step_on(&remedy.nodes)];
+        }
+        remedy.nodes.chunks(1).map(step_on).collect()
+    }
+
+    pub(crate) fn reload_tls(self, node: &Node) -> Step {
+        let text = "Load the new TLS files without a restart (Galera 26.4.8 and later).";
+        let command = self.shell(&node.name).set_provider_option("socket.ssl_reload", "1");
+        let step = Step::new(RunbookStage::Fix, Action::ReloadTls, text).on_node(NodeRole::Member, node);
+        let outcome = "If the server rejects this, continue. It loads the files at its next start.";
+        step.running([command], Risk::Low).requiring(Precondition::NodeRunning).or_else(outcome, Vec::new())
+    }
+
+    pub(crate) fn reset_desync(self, node: &Node) -> Step {
+        let shell = self.shell(&node.name);
+        let text = "Unless a backup is running, reset wsrep_desync. A desynced node cannot be a donor.";
+        let step = Step::new(RunbookStage::Fix, Action::Fix, text).on_node(NodeRole::Member, node);
+        let step = step.running([shell.sql("SET GLOBAL wsrep_desync=OFF")], Risk::Low);
+        step.requiring(Precondition::NodeRunning).unless(
+            "If the node stays desynced, a session holds a backup lock, and `galera-rca stall` shows which one.",
+            Vec::new(),
+        )
+    }
+
+    pub(crate) fn unmask(self, node: &Node) -> Step {
+        let text = "The service is masked, which is usually done for maintenance. If that is over, unmask it.";
+        let step = Step::new(RunbookStage::Fix, Action::Fix, text).on_node(NodeRole::Joiner, node);
+        let alternative = format!(
+            "If the node must stay down, run `galera-rca runbook` again with `--without {}`.",
+            node_argument(&node.name)
+        );
+        step.performing(&self.shell(&node.name), Operation::Unmask, Risk::Low).unless(alternative, Vec::new())
+    }
+
+    /// Ends a plan with the choice between the data of `sides`, which has one node for each set of data.
+    pub(crate) fn choose_data(self, sides: &[Node]) -> Step {
+        let text = format!(
+            "Decide which data to keep, and run `{}` again with the matching option. The next plan backs up the \
+             divergent data and then overwrites it with an SST.",
+            self.command()
+        );
+        let mut step = Step::new(Rejoin, Action::Decide, text);
+        for node in sides {
+            let seqno = if matches!(node.position, Position::AtLeast(_)) { None } else { node.seqno() };
+            let position = seqno.map(|seqno| format!(" (seqno {seqno})")).unwrap_or_default();
+            let (name, argument) = (&node.name, node_argument(&node.name));
+            let mut text = format!("Use `--keep {argument}` to keep the data on {name}{position}.");
+            if node.unique.is_some() {
+                text = format!("{text} Note that {}.", describe_divergence(node));
+            }
+            step = step.unless(text, Vec::new());
+        }
+        let mut otherwise = String::new();
+        if let Some(foreign) = sides.iter().find(|node| node.reason() == Some(Reason::OtherUuid)) {
+            let name = &foreign.name;
+            otherwise = format!(" If {name} belongs to another cluster, correct its wsrep_cluster_address instead.");
+            step = step.unless(otherwise.trim_start(), Vec::new());
+        }
+        if sides.iter().any(|node| node.reason() == Some(Reason::NoPosition)) {
+            step =
+                step.unless("`galera-rca compare --rows DB` shows which node has the most complete data.", Vec::new());
+        }
+        if let [only] = sides {
+            let text = format!("To keep the data of the nodes other than {}, run it with their logs too.", only.name);
+            step = step.unless(text, vec![self.collect()]);
+        }
+        let at_risk: Vec<&str> = sides.iter().filter(|node| node.unique.is_some()).map(|node| &*node.name).collect();
+        if self.state.is_comparison {
+            let names = list(&at_risk);
+            return step.summarized(format!(
+                "Decide whether the data on {names} or on the other nodes is right, and run the comparison again with \
+                 --keep NODE."
+            ));
+        }
+        // A side can have further nodes, whose data is at risk as well.
+        let nodes = self.state.nodes.iter().filter(|node| node.unique.is_some() || at_risk.contains(&&*node.name));
+        let at_risk: Vec<&str> = nodes.map(|node| &*node.name).collect();
+        step.summarized(format!(
+            "Do not start or restart {} yet, because an SST would replace data that may exist nowhere else. Back up \
+             both sides and decide which to keep; the other side then rejoins.{otherwise}",
+            list(&at_risk)
+        ))
+    }
+
+    /// Says how to obtain the steps that rebuild Synced members from `donor`. Only `--keep` allows that.
+    pub(crate) fn describe_rebuild_option(self, members: &[String], donor: Option<&String>) -> String {
+        let argument = donor.map_or_else(|| "NODE".to_owned(), |name| node_argument(name));
+        format!(
+            "To replace the data on {} by an SST, run `{}` again with `--keep {argument}`.",
+            list(members),
+            self.command()
+        )
+    }
+
+    /// Ends a plan that cannot continue, because no node has data that is known to be usable.
+    pub(crate) fn choose_source(self, best: Option<&Node>) -> Step {
+        let text = "Do not bootstrap or restart any node yet. Run `galera-rca bootstrap` to see the positions of the \
+                    stopped nodes and what information is still missing. Then run `galera-rca runbook` again with \
+                    `--keep NODE` for the node with the correct data, or with `--without NODE` for a node that is \
+                    lost or damaged. If no node has usable data, restore a backup.";
+        let step = Step::new(Rejoin, Action::Decide, text);
+        let Some(Node { name, .. }) = best else { return step };
+        let argument = node_argument(name);
+        step.unless(
+            format!("With `--keep {argument}`, the plan bootstraps {name}, which has the highest known position."),
+            Vec::new(),
+        )
+    }
+
+    /// Ends a plan because the data of `node` is older than its log, which no further recovery changes.
+    pub(crate) fn choose_without_older_data(self, node: &Node, best: Option<&Node>) -> Step {
+        let (name, argument) = (&node.name, node_argument(&node.name));
+        let text = format!(
+            "Do not bootstrap {name}. Its data is older than its log indicates, for example after a restore from a \
+             snapshot. Decide how to continue, and run `galera-rca runbook` again with the matching option."
+        );
+        let mut step = Step::new(Rejoin, Action::Decide, text);
+        if let Some(Node { name: best, .. }) = best {
+            let option = format!(
+                "With `--keep {}`, the plan bootstraps {best}, which has the highest remaining position, and rebuilds \
+                 the other nodes from it.",
+                node_argument(best)
+            );
+            step = step.unless(option, Vec::new());
+        }
+        let option = format!("`--without {argument}` restores the cluster without {name}.");
+        step.unless(option, Vec::new())
+            .unless(format!("If the newer data of {name} still exists, put it back first:"), vec![self.collect()])
+    }
+
+    /// Ends a plan that depends on hosts that could not be reached.
+    pub(crate) fn await_hosts(self, hosts: &[String]) -> Step {
+        let names = list(hosts);
+        let options: Vec<String> = hosts.iter().map(|name| format!("--without {}", node_argument(name))).collect();
+        let text = format!(
+            "Bring back {names}, which could not be reached and may have the newest data. Leave the other servers as \
+             they are until then."
+        );
+        let lost =
+            format!("If {names} cannot be brought back, run `galera-rca runbook` again with `{}`.", options.join(" "));
+        let step = Step::new(Rejoin, Action::Decide, text.clone()).summarized(format!("{text} {lost}"));
+        step.unless(lost, Vec::new())
+            .unless("When the host is back, start its server, and then do the following:", vec![self.collect()])
+    }
+
+    /// Ends a plan that cannot choose a node to bootstrap, because there may be nodes that the inputs do not show.
+    pub(crate) fn count_nodes(self) -> Step {
+        let names: Vec<&str> = self.state.nodes.iter().map(|node| node.name.as_str()).collect();
+        let text = format!(
+            "Do not bootstrap any node yet. Check whether wsrep_cluster_address lists nodes other than {}.",
+            list(&names)
+        );
+        let more = "If it does, run `galera-rca runbook` again with the logs and grastate.dat of those nodes as well.";
+        let same = format!("If it does not, run `galera-rca runbook` again with `--size {}`.", names.len());
+        Step::new(Rejoin, Action::Decide, text).unless(more, Vec::new()).unless(same, Vec::new())
+    }
+
+    /// Describes a restart that cannot be planned, because no other member is known to run.
+    pub(crate) fn restart_later(node: &Node) -> Step {
+        let text = "The fix takes effect at the next restart. Restart the server only while another node is Synced, \
+                    because the last member cannot start again without a bootstrap.";
+        Step::new(Rejoin, Action::Decide, text).on_node(NodeRole::Member, node)
+    }
+
+    pub(crate) fn recover_position(self, node: &Node) -> Step {
+        let shell = self.shell(&node.name);
+        let step = Step::new(Rejoin, Action::RecoverPosition, "Recover the position of the data.");
+        let step = step.on_node(NodeRole::Joiner, node).with_note(&shell, Operation::RecoverPosition);
+        let outcome = "If recovery fails because the data is corrupt, add `--without NODE` to the next `galera-rca \
+                       runbook` command.";
+        step.running(shell.commands_to_file(Operation::RecoverPosition, RECOVERY_FILE_SUFFIX), Risk::Low)
+            .summarized("Recover the node's last committed position, to find out which node to bootstrap.")
+            .requiring(Precondition::NodeStopped)
+            .or_else(outcome, Vec::new())
+    }
+
+    /// Returns the step that ends a plan whose next step is not safe.
+    pub(crate) fn close_gap(self) -> Step {
+        match self.state.gaps.first() {
+            Some(EvidenceGap::SeveralClusters { have_same_name, .. }) => {
+                let text = "Collect the logs of one cluster at a time, and run `galera-rca runbook` on them.";
+                let step = Step::new(Rejoin, Action::Collect, text);
+                let merge = "If these nodes are meant to be one cluster, run the command with `--keep NODE` for the \
+                             node with the correct data. That plan backs up the data of the other clusters before \
+                             replacing it.";
+                if *have_same_name { step.unless(merge, Vec::new()) } else { step }
+            }
+            Some(EvidenceGap::TimeWindow) => {
+                Step::new(Rejoin, Action::Collect, "Run `galera-rca runbook` on the same logs for the remaining steps.")
+            }
+            _ => self.collect(),
+        }
+    }
+
+    pub(crate) fn collect(self) -> Step {
+        self.collect_with(&[])
+    }
+
+    /// Collects new evidence. The next plan also reads the files into which the positions of `recovered` were written.
+    pub(crate) fn collect_with(self, recovered: &[Node]) -> Step {
+        let ClusterState { nodes, choices, .. } = self.state;
+        if self.state.is_comparison {
+            return Step::new(Rejoin, Action::Collect, "Run `galera-rca compare` again for the remaining steps.");
+        }
+        let mut text = "Collect the logs and grastate.dat of all nodes, and run `galera-rca runbook` on them for the \
+                        remaining steps."
+            .to_owned();
+        let known: Vec<&String> = nodes.iter().map(|node| &node.name).chain(&choices.without).collect();
+        // A log need not name every member, and collecting only from the known nodes could lead to this plan again.
+        let may_lack_nodes = match choices.size {
+            Some(size) => known.len() < size,
+            None if !self.state.platforms.is_empty() => false,
+            None => known.len() == 1 || nodes.iter().any(|node| node.host.is_none() && !node.is_host_unreachable),
+        };
+        if may_lack_nodes && !known.is_empty() {
+            text =
+                format!("{text} If wsrep_cluster_address lists hosts other than {}, include them too.", list(&known));
+        }
+        let keep = choices.keep.iter().map(|node| format!(" --keep {}", node_argument(node)));
+        let without = choices.without.iter().map(|node| format!(" --without {}", node_argument(node)));
+        // The logs that show the size of the cluster are deleted with their pods.
+        let loses_size = !recovered.is_empty() && self.has_stateful_set() && !self.state.may_lack_nodes;
+        let size = choices.size.or(loses_size.then(|| known.len() + self.state.arbitrators.len()));
+        let options: String = keep.chain(without).chain(size.map(|size| format!(" --size {size}"))).collect();
+        let mut files = String::new();
+        for node in recovered {
+            let (name, file) = (node_argument(&node.name), self.shell(&node.name).file_name(RECOVERY_FILE_SUFFIX));
+            files = format!("{files} --node {name}={file}");
+        }
+        // The first archive may have the only copy of the logs of deleted pods.
+        let archive = match recovered {
+            [] if self.has_stateful_set() => "current.tar.gz",
+            [] => "cluster.tar.gz",
+            _ => "stopped.tar.gz",
+        };
+        let commands = match self.collect_arguments() {
+            Some(selection) => vec![
+                format!("galera-rca collect {selection} -o {archive}"),
+                format!("galera-rca runbook{options} {archive}{files}"),
+            ],
+            None if files.is_empty() => Vec::new(),
+            None => {
+                text = format!("{text} Add these options for the recovered positions: `{}`.", files.trim_start());
+                Vec::new()
+            }
+        };
+        Step::new(Rejoin, Action::Collect, text).running(commands, Risk::None)
+    }
+
+    pub(crate) fn check_stopped(self, node: &Node, role: NodeRole) -> Step {
+        let shell = self.shell(&node.name);
+        let text = "Check that no server has been started since the logs were collected.";
+        let mut step = Step::new(Rejoin, Action::Inspect, text).on_node(role, node);
+        (step.check, step.postcondition) = ("no server is running".to_owned(), shell.is_stopped());
+        if step.postcondition.is_none() {
+            step = step.on_node(NodeRole::Member, node).running(shell.commands(Operation::ServiceStatus), Risk::None);
+        }
+        step.or_else("If a server is running, do not continue:", vec![self.collect()])
+    }
+
+    pub(crate) fn mark_safe(self, node: &Node) -> Step {
+        let text = "Set safe_to_bootstrap: 1 in grastate.dat, on this node only.";
+        let step = Step::new(Rejoin, Action::MarkSafe, text).on_node(NodeRole::MostAdvanced, node);
+        step.performing(&self.shell(&node.name), Operation::MarkSafe, Risk::Low).requiring(Precondition::AllStopped)
+    }
+
+    pub(crate) fn bootstrap(self, node: &Node) -> Step {
+        let shell = self.shell(&node.name);
+        let is_kept = self.state.choices.keep.is_some();
+        let reason = if is_kept { "You chose to keep its data" } else { "No other node has newer data" };
+        let text = format!("Bootstrap the cluster from this node. {reason}.");
+        let step = Step::new(Rejoin, Action::Bootstrap, text.clone()).on_node(NodeRole::MostAdvanced, node);
+        let mut step = step.performing(&shell, Operation::Bootstrap, Risk::Restart);
+        if let Some(end) = self.end_bootstrap(node) {
+            step = step.or_else("If the bootstrap fails, undo it:", vec![end, self.collect()]);
+        }
+        step.summarized(text).requiring(Precondition::AllStopped).until_synced(&shell)
+    }
+
+    pub(crate) fn force_primary(self, node: &Node) -> Step {
+        let shell = self.shell(&node.name);
+        let text = "Make this node's component primary. It is the most advanced of the running nodes. Check first that \
+                    no node is Primary, because two primary components are a split brain and lose data.";
+        let step = Step::new(Rejoin, Action::ForcePrimary, text).on_node(NodeRole::MostAdvanced, node);
+        let step = step.running([shell.set_provider_option("pc.bootstrap", "ON")], Risk::DataLoss);
+        step.requiring(Precondition::NoPrimaryComponent).until_synced(&shell)
+    }
+
+    pub(crate) fn start_for_quorum(self, node: &Node) -> Step {
+        let text = "Start the server, but do not wait for the startup to finish. The primary component recovers when \
+                    its members reconnect.";
+        let step = Step::new(Rejoin, Action::Start, text).on_node(NodeRole::Joiner, node);
+        let step = step.performing(&self.shell(&node.name), Operation::StartInBackground, Risk::Restart);
+        step.requiring(Precondition::NoPrimaryComponent)
+    }
+
+    pub(crate) fn wait(self, node: &Node, text: &str) -> Step {
+        Step::new(Rejoin, Action::Wait, text).on_node(NodeRole::Joiner, node).until_synced(&self.shell(&node.name))
+    }
+
+    /// Waits until a member is no longer the donor of an aborted transfer. Its script does not notice that the joiner was
+    /// stopped, and would send its backup into the next transfer.
+    pub(crate) fn wait_for_donor(self, member: &Node) -> Step {
+        let text = "If an SST from a failed start is still running, wait for it to end, so that it does not \
+                    interfere with the next one.";
+        let step = Step::new(Rejoin, Action::Wait, text).on_node(NodeRole::Member, member);
+        step.until_synced(&self.shell(&member.name))
+    }
+
+    /// Checks that the data directory can be saved. Returns `None` if the platform has no command for that.
+    pub(crate) fn check_space(self, node: &Node, stage: RunbookStage) -> Option<Step> {
+        let postcondition = Some(self.shell(&node.name).prints(Operation::CheckSpace, "enough")?);
+        let text = "Check that the disk has space for a second copy of the data directory.";
+        let step = Step::new(stage, Action::Inspect, text).on_node(role_of(node), node);
+        let step = Step { check: "the command prints 'enough'".to_owned(), postcondition, ..step };
+        let outcome = if node.unique.is_none() && node.is_data_in_cluster {
+            "If there is not enough space, delete the files instead of moving them, because the cluster has all of \
+             their data. Alternatively, add space:"
+        } else {
+            "If there is not enough space, free up or add space first, and do not start the server until its data \
+             has been backed up:"
+        };
+        Some(step.or_else(outcome, vec![Step { stage, ..self.collect() }]))
+    }
+
+    pub(crate) fn move_data_aside(self, node: &Node) -> Step {
+        let shell = self.shell(&node.name);
+        let warning = match node.unique {
+            Some(_) => format!(
+                "Keep that backup. This node may have rows that no other node has: {}.",
+                describe_divergence(node)
+            ),
+            None => "Keep that backup until the cluster is verified.".to_owned(),
+        };
+        let backup = if shell.is_host() { "a backup directory" } else { "a backup" };
+        let text = format!(
+            "Move the contents of the data directory to {backup}, to force an SST. {warning} Put back any TLS \
+             or key files afterward.{}",
+            describe_other_directories(&shell)
+        );
+        let step = Step::new(Rejoin, Action::MoveDataAside, text).on_node(role_of(node), node);
+        let mut step = step.performing(&shell, Operation::MoveDataAside, Risk::DataLoss);
+        // With its old state file, the server would claim the position of the data that it no longer has.
+        if shell.host.state_dir.is_some()
+            && shell.host.state_dir != shell.host.datadir
+            && (shell.is_host() || shell.host.datadir.is_some())
+        {
+            step.run.extend(shell.commands(Operation::RemoveStateFile));
+        }
+        if node.unique.is_some() {
+            step.postcondition = shell.prints(Operation::CheckSavedData, "saved");
+            let check =
+                if step.postcondition.is_some() { "the command prints 'saved'" } else { "the backup has all files" };
+            check.clone_into(&mut step.check);
+            step = step.or_else(
+                "If this step fails, do not start the server, because its data has not been backed up:",
+                vec![self.collect()],
+            );
+        }
+        let summary = "Stop the server, save its data directory, and let it rejoin with an SST.";
+        step.summarized(summary).requiring(Precondition::NodeStopped)
+    }
+
+    /// Starts a node. `donors` are the members from which it receives an SST, if it is known to need one.
+    pub(crate) fn start(self, node: &Node, donors: Option<&[String]>) -> Step {
+        let shell = self.shell(&node.name);
+        let action = match node.condition {
+            Condition::Unreachable => "Start the server if it is not running.",
+            _ => "Start the server.",
+        };
+        let mut step = Step::new(Rejoin, Action::Start, format!("{action}{}", describe_sst(donors)));
+        if node.host.is_none() && donors.is_none() {
+            let warning =
+                "Its log is missing. If the server has run without Galera or in another cluster, save its data first.";
+            step = Step { text: format!("{action} {warning}"), ..step.summarized(action) };
+        }
+        let step = step.on_node(role_of(node), node).performing(&shell, Operation::Start, Risk::Restart);
+        offer_to_give_up(step.requiring(Precondition::PrimaryComponent).until_synced(&shell), node)
+    }
+
+    pub(crate) fn restart(self, node: &Node) -> Step {
+        let shell = self.shell(&node.name);
+        let step = Step::new(Rejoin, Action::Restart, "Restart the server.").on_node(role_of(node), node);
+        let step = step.performing(&shell, Operation::Restart, Risk::Restart);
+        step.requiring(Precondition::PrimaryComponent).until_synced(&shell)
+    }
+
+    pub(crate) fn merge(self, node: &Node) -> Step {
+        let text = "Compare the saved data with the cluster. If the cluster is missing rows that you need, restore \
+                    them by running the corresponding SQL statements on one node.";
+        let step = Step::new(Rejoin, Action::Merge, text).on_node(role_of(node), node);
+        step.running(None, Risk::Low).requiring(Precondition::PrimaryComponent)
+    }
+
+    pub(crate) fn verify(self, node: &Node) -> Step {
+        let step = Step::new(Verify, Action::Verify, "Verify the cluster.").on_node(NodeRole::Every, node);
+        let check = "every node reports Primary, Synced and the full cluster size".to_owned();
+        Step { check, ..step.until_synced(&self.shell(&node.name)) }
+    }
+}
+
+/// Adds the way to continue if the step's node may be on a host that does not come back.
+fn offer_to_give_up(step: Step, node: &Node) -> Step {
+    if node.condition != Condition::Unreachable {
+        return step;
+    }
+    let argument = node_argument(&node.name);
+    step.unless(
+        format!("If the host stays unreachable, run `galera-rca runbook` again with `--without {argument}`."),
+        Vec::new(),
+    )
+}
+
+fn describe_other_directories(shell: &Shell) -> String {
+    match &shell.host.other_directories[..] {
+        [] => String::new(),
+        directories => format!(" Do the same with the InnoDB and Aria files in {}.", list(directories)),
+    }
+}
+
+fn describe_sst(donors: Option<&[String]>) -> String {
+    match donors {
+        None => String::new(),
+        Some([donor]) => format!(" An SST replaces its data. The donor is {donor}."),
+        Some(_) => " An SST replaces its data.".to_owned(),
+    }
+}

@@ -1,0 +1,283 @@
+//! Builds the steps that only containers, StatefulSets and cluster managers need.
+
+use galera_rca_rules::command::platform::{Platform, Supervisor};
+use galera_rca_rules::schema::{CaptureType, Risk};
+use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin};
+use galera_rca_rules::tables::platform::Operation;
+use galera_rca_text::fill::CommandValues;
+
+use super::{Steps, role_of};
+use crate::shell::Shell;
+use crate::state::{Condition, Node, Position};
+use crate::{Action, NodeRole, Postcondition, Precondition, Step};
+use galera_rca_text::quote::shell_word;
+
+/// The end of the name of the file that keeps the log of a container that is recreated.
+const OLD_LOG_SUFFIX: &str = "before.log";
+
+impl Step {
+    /// Marks a step whose commands affect `nodes`, but are run once and not for each of them.
+    fn once_for(self, nodes: &[Node]) -> Self {
+        Self { role: NodeRole::Operator, nodes: nodes.iter().map(|node| node.name.clone()).collect(), ..self }
+    }
+}
+
+impl Steps<'_> {
+    /// Returns the commands for the cluster as a whole, which are those of its first node.
+    fn cluster_shell(self) -> Shell {
+        self.shell(self.state.nodes.first().map_or("", |node| &node.name))
+    }
+
+    pub(crate) fn platform(self) -> Platform {
+        self.cluster_shell().host.platform
+    }
+
+    pub(crate) fn has_stateful_set(self) -> bool {
+        self.cluster_shell().supports(Operation::StartCluster)
+    }
+
+    /// Returns whether a plan may scale the StatefulSet down: no operator owns it, and its pods may have claims.
+    pub(crate) fn can_stop_cluster(self) -> bool {
+        let platform = self.platform();
+        self.has_stateful_set() && platform.manager.is_none() && platform.claims.is_none_or(|claims| !claims.is_empty())
+    }
+
+    /// Returns the names of all containers or pods as shell words, or `None` if one is unknown.
+    fn targets(self) -> Option<String> {
+        let targets = self.state.nodes.iter().map(|node| self.shell(&node.name).host.platform.target);
+        Some(targets.collect::<Option<Vec<String>>>()?.join(" "))
+    }
+
+    /// Returns the commands of an operation on all pods.
+    fn cluster_commands(self, operation: Operation) -> Vec<String> {
+        let pods = self.targets().unwrap_or_else(|| "{pods}".to_owned());
+        self.cluster_shell().commands_with(operation, &pods, CommandValues::new())
+    }
+
+    /// Returns the arguments with which `collect` selects the nodes, if they are known.
+    pub(super) fn collect_arguments(self) -> Option<String> {
+        let (nodes, platform) = (&self.state.nodes, self.platform());
+        let engine = if platform.is_podman { "=podman" } else { "" };
+        match platform.supervisor {
+            _ if nodes.is_empty() => None,
+            Supervisor::Systemd => {
+                let host = |node: &Node| {
+                    shell_word(&node.name, CaptureType::Host).filter(|_| self.shell(&node.name).is_host())
+                };
+                // An arbitrator's name is often just garb. It is known to be a host only if its log was collected.
+                let arbitrators = self.state.arbitrators.iter().filter(|node| node.host.is_some()).filter_map(host);
+                let mut hosts = nodes.iter().map(host).collect::<Option<Vec<String>>>()?;
+                hosts.extend(arbitrators);
+                Some(hosts.join(" "))
+            }
+            Supervisor::Docker if platform.is_outside_compose => {
+                Some(format!("--containers{engine} {}", self.targets()?))
+            }
+            Supervisor::Docker => Some(format!("--compose{engine}")).filter(|_| !self.state.platforms.is_empty()),
+            Supervisor::Kubernetes => {
+                Some(format!("-n {} {}", platform.namespace.as_ref()?, platform.stateful_set()?.0))
+            }
+        }
+    }
+
+    /// Scales the StatefulSet down. Returns `None` if there is none that a plan may change.
+    pub(crate) fn stop_cluster(self, stage: RunbookStage, reason: &str) -> Option<Step> {
+        if !self.can_stop_cluster() {
+            return None;
+        }
+        let step = Step::new(stage, Action::Stop, format!("Scale the StatefulSet to zero{reason}."));
+        let step = step.once_for(&self.state.nodes).with_note(&self.cluster_shell(), Operation::StopCluster);
+        Some(step.running(self.cluster_commands(Operation::StopCluster), Risk::Restart))
+    }
+
+    /// Checks that a pod that was down has not come back.
+    pub(crate) fn check_not_ready(self, pod: &Node) -> Step {
+        let text = "Check that the pod has not become Ready since the logs were collected.";
+        let run = self.shell(&pod.name).commands(Operation::IsReady).concat();
+        let postcondition = Postcondition { run, expected_words: Vec::new(), forbidden_words: vec!["True".to_owned()] };
+        let step = Step::new(Confirm, Action::Inspect, text).on_node(NodeRole::Joiner, pod);
+        let step = Step {
+            check: "the command prints 'False' or nothing".to_owned(),
+            postcondition: Some(postcondition),
+            ..step
+        };
+        step.or_else("If it is Ready, do not continue:", vec![self.collect()])
+    }
+
+    /// Scales the StatefulSet up after a bootstrap, which creates `pods`.
+    pub(crate) fn start_cluster(self, pods: &[Node], needs_sst: bool) -> Step {
+        let names = self.state.nodes.iter().map(|node| &node.name).chain(&self.state.choices.without);
+        let ordinal = |name: &String| self.shell(name).host.platform.stateful_set().map(|(_, ordinal)| ordinal);
+        let ordinals: Vec<usize> = names.filter_map(ordinal).map(usize::from).collect();
+        let mut values = CommandValues::new();
+        if let Some((first, last)) = ordinals.iter().min().zip(ordinals.iter().max()) {
+            for (name, number) in [("first_ordinal", *first), ("replicas", last - first + 1)] {
+                values.insert(name.to_owned(), (number.to_string(), CaptureType::Number));
+            }
+        }
+        let warning = if needs_sst { " Where a volume was emptied, an SST replaces its data." } else { "" };
+        let step = Step::new(
+            Rejoin,
+            Action::Start,
+            format!("Scale the StatefulSet up, so that the other pods join.{warning}"),
+        );
+        let commands = self.cluster_shell().commands_with(Operation::StartCluster, "", values);
+        step.once_for(pods).running(commands, Risk::Restart).requiring(Precondition::PrimaryComponent)
+    }
+
+    pub(crate) fn await_start(self, pod: &Node) -> Step {
+        let step = self.wait(pod, "Wait for the pod to join. Do not interrupt its state transfer.");
+        step.performing(&self.shell(&pod.name), Operation::AwaitStart, Risk::None)
+    }
+
+    /// Returns `None` if the StatefulSet had no rollouts before the plan.
+    pub(crate) fn allow_rollouts(self) -> Option<Step> {
+        let shell = self.cluster_shell();
+        let step = Step::new(Rejoin, Action::Fix, "Turn rollouts on again.").once_for(self.state.nodes.get(..1)?);
+        let is_needed = shell.supports(Operation::AllowRollouts) && !shell.host.platform.updates_on_delete;
+        is_needed.then(|| step.performing(&shell, Operation::AllowRollouts, Risk::Low))
+    }
+
+    /// Ends a plan that would have to delete pods whose data does not outlive them.
+    pub(crate) fn protect_ephemeral_data() -> Step {
+        let text = "Do not delete any pod or scale the StatefulSet down, because that may delete the data. Copy each \
+                    data directory to a persistent volume claim first, and then run `galera-rca collect` again.";
+        Step::new(Rejoin, Action::Decide, text)
+    }
+
+    /// Returns `None` on a platform where a bootstrap affects only one start.
+    pub(crate) fn end_bootstrap(self, node: &Node) -> Option<Step> {
+        let shell = self.shell(&node.name);
+        let text = "Remove the bootstrap setting immediately; otherwise, a later start would form a second cluster.";
+        let step = Step::new(Rejoin, Action::Fix, text).on_node(NodeRole::MostAdvanced, node);
+        shell.supports(Operation::EndBootstrap).then(|| step.performing(&shell, Operation::EndBootstrap, Risk::Low))
+    }
+
+    /// Returns the steps that start a container at the position that has just been recovered, and then remove that
+    /// setting. Returns `None` if there is no such position, or if the platform or a manager passes it by itself.
+    pub(crate) fn start_at_position(self, node: &Node) -> Option<[Step; 2]> {
+        let shell = self.shell(&node.name);
+        let has_position = matches!(node.position, Position::Recovered(_));
+        if !has_position || shell.host.platform.manager.is_some() || !shell.supports(Operation::StartAtPosition) {
+            return None;
+        }
+        let text = "Remove the position at once, or a later start would apply transactions a second time.";
+        let remove = Step::new(Rejoin, Action::Fix, text).on_node(NodeRole::Joiner, node);
+        let remove = remove.performing(&shell, Operation::EndBootstrap, Risk::Low);
+        let start = self.start(node, None).performing(&shell, Operation::StartAtPosition, Risk::Restart);
+        Some([start.or_else("If the start fails, undo it:", vec![remove.clone(), self.collect()]), remove])
+    }
+
+    pub(crate) fn remove_bootstrap_flag(self, node: &Node, stage: RunbookStage) -> Step {
+        let shell = self.shell(&node.name);
+        let text = match shell.host.platform.has_bootstrap_flag {
+            Some(_) => {
+                "Remove --wsrep-new-cluster from the container's command, because it makes every start a bootstrap."
+            }
+            None => {
+                "If the container's command includes --wsrep-new-cluster, remove it. The last start was a bootstrap."
+            }
+        };
+        let step = Step::new(stage, Action::Fix, text).on_node(NodeRole::Faulty, node);
+        step.performing(&shell, Operation::RemoveBootstrapFlag, Risk::Low)
+    }
+
+    pub(crate) fn warn_of_bootstrap_flag(self, node: &Node) -> Step {
+        let text = "Do not restart this container. As long as its command includes --wsrep-new-cluster, every start \
+                    bootstraps a new cluster. When you run `galera-rca runbook` again, the new plan will remove that \
+                    flag and recreate the container.";
+        Step::new(Confirm, Action::Protect, text).on_node(role_of(node), node)
+    }
+
+    /// Returns `None` if the container is known to have a volume of its own, or the platform has no such check.
+    pub(crate) fn check_own_volume(self, node: &Node) -> Option<Step> {
+        let shell = self.shell(&node.name);
+        let postcondition =
+            shell.prints(Operation::CheckOwnVolume, "1").filter(|_| !shell.host.platform.has_own_volume)?;
+        let text = "Check that no running container uses the same volume, because these steps would also change that \
+                    container's files.";
+        let step = Step::new(Confirm, Action::Inspect, text).on_node(role_of(node), node);
+        let step = Step { check: "the command prints 1".to_owned(), postcondition: Some(postcondition), ..step };
+        let own_volume = Step::new(RunbookStage::Fix, Action::Fix, "Give this container a new volume of its own.");
+        let own_volume = own_volume.on_node(role_of(node), node);
+        let recreate = Step { text: "Recreate the container.".to_owned(), ..own_volume.clone() };
+        let stop = self.stop_starting(node, RunbookStage::Fix, "");
+        let steps = vec![stop, own_volume, self.applying_changes(recreate, node), self.collect()];
+        Some(step.or_else(
+            "If the command prints more than 1, leave the files on that volume alone, and do this instead:",
+            steps,
+        ))
+    }
+
+    /// Returns `None` on a host, where a leftover script may really be running.
+    pub(crate) fn remove_sst_pid_file(self, node: &Node) -> Option<Step> {
+        let shell = self.shell(&node.name);
+        let text = "Remove wsrep_sst.pid, which an interrupted SST leaves behind. Process IDs are reused in a \
+                    container, so the next SST script could mistake itself for the interrupted one and wait forever.";
+        let step =
+            Step::new(Rejoin, Action::Fix, text).on_node(NodeRole::Joiner, node).requiring(Precondition::NodeStopped);
+        shell
+            .supports(Operation::RemoveSstPidFile)
+            .then(|| step.performing(&shell, Operation::RemoveSstPidFile, Risk::Low))
+    }
+
+    /// Makes a step recreate the node's container before it starts it. On other platforms, every start applies changes.
+    pub(crate) fn applying_changes(self, step: Step, node: &Node) -> Step {
+        let shell = self.shell(&node.name);
+        if shell.host.platform.is_outside_compose {
+            return step.with_note(&shell, Operation::ApplyChangesByHand);
+        }
+        let apply = shell.commands_to_file(Operation::ApplyChanges, OLD_LOG_SUFFIX);
+        let run = match step.action {
+            _ if apply.is_empty() => return step,
+            Action::Restart => {
+                let stop =
+                    if node.condition == Condition::Joining { Operation::StopWithTimeout } else { Operation::Stop };
+                [shell.commands(stop), apply, shell.commands(Operation::Start)].concat()
+            }
+            _ => [apply, step.run.clone()].concat(),
+        };
+        Step { run, ..step }.with_note(&shell, Operation::ApplyChanges)
+    }
+
+    pub(crate) fn manager_notice(self) -> Option<Step> {
+        let notice = &self.platform().manager_table()?.notice;
+        let text = format!("{notice} These steps follow its documentation, and we have not tested them.");
+        Some(Step::new(Isolate, Action::Protect, text))
+    }
+
+    /// Returns the steps that suspend the manager and resume it, if it can be suspended.
+    pub(crate) fn suspend_and_resume(self) -> Option<(Step, Step)> {
+        let (shell, first) = (self.cluster_shell(), self.state.nodes.get(..1)?);
+        let step = |stage, action, operation| {
+            let step = Step::new(stage, action, shell.host.platform.note(operation)).once_for(first);
+            step.running(shell.commands(operation), Risk::Low)
+        };
+        let steps = (step(Isolate, Action::Protect, Operation::Suspend), step(Rejoin, Action::Fix, Operation::Resume));
+        shell.supports(Operation::Suspend).then_some(steps)
+    }
+
+    pub(crate) fn show_positions(self) -> Step {
+        let step = Step::new(Rejoin, Action::Inspect, self.platform().note(Operation::ShowPositions));
+        let first = self.state.nodes.get(..1).unwrap_or_default();
+        step.once_for(first).running(self.cluster_commands(Operation::ShowPositions), Risk::None)
+    }
+
+    /// Ends a plan with the manager's way to bootstrap the node `name`, or else the one that a person finds.
+    pub(crate) fn recover_cluster(self, name: Option<&str>) -> Step {
+        let shell = self.shell(name.unwrap_or_default());
+        let choice = match name {
+            Some(name) => format!("Do this only for {name}."),
+            None => {
+                "Do this only for the pod with the highest seqno, once the positions of all pods are known.".to_owned()
+            }
+        };
+        let text = format!(
+            "{} {choice} Take snapshots of the volumes first, because the data of the other pods may be replaced.",
+            shell.host.platform.note(Operation::RecoverCluster)
+        );
+        let paste = shell.commands(Operation::RecoverCluster).join("\n");
+        let step = Step { paste, risk: Risk::DataLoss, ..Step::new(Rejoin, Action::Decide, text) };
+        step.unless("When the cluster is running again:", vec![self.collect()])
+    }
+}

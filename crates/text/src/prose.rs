@@ -1,0 +1,25 @@
+//! Turns clauses into sentences, and names into lists.
+
+/// A longer list of nodes is abbreviated to two names and a count.
+const MAX_LISTED_NAMES: usize = 4;
+
+/// The words with which our own clauses begin. Any other first word may be a path or a name, whose case must not change.
+const FIRST_WORDS: [&str; 10] = ["a", "all", "an", "logs", "more", "no", "snapshots", "the", "there", "two"];
+
+/// Returns `clause` with a capital first letter, unless it begins with a name.
+pub fn capitalized(clause: &str) -> String {
+    let is_prose = clause.split_once(' ').is_some_and(|(word, _)| FIRST_WORDS.contains(&word));
+    let (first, rest) = clause.split_at(usize::from(is_prose));
+    format!("{}{rest}", first.to_ascii_uppercase())
+}
+
+/// Formats names as `node1, node2 and node3`, or as `node1, node2 and 3 others` if there are more than four.
+pub fn format_name_list(names: &[&str]) -> String {
+    match names {
+        [first, second, rest @ ..] if names.len() > MAX_LISTED_NAMES => {
+            format!("{first}, {second} and {} others", rest.len())
+        }
+        [leading @ .., last] if !leading.is_empty() => format!("{} and {last}", leading.join(", ")),
+        _ => names.concat(),
+    }
+}
