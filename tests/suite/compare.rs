@@ -7,7 +7,7 @@ use std::time::Duration;
 use galera_rca_diagnosis::compare::rows::{Checksum, RowDigest, RowError, RowSource};
 use galera_rca_diagnosis::compare::table::{Column, Key, KeyRange, Table};
 use galera_rca_diagnosis::compare::texts::compare_rules;
-use galera_rca_diagnosis::compare::{self, CompareOptions, Comparison};
+use galera_rca_diagnosis::compare::{CompareOptions, Comparison};
 use galera_rca_document::{Document, Verdict};
 use galera_rca_node::catalog::Catalog;
 
