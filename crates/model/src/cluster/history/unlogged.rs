@@ -25,10 +25,13 @@ impl ClusterModel<'_> {
     pub(super) fn add_unlogged_evidence(&self, cluster: ClusterId, saved: &[SavedPosition], history: &mut DataHistory) {
         let ballots = if self.nodes().all(NodeHistory::is_serving) { Vec::new() } else { self.votes() };
         for data in &mut history.nodes {
-            data.is_serving = self.node(cluster, &data.name).is_some_and(NodeHistory::is_serving);
+            let node = self.node(cluster, &data.name);
+            let log = node.and_then(|node| self.log_of(node));
+            data.is_serving = node.is_some_and(NodeHistory::is_serving);
             data.apply_own_vote(&ballots);
             // The replay loses track of a member whose log begins after its last view.
-            if data.is_serving && !data.is_member && data.divergence().is_some_and(may_only_be_ahead) {
+            let has_views = log.is_some_and(|log| log.membership.views().next().is_some());
+            if data.is_serving && !has_views && data.divergence().is_some_and(may_only_be_ahead) {
                 data.standing = Standing::Unknown;
             }
         }
