@@ -118,10 +118,14 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
         plans = redactor.redact_serializable(&plans).context("cannot redact the runbook")?;
     }
     let mut output = Vec::new();
-    let is_conclusive =
-        !plans.is_empty() || (analysis.document.hidden == 0 && analysis.document.verdict != Verdict::Unknown);
+    let document = &analysis.document;
+    let is_conclusive = !plans.is_empty() || (document.hidden == 0 && document.verdict != Verdict::Unknown);
     match options.format.selected() {
         RunbookFormat::Json => json::write(&mut output, &plans)?,
+        _ if plans.is_empty() && document.has_unknown_errors() => terminal::print_message(
+            "there is no recovery plan, because no rule recognizes the errors in these logs; run galera-rca on the same \
+             logs to see them",
+        ),
         _ if !is_conclusive => terminal::print_message(
             "no recovery steps follow from these logs, but they do not prove that the cluster is healthy",
         ),

@@ -140,7 +140,7 @@ fn describe(kind: FileKind) -> &'static str {
         FileKind::Sessions => "connections, transactions and locks",
         FileKind::Catalog => "catalog",
         FileKind::Pem => "certificate",
-        FileKind::HostName | FileKind::HostInfo => "versions or other facts of the host",
+        FileKind::HostName | FileKind::Clock | FileKind::HostInfo => "versions or other facts of the host",
         FileKind::NotCollected => "what could not be collected, and why",
         FileKind::Unit => "state of the systemd unit",
     }

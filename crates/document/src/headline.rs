@@ -17,6 +17,9 @@ use crate::startup::StartupForecast;
 use crate::timestamp::ReportTimestamp;
 use crate::{CheckResult, Diagnosis, DiagnosisCheck, Document, InputSummary, STATUS_FORMAT, Verdict};
 
+/// The most lines that count as an excerpt which somebody has picked out to ask about.
+const MAX_EXCERPT_LINES: u64 = 100;
+
 /// The first line of every report.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Headline {
@@ -102,7 +105,9 @@ impl Headline {
                 Some(note) => format!("{}; {note}", first.title),
                 None => first.title.clone(),
             };
-            let text = if document.leads_with_incidents() {
+            let text = if label == VerdictLabel::Stopped {
+                format!("All nodes were shut down. Also found: {text}")
+            } else if document.leads_with_incidents() {
                 let count = document.incidents.len() - document.count_incidents(IncidentKind::Planned);
                 format!("{count} incidents, and no failure is open. The latest failure: {text}")
             } else {
@@ -115,6 +120,11 @@ impl Headline {
         }
         if let Some(comparison) = document.comparison.as_ref().filter(|_| document.ignored == 0) {
             return plain(label, comparison.headline());
+        }
+        if document.is_harmless_excerpt() {
+            let text =
+                "The known messages in these lines are harmless, but the lines do not show the state of the node";
+            return plain(label, text.to_owned());
         }
         if let Some(node) = node_needing_attention(document).filter(|node| !is_without_galera(document, node)) {
             return Self::about_node(document, if node.is_healthy() { VerdictLabel::Stopped } else { label }, node);
@@ -139,6 +149,19 @@ impl Headline {
 }
 
 impl Document {
+    /// Returns whether there are several nodes and all of them were shut down cleanly at the end of the evidence.
+    pub fn is_cluster_stopped(&self) -> bool {
+        self.now.len() > 1 && self.now.iter().all(|node| node.state == OperationalState::Stopped)
+    }
+
+    /// Returns whether the input is a few lines with harmless messages, which show no fault and no state of any node.
+    pub fn is_harmless_excerpt(&self) -> bool {
+        let lines: u64 = self.inputs.iter().map(|input| input.lines).sum();
+        let has_no_state = |node: &NodeStatus| node.state == OperationalState::Unknown && node.last_state.is_none();
+        let is_short = lines <= MAX_EXCERPT_LINES && self.is_fully_read();
+        is_short && self.verdict == Verdict::Unknown && !self.benign.is_empty() && self.now.iter().all(has_no_state)
+    }
+
     /// Returns the diagnosis whose title is the headline.
     pub fn headline_diagnosis(&self) -> Option<&Diagnosis> {
         self.diagnoses.iter().find(|diagnosis| Some(diagnosis.rank) == self.headline.diagnosis)
@@ -205,6 +228,11 @@ fn verdict_label(document: &Document) -> VerdictLabel {
     match document.verdict {
         _ if first.is_some_and(Diagnosis::is_refuted) => VerdictLabel::Refuted,
         Verdict::Failure => VerdictLabel::Failure,
+        Verdict::Warning
+            if first.is_some_and(|first| first.severity > Severity::Info) && document.is_cluster_stopped() =>
+        {
+            VerdictLabel::Stopped
+        }
         Verdict::Warning if document.recovered && first.is_none_or(Diagnosis::is_resolved) => VerdictLabel::Recovered,
         Verdict::Warning => VerdictLabel::Warning,
         Verdict::Healthy => VerdictLabel::Healthy,
@@ -270,9 +298,7 @@ fn describe_unexplained_state(document: &Document, node: &NodeStatus) -> String 
     let no_errors = if document.verdict == Verdict::Warning { "No new errors found" } else { "No errors found" };
     let (name, state) = (&node.node, node.describe(document.end_time()));
     match node.state {
-        OperationalState::Stopped
-            if document.now.len() > 1 && document.now.iter().all(|other| other.state == node.state) =>
-        {
+        OperationalState::Stopped if document.is_cluster_stopped() => {
             format!("{no_errors}; all nodes were shut down cleanly")
         }
         OperationalState::Stopped => format!("{no_errors}; {name} was {state}"),

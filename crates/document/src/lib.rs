@@ -652,6 +652,9 @@ impl MissingEvidence {
 pub struct BenignCount {
     pub rule: String,
     pub title: String,
+    /// What the message means, in one or more sentences.
+    #[serde(default)]
+    pub meaning: String,
     pub count: u64,
 }
 

@@ -137,6 +137,9 @@ impl NodeStatus {
         if let Some(last) = self.available_state_at_log_end() {
             return format!("{} at the end of the log", last.display_parts().0);
         }
+        if let Some(last) = self.last_state.filter(|last| !self.own_log && last.is_available()) {
+            return format!("last seen {} by a peer (no log)", last.display_parts().0);
+        }
         let (state, detail) = self.state.display_parts();
         let detail = if !self.own_log && self.state == OperationalState::Unknown { "no log" } else { detail };
         format!("{state}{}", parenthesized(detail))

@@ -67,9 +67,16 @@ impl NodeDir {
         let sample_prefix = |path: &Path| layout::pt_stalk_prefix(&file_name(path)).map(str::to_owned);
         let latest = statuses.iter().filter_map(|path| sample_prefix(path)).max();
         statuses.retain(|path| sample_prefix(path).is_none() || sample_prefix(path) == latest);
-        let others = [FileKind::StateFile, FileKind::NotCollected, FileKind::Unit, FileKind::OptionFile, FileKind::Pem]
-            .into_iter()
-            .flat_map(files_of_kind);
+        let others = [
+            FileKind::StateFile,
+            FileKind::NotCollected,
+            FileKind::Unit,
+            FileKind::Clock,
+            FileKind::OptionFile,
+            FileKind::Pem,
+        ]
+        .into_iter()
+        .flat_map(files_of_kind);
         let is_of_this_node = |path: &&Path| layout::node_dir(&path.to_string_lossy()).1 == Grouping::Server;
         others.chain(files_of_kind(FileKind::Pods).filter(is_of_this_node)).take(MAX_NON_STATUS_FILES).chain(statuses)
     }

@@ -27,6 +27,9 @@ use super::time_zone::ReportZone;
 use crate::ids::ClusterId;
 use crate::retention::RetentionFactor;
 
+/// The display name of a node whose input is a pipe and does not name it. It is not valid as a host name.
+pub const UNNAMED_NODE: &str = "this node";
+
 /// Statistics and metadata of one file of a log, as listed under `inputs` in the report.
 #[derive(Clone, Debug, Default)]
 pub struct LogFileStats {
@@ -174,6 +177,14 @@ impl Log {
         self.label.as_deref().unwrap_or_else(plain_name)
     }
 
+    /// Returns whether the display name is probably a host name. The name of a file is one only if it is numbered, like
+    /// `db1.log` and unlike `paste.log`.
+    pub fn is_named_after_host(&self) -> bool {
+        let is_given = self.label.is_some() || self.assigned_name.is_some() || self.identity.own_name().is_some();
+        let is_numbered = self.stem.contains(|letter: char| letter.is_ascii_digit());
+        self.name() != UNNAMED_NODE && (is_given || self.is_collected || is_numbered)
+    }
+
     /// Returns `false` for the log of an asynchronous source or replica that runs without Galera next to the cluster.
     /// Such a log has a cluster index of its own, and says nothing about the state of the cluster.
     pub fn is_member(&self) -> bool {
@@ -194,6 +205,12 @@ impl Log {
     pub fn last_process_events(&self) -> impl Iterator<Item = &TimedEvent> {
         let processes = self.dropped_processes + self.processes.len();
         self.event_log.events.iter().rev().take_while(move |timed| timed.process + 1 == processes)
+    }
+
+    /// Returns whether the last server process has read its saved state, connected to a group or changed its state in one.
+    pub fn has_last_run_used_galera(&self) -> bool {
+        let mut events = self.last_process_events().map(|timed| &timed.event);
+        events.any(|event| matches!(event, Event::Shift { .. } | Event::Connecting { .. } | Event::SavedState { .. }))
     }
 
     /// Returns the last server process with a known state or end. Auxiliary runs are skipped.

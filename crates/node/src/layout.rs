@@ -22,6 +22,12 @@ pub const NOT_COLLECTED_FILE: &str = "not-collected.txt";
 /// The file in a node directory that has the state of the server's systemd unit.
 pub const UNIT_FILE: &str = "unit.txt";
 
+/// The file in a node directory that has the time of the collection on that host.
+pub const CLOCK_FILE: &str = "clock.txt";
+
+/// The file in a node directory that has the output of `df`, beginning with the data directory in KiB.
+pub const DISK_FILE: &str = "disk.txt";
+
 /// Space-separated words that occur in paths on every machine, and so identify neither a node nor a customer.
 const GENERIC_PATH_WORDS: &str = "archive backup bitnami ca cert certs client clients cnf commands conf config containers current d dat data \
     database datadir err error errors etc galera grastate gvwstate gz hostname innobackup journal json kern kernel lib local log \
@@ -68,7 +74,9 @@ pub enum FileKind {
     NotCollected,
     /// The state of the systemd unit, as saved by `collect`.
     Unit,
-    /// Versions, clock, disk usage and load, as saved by `collect`.
+    /// The time of the collection.
+    Clock,
+    /// Versions, disk usage and load, as saved by `collect`.
     HostInfo,
 }
 
@@ -119,6 +127,7 @@ pub fn classify_entry(name: &str, head: &[u8]) -> Option<FileKind> {
         _ if file == "hostname" => Some(FileKind::HostName),
         _ if file == NOT_COLLECTED_FILE && is_collected => Some(FileKind::NotCollected),
         _ if file == UNIT_FILE && is_collected => Some(FileKind::Unit),
+        _ if file == CLOCK_FILE && is_collected => Some(FileKind::Clock),
         _ if head.starts_with(super::catalog::HEADER.as_bytes()) => Some(FileKind::Catalog),
         _ if is_system_log(file) => Some(FileKind::SystemLog),
         _ if file.starts_with("maxscale.log") || file.starts_with("proxysql.log") => Some(FileKind::ProxyLog),

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::fault::{Basis, Fault, Remedy};
 use super::state::{ClusterState, LastService, Node};
 use super::steps::{Steps, list};
-use super::{Action, Plan, Step};
+use super::{Action, NodeRole, Plan, Step};
 
 /// The first step of the recovery plan that repairs something, or the prevention for a resolved fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -92,10 +92,25 @@ fn from_plan(step: &Step, planned: &[Step]) -> FirstFix {
         });
     let has_more = planned.iter().any(|other| other.action.is_change() && !std::ptr::eq(other, step));
     let mut fix = describe(step, stands_alone);
+    if step.action == Action::Start && planned.iter().any(asks_for_unknown_member) {
+        fix.text = format!(
+            "On {}: Start the server only if another node is Primary. If none is, galera-rca bootstrap finds the node to \
+             start first.",
+            step.on
+        );
+    }
     if (has_more || !stands_alone) && planned.len() > 1 {
         fix.text = format!("{} The recovery plan has {} steps.", fix.text, planned.len());
     }
     fix
+}
+
+/// Returns whether a step checks for a primary component of which the evidence shows no member at all.
+fn asks_for_unknown_member(step: &Step) -> bool {
+    step.action == Action::Inspect
+        && step.role == NodeRole::Member
+        && step.nodes.is_empty()
+        && step.postcondition.is_some()
 }
 
 fn describe(step: &Step, with_commands: bool) -> FirstFix {

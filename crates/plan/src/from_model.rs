@@ -1,20 +1,23 @@
 //! Reads the state of a cluster from the cluster model. No fault has any influence on it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_log::parse::vocabulary::TransferOutcome;
 use galera_rca_model::cluster::history::{DataHistory, Reason};
 use galera_rca_model::cluster::present::PresentState;
+use galera_rca_model::cluster::retries::RetriedTransfer;
 use galera_rca_model::cluster::runs::LastRun;
 use galera_rca_model::cluster::separate::RelatedNodes;
 use galera_rca_model::cluster::transfers::{StateTransfer, TransferFacts};
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::facts::LogFact;
+use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::Log;
 use galera_rca_model::platform::{detect_platform, platform_of_container};
 use galera_rca_model::state::OperationalState;
 use galera_rca_node::configuration::ServerSettings;
 use galera_rca_text::printable::sanitize;
+use galera_rca_text::timestamp::ReportTimestamp;
 
 use crate::bootstrap::BootstrapCandidate;
 use crate::bootstrap::decision::BootstrapDecision;
@@ -52,18 +55,7 @@ impl ClusterState {
         state.add_platforms(model);
         state.add_nodes(model, sources, &unique);
 
-        for name in model.nodes_with_stale_logs() {
-            if !is_excluded(name) && !sources.attempted_hosts.contains(&name) {
-                state.gaps.push(EvidenceGap::StaleLog { node: sanitize(name) });
-            }
-        }
-        state.gaps.extend(sources.has_time_window.then_some(EvidenceGap::TimeWindow));
-        // The other side of a component that stayed primary without quorum may have done the same.
-        if model.nodes().filter_map(|node| model.log_of(node)).any(Log::has_allowed_split_brain)
-            && let Some(unseen) = state.nodes.iter().find(|node| node.host.is_none() && !node.condition.is_member())
-        {
-            state.gaps.push(EvidenceGap::OtherSideMissing { node: unseen.name.clone() });
-        }
+        state.add_gaps(model, sources);
         if let Some(decision) = sources.decision {
             let advice = decision.summary();
             state.bootstrap_doubts = if advice.node.is_none() { advice.reasons } else { Vec::new() };
@@ -73,6 +65,31 @@ impl ClusterState {
             state.choices.keep = None;
         }
         state
+    }
+
+    /// Records what the evidence does not cover. The nodes must have been added.
+    fn add_gaps(&mut self, model: &ClusterModel<'_>, sources: &Sources<'_>) {
+        let is_planned = |name: &str| !self.choices.without.contains(&sanitize(name));
+        let outdated = model.coverage().iter().filter(|coverage| coverage.is_outdated);
+        for name in BTreeSet::from_iter(outdated.map(|coverage| model.logs()[coverage.log].name())) {
+            if is_planned(name) && !sources.attempted_hosts.contains(&name) {
+                self.gaps.push(EvidenceGap::StaleLog { node: sanitize(name) });
+            }
+        }
+        self.gaps.extend(sources.has_time_window.then_some(EvidenceGap::TimeWindow));
+        let unseen = model.unseen_split_sides(ClusterId::MAIN).into_iter().find(|node| is_planned(node.name));
+        self.gaps.extend(unseen.map(|node| EvidenceGap::OtherSideMissing { node: sanitize(node.name) }));
+
+        let (without, known) = (&self.choices.without, self.nodes.len() + self.arbitrators.len());
+        let given_up_unnamed = without.iter().filter(|name| model.nodes().all(|node| sanitize(node.name) != **name));
+        let mut statuses = model.nodes().map(|node| node.live.status());
+        self.has_unseen_members = match (self.choices.size, model.unnamed_members(ClusterId::MAIN)) {
+            (Some(size), _) => known + without.len() < size,
+            (None, Some(unnamed)) => unnamed > given_up_unnamed.count(),
+            // Without any view, only the choice of several servers to query says which nodes the cluster has.
+            (None, None) => without.is_empty() && (known == 1 || statuses.any(|status| status.is_none())),
+        };
+        self.evidence_end = model.evidence_end().map(ReportTimestamp::from);
     }
 
     /// Records that the logs are from several clusters. If these have the same name, they may be meant to be one, and
@@ -117,7 +134,8 @@ impl ClusterState {
         let is_synced = |node: &NodeHistory<'_>| node.present_state() == Some(OperationalState::Synced);
         let transfers = if model.nodes().all(is_synced) { Vec::new() } else { model.transfers() };
         let has_serving_node = states.iter().any(|(_, present)| present.state.is_available());
-        let reader = NodeReader { model, sources, transfers: &transfers, has_serving_node };
+        let reader =
+            NodeReader { model, sources, transfers: &transfers, retries: model.retried_transfers(), has_serving_node };
         for &(history, present) in &states {
             let name = sanitize(history.name);
             let is_member = history.is_arbitrator || model.log_of(history).is_none_or(Log::is_member);
@@ -174,6 +192,7 @@ struct NodeReader<'r> {
     model: &'r ClusterModel<'r>,
     sources: &'r Sources<'r>,
     transfers: &'r [StateTransfer<'r>],
+    retries: Vec<RetriedTransfer<'r>>,
     has_serving_node: bool,
 }
 
@@ -199,6 +218,8 @@ impl NodeReader<'_> {
             node.unit = history.live.unit.map(|(unit, _)| unit.clone());
             node.position = self.position(history, log, candidate);
             node.is_marked_safe = candidate.is_some_and(|candidate| candidate.marked_safe == Some(true));
+            node.lacks_state_file = self.model.has_lost_state_file(history);
+            node.has_placeholder_name = !log.is_named_after_host();
             node.is_data_in_cluster = self.data_history(history).is_some_and(|data| data.is_contained(history.name));
         }
         let is_standalone = history.present_state() == Some(OperationalState::Standalone);
@@ -235,6 +256,9 @@ impl NodeReader<'_> {
         if let Some(position) = candidate.and_then(BootstrapCandidate::stopped_position) {
             return position;
         }
+        if self.model.has_lost_state_file(node) {
+            return Position::Unknown;
+        }
         let saved = self.model.saved_positions().iter().find(|saved| saved.node == node.name);
         match saved.map(|saved| saved.gtid.seqno) {
             Some(seqno @ 0..) => Position::Current(seqno),
@@ -246,6 +270,9 @@ impl NodeReader<'_> {
     }
 
     fn last_transfer(&self, joiner: &str) -> LastTransfer {
+        if let Some(retry) = self.retries.iter().find(|retry| retry.joiner.name == joiner) {
+            return LastTransfer::Retry { first_requested_at: retry.failed.requested_at };
+        }
         match self.transfers.iter().rfind(|transfer| transfer.joiner == joiner) {
             Some(transfer) if transfer.donor.is_none() => LastTransfer::WithoutDonor,
             Some(transfer) if !is_complete(transfer) => LastTransfer::Unfinished,

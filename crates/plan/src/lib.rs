@@ -35,6 +35,7 @@ mod steps;
 pub use fix::{FirstFix, first_fix};
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::RunbookStage;
+use galera_rca_text::timestamp::ReportTimestamp;
 pub use planner::{plan, unchecked_plan};
 pub use repairs::Repairs;
 use schemars::JsonSchema;
@@ -52,6 +53,9 @@ pub struct Plan {
     pub title: String,
     /// The state of the nodes on which the plan is based.
     pub situation: String,
+    /// The latest time that the evidence covers. The plan does not know what has happened since.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub evidence_end: Option<ReportTimestamp>,
     /// Says which platform the commands assume, if only the logs suggest it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub assumption: Option<String>,

@@ -72,6 +72,7 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
         diagnosis: headline.map(|fault| fault.rank),
         title: headline.map_or(title, |fault| &fault.title).to_owned(),
         situation: describe_nodes(&state.nodes),
+        evidence_end: state.evidence_end,
         assumption: planner.steps.platform().assumption(),
         obstacles: planner.obstacles,
         steps: planner.planned,
@@ -552,6 +553,13 @@ impl Planner<'_> {
                     Some(fix) => fixes.push(fix.with_alternative(as_steps())),
                     None => fixes.extend(as_steps()),
                 },
+                RemedyKind::Rebuild | RemedyKind::Discard if self.lacks_nodes_for(remedy) => {
+                    let last_resort = steps.rebuild_unknown_node(remedy);
+                    match fixes.pop() {
+                        Some(fix) => fixes.push(fix.unless("If that does not help:", vec![last_resort])),
+                        None => fixes.push(last_resort),
+                    }
+                }
                 _ if self.lacks_nodes_for(remedy) => fixes.extend(as_steps()),
                 RemedyKind::ResetDesync => fixes.extend(self.reset_desync()),
                 _ => {}
@@ -638,11 +646,15 @@ impl Planner<'_> {
         let may_be_primary = |node: &Node| matches!(node.condition, Condition::Unknown | Condition::Unreachable);
         let can_force = !is_recovering
             && missing.is_empty()
+            && !self.state.has_unseen_members
             && !self.nodes.iter().any(may_be_primary)
             && (survivors.len() == 1 || survivors.iter().all(|node| node.seqno().is_some()));
+        let mut force = Vec::new();
+        survivors.iter().for_each(|node| append(&mut force, steps.check_still_non_primary(node)));
+        force.push(steps.force_primary(best));
         let has_lost_votes = !self.state.choices.without.is_empty() || !self.nodes.iter().all(is_trusted);
         if can_force && has_lost_votes {
-            self.push(steps.force_primary(best));
+            force.into_iter().for_each(|step| self.push(step));
             return true;
         }
         let absent: Vec<&Node> =
@@ -659,7 +671,11 @@ impl Planner<'_> {
         }
         let wait = steps.wait(best, "Wait for the primary component to recover.");
         let mut wait = if can_force {
-            wait.or_else("If it is still non-Primary after a minute:", vec![steps.force_primary(best)])
+            wait.or_else("If it is still non-Primary after a minute:", force)
+        } else if self.state.has_unseen_members {
+            let text = "If it is still non-Primary after a minute, do not force a primary component. The cluster may \
+                        have members that these logs do not show, and they may still be Primary:";
+            wait.or_else(text, vec![steps.collect()])
         } else {
             let mut fallback = Vec::new();
             let reason = ", unless a node has become Primary";
@@ -721,7 +737,11 @@ impl Planner<'_> {
         for arbitrator in state.arbitrators.iter().filter(|node| node.condition != Condition::Down) {
             self.push(steps.stop_arbitrator(arbitrator));
         }
-        if !chosen.is_marked_safe {
+        for node in &state.nodes {
+            steps.check_position(node).into_iter().for_each(|step| self.push(step));
+        }
+        // A server without that file may be bootstrapped as it is.
+        if !chosen.is_marked_safe && !chosen.lacks_state_file {
             self.push(steps.mark_safe(&chosen));
         }
         self.push(steps.bootstrap(&chosen));

@@ -171,6 +171,10 @@ fn is_failing_to_start(node: &Node, is_at_fault: bool, failures: &[Fault]) -> bo
             let may_restart = failed_starts == 1 || node.unit.as_ref().is_some_and(|unit| unit.is_active);
             failed_starts >= 2 || (may_restart && node.is_observed && is_at_fault)
         }
+        // What took the node out of service before its first transfer says nothing about the second.
+        Condition::Joining if let LastTransfer::Retry { first_requested_at } = node.last_transfer => {
+            causes.any(|fault| fault.last_seen >= first_requested_at)
+        }
         Condition::Joining if failed_starts >= 2 => causes.next().is_some(),
         // A joiner keeps asking for a donor until one is free.
         Condition::Joining if node.last_transfer != LastTransfer::WithoutDonor => {

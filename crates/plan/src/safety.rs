@@ -152,7 +152,8 @@ impl<'a> Simulation<'a> {
                 !other.condition.is_member() && !matches!(other.condition, Condition::Unknown | Condition::Unreachable)
             }
         };
-        if self.has_bootstrapped || !self.nodes.iter().all(cannot_be_primary) {
+        let may_have_other_side = action == Action::ForcePrimary && self.state.has_unseen_members;
+        if self.has_bootstrapped || may_have_other_side || !self.nodes.iter().all(cannot_be_primary) {
             return Err(format!("A primary component on {name} might not be the only one."));
         }
         if action == Action::Bootstrap && !target.is_kept && self.state.bootstrap.as_ref() != Some(name) {
@@ -222,7 +223,9 @@ fn describe_gap(gap: &EvidenceGap) -> String {
             )
         }
         EvidenceGap::OtherSideMissing { node } => {
-            format!("{node} may be accepting writes in a primary component of its own, and its log is missing.")
+            format!(
+                "{node} may be accepting writes in a primary component of its own, and no log of it covers that time."
+            )
         }
         EvidenceGap::TimeWindow => {
             "--since or --until excludes a part of the logs, and a plan needs all of them.".to_owned()

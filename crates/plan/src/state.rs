@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::history::{Reason, SideId};
 use galera_rca_model::cluster::live::UnitState;
 use galera_rca_model::cluster::runs::{LastRun, ServerRuns};
 use galera_rca_rules::command::platform::{Platform, Supervisor};
+use galera_rca_text::timestamp::ReportTimestamp;
 
 use crate::host::Host;
 
@@ -25,6 +27,10 @@ pub struct ClusterState {
     pub bootstrap_doubts: Vec<String>,
     /// Whether one of those reasons is that the inputs may not cover all nodes.
     pub may_lack_nodes: bool,
+    /// Whether the last primary component may have had members that are not among `nodes` and `arbitrators`.
+    pub has_unseen_members: bool,
+    /// The latest time that the evidence covers.
+    pub evidence_end: Option<ReportTimestamp>,
     /// The reasons why the evidence is not current, or not from one cluster.
     pub gaps: Vec<EvidenceGap>,
     pub choices: OperatorChoices,
@@ -50,7 +56,7 @@ pub enum EvidenceGap {
     SeveralClusters { clusters: Vec<Vec<String>>, have_same_name: bool },
     /// Peers saw the node as a member after its log ends.
     StaleLog { node: String },
-    /// A node stayed primary without quorum, and this node of the other side has no log.
+    /// A node stayed primary without quorum, and no log of this node of the other side covers that time.
     OtherSideMissing { node: String },
     /// `--since` or `--until` has excluded lines.
     TimeWindow,
@@ -70,6 +76,10 @@ pub struct Node {
     pub position: Position,
     /// Whether `grastate.dat` has `safe_to_bootstrap: 1`.
     pub is_marked_safe: bool,
+    /// Whether `collect` has found no `grastate.dat` on the stopped node.
+    pub lacks_state_file: bool,
+    /// Whether its name comes only from the name of an input, and is probably not that of a host.
+    pub has_placeholder_name: bool,
     pub last_service: LastService,
     pub runs: ServerRuns,
     pub last_transfer: LastTransfer,
@@ -184,6 +194,8 @@ pub enum LastTransfer {
     Complete,
     /// It did not complete, so the donor may still be working on it.
     Unfinished,
+    /// It is in progress after exactly one failed transfer, which was requested at this cluster time.
+    Retry { first_requested_at: Option<NaiveDateTime> },
     /// The node has not been given a donor.
     WithoutDonor,
 }

@@ -2,7 +2,10 @@
 
 mod platform;
 
+use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::history::Reason;
+use galera_rca_model::cluster::runs::LastRun;
+use galera_rca_model::log::UNNAMED_NODE;
 use galera_rca_rules::schema::{CaptureType, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::Operation;
@@ -13,6 +16,7 @@ use super::state::{ClusterState, Condition, EvidenceGap, Node, Origin, Position}
 use super::{Action, Branch, NodeRole, Postcondition, Precondition, Step};
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::shell::Shell;
+use galera_rca_text::fill::CommandValues;
 use galera_rca_text::prose::format_name_list;
 use galera_rca_text::quote::node_argument;
 
@@ -383,6 +387,60 @@ impl<'a> Steps<'a> {
         step.or_else("If it is Primary, do not stop it:", vec![self.collect()])
     }
 
+    /// Checks that a node without quorum is where the evidence left it, before one is made primary.
+    pub(crate) fn check_still_non_primary(self, node: &Node) -> Step {
+        let text = "Check that the server is still without quorum, and has committed nothing since the evidence ended.";
+        let query = "SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_status','wsrep_last_committed')";
+        let mut expected_words = vec!["non-Primary".to_owned()];
+        let mut check = "the status is non-Primary".to_owned();
+        // The seqno in a log is only a lower bound.
+        if let (Position::Current(seqno), true) = (&node.position, node.is_observed) {
+            expected_words.push(seqno.to_string());
+            check = format!("{check}, and wsrep_last_committed is {seqno}");
+        }
+        let run = self.shell(&node.name).sql(query);
+        let postcondition = Some(Postcondition { run, expected_words, forbidden_words: Vec::new() });
+        let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Member, node);
+        Step { check, postcondition, ..step }.or_else("If not, do not continue:", vec![self.collect()])
+    }
+
+    /// Checks that the data of a stopped node is still at the position on which the choice of the bootstrap node is
+    /// based. Returns `None` if the evidence has no such position.
+    pub(crate) fn check_position(self, node: &Node) -> Option<Step> {
+        let shell = self.shell(&node.name);
+        let (operation, arguments, word, check) = match &node.position {
+            Position::Recovered(gtid) => {
+                (Operation::PrintRecoveredPosition, String::new(), gtid.to_string(), format!("it prints {gtid}"))
+            }
+            // A start that fails can reset the seqno in the file without changing the data.
+            Position::Saved(Gtid { seqno, .. }) if node.runs.last != LastRun::Stopped && node.host.is_some() => {
+                let check = format!("it prints the seqno {seqno} or -1");
+                (Operation::PrintSavedSeqno, format!("({seqno}|-1)"), "seqno:".to_owned(), check)
+            }
+            Position::Saved(Gtid { seqno, .. }) => {
+                let check = format!("it prints the seqno {seqno}");
+                (Operation::PrintSavedSeqno, seqno.to_string(), "seqno:".to_owned(), check)
+            }
+            _ => return None,
+        };
+        let run = shell.commands_with(operation, &arguments, CommandValues::new()).pop()?;
+        let postcondition = Some(Postcondition { run, expected_words: vec![word], forbidden_words: Vec::new() });
+        let text = "Check that the position of the data has not moved since the evidence ended.";
+        let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
+        Some(Step { check, postcondition, ..step }.requiring(Precondition::NodeStopped))
+    }
+
+    /// Replaces a remedy that overwrites the data of a node which the evidence does not identify. Only a plan for that
+    /// node checks for a primary component and saves the data first.
+    pub(crate) fn rebuild_unknown_node(self, remedy: &Remedy) -> Step {
+        let text = format!(
+            "{} Do not empty a data directory by hand. With the logs of all nodes, `galera-rca runbook` checks that \
+             another node is Primary and saves the data first.",
+            remedy.text
+        );
+        Step::new(RunbookStage::Fix, Action::Decide, text)
+    }
+
     /// Ends a plan whose nodes would otherwise join a cluster of which nothing is known.
     pub(crate) fn collect_before_joining(self) -> Step {
         let collect = self.collect();
@@ -394,6 +452,10 @@ impl<'a> Steps<'a> {
     fn offer_single_node(self, step: Step) -> Step {
         let [only] = &self.state.nodes[..] else { return step };
         let (name, argument) = (&only.name, node_argument(&only.name));
+        if name == UNNAMED_NODE {
+            return step
+                .unless("If there is no other node, run `galera-rca runbook` again with `--size 1`.", Vec::new());
+        }
         step.unless(
             format!("If {name} is the only node, run `galera-rca runbook` again with `--keep {argument}`."),
             Vec::new(),
@@ -655,9 +717,16 @@ impl<'a> Steps<'a> {
         let may_lack_nodes = match choices.size {
             Some(size) => known.len() < size,
             None if !self.state.platforms.is_empty() => false,
-            None => known.len() == 1 || nodes.iter().any(|node| node.host.is_none() && !node.is_host_unreachable),
+            None => {
+                known.len() == 1
+                    || self.state.has_unseen_members
+                    || nodes.iter().any(|node| node.host.is_none() && !node.is_host_unreachable)
+            }
         };
-        if may_lack_nodes && !known.is_empty() {
+        if nodes.iter().any(|node| node.has_placeholder_name) && self.platform().is_host() {
+            text =
+                format!("{text} For hosts, the command is `galera-rca collect HOST1 HOST2 HOST3 -o cluster.tar.gz`.");
+        } else if may_lack_nodes && !known.is_empty() {
             text =
                 format!("{text} If wsrep_cluster_address lists hosts other than {}, include them too.", list(&known));
         }

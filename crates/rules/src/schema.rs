@@ -59,6 +59,14 @@ pub struct Rule {
     /// ranks as a cause of the cluster outage, and not as the fault of one node.
     #[serde(default)]
     pub prevents_bootstrap: bool,
+    /// True if the fault can block commits on a server that stays in the cluster. It is then over when status snapshots
+    /// show that the server commits again, which the server does not log.
+    #[serde(default)]
+    pub blocks_commits: bool,
+    /// True if a warning that lasts until a restart endangers data or service. Other such warnings rank below outages
+    /// that are over.
+    #[serde(default)]
+    pub threatens_service: bool,
     /// Group names that `explains` and conditions can refer to as `"@tag"`.
     #[serde(default)]
     pub tags: Vec<String>,
@@ -232,6 +240,8 @@ pub enum ResolvedBy {
     Replication,
     /// The line reports an event on a running node. It is over after a day, or when the node next becomes Synced.
     Time,
+    /// The server has paused the provider, which it logs only once. The provider must resume, or the node must be Synced.
+    Resume,
 }
 
 /// Which node is at fault when the line is logged.
@@ -593,17 +603,21 @@ pub struct Remedy {
     /// Commands that carry out the step as root on a systemd host. They are printed in a recovery plan, and never run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub run: Vec<String>,
-    /// Limits the step to servers that run directly on a host, or to those in a container or pod.
+    /// Limits the step to some servers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub only: Option<Deployment>,
+    pub only: Option<ServerKind>,
 }
 
-/// Where a server runs.
+/// The servers to which a remedy step can be limited.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum Deployment {
+pub enum ServerKind {
+    /// The server runs directly on a host.
     Host,
+    /// The server runs in a container or pod.
     Container,
+    /// The provider votes on inconsistencies, as Galera does since version 4, or its version is unknown.
+    Voting,
 }
 
 impl Remedy {

@@ -8,16 +8,17 @@ use std::path::{Path, PathBuf};
 
 use galera_rca_diagnosis::check::NodeConfig;
 use galera_rca_diagnosis::check::gaps::CollectionGap;
-use galera_rca_diagnosis::check::live::{container_observation, unit_observation};
+use galera_rca_diagnosis::check::live::{collection_observation, container_observation, unit_observation};
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles, NodeOptionFiles};
 use galera_rca_diagnosis::check::tls::TlsFile;
-use galera_rca_log::parse::event::Event;
 use galera_rca_model::log::Log;
 use galera_rca_node::container;
-use galera_rca_node::layout::{NOT_COLLECTED_FILE, UNIT_FILE, parse_node_dir_name};
+use galera_rca_node::layout::{CLOCK_FILE, DISK_FILE, NOT_COLLECTED_FILE, UNIT_FILE, parse_node_dir_name};
 use galera_rca_node::pod::is_description;
 
 use super::text_files::TextFiles;
+
+const STATE_FILE: &str = "grastate.dat";
 
 /// The non-log files in one node directory.
 #[derive(Clone, Debug, Default)]
@@ -86,6 +87,12 @@ impl DiscoveredFiles {
                 node_files.gaps.extend(CollectionGap::parse_all(node, source, &text()));
             } else if source.ends_with(UNIT_FILE) {
                 node_files.observations.extend(unit_observation(node, source, &text()));
+            } else if let Some(directory) = source.strip_suffix(CLOCK_FILE) {
+                let disk = String::from_utf8_lossy(self.texts.content(&format!("{directory}{DISK_FILE}")));
+                let failures = String::from_utf8_lossy(self.texts.content(&format!("{directory}{NOT_COLLECTED_FILE}")));
+                let may_have_state_file =
+                    failures.contains(STATE_FILE) || nodes.keys().any(|path| path.ends_with(STATE_FILE));
+                node_files.observations.push(collection_observation(node, &text(), &disk, !may_have_state_file));
             } else if is_description(content) {
                 descriptions.push((source.as_str(), text().into_owned()));
             }
@@ -122,9 +129,7 @@ impl DiscoveredFiles {
 /// container's command line, and the files are rejected.
 fn is_galera_config(files: &NodeOptionFiles, log: Option<&Log>) -> bool {
     let node = NodeConfig::new(None, files.configuration.clone(), None);
-    let mut events = log.into_iter().flat_map(Log::last_process_events);
-    let was_member = events
-        .any(|timed| matches!(timed.event, Event::Shift { .. } | Event::Connecting { .. } | Event::SavedState { .. }));
+    let was_member = log.is_some_and(Log::has_last_run_used_galera);
     node.is_galera_enabled() || (!was_member && node.server.iter().any(|setting| setting.name.starts_with("wsrep")))
 }
 

@@ -23,3 +23,10 @@ pub fn format_name_list(names: &[&str]) -> String {
         _ => names.concat(),
     }
 }
+
+pub fn format_bytes(bytes: f64) -> String {
+    let units = [(1_u64 << 40, "TiB"), (1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")];
+    let unit = units.into_iter().find(|(unit, _)| bytes >= *unit as f64);
+    let (number, name) = unit.map_or((bytes, "bytes"), |(unit, name)| (bytes / unit as f64, name));
+    if number >= 10.0 || number.fract() < 0.05 { format!("{number:.0} {name}") } else { format!("{number:.1} {name}") }
+}

@@ -1,8 +1,10 @@
 //! Converts status snapshots and the files of `collect` into live evidence for the cluster model.
 
+use chrono::DateTime;
 use galera_rca_document::MissingEvidence;
+use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_model::cluster::live::{Citation, LiveFact, LiveObservation, StatusReport, UnitState};
+use galera_rca_model::cluster::live::{Citation, Collection, LiveFact, LiveObservation, StatusReport, UnitState};
 use galera_rca_model::state::OperationalState;
 use galera_rca_node::container::{Container, DescriptionLine};
 use galera_rca_node::layout::{Grouping, node_dir};
@@ -19,19 +21,23 @@ pub(crate) fn status_observations(snapshots: &[StatusSnapshot]) -> Vec<LiveObser
     let mut observations = Vec::new();
     for name in names {
         let of_node = Vec::from_iter(snapshots.iter().filter(|snapshot| snapshot.node == name));
-        let Some(status) = comparison_pair(&of_node).1 else { continue };
+        let (earlier, Some(status)) = comparison_pair(&of_node) else { continue };
+        let seqno = status.seqno("wsrep_last_committed");
         let settings = of_node.iter().rfind(|snapshot| snapshot.has_settings());
         let value = |name: &str| status.text(name).or_else(|| settings?.text(name));
         let state = OperationalState::from_status(value);
         let report = StatusReport {
             state,
-            seqno: status.seqno("wsrep_last_committed"),
+            seqno,
             state_uuid: status.text("wsrep_cluster_state_uuid").map(String::from),
             is_inconsistent: value("wsrep_local_state_comment").is_some_and(|state| state.starts_with("Inconsistent")),
             is_desync_on: value("wsrep_desync").map(|value| matches!(value, "ON" | "1")),
             member_id: status.text("wsrep_gcomm_uuid").map(String::from),
             cluster_size: status.text("wsrep_cluster_size").and_then(|size| size.parse().ok()),
             follows_logs: node_dir(&status.input).1 == Grouping::Server,
+            is_committing: earlier
+                .and_then(|earlier| earlier.seqno("wsrep_last_committed"))
+                .is_some_and(|before| seqno > Some(before)),
         };
         let decisive =
             if state == OperationalState::NonPrimary { "wsrep_cluster_status" } else { "wsrep_local_state_comment" };
@@ -68,6 +74,17 @@ pub fn unit_observation(node: &str, input: &str, text: &str) -> Option<LiveObser
     }
     let (unit, citation) = units.into_iter().min_by_key(|(unit, _)| (!unit.is_active, !unit.is_masked))?;
     Some(LiveObservation { node: node.to_owned(), fact: LiveFact::Unit(unit), citation: Some(citation) })
+}
+
+/// Describes the collection on a node. `clock` and `disk` are the contents of the files that `collect` saves the output
+/// of `date` and `df` in.
+pub fn collection_observation(node: &str, clock: &str, disk: &str, lacks_state_file: bool) -> LiveObservation {
+    let time = clock.lines().find_map(|line| DateTime::parse_from_str(line, "%Y-%m-%dT%H:%M:%S%z").ok());
+    let at = time.map(|time| Timestamp { time: time.naive_local(), offset: Some(time.offset().local_minus_utc()) });
+    // The command and the column headings precede the row of the data directory.
+    let used_kib = disk.lines().nth(2).and_then(|row| row.split_whitespace().nth(2)?.parse::<u64>().ok());
+    let collection = Collection { at, lacks_state_file, used_bytes: used_kib.map(|kib| kib.saturating_mul(1024)) };
+    LiveObservation { node: node.to_owned(), fact: LiveFact::Collection(collection), citation: None }
 }
 
 /// Returns the description of a node's container or pod as an observation that cites the line with its state.

@@ -133,7 +133,7 @@ impl<'a> ClusterEffects<'a> {
             return Some(Effect::ClusterDown);
         }
         let is_harmless = match finding.source {
-            Source::Log => !is_confirmed && self.has_stopped_recurring(finding),
+            Source::Log => !is_confirmed && (self.has_stopped_recurring(finding) || self.is_contradicted(finding)),
             Source::Check => !self.is_configuration_check && self.are_in_service(finding),
             Source::Status | Source::Stall | Source::Compare | Source::Model => false,
         };
@@ -163,11 +163,18 @@ impl<'a> ClusterEffects<'a> {
         if matches!(finding.scope.resolved_by, Some(ResolvedBy::Restart | ResolvedBy::Replication)) {
             return false;
         }
-        let end = self.read.until.or(self.model.end_time());
-        let Some((end, (_, last_line))) = end.min(self.model.end_time()).zip(finding.observed.latest) else {
-            return false;
-        };
+        let observed_until = finding.scope.observed_until;
+        let end = self.read.until.or(observed_until).min(observed_until);
+        let Some((end, (_, last_line))) = end.zip(finding.observed.latest) else { return false };
         end - last_line > INCIDENT_GAP && self.are_in_service(finding)
+    }
+
+    /// Returns whether an unproven rule reports a failure of nodes that are seen serving after its first line.
+    fn is_contradicted(&self, finding: &Finding<'_>) -> bool {
+        let Some((began, _)) = finding.observed.latest.filter(|_| finding.scope.is_unproven) else { return false };
+        finding
+            .nodes()
+            .all(|name| self.nodes.get(name).is_some_and(|node| self.model.is_seen_serving_after(node, began)))
     }
 
     /// Returns whether all nodes of a finding are known to be in service.

@@ -46,6 +46,8 @@ enum Urgency {
     OpenWarning,
     ResolvedFailure,
     ResolvedWarning,
+    /// A warning that holds for the whole life of a server process and endangers neither data nor service.
+    StandingWarning,
     /// Advice on the configuration.
     Advice,
     Note,
@@ -71,6 +73,7 @@ impl Urgency {
             (Severity::Info, true) => Self::Note,
             (Severity::Info, false) => Self::ResolvedNote,
             (Severity::Warning, true) if finding.source == Source::Check => Self::Advice,
+            (Severity::Warning, true) if finding.scope.is_standing => Self::StandingWarning,
             (Severity::Warning, true) => Self::OpenWarning,
             (Severity::Warning, false) => Self::ResolvedWarning,
             (_, true) => Self::OpenFailure,
@@ -84,6 +87,7 @@ impl Urgency {
             Self::OpenWarning => "an open warning about service",
             Self::ResolvedFailure => "a resolved failure",
             Self::ResolvedWarning => "a resolved warning",
+            Self::StandingWarning => "a standing condition",
             Self::Advice => "advice on the configuration",
             Self::Note => "a note",
             Self::ResolvedNote => "a note on something that is over",

@@ -4,7 +4,9 @@ use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckResult, Document, Effect, Source};
 use galera_rca_model::cluster::incidents::IncidentId;
-use galera_rca_model::cluster::{Basis, NodeHistory};
+use galera_rca_model::cluster::retries::RetriedTransfer;
+use galera_rca_model::cluster::transfers::TransferFacts;
+use galera_rca_model::cluster::{Basis, ClusterModel, NodeHistory};
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::Role;
 
@@ -12,8 +14,10 @@ use super::effect::ClusterEffects;
 use super::fold::Fault;
 use crate::check::CheckFinding;
 use crate::diagnose::text::quorum::with_loss_of;
+use galera_rca_log::parse::line_prefix::parse_line_prefix;
 use galera_rca_model::platform::{container_platforms, detect_platform};
-use galera_rca_text::prose::format_name_list;
+use galera_rca_text::printable::sanitize;
+use galera_rca_text::prose::{format_bytes, format_name_list};
 
 /// The highest confidence of a diagnosis that reports only an effect, because its real cause is not in the evidence. It
 /// does not apply to members that were shut down cleanly.
@@ -65,6 +69,20 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
             }
         }
     }
+    for retry in effects.model.retried_transfers() {
+        let Some(status) = document.now.iter().find(|status| status.node == sanitize(retry.joiner.name)) else {
+            continue;
+        };
+        if failures.iter().all(|fault| !fault.root.scope.nodes_out.contains(&status.node)) {
+            let joiner = [FailingMember { node: retry.joiner, status }];
+            result.extend(to_fault(
+                describe_retry(&retry, &joiner, effects.model),
+                Effect::MemberOut,
+                &joiner,
+                effects,
+            ));
+        }
+    }
     for group in groups {
         let check = finding_for("member-out-of-service", &group)
             .with_text("node", format_name_list(&Vec::from_iter(group.iter().map(|member| member.node.name))))
@@ -73,6 +91,29 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
         result.extend(to_fault(check, Effect::MemberOut, &group, effects));
     }
     result
+}
+
+/// Creates the finding about a `joiner` that receives a second state transfer.
+fn describe_retry(retry: &RetriedTransfer<'_>, joiner: &[FailingMember<'_>], model: &ClusterModel<'_>) -> CheckFinding {
+    let donor = retry.running.donor.unwrap_or("its donor");
+    let mut check = finding_for("transfer-retried", joiner).with_text("donor", donor);
+    if let Some(restart) = retry.restart.report_time(model.logs()) {
+        check = check.with_text("restart", ReportTimestamp::from(restart).format_time());
+    }
+    if let Some(error) = model.first_transfer_error(&retry.failed, &TransferFacts::new(&retry.failed)) {
+        check = check.with_text("error", String::from_utf8_lossy(message_of(&error.line.text)));
+    }
+    let used_bytes = |node: &NodeHistory<'_>| Some(format_bytes(node.live.collection?.used_bytes? as f64));
+    let progress = match used_bytes(retry.joiner).zip(model.node(retry.joiner.cluster, donor).and_then(used_bytes)) {
+        Some((received, total)) => format!("Its volume has {received} in use, and that of the donor has {total}."),
+        None => "The logs do not show how far that transfer is.".to_owned(),
+    };
+    check.with_text("progress", progress)
+}
+
+/// Returns a log line without its timestamp and level.
+fn message_of(line: &[u8]) -> &[u8] {
+    parse_line_prefix(line).map_or(line, |prefix| prefix.message)
 }
 
 /// Returns whether a node's own log ends while it is in service, and only live evidence shows that its server is gone.

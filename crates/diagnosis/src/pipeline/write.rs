@@ -170,7 +170,9 @@ fn set_verdict(document: &mut Document, faults: &[Fault<'_>], effects: &ClusterE
         _ if is_proven_healthy => Verdict::Healthy,
         _ => Verdict::Unknown,
     };
-    document.recovered = document.verdict == Verdict::Warning && worst_resolved >= Some(Severity::Error);
+    document.recovered = document.verdict == Verdict::Warning
+        && worst_resolved >= Some(Severity::Error)
+        && !document.is_cluster_stopped();
 }
 
 /// Writes the root of a fault, and adds the evidence of its confirmations and symptoms. The fix of a confirming check

@@ -1,7 +1,7 @@
 //! The fixed list of commands that `collect` runs on each node, in addition to copying the server's files. Keep the
 //! user documentation of these commands in sync.
 
-use galera_rca_node::layout::UNIT_FILE;
+use galera_rca_node::layout::{CLOCK_FILE, DISK_FILE, UNIT_FILE};
 
 /// The kind of a command's output, which determines how it is run and stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,7 +29,7 @@ pub(super) struct CollectCommand {
     pub(super) file_name: &'static str,
     pub(super) kind: OutputKind,
     /// The command line, split into arguments by shell rules. It may contain the placeholders `{since}` (Unix seconds),
-    /// `{datadir}` and `{cgroup}`.
+    /// `{datadir}`, `{binlog_dir}` and `{cgroup}`.
     pub(super) command: &'static str,
 }
 
@@ -57,10 +57,10 @@ pub(super) const COLLECT_COMMANDS: [CollectCommand; 18] = [
         OutputKind::HostMetrics,
         "systemctl show --property=Id,LoadState,ActiveState,UnitFileState mariadb.service mysql.service mysqld.service",
     ),
-    row("clock.txt", OutputKind::HostMetrics, "date +%Y-%m-%dT%H:%M:%S%z"),
-    row("clock.txt", OutputKind::HostMetrics, "timedatectl show"),
-    row("disk.txt", OutputKind::HostMetrics, "df -P -k {datadir} /tmp"),
-    row("disk.txt", OutputKind::HostMetrics, "df -P -i {datadir} /tmp"),
+    row(CLOCK_FILE, OutputKind::HostMetrics, "date +%Y-%m-%dT%H:%M:%S%z"),
+    row(CLOCK_FILE, OutputKind::HostMetrics, "timedatectl show"),
+    row(DISK_FILE, OutputKind::HostMetrics, "df -P -k {datadir} /tmp {binlog_dir}"),
+    row(DISK_FILE, OutputKind::HostMetrics, "df -P -i {datadir} /tmp {binlog_dir}"),
     row("host.txt", OutputKind::HostMetrics, "head -n 60 /proc/loadavg /proc/meminfo /proc/diskstats"),
     row("host.txt", OutputKind::HostMetrics, "head /proc/pressure/cpu /proc/pressure/io /proc/pressure/memory"),
     row(

@@ -281,10 +281,14 @@ impl NodeCollector<'_> {
             "/sys/fs/cgroup"
         };
         let since = self.options.since.timestamp().to_string();
+        // Binary logs are often on a volume of their own. A relative path is within the data directory.
+        let binlog = node.server.value("log_bin").map(Path::new).filter(|path| path.is_absolute());
+        let binlog_dir = binlog.and_then(Path::parent).map(Path::to_string_lossy).unwrap_or_default();
         let fill = |word: String| {
-            word.replace("{since}", &since).replace("{cgroup}", cgroup).replace("{datadir}", &datadir.to_string_lossy())
+            let word = word.replace("{since}", &since).replace("{cgroup}", cgroup).replace("{binlog_dir}", &binlog_dir);
+            word.replace("{datadir}", &datadir.to_string_lossy())
         };
-        let argv: Vec<String> = shlex::Shlex::new(command.command).map(fill).collect();
+        let argv = Vec::from_iter(shlex::Shlex::new(command.command).map(fill).filter(|word| !word.is_empty()));
         let argv: Vec<&str> = argv.iter().map(String::as_str).collect();
         let server_responded = || {
             self.bundle.files.get(Path::new(STATUS_FILE)).is_some_and(|first| read_text(first).contains("\nUptime\t"))

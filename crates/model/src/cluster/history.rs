@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 use super::positions::FinalPosition;
 use super::{Basis, ClusterModel, Moment};
 use crate::facts::LogFact;
-use crate::identity::id::is_nil_uuid;
+use crate::identity::id::{first_group, is_nil_uuid};
 use crate::ids::{ClusterId, LogId};
 
 /// The position in the `grastate.dat` of a node.
@@ -447,13 +447,14 @@ impl ClusterModel<'_> {
         let mut components: Vec<(_, _, BTreeSet<&str>)> = Vec::new();
         for index in splits.flat_map(|split| [split.older, split.younger]) {
             let log = &self.logs[index];
-            let Some((record, view)) = log.membership.views().next_back() else { continue };
-            let members = view.members.iter().filter_map(|member| self.name_of_id(log, member));
+            let Some(view) = self.lineages[index].spans.last() else { continue };
+            let members = view.members.iter().filter_map(|member| self.name_of_id(log, &member.uuid));
+            let ids = BTreeSet::from_iter(view.members.iter().map(|member| first_group(&member.uuid)));
             let names: BTreeSet<&str> = members.map(|name| self.display_name(cluster, name)).collect();
-            let rank = (Reverse(view.members.len()), log.cluster_time(record.position.time));
-            match components.iter_mut().find(|(_, id, _)| *id == view.id) {
+            let rank = (Reverse(view.members.len()), view.from);
+            match components.iter_mut().find(|(_, known_ids, _)| *known_ids == ids) {
                 Some((_, _, known)) => known.extend([log.name()]),
-                None => components.push((rank, view.id, &names | &BTreeSet::from([log.name()]))),
+                None => components.push((rank, ids, &names | &BTreeSet::from([log.name()]))),
             }
         }
         components.sort();

@@ -5,11 +5,13 @@
 //! the logs, unless it is a snapshot that contradicts them and may be older; see [`StatusReport::is_newer`]. The
 //! evidence that loses is kept in [`LiveEvidence::conflict`], so that reports can show it.
 
+use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_node::container::{Container, ContainerState};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Basis, ClusterModel, Moment, NodeHistory, StateInterval};
+use crate::facts::LogFact;
 use crate::ids::ClusterId;
 use crate::log::Log;
 use crate::state::OperationalState;
@@ -48,6 +50,19 @@ pub enum LiveFact {
     /// whether the server is running.
     Unit(UnitState),
     Probe(ProcessProbe),
+    /// `collect` has run its commands on the node's host.
+    Collection(Collection),
+}
+
+/// What `collect` found on a host, besides the logs and the answers of the server.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Collection {
+    /// The time on the host, with its UTC offset.
+    pub at: Option<Timestamp>,
+    /// The data directory has no `grastate.dat`. It is `false` if the file could not be read.
+    pub lacks_state_file: bool,
+    /// The bytes in use on the file system of the data directory.
+    pub used_bytes: Option<u64>,
 }
 
 /// The status variables that place a server in the history of its cluster.
@@ -69,6 +84,8 @@ pub struct StatusReport {
     pub cluster_size: Option<usize>,
     /// The snapshot is known to have been taken after the logs were read, as by `collect`.
     pub follows_logs: bool,
+    /// `wsrep_last_committed` has grown since an earlier snapshot of the same server process.
+    pub is_committing: bool,
 }
 
 /// A sign on the local host that the server behind a log is running.
@@ -105,6 +122,7 @@ pub struct LiveEvidence<'a> {
     pub unit: Option<(&'a UnitState, &'a LiveObservation)>,
     pub probe: Option<ProcessProbe>,
     pub container: Option<&'a Container>,
+    pub collection: Option<&'a Collection>,
 }
 
 /// A status snapshot and a log that disagree on whether a node serves clients.
@@ -196,10 +214,30 @@ impl<'a> ClusterModel<'a> {
                 }
                 LiveFact::Unit(unit) => node.live.unit = Some((unit, observation)),
                 LiveFact::Probe(probe) => node.live.probe = Some(*probe),
+                LiveFact::Collection(collection) => node.live.collection = Some(collection),
             }
             self.nodes.insert(key, node);
             self.forget_answers();
         }
+    }
+
+    /// Returns whether the node's server is stopped and has no `grastate.dat`. A server never deletes that file, so its
+    /// data directory was emptied or restored after the log ended, and the logged position is no longer that of its data.
+    pub fn has_lost_state_file(&self, node: &NodeHistory<'_>) -> bool {
+        let Some(log) = self.log_of(node).filter(|log| !log.is_arbitrator()) else { return false };
+        let directory = |fact| log.facts.get(fact).map(|path: &str| path.trim_end_matches('/'));
+        // `collect` looks only in the data directory, and `wsrep_data_home_dir` can name another one.
+        let is_elsewhere =
+            directory(LogFact::StateDir).zip(directory(LogFact::TableDir)).is_some_and(|(state, data)| state != data);
+        let is_missing = node.live.collection.is_some_and(|collection| collection.lacks_state_file);
+        is_missing && node.live.is_not_running() && !is_elsewhere
+    }
+
+    /// Returns the moment of the snapshot that gives the node's present state, if it was taken after the logs were read
+    /// and `shows` is true for it.
+    pub fn later_snapshot(&self, node: &NodeHistory<'_>, shows: impl Fn(&StatusReport) -> bool) -> Option<Moment> {
+        node.live.status().filter(|status| status.follows_logs && shows(status))?;
+        Some(Moment::after_log(node.log?, self.end_time()))
     }
 
     fn observe_status(&self, node: &mut NodeHistory<'a>, snapshot: &'a LiveObservation, status: &StatusReport) {

@@ -11,16 +11,16 @@
 //! [`ClusterModel::observe`] then adds the [`live`] evidence from hosts and servers.
 //!
 //! The [`incidents`], [`operations`], [`views`], state [`transfers`], [`votes`], losses of [`quorum`], [`waiting`]
-//! nodes, [`gaps`] in the evidence and the [`history`] of the data are reconstructed on demand.
+//! nodes, the [`coverage`] of the evidence and the [`history`] of the data are reconstructed on demand.
 //!
 //! All durations are in [`thresholds`]. The model borrows the logs, whose size is bounded.
 
 pub mod arbitrator;
+pub mod coverage;
 mod current;
 mod derived;
 mod events;
 mod failures;
-pub mod gaps;
 pub mod history;
 pub mod incidents;
 pub mod live;
@@ -34,6 +34,7 @@ mod peers;
 pub mod positions;
 pub mod present;
 pub mod quorum;
+pub mod retries;
 pub mod runs;
 pub mod separate;
 pub mod sightings;
@@ -90,6 +91,8 @@ pub struct ClusterModel<'a> {
     data_histories: OnceCell<Vec<(ClusterId, DataHistory)>>,
     /// The result of [`Self::present_states`], in the order of `nodes`. New evidence clears it too.
     present_states: OnceCell<Vec<Option<present::PresentState>>>,
+    /// The result of [`Self::coverage`]. New evidence clears it too.
+    coverage: OnceCell<Vec<coverage::Coverage>>,
 }
 
 /// A period in which no node of a cluster served clients.
@@ -136,6 +139,7 @@ impl<'a> ClusterModel<'a> {
             derived_bursts: Vec::new(),
             data_histories: OnceCell::new(),
             present_states: OnceCell::new(),
+            coverage: OnceCell::new(),
         };
         let mut own_intervals = BTreeMap::new();
         for (key @ (cluster, name), own_logs) in logs_by_node(logs) {
@@ -384,6 +388,7 @@ impl<'a> ClusterModel<'a> {
     fn forget_answers(&mut self) {
         self.data_histories.take();
         self.present_states.take();
+        self.coverage.take();
     }
 
     /// Returns whether a node of the cluster returned to service after `from` and before `to`.

@@ -77,6 +77,12 @@ impl ClusterModel<'_> {
         Some(Operation { kind, start: Moment::new(self.logs, line.log, start), outcome })
     }
 
+    /// Returns the first line below `line` in the same log at which the provider resumed after a pause.
+    pub fn resumption_after(&self, line: Moment) -> Option<Moment> {
+        let events = self.logs[line.log].event_log.of_kinds(&["provider-resumed"]).into_iter();
+        events.map(|(_, timed)| Moment::new(self.logs, line.log, timed.position())).find(|later| line.is_above(*later))
+    }
+
     /// Returns whether a member joined only to take a backup, and has left as planned. Such a member is not a node of
     /// the cluster. Operators take backups with `garbd --sst`.
     pub(super) fn is_departed_backup_client(&self, node: &NodeHistory<'_>) -> bool {

@@ -45,6 +45,8 @@ pub(super) fn collect_observations<'a>(model: &ClusterModel<'a>) -> BTreeMap<Nod
     let mut observations: BTreeMap<NodeKey<'a>, Vec<Observation<'a>>> = BTreeMap::new();
     for (id, log) in logs_with_ids(model.logs).filter(|(_, log)| !log.is_reversed()) {
         let mut order = NaiveDateTime::MIN;
+        // The state changes in a complete log say more than its messages about itself.
+        let has_own_states = !log.event_log.of_kinds(&["shift"]).is_empty();
         for record in log.membership.records.iter() {
             let moment = Moment::new(model.logs, id, record.position);
             let Some(at) = moment.at else { continue };
@@ -56,6 +58,11 @@ pub(super) fn collect_observations<'a>(model: &ClusterModel<'a>) -> BTreeMap<Nod
                 }
             };
             match &record.change {
+                // A shortened log of the joiner itself may have no other line about the end of its transfer.
+                MembershipChange::Synced(name) if log.belongs_to(name) && !has_own_states => {
+                    let own = Observation { report: Report::Synced, moment, at, order };
+                    observations.entry((log.cluster, log.name())).or_default().push(own);
+                }
                 MembershipChange::Synced(name) => observe(Some(name), Report::Synced),
                 MembershipChange::Joining(name) => observe(Some(name), Report::Joining),
                 MembershipChange::View(view) => {

@@ -36,7 +36,7 @@ impl PeerSighting {
 impl<'a> ClusterModel<'a> {
     /// Returns the data nodes that a peer saw as a member after their logs end. A node whose server or processes were
     /// queried has current evidence even so.
-    pub fn nodes_with_stale_logs(&self) -> Vec<&'a str> {
+    pub(super) fn nodes_with_stale_logs(&self) -> Vec<&'a str> {
         let mut stale = Vec::new();
         let clusters: BTreeSet<ClusterId> = self.logs.iter().map(|log| log.cluster).collect();
         for cluster in clusters {

@@ -17,6 +17,7 @@ use crate::facts::LogFact;
 use crate::hash::{HashMap, HashSet};
 use crate::identity::id::{first_group, is_specific_host, short_host, short_id};
 use crate::ids::ClusterId;
+use crate::log::UNNAMED_NODE;
 use crate::log::{Log, LogFileStats};
 use crate::thresholds::OVERLAP_TOLERANCE_SECONDS;
 
@@ -58,7 +59,8 @@ pub fn has_unrelated_clusters_in_one_input(logs: &[Log]) -> bool {
 /// same name.
 pub fn disambiguate_names(logs: &mut [&mut Log]) {
     logs.iter_mut().for_each(|log| log.label = None);
-    let host_names: Vec<Option<String>> = logs.iter().map(|log| name_from_host(log, logs)).collect();
+    let host_names: Vec<Option<String>> =
+        logs.iter().map(|log| name_from_host(log, logs).or_else(|| name_of_piped_node(log))).collect();
     for (log, name) in logs.iter_mut().zip(host_names) {
         log.label = name;
     }
@@ -66,6 +68,12 @@ pub fn disambiguate_names(logs: &mut [&mut Log]) {
     for (log, label) in logs.iter_mut().zip(labels) {
         log.label = label.or(log.label.take());
     }
+}
+
+/// Returns [`UNNAMED_NODE`] for a log from a pipe whose lines do not name its node.
+fn name_of_piped_node(log: &Log) -> Option<String> {
+    let is_unnamed = log.assigned_name.is_none() && log.identity.own_name().is_none();
+    (is_unnamed && ["stdin", "pipe"].contains(&log.stem.as_str())).then(|| UNNAMED_NODE.to_owned())
 }
 
 /// Returns the name that the host in the envelope gives to a node that neither the user nor its server has named.

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_log::parse::event::{Event, GaleraId, Gtid, ViewMember};
-use galera_rca_log::parse::vocabulary::ViewStatus;
+use galera_rca_log::parse::vocabulary::{ServerViewStatus, ViewStatus};
 
 use crate::availability::SstDetector;
 use crate::event_log::TimedEvent;
@@ -69,6 +69,7 @@ pub struct DataLineage<'a> {
     /// When the node last received an SST, in cluster time.
     pub last_sst: Option<NaiveDateTime>,
     views_take_seqno: bool,
+    has_gcomm_view: bool,
     sst_detector: SstDetector,
 }
 
@@ -298,15 +299,25 @@ impl<'a> DataLineage<'a> {
                 span.is_open = false;
             }
         }
-        let Event::GcommView { status, id, seq, members, .. } = &timed.event else { return };
+        let (is_primary, view, members) = match &timed.event {
+            Event::GcommView { status, id, seq, members, .. } => {
+                self.has_gcomm_view = true;
+                (*status == ViewStatus::Primary, (id.as_deref(), *seq), members)
+            }
+            // The server logs each view again some lines later, which may be all that is left in the tail of a log.
+            Event::ServerView { status, own_index, members, .. } if !self.has_gcomm_view && !members.is_empty() => {
+                (*status == ServerViewStatus::Primary && *own_index >= 0, (None, None), members)
+            }
+            _ => return,
+        };
         if let Some(span) = self.spans.last_mut() {
             span.is_open = false;
         }
-        if *status == ViewStatus::Primary {
+        if is_primary {
             self.spans.push(PrimarySpan {
                 from: at,
                 to: at,
-                view: (id.as_deref(), *seq),
+                view,
                 members,
                 process: timed.process,
                 is_open: true,

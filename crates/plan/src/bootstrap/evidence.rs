@@ -249,7 +249,14 @@ fn configured_pod_count(logs: &[Log], containers: &[(&str, &Container)]) -> Opti
 /// Returns the initial state of the node that wrote `own_logs`, which must be ordered oldest first.
 fn state_from_logs(model: &ClusterModel<'_>, own_logs: &[LogId]) -> NodeEvidence {
     let position = model.final_position(own_logs);
-    let node = candidate_from_logs(model, own_logs, &position);
+    let mut node = candidate_from_logs(model, own_logs, &position);
+    let ends_with_recovery = model.server_exit(own_logs).is_some_and(|exit| exit.ending == ProcessEnding::Recovery);
+    let mut shutdown_position = position.at_shutdown.as_ref().map(|logged| proven_position(model, logged));
+    if own_logs.iter().filter_map(|&id| model.node_of_log(id)).any(|own| model.has_lost_state_file(own)) {
+        // Only a recovery shows the position of the data that is there now.
+        node.position.take_if(|_| !ends_with_recovery);
+        (shutdown_position, node.marked_safe, node.at_most) = (None, None, None);
+    }
     let end_times = own_logs.iter().filter_map(|&id| model.logs()[id].last_time);
     let last_process = own_logs.last().and_then(|&id| model.logs()[id].last_process());
     let is_silent = own_logs.last().is_some_and(|&id| model.silent_end(id).is_some());
@@ -261,9 +268,9 @@ fn state_from_logs(model: &ClusterModel<'_>, own_logs: &[LogId]) -> NodeEvidence
         may_be_running: node.stopped.is_none(),
         shut_down_cleanly: position.left_cleanly,
         has_failed_start: position.has_failed_start,
-        ends_with_recovery: model.server_exit(own_logs).is_some_and(|exit| exit.ending == ProcessEnding::Recovery),
+        ends_with_recovery,
         was_only_member: position.was_only_member,
-        shutdown_position: position.at_shutdown.as_ref().map(|logged| proven_position(model, logged)),
+        shutdown_position,
         end_local_time: end_times.map(|time| time.utc_or_local()).max(),
         node,
     }

@@ -62,7 +62,8 @@ impl Steps<'_> {
             _ if nodes.is_empty() => None,
             Supervisor::Systemd => {
                 let host = |node: &Node| {
-                    shell_word(&node.name, CaptureType::Host).filter(|_| self.shell(&node.name).is_host())
+                    let is_host = self.shell(&node.name).is_host() && !node.has_placeholder_name;
+                    shell_word(&node.name, CaptureType::Host).filter(|_| is_host)
                 };
                 // An arbitrator's name is often just garb. It is known to be a host only if its log was collected.
                 let arbitrators = self.state.arbitrators.iter().filter(|node| node.host.is_some()).filter_map(host);

@@ -195,6 +195,9 @@ impl<'a> SummaryScreen<'a> {
     fn add_state_without_fault(&mut self) {
         self.add_status();
         self.add_data();
+        if self.document.is_harmless_excerpt() {
+            return self.add_harmless_lines();
+        }
         if let Some(node) = self.document.headline_node() {
             self.add_node_state(node);
         } else if let Some(error) =
@@ -203,6 +206,14 @@ impl<'a> SummaryScreen<'a> {
             self.add_unknown_error(error);
         } else if let Some(node) = self.document.node_to_check() {
             self.add_state_evidence(node);
+        }
+    }
+
+    /// Adds what the harmless messages of a short excerpt mean, because that is what its reader asks.
+    fn add_harmless_lines(&mut self) {
+        for message in self.document.benign.iter().take(MAX_OTHER_DIAGNOSES) {
+            let text = format!("{}{}. {}", message.title, describe_repeats(message.count), message.meaning);
+            self.layout.add_text("MEANING", &text, &[(Always, 1), (High, 4)]);
         }
     }
 

@@ -53,7 +53,7 @@ impl<'a> StepList<'a> {
 /// Returns the situation, the assumption, the obstacles, the steps and the advice of a plan.
 pub(crate) fn plan_blocks(plan: &Plan) -> Vec<Block<'_>> {
     let mut blocks = vec![
-        text_field("STATUS", Some(&plan.situation)),
+        text_field("STATUS", Some(&describe_situation(plan))),
         text_field("NOTE", plan.assumption.as_ref()),
         field("MISSING", plan.obstacles.iter().cloned().map(Item::Text)),
         Block::Steps(StepList::new(&plan.steps)),
@@ -115,4 +115,10 @@ fn stage_heading(stage: RunbookStage) -> &'static str {
         RunbookStage::Rejoin => "Rejoin the nodes",
         RunbookStage::Verify => "Verify the cluster",
     }
+}
+
+/// Describes the state of the nodes, and the time up to which it is known.
+fn describe_situation(plan: &Plan) -> String {
+    let Some(end) = plan.evidence_end else { return plan.situation.clone() };
+    format!("{} The evidence ends at {}.", plan.situation, end.format_date_time()).trim_start().to_owned()
 }

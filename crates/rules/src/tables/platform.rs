@@ -81,6 +81,10 @@ pub enum Operation {
     CheckOwnVolume,
     /// Removes the file that an interrupted SST script leaves in `{datadir}`.
     RemoveSstPidFile,
+    /// Prints the line `seqno:` of `{state_file}` if its value matches the regular expression `{command}`.
+    PrintSavedSeqno,
+    /// Recovers the position of the stopped server, and prints it as `Recovered position: UUID:SEQNO`.
+    PrintRecoveredPosition,
     /// Sets `safe_to_bootstrap: 1` in `{state_file}`.
     MarkSafe,
     /// Renames `{state_file}`, so that the next start receives an SST.

@@ -1,6 +1,7 @@
 //! Checks whether `gcache.size` is large enough for a node to rejoin by IST after the expected downtime.
 
 use galera_rca_rules::tables::value::parse_size;
+use galera_rca_text::prose::format_bytes;
 
 use crate::check::finding::CheckFinding;
 use crate::node_config::NodeConfig;
@@ -63,13 +64,6 @@ pub(crate) fn findings(node: &NodeConfig, targets: GcacheTargets) -> Vec<CheckFi
 fn size_option_value(bytes: f64) -> String {
     let megabytes = ((bytes / f64::from(1 << 20)).ceil() as u64).next_power_of_two();
     if megabytes >= 1024 { format!("{}G", megabytes / 1024) } else { format!("{megabytes}M") }
-}
-
-fn format_bytes(bytes: f64) -> String {
-    let units = [(1_u64 << 40, "TiB"), (1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")];
-    let unit = units.into_iter().find(|(unit, _)| bytes >= *unit as f64);
-    let (number, name) = unit.map_or((bytes, "bytes"), |(unit, name)| (bytes / unit as f64, name));
-    if number >= 10.0 || number.fract() < 0.05 { format!("{number:.0} {name}") } else { format!("{number:.1} {name}") }
 }
 
 fn format_duration(seconds: f64) -> String {

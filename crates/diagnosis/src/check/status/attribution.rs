@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use galera_rca_model::identity::id::host_of;
+use galera_rca_model::log::UNNAMED_NODE;
 use galera_rca_node::activity::session::InputPosition;
 use galera_rca_node::activity::{Activity, parse_maxscale_report};
 use galera_rca_node::layout::{parse_node_dir_name, snapshot_node_name};
@@ -185,7 +186,7 @@ impl StatusFileGroup<'_> {
 
 fn file_stem(input: &str) -> String {
     if input == "-" {
-        "stdin".to_owned()
+        UNNAMED_NODE.to_owned()
     } else {
         Path::new(input).file_stem().unwrap_or_default().to_string_lossy().into_owned()
     }

@@ -54,6 +54,11 @@ pub(crate) trait Placeholders {
     fn server_versions(&self) -> Vec<Version> {
         Vec::new()
     }
+
+    /// Returns `false` if the provider is known to be older than Galera 4, which introduced inconsistency voting.
+    fn may_vote(&self) -> bool {
+        true
+    }
 }
 
 /// The nodes on which a command should run.

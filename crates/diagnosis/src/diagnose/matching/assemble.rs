@@ -22,7 +22,7 @@ use galera_rca_model::process::ServerProcess;
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::{INCIDENT_GAP, QUIET_PERIOD};
 use galera_rca_rules::placeholder::generic_title;
-use galera_rca_rules::schema::{Maturity, ResolvedBy, Role, Rule, Severity};
+use galera_rca_rules::schema::{Maturity, Remedy, RemedyKind, ResolvedBy, Role, Rule, Severity};
 use galera_rca_rules::table::{CompiledRule, MatchId, RuleTable};
 
 use super::blame::BlamedNode;
@@ -175,6 +175,14 @@ impl<'a> FindingBuilder<'a> {
         if let Progress::Succeeded(end) = progress {
             (severity, resolved) = (Severity::Info, resolved.or(end));
         }
+        let has_consequences = group.recent.iter().any(|&id| !self.folded[id].is_empty());
+        let has_failed_consequence = group.recent.iter().flat_map(|&id| &self.folded[id]).any(|&id| {
+            self.table.rule(rule_matches[id].rule).is_some_and(|other| other.rule.severity >= Severity::Error)
+        });
+        // A pause that is over and has harmed nothing is the normal course of a backup.
+        if rule.resolved_by == Some(ResolvedBy::Resume) && resolved.is_some() && !has_failed_consequence {
+            severity = Severity::Info;
+        }
         let mut latest = self.period_with_consequences(&group.recent, rule);
         if let Some(((_, end), resolved)) = latest.as_mut().zip(resolved) {
             *end = resolved.at.max(*end);
@@ -218,6 +226,9 @@ impl<'a> FindingBuilder<'a> {
             && scope.at_fault.iter().all(is_stopped);
         let is_silent_end = self.silently_ended_process(newest).is_some();
         let scope = Scope {
+            is_standing: rule.resolved_by == Some(ResolvedBy::Restart) && !rule.threatens_service,
+            is_unproven: maturity == Some(Maturity::NeverSeen) && !has_consequences && !reports_bad_data(rule),
+            observed_until: model.observed_until(scope.last),
             is_on_stopped_nodes,
             is_silent_end,
             incident: group.incident,
@@ -496,6 +507,12 @@ impl<'a> FindingBuilder<'a> {
         self.add_lines(&mut lines, rule_match.log, std::iter::once(hit), EvidenceRole::Supports);
         Some(Box::new((log.cluster_time(hit.time), lines.pop()?)))
     }
+}
+
+/// Returns whether a rule reports damaged or differing data, which a node can have while it serves clients.
+fn reports_bad_data(rule: &Rule) -> bool {
+    let replaces_data = |remedy: &Remedy| matches!(remedy.kind, RemedyKind::Rebuild | RemedyKind::Discard);
+    rule.area == "consistency" || rule.remedy.iter().any(replaces_data)
 }
 
 /// Returns the key of each cluster for use in diagnosis ids. A key does not depend on which other clusters are

@@ -89,6 +89,12 @@ pub(crate) struct Scope<'a> {
     pub resolved_by: Option<ResolvedBy>,
     /// The lines are errors that a start, transfer or backup in progress is retrying.
     pub is_retried: bool,
+    /// The fault is a condition that lasts until a restart, and endangers neither data nor service.
+    pub is_standing: bool,
+    /// Only a rule that was never seen in a real log reports the fault, and it is not about damaged or differing data.
+    pub is_unproven: bool,
+    /// The cluster time up to which the log would show a repetition of the last line. Only log rules have one.
+    pub observed_until: Option<NaiveDateTime>,
     /// The fault is a loss of contact, and its nodes have since been shut down cleanly.
     pub is_on_stopped_nodes: bool,
     /// The fault is the silent end of a server, which is dated by the last line before it.

@@ -8,9 +8,11 @@ use std::collections::BTreeSet;
 
 use galera_rca_document::Resolution;
 use galera_rca_model::cluster::incidents::{IncidentId, Incidents};
+use galera_rca_model::cluster::retries::RetriedTransfer;
 use galera_rca_model::cluster::{ClusterModel, Moment, NodeHistory, NodeKey, Outage};
 use galera_rca_model::ids::{ClusterId, logs_with_ids};
 use galera_rca_model::process::ServerProcess;
+use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::QUIET_PERIOD;
 use galera_rca_rules::schema::{ResolvedBy, Role, Rule, Severity};
 
@@ -65,7 +67,35 @@ pub(crate) fn resolve_all(model: &ClusterModel<'_>, faults: &[FaultScope<'_>]) -
             *resolved = None;
         }
     }
+    for retry in model.retried_transfers() {
+        resolve_failed_attempt(model, &retry, faults, &mut resolutions);
+    }
     resolutions
+}
+
+/// Resolves the errors of a failed transfer that is being retried. They stay open if a cause is among them, because a
+/// timeout, a blocked port or a small volume will end the running transfer too.
+fn resolve_failed_attempt(
+    model: &ClusterModel<'_>,
+    retry: &RetriedTransfer<'_>,
+    faults: &[FaultScope<'_>],
+    resolutions: &mut [Option<Resolved>],
+) {
+    let mut errors = Vec::new();
+    for (fault, resolved) in faults.iter().zip(resolutions) {
+        let is_open_error = resolved.is_none() && fault.rule.severity >= Severity::Error;
+        let is_about_joiner = || fault.nodes_out(model).iter().any(|node| node.name == retry.joiner.name);
+        if !is_open_error || fault.last.at < retry.failed.requested_at || !is_about_joiner() {
+            continue;
+        }
+        if fault.rule.role == Role::Cause || !retry.is_during_failure(fault.last.at) {
+            return;
+        }
+        errors.push(resolved);
+    }
+    for resolved in errors {
+        *resolved = resolved_at(model, retry.restart, Resolution::LaterStart);
+    }
 }
 
 impl<'a> FaultScope<'a> {
@@ -100,6 +130,7 @@ impl<'a> FaultScope<'a> {
             ResolvedBy::History => return None,
             ResolvedBy::Replication => (self.resumed_replication(model)?, Resolution::Replication),
             ResolvedBy::Time => self.end_of_event(model)?,
+            ResolvedBy::Resume => (self.end_of_pause(model)?, Resolution::Rejoin),
             ResolvedBy::Rejoin | ResolvedBy::Reconnect | ResolvedBy::Setting => self.end_of_outage(model, faults)?,
         };
         resolved_at(model, line, how)
@@ -126,7 +157,8 @@ impl<'a> FaultScope<'a> {
         // A node without a log that stays away for so long has probably been removed.
         let may_expire = others.iter().all(|tied| tied.node.log.is_none() || !tied.outage.has_failure);
         let restart = self.next_restart(model).filter(|_| others.is_empty()).map(|line| (line, Resolution::Restart));
-        restart.or_else(|| self.expiry(model).filter(|_| may_expire && self.was_logged_in_service(model)))
+        let commit = self.resumed_commits(model).filter(|_| others.is_empty()).map(|line| (line, Resolution::Status));
+        restart.or(commit).or_else(|| self.expiry(model).filter(|_| may_expire && self.was_logged_in_service(model)))
     }
 
     /// Returns whether a donor blames a joiner that had already rejoined. The donor's script does not notice that its
@@ -171,6 +203,22 @@ impl<'a> FaultScope<'a> {
         }
     }
 
+    /// Returns the line at which the server resumed its provider, or else the evidence that it was Synced again.
+    fn end_of_pause(&self, model: &ClusterModel<'_>) -> Option<Moment> {
+        let node = self.subject(model)?;
+        let mut synced = node.intervals.iter().filter(|interval| interval.state == OperationalState::Synced);
+        let is_later = |line: &Moment| self.last.is_above(*line) || line.at > self.last.at;
+        let logged = model
+            .resumption_after(self.last)
+            .or_else(|| synced.find_map(|interval| Some(interval.start).filter(is_later)));
+        logged.or_else(|| model.later_snapshot(node, |status| status.state == OperationalState::Synced))
+    }
+
+    /// Returns the snapshot that shows commits on a server on which the fault had blocked them.
+    fn resumed_commits(&self, model: &ClusterModel<'_>) -> Option<Moment> {
+        model.later_snapshot(self.subject(model)?, |status| status.is_committing && self.rule.blocks_commits)
+    }
+
     /// Returns the line at which a later server process of the node was in service.
     fn next_restart(&self, model: &ClusterModel<'_>) -> Option<Moment> {
         let is_later_process = |outage: &&Outage| {
@@ -191,7 +239,8 @@ impl<'a> FaultScope<'a> {
         if own_recovery.is_some() || self.rule.resolved_by != Some(ResolvedBy::SharedHistory) {
             return own_recovery;
         }
-        let others = model.nodes_of(self.cluster).filter(|node| self.at_fault.iter().all(|own| own.name != node.name));
+        let data_nodes = model.nodes_of(self.cluster).filter(|node| !node.is_arbitrator);
+        let others = data_nodes.filter(|node| self.at_fault.iter().all(|own| own.name != node.name));
         // A node can join a cluster with another history only by SST, which only its own log would show.
         let rejoin = |node: &NodeHistory<'_>| node.outages_from(self.last).find_map(|outage| outage.end);
         let recoveries: Option<Vec<Moment>> =
@@ -288,9 +337,9 @@ fn outages_at<'a>(
     nodes.into_iter().filter_map(|node| Some(NodeOutage { node, outage: model.outage_of(node, line)? })).collect()
 }
 
-/// Returns whether the logs continue for at least the quiet period after `line`.
+/// Returns whether the evidence continues for at least the quiet period after `line`.
 fn is_long_ago(model: &ClusterModel<'_>, line: Moment) -> bool {
-    model.end_time().zip(line.at).is_some_and(|(end, at)| end - at >= QUIET_PERIOD)
+    model.observed_until(line).zip(line.at).is_some_and(|(end, at)| end - at >= QUIET_PERIOD)
 }
 
 /// Returns the resolution that a line shows, or `None` if the line has no timestamp.

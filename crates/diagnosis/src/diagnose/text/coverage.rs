@@ -7,7 +7,8 @@ use galera_rca_document::node_status::{Liveness, NodeStatus};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Document, MissingEvidence, Source};
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_model::cluster::gaps::LogGaps;
+use galera_rca_model::cluster::coverage::Coverage;
+use galera_rca_model::log::Log;
 use galera_rca_model::thresholds::LATE_LOG_START;
 use galera_rca_rules::schema::{Blame, NodeRelation, Severity};
 use galera_rca_rules::table::CompiledRule;
@@ -20,31 +21,31 @@ const MISSING_PEER_CONFIDENCE_FACTOR: f64 = 0.95;
 
 /// Requests the logs and lines that could change the ranked diagnoses of `document`.
 pub(crate) fn missing_log_evidence(model: &ClusterModel<'_>, document: &Document) -> Vec<MissingEvidence> {
-    let (logs, gaps) = (model.logs(), model.gaps());
+    let (logs, coverage) = (model.logs(), model.coverage());
     let first = document.diagnoses.iter().find(|diagnosis| matches!(diagnosis.source, Source::Log | Source::Model));
     let first = first.filter(|first| first.severity >= Severity::Error || document.recovered);
     let mut requests = first.map(|first| missing_member_logs(logs, first)).unwrap_or_default();
     requests.extend(foreign_cluster_logs(logs));
     requests.extend(misordered_logs(logs));
-    requests.extend(suppressed(&gaps));
+    requests.extend(suppressed(logs, coverage));
     if let Some(first) = first.filter(|first| first.severity >= Severity::Error) {
         let incident = document.incidents.iter().find(|incident| incident.diagnoses.contains(&first.rank));
         let fault_start = incident.and_then(|incident| incident.from).map(ReportTimestamp::instant);
-        for log in &gaps {
-            requests.extend(fault_start.and_then(|fault_start| late_start_gap(log, fault_start)));
+        for (log, covered) in logs.iter().zip(coverage) {
+            requests.extend(fault_start.and_then(|fault_start| late_start_gap(log, covered, fault_start)));
             // The state of a container shows whether its server has died.
-            if !model.nodes().any(|node| node.name == log.log.name() && node.live.container.is_some()) {
-                requests.extend(early_end_gap(log, &document.now));
+            if !model.nodes().any(|node| node.name == log.name() && node.live.container.is_some()) {
+                requests.extend(early_end_gap(log, covered, &document.now));
             }
         }
     }
-    requests.extend(gaps.iter().flat_map(rotation_gaps));
+    requests.extend(logs.iter().zip(coverage).flat_map(|(log, covered)| rotation_gaps(log, covered)));
     requests
 }
 
 /// Reports a log that begins after the fault although its server may already have been running.
-fn late_start_gap(gaps: &LogGaps<'_>, fault_start: NaiveDateTime) -> Option<MissingEvidence> {
-    let (log, begins) = (gaps.log, gaps.late_start?);
+fn late_start_gap(log: &Log, covered: &Coverage, fault_start: NaiveDateTime) -> Option<MissingEvidence> {
+    let begins = covered.late_start?;
     (begins > fault_start + LATE_LOG_START).then(|| MissingEvidence {
         what: format!("the log of {} before {}", node_name(log), ReportTimestamp::from(begins).format_date_time()),
         why: format!(
@@ -55,8 +56,8 @@ fn late_start_gap(gaps: &LogGaps<'_>, fault_start: NaiveDateTime) -> Option<Miss
 }
 
 /// Reports a log that stops without a shutdown while the logs of its peers continue, unless its server was seen running.
-fn early_end_gap(gaps: &LogGaps<'_>, states: &[NodeStatus]) -> Option<MissingEvidence> {
-    let (node, last_entry) = (node_name(gaps.log), ReportTimestamp::from(gaps.early_end?));
+fn early_end_gap(log: &Log, covered: &Coverage, states: &[NodeStatus]) -> Option<MissingEvidence> {
+    let (node, last_entry) = (node_name(log), ReportTimestamp::from(covered.early_end?));
     let liveness = states.iter().find(|status| status.node == node).and_then(|status| status.alive);
     liveness.is_none_or(|liveness| liveness == Liveness::Peer).then(|| MissingEvidence {
         what: format!(
@@ -68,8 +69,8 @@ fn early_end_gap(gaps: &LogGaps<'_>, states: &[NodeStatus]) -> Option<MissingEvi
 }
 
 /// Reports rotation numbers that are missing between the lowest and the highest file given. At most eight are listed.
-fn rotation_gaps(gaps: &LogGaps<'_>) -> Vec<MissingEvidence> {
-    let (log, missing) = (gaps.log, gaps.missing_rotations.iter().copied());
+fn rotation_gaps(log: &Log, covered: &Coverage) -> Vec<MissingEvidence> {
+    let missing = covered.missing_rotations.iter().copied();
     let missing =
         missing.map(|number| if number == 0 { "the current file".to_owned() } else { format!("number {number}") });
     let list: Vec<String> = missing.collect();

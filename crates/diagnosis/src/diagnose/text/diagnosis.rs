@@ -43,7 +43,12 @@ pub(crate) fn build_diagnosis(
         paste: String::new(),
     };
     let platform = values.platform();
-    let deployment = if platform.is_host() { schema::Deployment::Host } else { schema::Deployment::Container };
+    let is_host = platform.is_host();
+    let applies = |kind| match kind {
+        schema::ServerKind::Host => is_host,
+        schema::ServerKind::Container => !is_host,
+        schema::ServerKind::Voting => values.may_vote(),
+    };
     Diagnosis {
         rank: 0,
         rank_reason: String::new(),
@@ -72,7 +77,7 @@ pub(crate) fn build_diagnosis(
         remedy: template
             .remedy
             .iter()
-            .filter(|definition| definition.only.is_none_or(|only| only == deployment))
+            .filter(|definition| definition.only.is_none_or(applies))
             .map(to_remedy)
             .map(|step| adapt_remedy(step, || values.server_versions()))
             .collect(),

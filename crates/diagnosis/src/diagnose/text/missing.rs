@@ -8,7 +8,7 @@ use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, MissingEvidence};
 use galera_rca_model::cluster::arbitrator::is_arbitrator;
-use galera_rca_model::cluster::gaps::LogGaps;
+use galera_rca_model::cluster::coverage::Coverage;
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::{Log, LogFileStats};
 use galera_rca_model::thresholds::LOG_REQUEST_MARGIN_MINUTES;
@@ -74,15 +74,15 @@ pub(crate) fn misordered_logs(logs: &[Log]) -> Vec<MissingEvidence> {
 }
 
 /// Reports the lines that journald's rate limit dropped, as one entry for each log.
-pub(crate) fn suppressed(gaps: &[LogGaps<'_>]) -> Vec<MissingEvidence> {
+pub(crate) fn suppressed(logs: &[Log], coverage: &[Coverage]) -> Vec<MissingEvidence> {
     let mut missing = Vec::new();
-    for &LogGaps { log, suppressed_lines: total, last_suppression: latest, .. } in gaps {
+    for &Coverage { log, suppressed_lines: total, last_suppression: latest, .. } in coverage {
         if total > 0 {
             let before = latest.map_or_else(String::new, |timestamp| {
                 format!(" before {}", ReportTimestamp::from(timestamp).truncated_to_second())
             });
             missing.push(MissingEvidence {
-                what: format!("another log of {}, such as a syslog file", printable(log.name().as_bytes())),
+                what: format!("another log of {}, such as a syslog file", printable(logs[log].name().as_bytes())),
                 why: format!("journald's rate limit suppressed {total} lines{before}"),
             });
         }

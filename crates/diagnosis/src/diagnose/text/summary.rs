@@ -18,6 +18,7 @@ use galera_rca_model::time_zone::ReportZone;
 use galera_rca_rules::placeholder::generic_title;
 use galera_rca_rules::schema::Role;
 use galera_rca_rules::table::{MatchId, RuleTable};
+use galera_rca_text::prose::capitalized;
 
 use galera_rca_model::versions;
 use galera_rca_text::printable::sanitize;
@@ -161,7 +162,8 @@ fn count_benign(table: &RuleTable, logs: &[Log]) -> Vec<BenignCount> {
         .into_iter()
         .filter_map(|(subject, count)| {
             let rule = &table.rule(subject).filter(|rule| rule.rule.role == Role::Benign)?.rule;
-            Some(BenignCount { rule: rule.id.clone(), title: generic_title(&rule.title), count })
+            let (title, meaning) = (generic_title(&rule.title), capitalized(&generic_title(&rule.diagnosis.cause)));
+            Some(BenignCount { rule: rule.id.clone(), title, meaning, count })
         })
         .collect()
 }

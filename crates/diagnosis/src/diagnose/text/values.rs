@@ -80,6 +80,12 @@ impl Placeholders for MatchPlaceholders<'_> {
         std::iter::once(blamed_log).chain(cluster).filter_map(latest_server_version).collect()
     }
 
+    fn may_vote(&self) -> bool {
+        // The provider of the series 25.3 calls itself 3.x in some builds.
+        let version = self.logs[self.rule_match.log].facts.get(LogFact::ProviderVersion).unwrap_or_default();
+        !["2.", "3.", "25."].iter().any(|series| version.starts_with(series))
+    }
+
     fn platform(&self) -> Platform {
         let label = self.blamed.names.as_ref().map(NodeNames::to_string);
         self.target_node(&label.unwrap_or_default()).platform

@@ -120,8 +120,8 @@ fn describe_gaps(model: &ClusterModel<'_>, forgotten_until: Option<NaiveDateTime
     if !without_log.is_empty() {
         gaps.push(sanitize(&format!("There is no log of {}.", format_name_list(&without_log))));
     }
-    for found in model.gaps().iter().filter(|found| found.log.cluster == ClusterId::MAIN) {
-        let name = node_name(found.log);
+    for found in model.coverage().iter().filter(|found| model.logs()[found.log].cluster == ClusterId::MAIN) {
+        let name = node_name(&model.logs()[found.log]);
         if let Some(start) = found.late_start {
             gaps.push(format!("The log of {name} begins at {}, when its server was already running.", format(start)));
         }

@@ -61,6 +61,8 @@ pub(super) struct NodeState<'a> {
     stored: Option<(Gtid, Moment)>,
     /// The latest start found no state UUID in `grastate.dat`.
     has_no_saved_state: bool,
+    /// The latest start was given the position that a recovery had read from the data itself.
+    has_recovered_position: bool,
     /// The highest seqno that the node has logged since it entered `view`.
     reached: i64,
     is_paused: bool,
@@ -235,9 +237,14 @@ impl<'m, 'a> Replay<'m, 'a> {
     fn data_at_bootstrap(&mut self, index: usize, gtid: &Gtid, line: Moment) -> Data {
         let node = &mut self.nodes[index];
         let own = node.data.position();
+        // Without a state file the server starts a new history, but with the data whose position it has just recovered.
+        let has_newest_data = own.as_ref().is_some_and(|own| {
+            let mut same_history = self.branches.iter().filter(|branch| branch.uuid == own.uuid);
+            node.has_recovered_position && same_history.all(|branch| branch.until <= own.seqno)
+        });
         if own.as_ref().is_some_and(|own| own.uuid == gtid.uuid) && gtid.seqno >= 0 {
             self.set_position(index, gtid, line);
-        } else if node.has_no_saved_state || own.is_none() {
+        } else if (node.has_no_saved_state && !has_newest_data) || own.is_none() {
             // The state UUID is new, and the data directory may or may not be the same.
             if own.is_some() {
                 self.doubts.insert(Doubt::UnexplainedPosition(node.name.clone()));
@@ -436,6 +443,7 @@ impl<'m, 'a> Replay<'m, 'a> {
         match event {
             Event::ServerStart { .. } => {
                 (node.is_in_view, node.has_state, node.donor) = (false, false, None);
+                node.has_recovered_position = false;
                 if process.is_some_and(|process| process.setup == Some(SetupRun::Install)) {
                     self.remove_data(index, line);
                 }
@@ -451,7 +459,10 @@ impl<'m, 'a> Replay<'m, 'a> {
                 node.store(Gtid { uuid: *uuid, seqno: *seqno }, line);
             }
             Event::RecoveredPosition { uuid, seqno } => node.store(Gtid { uuid: *uuid, seqno: *seqno }, line),
-            Event::ProviderLoad { position: Some(gtid), .. } => node.store(gtid.clone(), line),
+            Event::ProviderLoad { position: Some(gtid), .. } => {
+                node.has_recovered_position = gtid.seqno >= 0;
+                node.store(gtid.clone(), line);
+            }
             Event::TransferRequired { local, .. } => {
                 node.has_state = false;
                 node.store(local.clone(), line);

@@ -21,19 +21,37 @@ impl ClusterModel<'_> {
             || self.was_last_data_node(node.log.as_slice())
     }
 
+    fn ends_with_recovery(&self, node: &NodeHistory<'_>) -> bool {
+        node.log.is_some_and(|log| self.server_runs(log).ends_with_recovery)
+    }
+
     /// Corrects the standings in the replayed `history` of a cluster. `saved` holds the positions in its state files.
     pub(super) fn add_unlogged_evidence(&self, cluster: ClusterId, saved: &[SavedPosition], history: &mut DataHistory) {
         let ballots = if self.nodes().all(NodeHistory::is_serving) { Vec::new() } else { self.votes() };
+        let mut replaced = Vec::new();
         for data in &mut history.nodes {
             let node = self.node(cluster, &data.name);
             let log = node.and_then(|node| self.log_of(node));
+            let is_replaced = node.is_some_and(|node| self.has_lost_state_file(node) && !self.ends_with_recovery(node));
             data.is_serving = node.is_some_and(NodeHistory::is_serving);
             data.apply_own_vote(&ballots);
+            if is_replaced {
+                data.is_exact = false;
+                replaced.push(data.name.clone());
+            }
             // The replay loses track of a member whose log begins after its last view.
             let has_views = log.is_some_and(|log| log.membership.views().next().is_some());
             if data.is_serving && !has_views && data.divergence().is_some_and(may_only_be_ahead) {
                 data.standing = Standing::Unknown;
             }
+        }
+        // A running cluster has the data of a member that has left, whatever has happened to its files since.
+        replaced.retain(|name| !history.is_contained(name));
+        for name in replaced {
+            history.add_doubt(Doubt::UnknownPosition(name));
+        }
+        for node in self.unseen_split_sides(cluster) {
+            history.add_doubt(Doubt::MissingLog(node.name.to_owned()));
         }
         let (members, others): (Vec<_>, Vec<_>) = self.data_nodes_of(cluster).partition(|node| node.is_serving());
         // A primary component ends with its last member, so one that runs without that node has been bootstrapped since.
@@ -70,14 +88,19 @@ impl DataHistory {
         if self.nodes.get(index).is_none_or(|node| node.name != name) {
             self.nodes.insert(index, NodeData::unknown(name));
         }
-        if !self.doubts.iter().any(|doubt| doubt.node() == Some(name)) {
-            self.doubts.push(Doubt::UncomparedData(name.to_owned()));
-            self.doubts.sort();
-        }
+        self.add_doubt(Doubt::UncomparedData(name.to_owned()));
         let node = &mut self.nodes[index];
         node.standing = Standing::Unique(Divergence { is_likely, ..Divergence::new(reason, Writes::Possible) });
         node.is_member = false;
         node
+    }
+
+    /// Adds a doubt, unless there is one about the same node.
+    fn add_doubt(&mut self, doubt: Doubt) {
+        if self.doubts.iter().all(|known| known.node() != doubt.node()) {
+            self.doubts.push(doubt);
+            self.doubts.sort();
+        }
     }
 }
 

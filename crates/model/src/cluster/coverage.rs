@@ -1,0 +1,169 @@
+//! Determines what the evidence covers: the period of each log, the lines that it lacks, and the members that no input
+//! shows.
+//!
+//! Less evidence may make an answer less certain, but never certain of something else. Every statement that something
+//! did not happen therefore depends on a query in this module. A healthy server logs nothing, so a quiet log is not a gap.
+
+use std::collections::BTreeSet;
+
+use chrono::NaiveDateTime;
+use galera_rca_log::parse::event::Event;
+use galera_rca_log::parse::timestamp::Timestamp;
+use galera_rca_log::parse::vocabulary::ProcessEnding;
+use galera_rca_rules::schema::{Role, Severity};
+use galera_rca_rules::table::RuleTable;
+
+use super::{ClusterModel, Moment, NodeHistory};
+use crate::identity::id::first_group;
+use crate::ids::{ClusterId, LogId, logs_with_ids};
+use crate::log::Log;
+use crate::process::ServerProcess;
+use crate::state::OperationalState;
+
+/// Limits the missing rotation numbers per log, because a file name can contain any number.
+const MAX_MISSING_ROTATIONS: usize = 8;
+
+/// The period that one log covers, and what is missing from it.
+#[derive(Debug)]
+pub struct Coverage {
+    pub log: LogId,
+    /// The time up to which the log is known to have every line: that of its collection, or else of its last line. It
+    /// has the form of the log's own timestamps.
+    pub until: Option<Timestamp>,
+    /// The log is an older copy, because a peer saw its node as a member after its last line.
+    pub is_outdated: bool,
+    /// The cluster time at which the log begins, if its server may already have been running.
+    pub late_start: Option<NaiveDateTime>,
+    /// The cluster time at which the log stops without a shutdown, if the logs of its peers continue.
+    pub early_end: Option<NaiveDateTime>,
+    /// The first rotation numbers that are missing between the lowest and the highest file given.
+    pub missing_rotations: Vec<u32>,
+    /// Number of lines that journald's rate limit dropped.
+    pub suppressed_lines: u64,
+    /// The time of journald's last notice of dropped lines, as printed.
+    pub last_suppression: Option<Timestamp>,
+}
+
+impl<'a> ClusterModel<'a> {
+    /// Returns the coverage of each log, in the order of the logs.
+    pub fn coverage(&self) -> &[Coverage] {
+        self.coverage.get_or_init(|| {
+            let outdated = self.nodes_with_stale_logs();
+            logs_with_ids(self.logs).map(|(id, log)| self.coverage_of(id, outdated.contains(&log.name()))).collect()
+        })
+    }
+
+    /// Returns the latest time that any input covers, as a report shows it.
+    pub fn evidence_end(&self) -> Option<Timestamp> {
+        let latest =
+            self.coverage().iter().max_by_key(|coverage| self.logs[coverage.log].cluster_time(coverage.until))?;
+        Some(self.logs[latest.log].report_time(latest.until?))
+    }
+
+    /// Returns the cluster time up to which the log of `line` would show a repetition of that line.
+    pub fn observed_until(&self, line: Moment) -> Option<NaiveDateTime> {
+        let Coverage { until, is_outdated, last_suppression, .. } = self.coverage()[line.log.index()];
+        let log = &self.logs[line.log];
+        if log.cluster_time(last_suppression) > line.at {
+            return line.at;
+        }
+        let own_end = log.cluster_time(until);
+        if is_outdated { own_end } else { own_end.max(self.end_time()) }
+    }
+
+    /// Returns whether something shows that the node served clients after the cluster time `at`, and still does.
+    pub fn is_seen_serving_after(&self, node: &NodeHistory<'_>, at: NaiveDateTime) -> bool {
+        let last_sign = self.log_of(node).and_then(Log::end_time).max(node.current().and_then(|last| last.start.at));
+        node.is_serving() && (node.live.status().is_some() || last_sign > Some(at))
+    }
+
+    /// Returns how many members of the last primary component are known only by their UUID, or `None` if no log lists
+    /// the members of that component.
+    pub fn unnamed_members(&self, cluster: ClusterId) -> Option<usize> {
+        let logs = Vec::from_iter(self.nodes_of(cluster).filter_map(|node| self.log_of(node)));
+        let (mut unnamed, mut is_listed) = (BTreeSet::new(), false);
+        for log in &logs {
+            // A view without quorum lists the other members as departed, even if the log begins after the primary view.
+            for (_, view) in log.membership.views().rev() {
+                let departed = view.departures.iter().map(|departure| &departure.id).filter(|_| !view.is_primary);
+                let ids = Vec::from_iter(view.members.iter().chain(departed));
+                is_listed |= if view.is_primary { !ids.is_empty() } else { !view.departures.is_empty() };
+                // A node has a new UUID after a restart, so one that has joined no primary component may be known already.
+                let may_be_new = |id| !view.is_primary && view.members.contains(id);
+                for id in ids.into_iter().filter(|id| !may_be_new(id)) {
+                    if self.name_of_id(log, id).is_none() && !logs.iter().any(|own| own.identity.is_own_id(id)) {
+                        unnamed.insert(first_group(id));
+                    }
+                }
+                if view.is_primary {
+                    break;
+                }
+            }
+        }
+        is_listed.then_some(unnamed.len())
+    }
+
+    /// Returns the nodes that may be primary in a component that no log shows. A peer has lost them and has stayed
+    /// primary without quorum, so they may have done the same, and their own evidence ends before that.
+    pub fn unseen_split_sides(&self, cluster: ClusterId) -> Vec<&NodeHistory<'a>> {
+        if !self.nodes_of(cluster).filter_map(|node| self.log_of(node)).any(Log::has_allowed_split_brain) {
+            return Vec::new();
+        }
+        let is_unseen = |node: &&NodeHistory<'_>| match node.log {
+            None => !node.is_serving(),
+            Some(_) => node.present_state() == Some(OperationalState::Unreachable) && node.live.collection.is_none(),
+        };
+        self.nodes_of(cluster).filter(|node| !node.is_arbitrator).filter(is_unseen).collect()
+    }
+
+    /// Returns the cluster time before which server processes or the lines of errors were discarded to limit memory use,
+    /// or `None` if all are retained.
+    pub fn forgotten_until(&self, table: &RuleTable) -> Option<NaiveDateTime> {
+        let mut until = None;
+        for (log_id, log) in logs_with_ids(self.logs) {
+            let oldest_process = log.processes.first().filter(|_| log.dropped_processes > 0);
+            until = until.max(log.cluster_time(oldest_process.and_then(|process| process.started?.time)));
+            for id in self.match_ids(log_id) {
+                let Some(bursts) = self.bursts(log_id, id).filter(|bursts| bursts.dropped_hits > 0) else { continue };
+                let rule = table.rule(id).map(|compiled| &compiled.rule);
+                // The first burst is always kept, so the gap ends at the second.
+                if rule.is_some_and(|rule| rule.role == Role::Cause && rule.severity >= Severity::Error) {
+                    until = until.max(bursts.list.get(1).and_then(|burst| burst.first.instant()));
+                }
+            }
+        }
+        until
+    }
+
+    fn coverage_of(&self, id: LogId, is_outdated: bool) -> Coverage {
+        let (log, is_silent) = (&self.logs[id], self.silent_end(id).is_some());
+        let collected_at = self.node_of_log(id).and_then(|node| node.live.collection?.at);
+        // A server that logs no time zone uses that of its host.
+        let collected_at = collected_at.zip(log.last_time).map(|(at, last)| match last.offset {
+            Some(_) => at,
+            None => Timestamp::local(at.time),
+        });
+        let is_first_silent = is_silent && log.processes.len() == 1;
+        let was_running = |process: &ServerProcess| process.synced || process.ending != ProcessEnding::Running;
+        let starts_mid_run =
+            log.dropped_processes == 0 && (is_first_silent || log.processes.first().is_some_and(was_running));
+        let rotations: Vec<u32> = log.files.iter().map(|file| file.rotation).collect();
+        let span = rotations.iter().copied().min().unwrap_or(0)..rotations.iter().copied().max().unwrap_or(0);
+        let (mut suppressed_lines, mut last_suppression) = (0_u64, None);
+        for (_, timed) in log.event_log.of_kinds(&["lines-suppressed"]) {
+            if let Event::LinesSuppressed { lines } = timed.event {
+                (suppressed_lines, last_suppression) = (suppressed_lines.saturating_add(lines), timed.time);
+            }
+        }
+        Coverage {
+            log: id,
+            until: log.last_time.into_iter().chain(collected_at).max_by_key(Timestamp::utc_or_local),
+            is_outdated,
+            late_start: log.cluster_time(log.files.iter().find_map(|file| file.first_time)).filter(|_| starts_mid_run),
+            early_end: log.end_time().filter(|_| is_silent),
+            missing_rotations: span.filter(|number| !rotations.contains(number)).take(MAX_MISSING_ROTATIONS).collect(),
+            suppressed_lines,
+            last_suppression,
+        }
+    }
+}
