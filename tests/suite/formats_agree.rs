@@ -67,8 +67,9 @@ fn assert_formats_agree(document: &Document, name: &str) {
     let label = document.headline.label;
     let headline = letters(&format!("{} {}", label.as_str(), document.headline.text));
     let html_headline = [html_element(&page, "<strong class=\"verdict\">"), html_element(&page, "<h1>")].join(" ");
-    let others =
-        [("screen", &*first_screen), ("HTML", &html_headline), ("brief", summary["headline"].as_str().expect("text"))];
+    // The screen wraps a long headline.
+    assert!(letters(&first_screen).starts_with(&headline), "{name} as screen: {first_screen}");
+    let others = [("HTML", &*html_headline), ("brief", summary["headline"].as_str().expect("text"))];
     for (format, report) in reports.iter().map(|(format, report)| (*format, report.as_str())).chain(others) {
         assert_eq!(letters(report.lines().next().unwrap_or_default()), headline, "{name} as {format}");
     }

@@ -21,6 +21,7 @@ mod commands;
 mod compare;
 mod container_faults;
 mod container_plans;
+mod coverage;
 mod data_history;
 mod effects;
 mod engine;

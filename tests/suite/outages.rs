@@ -115,7 +115,7 @@ fn node_that_never_had_a_primary_component_did_not_lose_it() {
 #[test]
 fn ignored_split_brain_with_a_dead_half_is_only_a_warning() {
     let document = analyze(&[incident("split-brain-with-a-dead-half")]);
-    assert_eq!(diagnoses(&document), ["split-brain-possible@db1", "node-killed@db2 rejoin"]);
+    assert_eq!(diagnoses(&document), ["node-killed@db2 rejoin", "split-brain-possible@db1"]);
     assert_eq!(document["verdict"], "warning");
 }
 
@@ -262,7 +262,7 @@ fn recovered_diagnoses(name: &str) -> Vec<String> {
 #[test]
 fn ignored_split_brain_with_a_non_primary_half_is_only_a_warning() {
     let found = recovered_diagnoses("isolated-half-with-ignore-sb");
-    assert_eq!(found[..2], ["split-brain-possible@db1", "gmcast-isolation-switched-on@db2 rejoin"]);
+    assert_eq!(found[..2], ["gmcast-isolation-switched-on@db2 rejoin", "split-brain-possible@db1"]);
 }
 
 #[test]

@@ -310,5 +310,5 @@ fn a_copied_address_is_corrected_on_the_copy_only() {
 fn the_fix_for_a_resolved_fault_restarts_nothing() {
     let screen = Sandbox::new().run_at_root(&["--brief", "--width=200", "samples/kill9-one-restart"]).text();
     let fix = screen.lines().find(|line| line.starts_with("FIX")).expect("a FIX");
-    assert!(screen.starts_with("RECOVERED") && !fix.to_lowercase().contains("start"), "{screen}");
+    assert!(screen.contains("This problem was resolved") && !fix.to_lowercase().contains("start"), "{screen}");
 }

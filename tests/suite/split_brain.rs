@@ -91,7 +91,7 @@ fn a_bootstrap_after_a_power_failure_is_not_a_split_brain() {
 #[test]
 fn ignore_sb_is_only_a_warning_when_the_other_half_was_dead() {
     let document = analyze_logs(&[("db1", fixture("db1.log")), ("db2", fixture("db2.log"))]);
-    assert_eq!(rules(&document), ["split-brain-possible", "node-killed"]);
+    assert_eq!(rules(&document), ["node-killed", "split-brain-possible"]);
     assert_eq!(document["verdict"], "warning");
 
     // Without the log of the other half, a real split brain cannot be ruled out.

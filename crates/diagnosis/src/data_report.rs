@@ -236,7 +236,9 @@ impl ReportWriter<'_> {
                 format!("the cluster stopped at seqno {last_seqno}, and {holder} has all of its transactions.")
             }
             Some(point) => format!("{}, and no node had a later transaction.", describe_point(point)),
-            None => format!("the primary component ran without interruption up to seqno {last_seqno}."),
+            None => format!(
+                "the primary component ran without interruption from the start of the logs to seqno {last_seqno}."
+            ),
         };
         let is_current = !history.is_running || self.is_after_outage();
         self.statement(DataAnswer::NoneLost, &[], &text, point.map(|point| point.line).into_iter(), is_current)

@@ -110,6 +110,11 @@ impl NodeStatus {
         self.last_state.filter(|last| is_unproven && last.is_available())
     }
 
+    /// Returns the state in which a peer last saw a node that has no log serving clients, if nothing confirms it now.
+    fn state_seen_by_peer(&self) -> Option<OperationalState> {
+        self.last_state.filter(|last| !self.own_log && last.is_available())
+    }
+
     /// Returns the state that reports show: [`Self::available_state_at_log_end`] if there is one, and `state`
     /// otherwise.
     pub fn displayed_state(&self) -> OperationalState {
@@ -120,6 +125,13 @@ impl NodeStatus {
     /// unless it is that of `end`, the end of the logs.
     pub fn describe(&self, end: Option<ReportTimestamp>) -> String {
         let is_unknown = self.state == OperationalState::Unknown;
+        if let Some((last, at)) = self.state_seen_by_peer().zip(self.since) {
+            return format!(
+                "{} at {} (seen by a peer)",
+                last.display_parts().0,
+                at.format_relative_to(end.unwrap_or(at))
+            );
+        }
         if self.available_state_at_log_end().is_some() || (is_unknown && !self.own_log) {
             return self.describe_briefly();
         }
@@ -137,8 +149,8 @@ impl NodeStatus {
         if let Some(last) = self.available_state_at_log_end() {
             return format!("{} at the end of the log", last.display_parts().0);
         }
-        if let Some(last) = self.last_state.filter(|last| !self.own_log && last.is_available()) {
-            return format!("last seen {} by a peer (no log)", last.display_parts().0);
+        if let Some(last) = self.state_seen_by_peer() {
+            return format!("{} (seen by a peer)", last.display_parts().0);
         }
         let (state, detail) = self.state.display_parts();
         let detail = if !self.own_log && self.state == OperationalState::Unknown { "no log" } else { detail };

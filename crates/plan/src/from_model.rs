@@ -218,6 +218,10 @@ impl NodeReader<'_> {
             node.unit = history.live.unit.map(|(unit, _)| unit.clone());
             node.position = self.position(history, log, candidate);
             node.is_marked_safe = candidate.is_some_and(|candidate| candidate.marked_safe == Some(true));
+            node.has_partial_log = self.model.begins_after_departure(history)
+                || self
+                    .data_history(history)
+                    .is_some_and(|data| data.lacks_log_of(history.name) && !data.is_contained(history.name));
             node.lacks_state_file = self.model.has_lost_state_file(history);
             node.has_placeholder_name = !log.is_named_after_host();
             node.is_data_in_cluster = self.data_history(history).is_some_and(|data| data.is_contained(history.name));

@@ -553,7 +553,7 @@ impl Planner<'_> {
                     Some(fix) => fixes.push(fix.with_alternative(as_steps())),
                     None => fixes.extend(as_steps()),
                 },
-                RemedyKind::Rebuild | RemedyKind::Discard if self.lacks_nodes_for(remedy) => {
+                _ if self.lacks_nodes_for(remedy) && remedy.risk == Risk::DataLoss => {
                     let last_resort = steps.rebuild_unknown_node(remedy);
                     match fixes.pop() {
                         Some(fix) => fixes.push(fix.unless("If that does not help:", vec![last_resort])),

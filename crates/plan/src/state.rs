@@ -73,6 +73,8 @@ pub struct Node {
     pub unique: Option<UniqueData>,
     /// Whether the evidence proves that a running primary component has all of its data.
     pub is_data_in_cluster: bool,
+    /// Whether its log lacks the lines that would relate its data to that of the cluster.
+    pub has_partial_log: bool,
     pub position: Position,
     /// Whether `grastate.dat` has `safe_to_bootstrap: 1`.
     pub is_marked_safe: bool,

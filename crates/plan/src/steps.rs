@@ -883,9 +883,7 @@ impl<'a> Steps<'a> {
             _ => "Start the server.",
         };
         let mut step = Step::new(Rejoin, Action::Start, format!("{action}{}", describe_sst(donors)));
-        if node.host.is_none() && donors.is_none() {
-            let warning =
-                "Its log is missing. If the server has run without Galera or in another cluster, save its data first.";
+        if let Some(warning) = describe_unknown_data(node).filter(|_| donors.is_none()) {
             step = Step { text: format!("{action} {warning}"), ..step.summarized(action) };
         }
         let step = step.on_node(role_of(node), node).performing(&shell, Operation::Start, Risk::Restart);
@@ -894,7 +892,11 @@ impl<'a> Steps<'a> {
 
     pub(crate) fn restart(self, node: &Node) -> Step {
         let shell = self.shell(&node.name);
-        let step = Step::new(Rejoin, Action::Restart, "Restart the server.").on_node(role_of(node), node);
+        let action = "Restart the server.";
+        let mut step = Step::new(Rejoin, Action::Restart, action).on_node(role_of(node), node);
+        if let Some(warning) = describe_unknown_data(node).filter(|_| !node.condition.is_member()) {
+            step = Step { text: format!("{action} {warning}"), ..step.summarized(action) };
+        }
         let step = step.performing(&shell, Operation::Restart, Risk::Restart);
         step.requiring(Precondition::PrimaryComponent).until_synced(&shell)
     }
@@ -922,6 +924,19 @@ fn offer_to_give_up(step: Step, node: &Node) -> Step {
     step.unless(
         format!("If the host stays unreachable, run `galera-rca runbook` again with `--without {argument}`."),
         Vec::new(),
+    )
+}
+
+/// Returns the warning for a start that can end in an SST, if no log shows what that would overwrite.
+fn describe_unknown_data(node: &Node) -> Option<&'static str> {
+    if node.host.is_none() {
+        return Some(
+            "Its log is missing. If the server has run without Galera or in another cluster, save its data first.",
+        );
+    }
+    node.has_partial_log.then_some(
+        "Its log is incomplete. If the server has run without Galera or in another primary component, or if the cluster \
+         was bootstrapped without it, save its data first.",
     )
 }
 

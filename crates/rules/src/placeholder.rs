@@ -17,6 +17,7 @@ pub const FACTS: &[(&str, CaptureType)] = &[
     ("cluster_name_option", CaptureType::Text),
     ("log", CaptureType::Path),
     ("datadir", CaptureType::Path),
+    ("write_directory", CaptureType::Path),
     ("cluster_name", CaptureType::Word),
     ("cluster_address", CaptureType::Text),
     ("listen_address", CaptureType::Address),

@@ -19,6 +19,7 @@ use crate::ids::{ClusterId, LogId, logs_with_ids};
 use crate::log::Log;
 use crate::process::ServerProcess;
 use crate::state::OperationalState;
+use crate::thresholds::{EvsTimeouts, LATE_LOG_START};
 
 /// Limits the missing rotation numbers per log, because a file name can contain any number.
 const MAX_MISSING_ROTATIONS: usize = 8;
@@ -75,6 +76,34 @@ impl<'a> ClusterModel<'a> {
     pub fn is_seen_serving_after(&self, node: &NodeHistory<'_>, at: NaiveDateTime) -> bool {
         let last_sign = self.log_of(node).and_then(Log::end_time).max(node.current().and_then(|last| last.start.at));
         node.is_serving() && (node.live.status().is_some() || last_sign > Some(at))
+    }
+
+    /// Returns whether the node is out of service, and its log begins in the middle of a run long after it left. Its
+    /// server may have served in another primary component since.
+    pub fn begins_after_departure(&self, node: &NodeHistory<'_>) -> bool {
+        let Some((log, outage)) = self.log_of(node).zip(node.open_outage()) else { return false };
+        let begins = log.cluster_time(log.files.iter().find_map(|file| file.first_time));
+        let has_start = log.dropped_processes > 0 || log.processes.iter().any(|process| process.start_seen);
+        !has_start && outage.start.at.zip(begins).is_some_and(|(left, begins)| begins > left + LATE_LOG_START)
+    }
+
+    /// Returns whether the node's log shows it leaving a primary component that a peer continued, and no later one. A
+    /// rotated log of that kind has all that matters about the node's data, although it has no position.
+    pub(super) fn begins_with_departure(&self, node: &NodeHistory<'_>) -> bool {
+        let (Some(own_log), [outage]) = (self.log_of(node), &node.outages[..]) else { return false };
+        let Some(left) = outage.start.at.filter(|_| outage.end.is_none()) else { return false };
+        let is_own_line = Some(outage.start.log) == node.log;
+        let peers = self.nodes_of(node.cluster).filter(|peer| peer.name != node.name);
+        is_own_line
+            && peers.filter_map(|peer| self.log_of(peer)).any(|log| {
+                log.membership.views().any(|(record, view)| {
+                    let at = log.cluster_time(record.position.time);
+                    let is_near = at.is_some_and(|at| (at - left).abs() <= EvsTimeouts::of(log).inactive);
+                    view.is_primary
+                        && is_near
+                        && view.departures.iter().any(|lost| own_log.identity.is_own_id(&lost.id))
+                })
+            })
     }
 
     /// Returns how many members of the last primary component are known only by their UUID, or `None` if no log lists
@@ -145,8 +174,9 @@ impl<'a> ClusterModel<'a> {
         });
         let is_first_silent = is_silent && log.processes.len() == 1;
         let was_running = |process: &ServerProcess| process.synced || process.ending != ProcessEnding::Running;
-        let starts_mid_run =
-            log.dropped_processes == 0 && (is_first_silent || log.processes.first().is_some_and(was_running));
+        // A position recovery precedes a start, and is no sign of a running server.
+        let first = log.processes.first().filter(|process| !process.is_auxiliary());
+        let starts_mid_run = log.dropped_processes == 0 && (is_first_silent || first.is_some_and(was_running));
         let rotations: Vec<u32> = log.files.iter().map(|file| file.rotation).collect();
         let span = rotations.iter().copied().min().unwrap_or(0)..rotations.iter().copied().max().unwrap_or(0);
         let (mut suppressed_lines, mut last_suppression) = (0_u64, None);

@@ -25,6 +25,7 @@ use super::{Basis, ClusterModel, Moment};
 use crate::facts::LogFact;
 use crate::identity::id::{first_group, is_nil_uuid};
 use crate::ids::{ClusterId, LogId};
+use crate::log::Log;
 
 /// The position in the `grastate.dat` of a node.
 #[derive(Clone, Debug)]
@@ -347,6 +348,11 @@ impl DataHistory {
         (has_writes || divergence.skips_writes).then_some(DataAnswer::MayDiffer)
     }
 
+    /// Returns whether no log shows what happened to the data of the node with this display name.
+    pub fn lacks_log_of(&self, name: &str) -> bool {
+        self.doubts.iter().any(|doubt| matches!(doubt, Doubt::MissingLog(node) if node == name))
+    }
+
     /// Returns whether a running primary component is proven to have all the data of the node with this display name.
     pub fn is_contained(&self, name: &str) -> bool {
         self.is_running
@@ -428,6 +434,18 @@ impl ClusterModel<'_> {
             let belongs = |file: &&SavedPosition| clusters.len() == 1 || self.node(cluster, &file.node).is_some();
             let own: Vec<SavedPosition> = saved.iter().filter(belongs).cloned().collect();
             histories.push((cluster, self.data_history(cluster, &own)));
+        }
+        // Short logs of one cluster may share no event, so that only their state UUID connects them.
+        for (cluster, history) in &mut histories {
+            let (own, others): (Vec<&Log>, Vec<&Log>) = self.logs.iter().partition(|log| log.cluster == *cluster);
+            let uuid = history.position.as_ref().map(|position| position.uuid.to_string());
+            let is_unnamed = own.iter().all(|log| log.facts.get(LogFact::ClusterName).is_none());
+            if is_unnamed
+                && uuid.is_some()
+                && others.iter().any(|log| log.facts.get(LogFact::StateUuid) == uuid.as_deref())
+            {
+                history.add_doubt(Doubt::UnloggedPeriod);
+            }
         }
         histories
     }

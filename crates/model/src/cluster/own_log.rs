@@ -45,7 +45,17 @@ fn process_states(log: &Log, process: &ServerProcess) -> Vec<(OperationalState, 
     let mut states = Vec::new();
     for change in &process.availability.changes {
         let is_standalone = change.state == OperationalState::Synced && log.is_standalone(process);
-        let state = if is_standalone { OperationalState::Standalone } else { change.state };
+        // A server cannot join before it has loaded its provider. `sort` has then reordered the lines of one second, and
+        // those of an earlier process may have ended up here.
+        let is_misplaced = process.start_seen
+            && process
+                .provider_loaded
+                .is_some_and(|loaded| has_joined_before(process, loaded) && loaded.time == change.position.time);
+        let state = match change.state {
+            _ if is_standalone => OperationalState::Standalone,
+            state if is_misplaced && state.is_available() => OperationalState::Unknown,
+            state => state,
+        };
         states.push((state, change.position, change.reason.into()));
     }
     if let Some((notice, lines)) = log.hidden_state(process).filter(|_| !process.has_ended() && !process.stopping) {
@@ -75,4 +85,10 @@ fn process_states(log: &Log, process: &ServerProcess) -> Vec<(OperationalState, 
         _ => {}
     }
     states
+}
+
+/// Returns whether the process was in a primary component above `line`.
+fn has_joined_before(process: &ServerProcess, line: LinePosition) -> bool {
+    let mut entries = process.availability.changes.iter().filter(|change| change.in_primary);
+    entries.any(|entry| (entry.position.file, entry.position.line) < (line.file, line.line))
 }

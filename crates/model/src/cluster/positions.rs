@@ -100,7 +100,13 @@ impl ClusterModel<'_> {
     pub fn was_last_data_node(&self, own_logs: &[LogId]) -> bool {
         for &id in own_logs.iter().rev() {
             let log = &self.logs[id];
-            let Some((_, view)) = log.membership.views().rfind(|(_, view)| view.is_primary) else { continue };
+            let Some((_, view)) = log.membership.views().rfind(|(_, view)| view.is_primary) else {
+                // The tail of a log may have only the server's own copy of the view.
+                match self.lineage(id).spans.last() {
+                    Some(span) => return span.members.len() == 1,
+                    None => continue,
+                }
+            };
             let arbitrators = view.names.iter().filter(|(_, name)| self.is_arbitrator(log.cluster, name));
             return view.members.len() == 1 + arbitrators.count();
         }

@@ -82,7 +82,7 @@ impl<'a> ClusterModel<'a> {
                 }
             }
             let lineage = self.lineage(id);
-            let mut spans = lineage.all_spans().peekable();
+            let mut spans = lineage.all_spans().filter(|span| !span.is_dated_late()).peekable();
             while let Some(span) = spans.next() {
                 for member in span.members {
                     let Some(name) = self.name_of_id(log, &member.uuid) else { continue };

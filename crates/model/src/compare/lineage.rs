@@ -248,6 +248,12 @@ fn have_disjoint_members(left: &PrimarySpan<'_>, right: &PrimarySpan<'_>) -> boo
 }
 
 impl PrimarySpan<'_> {
+    /// Returns whether only the server logged the view. It does so once it has applied all earlier write-sets, which
+    /// can be long after the view was formed.
+    pub(crate) fn is_dated_late(&self) -> bool {
+        self.view == (None, None)
+    }
+
     /// Returns the seqno before the first write-set of this component, if it is known.
     pub fn seqno_before_writes(&self) -> Option<i64> {
         Some(self.first_seqno?.saturating_add(i64::from(self.view_takes_seqno)))

@@ -22,7 +22,9 @@ use galera_rca_text::printable::printable;
 use galera_rca_text::timestamp::ReportTimestamp;
 
 use super::candidate::{candidate_from_logs, node_name, proven_position};
-use super::split_brain::{lost_vote_refusal, suspected_split_refusals, unverified_data_refusal};
+use super::split_brain::{
+    ahead_of_last_member_refusal, lost_vote_refusal, suspected_split_refusals, unverified_data_refusal,
+};
 use super::{BootstrapCandidate, BootstrapEvidence, DuplicateInput, ProvenPosition, Refusal};
 use galera_rca_model::platform::{detect_platform, platform_of_container};
 
@@ -215,6 +217,9 @@ pub fn gather_evidence(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>) -
         if sides.is_empty() { suspected_split_refusals(&candidates, model, &last_sightings) } else { Vec::new() };
     divergence_refusals.extend(candidates.iter().filter_map(lost_vote_refusal));
     divergence_refusals.extend(unverified_data_refusal(&candidates));
+    if sides.is_empty() && divergence_refusals.is_empty() {
+        divergence_refusals.extend(ahead_of_last_member_refusal(&candidates, model, &last_members));
+    }
     let exempt =
         arbitrators.iter().chain(inputs.excluded_nodes).filter(|name| !nodes.iter().any(|node| node.name == **name));
     BootstrapEvidence {

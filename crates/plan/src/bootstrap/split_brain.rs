@@ -1,10 +1,11 @@
 //! Writes the refusals for data that may have diverged. The model's history of the data decides whether it has.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::history::splits::{StoppedNode, unexplained_lead};
-use galera_rca_model::cluster::history::{NodeData, Reason};
+use galera_rca_model::cluster::history::{NodeData, Reason, Standing};
+use galera_rca_model::cluster::positions::FinalPosition;
 use galera_rca_model::cluster::sightings::PeerSighting;
 use galera_rca_text::quote::node_argument;
 
@@ -34,6 +35,33 @@ pub(crate) fn suspected_split_refusals(
         ));
     }
     refusals
+}
+
+/// Returns a refusal if a node is ahead of the last member of a primary component, and no log shows how it got there. It
+/// must have run in another component, so its higher seqno does not include the transactions of that member.
+pub(crate) fn ahead_of_last_member_refusal(
+    candidates: &[StoppedNode<'_>],
+    model: &ClusterModel<'_>,
+    last_members: &BTreeSet<String>,
+) -> Option<Refusal> {
+    let is_unexplained =
+        |node: &&StoppedNode<'_>| node.data.is_none_or(|data| matches!(data.standing, Standing::Unknown));
+    for last in candidates.iter().filter(|candidate| last_members.contains(candidate.name)) {
+        let (FinalPosition { at_shutdown: Some(stop), .. }, name) = (model.final_position(last.logs), last.name) else {
+            continue;
+        };
+        let is_ahead = |node: &&StoppedNode<'_>| {
+            node.position.as_ref().is_some_and(|own| own.uuid == stop.gtid.uuid && own.seqno > stop.gtid.seqno)
+        };
+        let others = candidates.iter().filter(|node| node.name != name);
+        if let Some(StoppedNode { name: ahead, .. }) = others.filter(is_unexplained).find(is_ahead) {
+            return Some(Refusal::new(
+                format!("{ahead} is ahead of {name}, which was the last member, so the cluster may have split"),
+                format!("the complete logs of {ahead} and {name}, including rotated files"),
+            ));
+        }
+    }
+    None
 }
 
 /// Returns a refusal if several nodes were members under the all-zero UUID, and have not received an SST from one node

@@ -176,11 +176,13 @@ impl<'a> FindingBuilder<'a> {
             (severity, resolved) = (Severity::Info, resolved.or(end));
         }
         let has_consequences = group.recent.iter().any(|&id| !self.folded[id].is_empty());
-        let has_failed_consequence = group.recent.iter().flat_map(|&id| &self.folded[id]).any(|&id| {
-            self.table.rule(rule_matches[id].rule).is_some_and(|other| other.rule.severity >= Severity::Error)
+        let has_done_harm = group.recent.iter().flat_map(|&id| &self.folded[id]).any(|&id| {
+            self.table
+                .rule(rule_matches[id].rule)
+                .is_some_and(|other| other.rule.severity >= Severity::Error || other.rule.transfer)
         });
-        // A pause that is over and has harmed nothing is the normal course of a backup.
-        if rule.resolved_by == Some(ResolvedBy::Resume) && resolved.is_some() && !has_failed_consequence {
+        // A pause that is over, and has neither caused an error nor delayed a joiner, is the normal course of a backup.
+        if rule.resolved_by == Some(ResolvedBy::Resume) && resolved.is_some() && !has_done_harm {
             severity = Severity::Info;
         }
         let mut latest = self.period_with_consequences(&group.recent, rule);

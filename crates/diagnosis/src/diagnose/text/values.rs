@@ -3,6 +3,8 @@
 //! Values come from the captures of the matched lines, from node names and roles, and from facts that the logs show
 //! about each node, such as its data directory. An unknown value is `None`.
 
+use std::path::Path;
+
 use std::collections::BTreeSet;
 
 use galera_rca_document::node_names::NodeNames;
@@ -57,6 +59,12 @@ impl Placeholders for MatchPlaceholders<'_> {
                 Some((option.to_owned(), CaptureType::Text))
             }
             "log" => Some((self.log_file(log?)?, CaptureType::Path)),
+            "write_directory" => {
+                // The server logs the paths within its data directory as relative ones.
+                let file = self.typed_capture("path").filter(|(path, _)| path.starts_with('/'));
+                let directory = file.and_then(|(path, _)| Some(Path::new(&path).parent()?.to_str()?.to_owned()));
+                directory.map(|path| (path, CaptureType::Path)).or_else(|| self.get("datadir", log))
+            }
             "release" => Some((self.running_versions()?.server()?.to_string(), CaptureType::Word)),
             "donor_release" => Some((self.running_versions()?.donor()?.to_string(), CaptureType::Word)),
             _ => self.typed_capture(name).or_else(|| match name {

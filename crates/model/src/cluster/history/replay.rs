@@ -339,7 +339,8 @@ impl<'m, 'a> Replay<'m, 'a> {
         let (line, log) = (view.line, &self.model.logs[view.line.log]);
         let names: Vec<&'a str> =
             view.members.iter().filter_map(|member| self.model.name_of_id(log, &member.uuid)).collect();
-        if names.len() < view.size {
+        // A member whose name is that of another one cannot be told from it.
+        if BTreeSet::from_iter(&names).len() < view.size {
             self.doubts.insert(Doubt::UnknownMembers);
         }
         for name in names {

@@ -21,6 +21,22 @@ impl ClusterModel<'_> {
             || self.was_last_data_node(node.log.as_slice())
     }
 
+    /// Returns `false` if the node's log lacks the lines that would show what happened to its data, so that it proves no
+    /// more than a missing log.
+    fn is_data_covered(&self, node: &NodeHistory<'_>, data: Option<&NodeData>) -> bool {
+        let Some(log) = self.log_of(node).filter(|log| log.is_member()) else { return true };
+        let first_run =
+            log.processes.iter().find(|process| !process.is_auxiliary() && process.availability.last().is_some());
+        if log.dropped_processes > 0 || first_run.is_some_and(|process| process.start_seen) {
+            return true;
+        }
+        // A log that begins during a join lacks the position that the join has replaced.
+        let first_state = first_run.and_then(|process| process.availability.changes.first());
+        let begins_in_join = first_state.is_some_and(|change| change.state == OperationalState::Joining);
+        let is_compared = data.is_some_and(|data| data.is_member || !matches!(data.standing, Standing::Unknown));
+        (is_compared || self.begins_with_departure(node)) && !begins_in_join && !self.begins_after_departure(node)
+    }
+
     fn ends_with_recovery(&self, node: &NodeHistory<'_>) -> bool {
         node.log.is_some_and(|log| self.server_runs(log).ends_with_recovery)
     }
@@ -50,7 +66,9 @@ impl ClusterModel<'_> {
         for name in replaced {
             history.add_doubt(Doubt::UnknownPosition(name));
         }
-        for node in self.unseen_split_sides(cluster) {
+        let is_uncovered = |node: &&NodeHistory<'_>| !self.is_data_covered(node, history.node(node.name));
+        let uncovered = Vec::from_iter(self.data_nodes_of(cluster).filter(is_uncovered));
+        for node in uncovered.into_iter().chain(self.unseen_split_sides(cluster)) {
             history.add_doubt(Doubt::MissingLog(node.name.to_owned()));
         }
         let (members, others): (Vec<_>, Vec<_>) = self.data_nodes_of(cluster).partition(|node| node.is_serving());
@@ -96,8 +114,9 @@ impl DataHistory {
     }
 
     /// Adds a doubt, unless there is one about the same node.
-    fn add_doubt(&mut self, doubt: Doubt) {
-        if self.doubts.iter().all(|known| known.node() != doubt.node()) {
+    pub(super) fn add_doubt(&mut self, doubt: Doubt) {
+        let is_same = |known: &Doubt| *known == doubt || (known.node().is_some() && known.node() == doubt.node());
+        if !self.doubts.iter().any(is_same) {
             self.doubts.push(doubt);
             self.doubts.sort();
         }
