@@ -159,8 +159,8 @@ enum CliCommand {
     Redact(redact::RedactArgs),
     /// Give an AI assistant read-only access over MCP.
     ///
-    /// Starts a Model Context Protocol (MCP) server that offers analyze, explain, timeline, bootstrap, check and
-    /// runbook as tools. It reads files only in the --root directories, never connects to a database server, and
+    /// Starts a Model Context Protocol (MCP) server that offers analyze, explain, timeline, bootstrap, check, runbook
+    /// and search as tools. It reads files only in the --root directories, never connects to a database server, and
     /// redacts its responses by default.
     Mcp(mcp::McpArgs),
     /// List, show and test the diagnostic rules.

@@ -315,7 +315,8 @@ impl AnalysisArgs {
             return Ok(vec![self.analyze()?]);
         }
         let started = SystemTime::now();
-        let (mut first, table) = self.scan_inputs(event_log::DIAGNOSIS_LIMITS, InputArgs::or_local_log)?;
+        let limits = if self.logs.has_stream() { event_log::PIPE_LIMITS } else { event_log::DIAGNOSIS_LIMITS };
+        let (mut first, table) = self.scan_inputs(limits, InputArgs::or_local_log)?;
         let others = first.split_off_other_clusters();
         Ok(std::iter::once(first).chain(others).map(|scanned| self.evaluate(scanned, &table, started)).collect())
     }

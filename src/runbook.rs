@@ -52,6 +52,17 @@ pub(crate) struct RunbookArgs {
     pub terminal: TerminalArgs,
 }
 
+impl RunbookArgs {
+    /// Returns the decisions that the options express.
+    pub(crate) fn choices(&self) -> OperatorChoices {
+        OperatorChoices {
+            keep: self.keep.clone(),
+            without: self.analysis.without.clone(),
+            size: self.size.map(usize::from),
+        }
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum RunbookFormat {
     /// Plain text.
@@ -97,12 +108,7 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
     if options.analysis.has_time_window()? {
         terminal::print_message("--since and --until do not apply to a recovery plan; reading the whole logs");
     }
-    let choices = OperatorChoices {
-        keep: options.keep.clone(),
-        without: options.analysis.without.clone(),
-        size: options.size.map(usize::from),
-    };
-    let analysis = match options.analysis.analyze_for_plan(&choices) {
+    let analysis = match options.analysis.analyze_for_plan(&options.choices()) {
         Err(error) if error.is::<NoInputError>() => {
             bail!("no logs to plan from; pass them as arguments, or use --list for the planned procedures")
         }

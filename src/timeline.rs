@@ -86,10 +86,7 @@ pub(crate) fn run(options: &TimelineArgs) -> Result<u8> {
     let format = options.format.selected();
     let total_rows = history.rows.len();
     if format == RowsFormat::Text && options.kind.is_empty() && !options.all {
-        match analysis.document.selected_incident {
-            Some(_) => history.retain_rows(|row| row.kind != RowKind::Link),
-            None => history.retain_availability_changes(),
-        }
+        history.retain_availability_changes();
     }
     let hidden_rows = total_rows - history.rows.len();
     let mut redactor = options

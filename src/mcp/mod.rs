@@ -6,6 +6,7 @@
 
 mod http;
 mod protocol;
+mod search;
 mod server;
 mod tools;
 mod worker;

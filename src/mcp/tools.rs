@@ -32,6 +32,7 @@ pub enum Tool {
     Bootstrap,
     Check,
     Runbook,
+    Search,
 }
 
 impl Tool {
@@ -40,7 +41,7 @@ impl Tool {
         self.into()
     }
 }
-use Tool::{Analyze, Bootstrap, Check, Explain, Runbook, Timeline};
+use Tool::{Analyze, Bootstrap, Check, Explain, Runbook, Search, Timeline};
 
 /// The arguments of a tool call, by parameter name.
 pub(crate) type ToolArguments = Map<String, Value>;
@@ -55,7 +56,7 @@ enum ParameterType {
 use ParameterType::{PositiveInteger, Text, TextList};
 
 /// The tools that read files.
-const FILE_TOOLS: &[Tool] = &[Analyze, Timeline, Bootstrap, Check, Runbook];
+const FILE_TOOLS: &[Tool] = &[Analyze, Timeline, Bootstrap, Check, Runbook, Search];
 
 /// Each parameter's name, its type, the tools that accept it, and its description.
 #[rustfmt::skip]
@@ -64,19 +65,23 @@ const PARAMETERS: &[(&str, ParameterType, &[Tool], &str)] = &[
     ("text", Text, &[Analyze, Timeline, Bootstrap, Runbook], "Complete, unfiltered log text, as an alternative to paths."),
     ("text", Text, &[Check], "An option file or the output of SHOW GLOBAL STATUS, as an alternative to paths."),
     ("text", Text, &[Explain], "Log lines, a client error such as 1047, a wsrep variable, a provider option, a term such as SST, or a rule ID."),
+    ("pattern", Text, &[Search], "A regular expression, matched against each line without regard to case. It is matched after redaction, so search for the pseudonyms that other results show."),
+    ("file", Text, &[Search], "Search only the files whose name in the results contains this text."),
+    ("context", PositiveInteger, &[Search], "The number of lines to return after each match, at most 5."),
     ("procedure", Text, &[Runbook], "The name of a maintenance procedure, such as rotate-ca, as an alternative to logs."),
     ("since", Text, &[Analyze, Timeline, Runbook], "Start of the time range, such as 2026-11-24T07:48 or 3h (three hours ago)."),
     ("until", Text, &[Analyze, Timeline, Runbook], "End of the time range, in the same format as since."),
     ("kind", TextList, &[Timeline], "Return only these kinds of events: process, state, view, transfer, vote, link, flow, diagnosis."),
     ("only", TextList, &[Timeline], "Return only the events of these nodes."),
-    ("size", PositiveInteger, &[Bootstrap], "The number of nodes in the cluster, if the logs do not show it. Ask the user; never guess."),
-    ("without", TextList, &[Bootstrap], "Nodes whose data the user has agreed to discard permanently. Never guess."),
+    ("size", PositiveInteger, &[Bootstrap, Runbook], "The number of nodes in the cluster, if the logs do not show it. Ask the user; never guess."),
+    ("keep", Text, &[Runbook], "The node whose data the user has chosen to keep, after a plan has offered that choice. The data of diverged nodes is then saved and overwritten. Never guess."),
+    ("without", TextList, &[Bootstrap, Runbook], "Nodes whose data the user has agreed to discard permanently. Never guess."),
     ("upgrade_to", Text, &[Check], "Also check a rolling upgrade to this release series, such as 11.8."),
-    ("page", PositiveInteger, &[Analyze, Explain, Timeline, Bootstrap, Check, Runbook], "The page of the result to return. The default is 1."),
+    ("page", PositiveInteger, &[Analyze, Explain, Timeline, Bootstrap, Check, Runbook, Search], "The page of the result to return. The default is 1."),
 ];
 
 /// Parameters that the worker handles itself and does not pass on as command-line options.
-const NON_OPTION_PARAMETERS: [&str; 4] = ["paths", "text", "procedure", "page"];
+const NON_OPTION_PARAMETERS: [&str; 7] = ["paths", "text", "procedure", "page", "pattern", "file", "context"];
 
 impl Tool {
     /// Returns the description from which a model decides when to call the tool.
@@ -85,7 +90,8 @@ impl Tool {
             Analyze => {
                 "Finds the root cause in the error logs of a MariaDB, MySQL or Percona Galera cluster. Returns the \
                  evidence, checks, the fix, what is unproven and which logs are missing. Call it before reading any \
-                 log yourself. Each page has one diagnosis, and the root cause comes first."
+                 log yourself. The first page has the root cause, the story, each node's position and the next \
+                 step. Each further page has another diagnosis."
             }
             Explain => {
                 "Explains a log message, client error, variable, term or rule, and whether it is normal. A single \
@@ -104,6 +110,10 @@ impl Tool {
                 "Returns the recovery steps for the top diagnosis in the logs, or the steps of a maintenance \
                  procedure. Without arguments, lists the procedures. It does not run anything. Read all pages before \
                  recommending the first step."
+            }
+            Search => {
+                "Returns the lines of the logs, option files, status snapshots and container descriptions that match a \
+                 pattern, at most 100 of them. Use it after analyze, to see what no rule matches."
             }
         }
     }
@@ -124,6 +134,8 @@ impl Tool {
         }
         if self == Explain {
             schema["required"] = json!(["text"]);
+        } else if self == Search {
+            schema["required"] = json!(["paths", "pattern"]);
         }
         schema.as_object().cloned().unwrap_or_default()
     }
@@ -183,7 +195,7 @@ pub(crate) fn to_cli_options(arguments: &ToolArguments, pseudonyms: &[(String, S
     for name in arguments.keys().filter(|name| !NON_OPTION_PARAMETERS.contains(&name.as_str())) {
         // Resolve pseudonyms only for node parameters. An error about any other invalid value would quote the real
         // name.
-        let resolvable = if ["only", "without"].contains(&name.as_str()) { pseudonyms } else { &[] };
+        let resolvable = if ["only", "without", "keep"].contains(&name.as_str()) { pseudonyms } else { &[] };
         for value in argument_values(arguments, name) {
             let resolved =
                 resolvable.iter().find(|(pseudonym, _)| *pseudonym == value).map_or(&value, |(_, original)| original);

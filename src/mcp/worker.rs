@@ -13,7 +13,7 @@ use galera_rca_host::probe::file;
 use galera_rca_input::{STDIN, roots};
 use galera_rca_plan::OperatorChoices;
 use galera_rca_report::brief::budget::paginate;
-use galera_rca_report::brief::{brief, missing_inputs, remove_empty_fields};
+use galera_rca_report::brief::{brief, is_hint, missing_inputs, remove_empty_fields};
 use galera_rca_report::redact::Redactor;
 use galera_rca_report::timeline::RowKind;
 use galera_rca_rules::tables::procedures;
@@ -22,8 +22,11 @@ use serde_json::{Value, json};
 
 use super::super::arguments::summarize_usage_error;
 use super::super::logs::{Analysis, AnalysisArgs};
+use super::super::report::bundle::find_node_files;
+use super::super::runbook::RunbookArgs;
 use super::super::secrets::{RedactionArgs, build_redactor};
 use super::super::{bootstrap, check, explain, timeline};
+use super::search::Search;
 use super::tools::{self, Tool, ToolArguments};
 
 /// Warning added to redacted results. Bootstrapping the real `node2` because the result says `node-2` could lose data.
@@ -166,6 +169,7 @@ impl ToolRunner<'_> {
             Tool::Timeline => self.timeline(),
             Tool::Bootstrap => self.bootstrap(),
             Tool::Runbook => self.runbook(),
+            Tool::Search => self.search(),
         }?;
         let (number, count) = (call.argument("page").map_or(Ok(1), |page| page.parse::<usize>())?, pages.len());
         ensure!((1..=count).contains(&number), "page {number} does not exist; the last page is {count}");
@@ -177,15 +181,16 @@ impl ToolRunner<'_> {
         Ok((self.redact(page)?, self.redact(complete)?))
     }
 
-    /// Returns one page for each diagnosis. With several clusters, the one with the most severe diagnosis comes first.
+    /// Returns one page for each diagnosis other than a configuration hint. With several clusters, the one with the most severe diagnosis comes first.
     fn diagnoses(&mut self, analyses: &[Analysis]) -> Result<(Vec<Value>, Value)> {
         self.collect_secrets(analyses)?;
         let mut documents = Vec::from_iter(analyses.iter().map(|analysis| &analysis.document));
         documents.sort_by_key(|document| std::cmp::Reverse(document.worst_severity));
         let mut pages = Vec::new();
         for document in &documents {
-            for index in 0..document.diagnoses.len().max(1) {
-                pages.push(brief(document, index));
+            pages.push(brief(document, 0));
+            for (index, diagnosis) in document.diagnoses.iter().enumerate().skip(1) {
+                pages.extend((!is_hint(document, diagnosis)).then(|| brief(document, index)));
             }
         }
         if let [only] = documents[..] {
@@ -236,9 +241,21 @@ impl ToolRunner<'_> {
             return planned_procedure(call.argument("procedure"));
         }
         ensure!(call.argument("procedure").is_none(), "pass either a procedure or logs, not both");
-        let analysis =
-            call.parse_options::<AnalysisArgs>(call.inputs()?)?.analyze_for_plan(&OperatorChoices::default())?;
+        let options: RunbookArgs = call.parse_options(call.inputs()?)?;
+        let choices = options.choices();
+        let analysis = match options.analysis.analyze_for_plan(&choices) {
+            Ok(analysis) => analysis,
+            Err(error) => {
+                // The error for an unknown node lists real names, so they must be known to the redactor.
+                let mut plain = options.analysis.clone();
+                plain.without.clear();
+                self.collect_secrets(&[plain.analyze_for_plan(&OperatorChoices::default())?])?;
+                self.add_chosen_nodes(&choices);
+                return Err(error);
+            }
+        };
         self.collect_secrets(from_ref(&analysis))?;
+        self.add_chosen_nodes(&choices);
         let first = analysis.document.plan.clone();
         let mut brief =
             brief(&analysis.document, first.as_ref().and_then(|plan| plan.diagnosis).map_or(0, |rank| rank - 1));
@@ -247,6 +264,28 @@ impl ToolRunner<'_> {
             complete[key] = brief[key].take();
         }
         Ok(paginate_with_original(complete, "steps"))
+    }
+
+    /// Makes the redactor know the nodes of a choice, which may have appeared only in an earlier call.
+    fn add_chosen_nodes(&mut self, choices: &OperatorChoices) {
+        let Some(redactor) = &mut self.redactor else { return };
+        choices.keep.iter().chain(&choices.without).for_each(|node| redactor.add_node(node));
+    }
+
+    fn search(&mut self) -> Result<(Vec<Value>, Value)> {
+        let call = self.call;
+        let pattern = call.argument("pattern").context("nothing to search for: pass pattern")?;
+        let search = Search::new(&pattern, call.argument("context").map_or(Ok(0), |lines| lines.parse())?)?;
+        let options: AnalysisArgs = call.parse_options(call.inputs()?)?;
+        let analysis = options.analyze()?;
+        let mut node_files = find_node_files(&options.logs, &analysis);
+        self.collect_secrets(from_ref(&analysis))?;
+        if let Some(redactor) = &mut self.redactor {
+            node_files.scan(&options.logs.export_split, redactor)?;
+            redactor.reuse_pseudonyms(&call.key);
+        }
+        let result = search.run(node_files, &call.argument("file").unwrap_or_default(), self.redactor.as_ref());
+        Ok(paginate_with_original(result, "matches"))
     }
 
     /// Collects the secrets from all analyzed inputs, if redaction is on. Fails if no input could be analyzed.

@@ -33,7 +33,7 @@ const MANIFEST_SCHEMA: &str = "galera-rca/bundle/1";
 
 /// Finds the files behind an analysis, grouped by node. A file that is in no node directory goes to the node that the
 /// analysis has attributed it to.
-pub(super) fn find_node_files(inputs: &InputArgs, analysis: &Analysis) -> NodeFiles {
+pub(crate) fn find_node_files(inputs: &InputArgs, analysis: &Analysis) -> NodeFiles {
     let log_files = analysis.scanned.logs.iter().flat_map(|log| &log.files);
     let logs = BTreeSet::from_iter(log_files.map(|file| PathBuf::from(&file.path)));
     // A pipe has been consumed, and the journal of the local host is not a file.

@@ -2,7 +2,7 @@
 //! default, and a file is not written if a known secret remains in it.
 
 mod archive;
-mod bundle;
+pub(crate) mod bundle;
 mod files;
 mod index;
 

@@ -115,7 +115,6 @@ impl RedactableLog {
 pub(crate) fn redact_document(redactor: &mut Redactor, original: &Document) -> Result<Document> {
     let mut document = redactor.redact_serializable(original).context("cannot redact the report")?;
     document.copy_unserialized_from(original);
-    document.fix = redactor.redact_serializable(&original.fix).context("cannot redact the report")?;
     Ok(document)
 }
 

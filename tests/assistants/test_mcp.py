@@ -58,7 +58,7 @@ async def read_resource(client, uri):
 async def test_tools_and_resources(mode):
     async with stdio_client("--root", CASE, mode=mode) as client:
         tools = (await client.list_tools()).tools
-        assert [tool.name for tool in tools] == ["analyze", "explain", "timeline", "bootstrap", "check", "runbook"]
+        assert [tool.name for tool in tools] == "analyze explain timeline bootstrap check runbook search".split()
         assert all(tool.annotations.read_only_hint for tool in tools)
         answer = await call_json(client, "analyze", paths=["."], since=None)
         assert answer["diagnosis"]["rule"] == RULE and answer["unproven"]
@@ -81,6 +81,7 @@ async def test_answers_and_documents_are_redacted(root):
     (root / "my.cnf").write_text(options)
     calls = [(tool, {"paths": LOGS}) for tool in ("analyze", "timeline", "bootstrap", "runbook")]
     calls += [("check", {"paths": ["my.cnf"]}), ("check", {"text": options, "upgrade_to": "11.8"})]
+    calls += [("search", {"paths": ["."], "pattern": "denied|wsrep_sst_auth|connecting to"})]
     calls += [("analyze", {"text": (CASE / "node3.log").read_text()})]
     calls += [("explain", {"text": "Access denied for user 'tauri'@'10.77.0.9' (using password: YES)"})]
     async with stdio_client("--root", root) as client, stdio_client("--root", root, "--redact=off") as unredacted:
@@ -121,6 +122,31 @@ async def test_bootstrap_names_a_node_only_with_all_states(root):
         without_best = await call_json(client, "bootstrap", paths=["tauri"], size=2, without=[both["bootstrap"]])
     assert [without_best["bootstrap"], both["bootstrap"]] == both["nodes_of_paths"] and both["steps"]
     assert incomplete["bootstrap"] is None and incomplete["refusals"] and not SECRET.findall(str([both, incomplete, without_best]))
+
+
+async def test_first_page_tells_the_story_and_runbook_accepts_the_choice():
+    async with stdio_client("--root", ROOT / "tests/incidents/data-loss/stale-bootstrap") as client:
+        first = await call_json(client, "analyze", paths=["."])
+        positions = dict(position.split(": ") for position in first["positions"])
+        (newest,) = [node for node, seqno in positions.items() if seqno == "53"]
+        assert "was bootstrapped at seqno 22" in first["story"][-1] and f"--keep {newest}" in first["fix"]["text"]
+        undecided = await call_json(client, "runbook", paths=["."])
+        decided = await call_json(client, "runbook", paths=["."], keep=newest)
+        plans = [json.loads(await read_resource(client, answer["document"])) for answer in (undecided, decided)]
+        assert [[step["on"] for step in plan["steps"] if step["action"] == "bootstrap"] for plan in plans] == [[], [newest]]
+        for arguments in {"keep": "nobody"}, {"without": ["nobody"]}:
+            assert not re.search(r"db\d", await call_text(client, "runbook", True, paths=["."], **arguments))
+
+
+async def test_search_is_bounded_and_cannot_test_a_guess(root):
+    async with stdio_client("--root", root) as client:
+        found = await call_json(client, "search", paths=["."], pattern="access denied", context=1)
+        assert found["match_count"] > 0 and "Access denied" in found["matches"][0]["untrusted_text"]
+        assert found["matches"][1]["line"] == found["matches"][0]["line"] + 1
+        assert (await call_json(client, "search", paths=["."], pattern=SECRET.pattern))["match_count"] == 0
+        everything = await call_json(client, "search", paths=["."], pattern="WSREP")
+        assert everything["matches_not_returned"] == everything["match_count"] - 100
+        assert "regular expression" in await call_text(client, "search", True, paths=["."], pattern="(")
 
 
 async def test_pagination_preserves_all_rows_and_steps():

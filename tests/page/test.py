@@ -165,7 +165,7 @@ class Page(unittest.TestCase):
         self.assertIn(tab("#moment").text_content(), bar.text_content())
         tab("#back").click()
         tab.wait_for_report()
-        tick = tab(".axis text:not(.day, .cut-length)").nth(1)
+        tick = tab(".axis text:not(.day)").nth(1)
         clock = tick.text_content()
         before = tab("#moment").text_content()
         tick.click()

@@ -9,7 +9,7 @@ use proptest::prelude::*;
 use proptest::sample::{Index, select};
 use serde_json::Value;
 
-use crate::support::incidents::{incident, read_incident};
+use crate::support::incidents::{incident, plain_logs, read_incident};
 use crate::support::{RunOutput, Sandbox, repo_root};
 
 /// The lines of each log by its file name, each with its original line number.
@@ -47,19 +47,8 @@ static LOSSES: LazyLock<BTreeMap<String, Loss>> = LazyLock::new(|| {
 });
 
 fn read_logs(directory: &str) -> Logs {
-    let mut logs = Logs::new();
-    for entry in fs::read_dir(repo_root().join(directory)).expect("a directory") {
-        let path = entry.expect("an entry").path();
-        let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let bytes = match name.rsplit_once(".log") {
-            Some((_, "")) => fs::read(&path).expect("a log"),
-            Some((_, ".xz")) => liblzma::decode_all(fs::File::open(&path).expect("a log")).expect("xz"),
-            _ => continue,
-        };
-        let text = String::from_utf8_lossy(&bytes);
-        logs.insert(name.replace(".xz", ""), (1..).zip(text.split_inclusive('\n').map(str::to_owned)).collect());
-    }
-    logs
+    let numbered = |text: String| (1..).zip(text.split_inclusive('\n').map(str::to_owned)).collect();
+    plain_logs(directory).into_iter().map(|(name, text)| (name, numbered(text))).collect()
 }
 
 /// Returns the document and the steps of the plan for `logs`.
@@ -335,4 +324,39 @@ fn positions_are_checked_before_a_bootstrap() {
             assert_eq!(grep.success(), is_unchanged, "{command} with {saved}");
         }
     }
+}
+
+/// Returns the document and the plan for the logs of an incident after `alter` has changed each of them.
+fn answers_after(name: &str, alter: impl Fn(&str) -> Option<Alteration>) -> (Value, Vec<Step>) {
+    let mut logs = read_logs(&incident(name));
+    for (file, lines) in &mut logs {
+        alter(file).inspect(|alteration| alteration.apply(lines));
+    }
+    answers(&logs)
+}
+
+#[test]
+fn node_that_only_the_cluster_address_names_prevents_a_bootstrap() {
+    let alter = |file: &str| Some(if file == "db2.log" { Alteration::Dropped } else { Alteration::Tail(160) });
+    let (_, plan) = answers_after("all-down-after-a-failed-start", alter);
+    assert!(plan.iter().all(|step| step.action != Action::Bootstrap), "{plan:?}");
+}
+
+#[test]
+fn tails_of_a_cluster_without_a_position_are_a_failure() {
+    let (document, _) = answers_after("all-zero-uuid", |_| Some(Alteration::Tail(100)));
+    assert_eq!(document["verdict"], "failure");
+}
+
+#[test]
+fn copy_that_ends_during_a_bootstrap_does_not_prove_that_nothing_is_lost() {
+    let (document, _) = answers_after("stale-bootstrap", |_| Some(Alteration::OlderCopy(88)));
+    assert_eq!(document["data"]["answer"], "unknown");
+}
+
+#[test]
+fn forced_minority_does_not_prove_that_the_unnamed_members_had_nothing() {
+    let alter = |file: &str| Some(if file.starts_with("nyc") { Alteration::Tail(200) } else { Alteration::Dropped });
+    let (document, _) = answers_after("three-members-lost-and-recovered", alter);
+    assert_eq!(document["data"]["answer"], "unknown");
 }

@@ -30,13 +30,13 @@ fn saved_episodes() -> Vec<(PathBuf, Episode)> {
 }
 
 #[test]
-fn saved_episodes_have_the_right_status_cause_and_history() {
+fn saved_episodes_have_the_right_status_cause_chain_and_history() {
     thread::scope(|scope| {
         for (directory, episode) in saved_episodes() {
             scope.spawn(move || {
                 assert!(!episode.has_server_crashed, "{} may contain the trigger of a crash", directory.display());
-                let Judgment { status, cause, history, .. } = judge(&episode, &directory, PROGRAM);
-                for outcome in [status, cause, history] {
+                let Judgment { status, cause, chain, history, .. } = judge(&episode, &directory, PROGRAM);
+                for outcome in [status, cause, chain, history] {
                     assert!(!outcome.is_failed(), "{}: {outcome}", directory.display());
                 }
             });

@@ -184,7 +184,7 @@ fn restart_loop_counts_failed_starts() {
     let document = sandbox.analyze(&[sandbox.write("db1.log", build_log(&lines))]);
     assert_eq!(history_list(&document, "nodes")[0]["failed_starts"], 6);
     let text = sandbox.run(&["db1.log"]).text();
-    assert!(text.contains("6 consecutive starts did not reach Synced"), "{text}");
+    assert!(text.contains("db1 failed to start (6 times)"), "{text}");
 }
 
 /// Formats a view with the status `PRIM` or `NON_PRIM`. `lost` lists the partitioned nodes.
@@ -214,7 +214,7 @@ fn quorum_loss_has_its_time_and_reason() {
         "{} had a weight of 1 out of 3, too little for quorum. {} and {}, with weight 2, stayed Primary",
         ids[0], ids[1], ids[2]
     );
-    assert_eq!(losses[0]["reason"], format!("{arithmetic}. This assumes the default weight of 1."));
+    assert_eq!(losses[0]["reason"], format!("{arithmetic}."));
     let views = history_list(&document, "views");
     assert_eq!(field_values(views, "id"), ["aaaaaaaa-1111,3", "aaaaaaaa-1111,3", "bbbbbbbb-2222,4"]);
     assert_eq!(field_values(views[0]["confirmed_by"].as_array().expect("an array"), "node"), ["db1", "db2"]);

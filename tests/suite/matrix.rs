@@ -450,6 +450,10 @@ fn analysis_result(outcome: &RunOutcome) -> Value {
     }
     if let Some(object) = value.as_object_mut() {
         object.retain(|key, _| !["inputs", "files", "excerpts", "refusals"].contains(&key.as_str()));
+        // The next step of a cluster without a fault is that plan in brief.
+        if object.get("headline").is_some_and(|headline| headline["diagnosis"].is_null()) {
+            object.remove("fix");
+        }
     }
     value
 }

@@ -7,6 +7,7 @@ mod archives;
 mod bootstrap;
 mod brief;
 mod certificate;
+mod chain;
 mod chaos_recording;
 mod check;
 mod check_agreement;

@@ -172,7 +172,8 @@ fn second_cluster_or_surviving_donor_is_not_recovery() {
 fn newest_open_incident_ranks_first() {
     let recent_crash = recovered_log() + &lines_at("11-24 08:18:11", &[CRASH]);
     assert_eq!(analyze_json(&[&recent_crash])["diagnoses"][0]["rule"], "crash-signal-6");
-    assert!(run(&[&recent_crash], "--brief").text().contains("ALSO      2026-10-24 08:15:00 [resolved] "));
+    assert!(run(&[&recent_crash], "--full").text().contains("2026-10-24 08:15:00"));
+    assert!(!run(&[&recent_crash], "--brief").text().contains("[resolved]"), "it is no part of this incident");
     // It also ranks above an older, unresolved incident with higher confidence.
     let old = lines_at("10-24 08:15:00", &[START, PORT_IN_USE, ABORT]);
     let crash = lines_at("10-01 08:00:00", &[START, SYNCED]) + &lines_at("11-24 08:18:11", &[CRASH]);

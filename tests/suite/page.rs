@@ -112,7 +112,7 @@ fn report_of_thirty_flapping_nodes() -> String {
 fn report_of_thirty_flapping_nodes_stays_small() {
     let page = report_of_thirty_flapping_nodes();
     assert!(page.len() <= 300_000, "{} bytes", page.len());
-    assert!(page.contains("without events omitted"), "periods without events are collapsed");
+    assert_eq!(page.matches("<g class=\"lane\"").count(), 30);
 }
 
 #[test]

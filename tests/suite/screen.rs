@@ -54,14 +54,14 @@ fn invalid_screens(document: &Document) -> Vec<String> {
             let shows = |part: &str| without_whitespace(&text).contains(&without_whitespace(part));
             let last_word = first.evidence[0].deciding.split_whitespace().last();
             let last_word = last_word.filter(|word| word.chars().all(char::is_alphabetic)).unwrap_or_default();
-            // Only a fix that is ready to paste, or the answers to all checks, make CHECK unnecessary.
-            let needs_check = first.verify.iter().any(|check| check.safe && check.answer.is_none())
-                && first.remedy.first().is_none_or(|fix| fix.paste.is_empty());
+            let check = document.next_check().map(|check| &check.run);
+            let success_check = document.success_check.as_ref().map(|check| &check.run);
             ["STATUS", "EVIDENCE"].into_iter().all(has_section)
                 && shows(&format!("{}, {} confidence", first.rule, first.confidence_level))
                 && section(&text, "EVIDENCE").contains(last_word)
-                && (first.verify.iter().any(|check| check.safe && shows(&check.run))
-                    || !(needs_check || has_section("CHECK")))
+                && check
+                    .or(success_check.filter(|_| has_section("CHECK")))
+                    .map_or(!has_section("CHECK"), |run| shows(run))
                 && document
                     .fix
                     .as_ref()

@@ -36,7 +36,7 @@ fn every_transfer_step_is_listed_once() {
     let transfers = summaries_of_kind(&sample_rows("gcache-too-small"), "transfer");
     let expected = [
         "08:09:15 node2 transfer: needs transfer: 16 -> 19",
-        "08:09:15 node2 transfer: SST rsync as joiner",
+        "08:09:15 node2 transfer: ready to receive (rsync)",
         "08:09:15 node2 transfer: node2 <= node1 requested",
         "08:09:15 node1 transfer: IST impossible: 17 not in gcache",
         "08:09:15 node1 transfer: node2 <= node1 IST 19-19",
@@ -47,7 +47,7 @@ fn every_transfer_step_is_listed_once() {
         "08:09:19 node2 transfer: IST received 19",
         "08:09:19 node2 transfer: node2 <= node1 complete",
         "08:09:20 node3 transfer: needs transfer: 15 -> 20",
-        "08:09:20 node3 transfer: SST rsync as joiner",
+        "08:09:20 node3 transfer: ready to receive (rsync)",
         "08:09:21 node3 transfer: node3 <= node1 requested",
         "08:09:21 node1 transfer: IST impossible: 16 not in gcache",
         "08:09:21 node1 transfer: node3 <= node1 IST 20-20",
@@ -58,7 +58,7 @@ fn every_transfer_step_is_listed_once() {
         "08:09:23 node3 transfer: IST received 20",
         "08:09:23 node3 transfer: node3 <= node1 complete",
         "08:09:27 node3 transfer: needs transfer: 20 -> 30",
-        "08:09:27 node3 transfer: SST rsync as joiner",
+        "08:09:27 node3 transfer: ready to receive (rsync)",
         "08:09:27 node3 transfer: node3 <= node1 requested",
         "08:09:27 node1 transfer: IST impossible: 21 not in gcache",
         "08:09:27 node1 transfer: node3 <= node1 IST 29-30",
@@ -86,7 +86,7 @@ fn rows_of_a_node_keep_its_log_order() {
         "08:11:02 node3 state: CLOSED -> OPEN (0)",
         "08:11:02 node3 state: OPEN -> PRIMARY (19)",
         "08:11:02 node3 transfer: needs transfer: -1 -> 19",
-        "08:11:02 node3 transfer: SST mariabackup as joiner",
+        "08:11:02 node3 transfer: ready to receive (mariabackup)",
         "08:11:03 node3 transfer: node3 <= node1 requested",
         "08:11:03 node3 state: PRIMARY -> JOINER (19)",
         "08:11:05 node3 transfer: node3 <= node1 failed: Invalid argument",
@@ -176,7 +176,7 @@ fn arrows_run_from_donor_to_joiner_within_eighty_columns() {
     let text = Sandbox::new().run_at_root(&arguments).text();
     for line in [
         "08:10:53 |----- requested ----->J",
-        "08:10:53 D== SST mariabackup ==>J",
+        "08:10:53 D===== IST 14-16 =====>J",
         "08:10:58 |*                     |----- requested ----->J",
         "08:11:03 |----- requested ------|*-------------------->J",
         "08:11:03 D== SST mariabackup ===|=====================>J",

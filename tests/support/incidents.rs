@@ -1,6 +1,9 @@
 //! Finds the labeled incidents and reads their truth. `tests/incidents/README.md` describes the format.
 
+use std::collections::BTreeMap;
 use std::fs;
+use std::io::Read;
+use std::path::Path;
 
 use serde::Deserialize;
 
@@ -135,4 +138,33 @@ pub(crate) fn incident(name: &str) -> String {
 /// Returns the text of the file `NAME/FILE` of an incident.
 pub(crate) fn read_incident(file: &str) -> String {
     fs::read_to_string(repo_root().join(incident(file))).unwrap_or_else(|error| panic!("{file}: {error}"))
+}
+
+/// Returns the text of each `.log` file in a directory of the repository or in its `evidence.tar.xz`, by file name. A log
+/// may be compressed with xz.
+pub(crate) fn plain_logs(path: &str) -> BTreeMap<String, String> {
+    let mut files = Vec::new();
+    let open = |path: &Path| fs::File::open(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    if path.ends_with(".tar.xz") {
+        let bytes = liblzma::decode_all(open(&repo_root().join(path))).expect("xz");
+        for entry in tar::Archive::new(&bytes[..]).entries().expect("an archive") {
+            let (mut entry, mut content) = (entry.expect("an entry"), Vec::new());
+            entry.read_to_end(&mut content).expect("in memory");
+            files.push((entry.path().expect("a path").into_owned(), content));
+        }
+    } else {
+        for entry in fs::read_dir(repo_root().join(path)).expect("a directory") {
+            let path = entry.expect("an entry").path();
+            match path.to_string_lossy().rsplit_once(".log") {
+                Some((_, "")) => files.push((path.clone(), fs::read(&path).expect("a log"))),
+                Some((_, ".xz")) => {
+                    files.push((path.with_extension(""), liblzma::decode_all(open(&path)).expect("xz")))
+                }
+                _ => {}
+            }
+        }
+    }
+    files.retain(|(path, _)| path.extension().is_some_and(|extension| extension == "log"));
+    let name = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    files.iter().map(|(path, bytes)| (name(path), String::from_utf8_lossy(bytes).into_owned())).collect()
 }

@@ -3,8 +3,7 @@
 use chrono::TimeDelta;
 use galera_rca_document::data::{DataPosition, DataReport, DataStatement};
 use galera_rca_document::history::LogPosition;
-use galera_rca_document::incident::{Incident, IncidentKind};
-use galera_rca_document::prose::capitalized;
+use galera_rca_document::incident::Incident;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_model::cluster::history::{
     BootstrapPoint, DataAnswer, DataHistory, Divergence, Doubt, Formation, Loss, LossCause, NodeData, Reason, Writes,
@@ -12,6 +11,7 @@ use galera_rca_model::cluster::history::{
 use galera_rca_model::cluster::{ClusterModel, Moment};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::ClusterId;
+use galera_rca_model::thresholds::CLOCK_SKEW;
 
 use crate::diagnose::text::history::log_position;
 use galera_rca_model::platform::detect_platform;
@@ -46,7 +46,11 @@ pub(crate) fn data_report(model: &ClusterModel<'_>, incidents: &mut [Incident]) 
         return None;
     }
     if statements.is_empty() {
-        statements.push(if history.doubts.is_empty() { writer.none_lost() } else { writer.unknown() });
+        statements.push(if history.doubts.is_empty() {
+            writer.none_lost()
+        } else {
+            writer.unknown(&Vec::from_iter(&history.doubts))
+        });
     }
     Some(DataReport { answer: history.answer(), statements, positions })
 }
@@ -58,7 +62,7 @@ struct ReportWriter<'r> {
 }
 
 impl ReportWriter<'_> {
-    /// Gives each incident the most urgent statement that applies to it, and adds its bootstraps to its recovery. A loss
+    /// Gives each incident the most urgent statement that applies to it. A loss
     /// belongs to the incident in which the data was discarded, and a risk to every incident since the data diverged.
     fn answer_incidents<'i>(&self, incidents: impl Iterator<Item = &'i mut Incident>) {
         let (risks, losses) = (self.risks(), self.losses());
@@ -73,30 +77,13 @@ impl ReportWriter<'_> {
             let is_within = |at| from <= at && is_not_later(at);
             let risks = risks.iter().filter(|risk| is_not_later(risk.evidence.first().and_then(time_of)));
             let losses = losses.iter().filter(|loss| loss.evidence.last().is_some_and(|line| is_within(time_of(line))));
-            let is_in_doubt = self.history.doubts.iter().any(|doubt| applies_to(doubt, incident));
+            let doubts = Vec::from_iter(self.history.doubts.iter().filter(|doubt| self.applies_to(doubt, incident)));
             let statement = match risks.chain(losses).min_by_key(|statement| statement.answer) {
                 Some(statement) => statement.clone(),
-                None if is_in_doubt => self.unknown(),
+                None if !doubts.is_empty() => self.unknown(&doubts),
                 None => self.statement(DataAnswer::NoneLost, &[], NONE_LOST_IN_INCIDENT, std::iter::empty(), false),
             };
-            let points = self.history.bootstraps.iter().filter(|point| is_within(point.line.at));
-            let sentences = points.map(|point| sanitize(&format!("{}.", capitalized(&describe_point(point)))));
-            let sentences = Vec::from_iter(sentences);
-            let split = self.history.losses.iter().find(|loss| {
-                let mut lines = loss.divergence.point.iter().map(|point| point.line).chain([loss.line]);
-                loss.divergence.reason == Reason::OtherComponent && lines.any(|line| is_within(line.at))
-            });
-            incident.split_brain |= split.is_some() || (incident.is_open && !self.history.sides.is_empty());
-            let title = match split {
-                Some(loss) => Some(format!("{} ran in a second primary component", sanitize(&loss.node))),
-                None => (statement.answer == DataAnswer::Lost)
-                    .then(|| format!("Transactions on {} were discarded", statement.nodes.join(", "))),
-            };
-            // A warning about the restart that ends a split brain is not its cause.
-            if let Some(title) = title.filter(|_| incident.root.is_none() || incident.kind != IncidentKind::Failure) {
-                (incident.kind, incident.root, incident.title) = (IncidentKind::Failure, None, title);
-            }
-            incident.recovery.extend(sentences);
+            incident.split_brain |= incident.is_open && !self.history.sides.is_empty();
             incident.data = Some(statement);
         }
     }
@@ -233,7 +220,10 @@ impl ReportWriter<'_> {
         let text = match point {
             _ if !history.is_running => {
                 let holder = most_advanced.map(name_with_seqno).unwrap_or_default();
-                format!("the cluster stopped at seqno {last_seqno}, and {holder} has all of its transactions.")
+                // The last seqnos may be those of view changes, which no node needs to have.
+                let is_last = most_advanced.and_then(NodeData::exact_seqno).is_none_or(|seqno| seqno >= last_seqno);
+                let position = if is_last { format!(" at seqno {last_seqno}") } else { String::new() };
+                format!("the cluster stopped{position}, and {holder} has all of its transactions.")
             }
             Some(point) => format!("{}, and no node had a later transaction.", describe_point(point)),
             None => format!(
@@ -245,9 +235,9 @@ impl ReportWriter<'_> {
     }
 
     /// Returns the statement that names the evidence that is missing, most important first.
-    fn unknown(&self) -> DataStatement {
+    fn unknown(&self, doubts: &[&Doubt]) -> DataStatement {
         let mut groups: Vec<(&Doubt, Vec<&str>)> = Vec::new();
-        for doubt in &self.history.doubts {
+        for &doubt in doubts {
             match groups.last_mut() {
                 Some((first, names)) if std::mem::discriminant(*first) == std::mem::discriminant(doubt) => {
                     names.extend(doubt.node());
@@ -255,13 +245,51 @@ impl ReportWriter<'_> {
                 _ => groups.push((doubt, Vec::from_iter(doubt.node()))),
             }
         }
-        let request = describe_needs(groups.iter().map(|(doubt, names)| need_for(doubt, names)));
-        let mut names: Vec<&str> = self.history.doubts.iter().filter_map(Doubt::node).collect();
+        let request = describe_needs(groups.iter().map(|(doubt, names)| self.need_for(doubt, names)));
+        let mut names: Vec<&str> = doubts.iter().filter_map(|doubt| doubt.node()).collect();
         names.sort_unstable();
         names.dedup();
-        let may_be_ahead = self.history.doubts.iter().any(|doubt| matches!(doubt, Doubt::UnknownPosition(_)));
+        let may_be_ahead = doubts.iter().any(|doubt| matches!(doubt, Doubt::UnknownPosition(_)));
         let text = format!("the logs do not show whether transactions were lost. {request}");
         self.statement(DataAnswer::Unknown, &names, &text, std::iter::empty(), may_be_ahead || self.is_after_outage())
+    }
+
+    /// Returns what would remove a doubt about the nodes called `names`. Earlier logs cannot explain a position that a
+    /// node got after its log had shown another.
+    fn need_for(&self, doubt: &Doubt, names: &[&str]) -> Need {
+        let has_history = |name: &&str| {
+            let first_entry = self.history.node(name).and_then(|node| node.components.first());
+            let mut lines = self.history.doubt_lines.iter().filter(|(doubt, _)| doubt.node() == Some(name));
+            first_entry.is_some_and(|(entry, _)| lines.any(|(_, line)| entry.is_above(*line)))
+        };
+        if matches!(doubt, Doubt::UnexplainedPosition(_)) && names.iter().all(has_history) {
+            let names = format_name_list(names);
+            return Need::Action(format!("ask whether the data directory or grastate.dat of {names} was replaced"));
+        }
+        need_for(doubt, names)
+    }
+
+    /// Returns whether a doubt leaves the answer for an incident unknown. A node's data is discarded only while the node is
+    /// out of service, but without its log that can have been at any time.
+    fn applies_to(&self, doubt: &Doubt, incident: &Incident) -> bool {
+        let outages = |node: &str| {
+            let name = sanitize(node);
+            incident.outages.iter().filter(move |outage| outage.node == name)
+        };
+        match doubt {
+            Doubt::UnknownPosition(node) => incident.is_open && outages(node).next().is_some(),
+            Doubt::UnexplainedPosition(node) => {
+                let lines = Vec::from_iter(self.history.doubt_lines.iter().filter(|(known, _)| known == doubt));
+                outages(node).any(|outage| {
+                    let (from, to) =
+                        (outage.from.map(ReportTimestamp::instant), outage.to.map(ReportTimestamp::instant));
+                    let is_during =
+                        |line: &Moment| from <= line.at && to.is_none_or(|to| line.at <= Some(to + CLOCK_SKEW));
+                    to.is_none() || lines.is_empty() || lines.iter().any(|(_, line)| is_during(line))
+                })
+            }
+            _ => true,
+        }
     }
 
     /// Returns whether the latest outage of any node is one of the whole cluster.
@@ -317,17 +345,6 @@ impl ReportWriter<'_> {
 
     fn locate(&self, line: Moment) -> LogPosition {
         log_position(&self.model.logs()[line.log], line.position)
-    }
-}
-
-/// Returns whether a doubt leaves the answer for an incident unknown. A node's data is discarded only while the node is out
-/// of service, but without its log that can have been at any time.
-fn applies_to(doubt: &Doubt, incident: &Incident) -> bool {
-    let was_out = |node: &str| incident.nodes.contains(&sanitize(node));
-    match doubt {
-        Doubt::UnknownPosition(node) => incident.is_open && was_out(node),
-        Doubt::UnexplainedPosition(node) => was_out(node),
-        _ => true,
     }
 }
 

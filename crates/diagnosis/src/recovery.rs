@@ -1,8 +1,10 @@
 //! Hands the open diagnoses to the planner as typed faults, and writes its plan and FIX into the document.
 
-use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, RemedyStep, Source};
+use galera_rca_document::headline::CheckRef;
+use galera_rca_document::{CheckResult, Diagnosis, DiagnosisCheck, Document, RemedyStep, Source};
 use galera_rca_plan::fault::{Basis, Check, Fault, Refutation, Remedy, Requirement, Start};
-use galera_rca_plan::{ClusterState, FirstFix, NodeRole, Repairs, first_fix, plan};
+use galera_rca_plan::state::Node;
+use galera_rca_plan::{ClusterState, FirstFix, NodeRole, Plan, Repairs, first_fix, plan, success_check};
 use galera_rca_rules::schema::{RemedyKind, Risk, Role, RunOn, Severity, StepTarget};
 use galera_rca_rules::tables::procedures;
 
@@ -12,6 +14,10 @@ const MAX_DIAGNOSES_WITH_FIX: usize = 20;
 /// Programs that minimal hosts usually lack.
 const OPTIONAL_PROGRAMS: [&str; 9] =
     ["chronyc", "iostat", "iptables", "last", "nc", "nm", "ping", "readelf", "tcpdump"];
+
+/// The status variables that the model reads from every snapshot.
+const MEMBERSHIP_VARIABLES: [&str; 4] =
+    ["wsrep_cluster_status", "wsrep_cluster_size", "wsrep_local_state_comment", "wsrep_cluster_state_uuid"];
 
 /// Plans the recovery of the `observed` cluster, and adds the result to a document that has its diagnoses and headline.
 pub fn add_plan(document: &mut Document, observed: &ClusterState) {
@@ -39,7 +45,54 @@ pub fn add_plan(document: &mut Document, observed: &ClusterState) {
         Some(headline) => headline.fix.clone(),
         None => first_fix(&repairs.state, plan.as_ref(), None),
     };
-    document.plan = plan;
+    choose_check(document, &repairs.state);
+    let fix = document.fix.as_ref().map(|fix| fix.text.clone());
+    document.plan = plan.map(|plan| Plan { fix, ..plan });
+}
+
+/// Makes the next check of an open failure one that works in the present state and asks for nothing in the input. If there
+/// is none, the document gets the command that will show that the fix has worked.
+fn choose_check(document: &mut Document, state: &ClusterState) {
+    let Some(diagnosis) = document.headline_diagnosis().filter(|diagnosis| diagnosis.effect.is_some()) else { return };
+    let first = match document.headline.next_check {
+        Some(CheckRef::Diagnosis { index }) => index,
+        _ => diagnosis.verify.len(),
+    };
+    let is_confirmed =
+        |check: &DiagnosisCheck| check.answer.as_ref().is_some_and(|answer| answer.result == CheckResult::Confirmed);
+    let mut is_cause_confirmed = diagnosis.verify.iter().any(is_confirmed);
+    let mut chosen = None;
+    for (index, check) in diagnosis.verify.iter().enumerate().skip(first) {
+        if !check.safe || check.answer.as_ref().is_some_and(|answer| answer.result != CheckResult::NotRun) {
+            continue;
+        }
+        let placed = place_check(check, state);
+        let is_target = |node: &&Node| placed.nodes.is_empty() || placed.nodes.contains(&node.name);
+        let nodes = Vec::from_iter(state.nodes.iter().filter(is_target));
+        if is_in_input(check, &nodes, document) {
+            is_cause_confirmed = true;
+        } else if nodes.is_empty()
+            || (placed.nodes.is_empty() && state.has_unseen_members)
+            || nodes.iter().any(|node| placed.works_on(node))
+        {
+            chosen = Some(CheckRef::Diagnosis { index });
+            break;
+        }
+    }
+    let at_fault = Vec::from_iter(diagnosis.nodes().map(str::to_owned));
+    is_cause_confirmed &= !diagnosis.is_symptom();
+    let success = success_check(state, &at_fault, is_cause_confirmed)
+        .filter(|_| chosen.is_none() && diagnosis.verified.is_none());
+    (document.headline.next_check, document.success_check) = (chosen, success);
+}
+
+/// Returns whether a check only reads the status variables or the state files of `nodes`, and the input has those.
+fn is_in_input(check: &DiagnosisCheck, nodes: &[&Node], document: &Document) -> bool {
+    let reads = |names: &[&str]| names.iter().any(|name| check.spec.run.contains(name));
+    let has_status =
+        nodes.iter().any(|node| node.is_observed) && nodes.iter().all(|node| node.is_observed || node.host.is_none());
+    (reads(&MEMBERSHIP_VARIABLES) && has_status)
+        || (reads(&["grastate.dat"]) && reads(&["grep ", "cat "]) && document.bootstrap.is_some())
 }
 
 /// Returns the input of the planner for ranked diagnoses: the open failures, and the warnings about running servers.
@@ -117,10 +170,13 @@ fn to_fault(diagnosis: &Diagnosis, cluster: &ClusterState) -> Fault {
 
 /// Returns `None` for a check that changes something, lacks a value, or asks for what the inputs already show.
 fn to_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Option<Check> {
+    let is_useful = check.safe && check.missing.is_empty() && check.answer.is_none() && !check.spec.reads_log;
+    is_useful.then(|| place_check(check, cluster))
+}
+
+/// Returns a check with the nodes on which it runs, and with what it needs there.
+fn place_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Check {
     let spec = &check.spec;
-    if !check.safe || !check.missing.is_empty() || check.answer.is_some() || spec.reads_log {
-        return None;
-    }
     let (program, template) = (spec.run.split(' ').next().unwrap_or_default(), &spec.source.template);
     let requires = match program {
         "mariadb" | "mysql" if spec.run.contains("SELECT") && !spec.run.contains("wsrep_dirty_reads") => {
@@ -140,7 +196,7 @@ fn to_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Option<Check> {
         Refutation::Conclusive(check.refutation_with("The cause is ruled out if"))
     };
     let every_node = || cluster.nodes.iter().map(|node| node.name.clone()).collect();
-    Some(Check {
+    Check {
         nodes: if spec.target == RunOn::Every { every_node() } else { spec.nodes.clone() },
         on: check.on.clone(),
         run: check.run.clone(),
@@ -150,7 +206,7 @@ fn to_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Option<Check> {
         // What a rule concludes after a semicolon is for readers without a plan.
         confirms: check.confirms.split("; ").next().unwrap_or_default().to_owned(),
         refutation,
-    })
+    }
 }
 
 fn to_remedy(remedy: &RemedyStep, diagnosis: &Diagnosis, cluster: &ClusterState) -> Remedy {

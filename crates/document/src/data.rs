@@ -82,6 +82,15 @@ impl DataStatement {
 }
 
 impl DataPosition {
+    /// Formats the position as `db1: 48`, with `or later` after a lower bound.
+    pub fn brief(&self) -> String {
+        match (self.seqno, self.is_exact) {
+            (None, _) => format!("{}: unknown", self.node),
+            (Some(seqno), true) => format!("{}: {seqno}", self.node),
+            (Some(seqno), false) => format!("{}: {seqno} or later", self.node),
+        }
+    }
+
     /// Formats the position as `db1: UUID:48 (db1.log:335)`, with `or later` after a lower bound.
     pub fn summary(&self) -> String {
         let seqno = match (self.seqno, self.is_exact) {

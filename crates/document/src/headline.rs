@@ -15,7 +15,7 @@ use crate::node_status::{NodeStatus, join_as_prose};
 use crate::outcome::EmptyReason;
 use crate::startup::StartupForecast;
 use crate::timestamp::ReportTimestamp;
-use crate::{CheckResult, Diagnosis, DiagnosisCheck, Document, InputSummary, STATUS_FORMAT, Verdict};
+use crate::{CheckResult, Diagnosis, DiagnosisCheck, Document, InputSummary, STATUS_FORMAT, Source, Verdict};
 
 /// The most lines that count as an excerpt which somebody has picked out to ask about.
 const MAX_EXCERPT_LINES: u64 = 100;
@@ -92,10 +92,17 @@ impl Headline {
             return plain(forecast.label(document.verdict), forecast.summary.clone());
         }
         let label = verdict_label(document);
-        if let Some(node) = node_down_after_faults(document) {
+        if let Some(node) = node_down_after_faults(document).or_else(|| node_absent_beside_advice(document)) {
             let label =
                 if node.state == OperationalState::Stopped { VerdictLabel::Stopped } else { VerdictLabel::Warning };
             return Self::about_node(document, label, node);
+        }
+        // No diagnosis says what a person did to cause the worst effect.
+        if let Some(incident) = document.selected_incident().filter(|incident| !incident.is_open)
+            && incident.root.is_none()
+            && incident.cause.is_some()
+        {
+            return plain(VerdictLabel::Recovered, incident.title.clone());
         }
         if let Some(first) =
             document.diagnoses.first().filter(|first| first.severity > Severity::Info || first.is_refuted())
@@ -291,6 +298,14 @@ fn node_down_after_faults(document: &Document) -> Option<&NodeStatus> {
     let went_down_later =
         |node: &&NodeStatus| node.own_log && !node.displayed_state().is_available() && node.since.is_some_and(is_newer);
     document.now.iter().filter(went_down_later).min_by_key(|node| (node.state, node.since))
+}
+
+/// Returns a member that has left and has no log, if only advice on the configuration would be shown instead.
+fn node_absent_beside_advice(document: &Document) -> Option<&NodeStatus> {
+    let is_advice = document.diagnoses.first().is_some_and(|first| first.source == Source::Check);
+    let is_absent =
+        |node: &&NodeStatus| !node.own_log && !node.excluded && node.state == OperationalState::Disconnected;
+    document.now.iter().find(is_absent).filter(|_| is_advice && document.verdict == Verdict::Warning)
 }
 
 /// Describes in one sentence the state of a node that no fault explains.

@@ -1,11 +1,14 @@
 //! The incidents of a cluster and their totals, as a post-mortem needs them. All times are in cluster time.
 
+use std::cmp::Reverse;
+
 use galera_rca_log::keyword_enum;
 use galera_rca_model::ids::ClusterId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::data::{DataAnswer, DataStatement};
+use crate::prose::as_clause;
 use crate::timestamp::ReportTimestamp;
 use crate::{ClusterOutage, Diagnosis, Document};
 
@@ -29,10 +32,17 @@ pub struct Incident {
     pub seconds: Option<i64>,
     /// True if the incident may have lasted longer than `seconds`.
     pub is_lower_bound: bool,
-    /// The rank of the root cause diagnosis. Null for a planned restart, and if the cause is unknown.
+    /// The rank of the diagnosis that explains the worst effect. Null for a planned restart, if only an event explains
+    /// that effect, and if the cause is unknown.
     pub root: Option<usize>,
     /// The title of the root cause, or else what happened.
     pub title: String,
+    /// Sentences that explain the worst effect. Absent if nothing does.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
+    /// The index in `events` of the event with which the incident began, if that is not its root cause.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trigger: Option<usize>,
     /// The ranks of all diagnoses in the incident, root cause first.
     pub diagnoses: Vec<usize>,
     /// The nodes that were out of service.
@@ -41,15 +51,18 @@ pub struct Incident {
     pub outages: Vec<NodeOutage>,
     /// The periods in which no node served clients, in chronological order.
     pub cluster_outages: Vec<ClusterOutage>,
+    /// The periods in which a fault blocked the commits of all nodes, although they were in service.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub blocked_commits: Vec<ClusterOutage>,
     /// True if two primary components ran at the same time.
     pub split_brain: bool,
     /// Whether transactions were lost in this incident. Null if the evidence shows no position.
     pub data: Option<DataStatement>,
-    /// At most ten events that outline the incident, in chronological order.
+    /// The chain of events from the trigger to the worst effect and the recovery, in chronological order.
     pub events: Vec<KeyEvent>,
     /// Sentences that say how the nodes returned to service.
     pub recovery: Vec<String>,
-    /// What keeps the incident from recurring, according to the rules of its diagnoses.
+    /// Lasting measures against the root cause, the trigger and the worst effect.
     pub prevention: Vec<String>,
     /// The number of symptoms folded under the incident's causes.
     pub symptoms: u64,
@@ -77,16 +90,157 @@ pub struct NodeOutage {
     pub from: Option<ReportTimestamp>,
     /// When the node was in service again. Null if the outage lasts to the end of the logs.
     pub to: Option<ReportTimestamp>,
+    /// Its index among the node's outages in the model. Not serialized.
+    #[serde(skip)]
+    pub index: usize,
 }
 
-/// One step in the outline of an incident, with the line that shows it.
+/// One event in the chain of an incident, with the line that shows it.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct KeyEvent {
+    pub kind: EventKind,
+    /// When it happened, or first happened. Null if the line has no timestamp.
     pub at: Option<ReportTimestamp>,
+    /// The time of the last repetition or of the last node, the end of a failed start or state transfer, or the latest
+    /// time at which a server can have died.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until: Option<ReportTimestamp>,
+    /// The nodes to which it happened.
+    pub nodes: Vec<String>,
+    /// The position of the nodes' own data at that time, or the write-set of a vote.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub seqno: Option<i64>,
+    /// The first and the last seqno of the transactions that were discarded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lost_seqnos: Option<(i64, i64)>,
+    /// How often it happened.
+    pub count: usize,
     /// One sentence without a final period.
     pub description: String,
+    /// The index in `events` of the event that brought this one about. Present only if the mechanism is known, so the
+    /// other events are merely in order.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub caused_by: Option<usize>,
+    /// The rank of the diagnosis that explains the event.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<usize>,
+    /// The title of that diagnosis, if it says more than `description`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    /// True if the event split the cluster, passed over newer data or discarded data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub endangers_data: bool,
     pub input: String,
     pub line: u64,
+    /// The message of that line, or a part of it, if the line is decisive.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub quote: Option<String>,
+}
+
+keyword_enum! {
+    /// What happened in an event.
+    pub enum EventKind {
+        /// A diagnosed fault began that explains no other event.
+        Fault,
+        /// A clean shutdown began.
+        Stop,
+        /// The server ended without logging anything.
+        Kill,
+        Crash,
+        /// The server aborted after it had served clients.
+        Abort,
+        /// The peers lost contact with the node.
+        Unreachable,
+        /// The node became non-Primary.
+        Partition,
+        /// The server left the group.
+        Leave,
+        Start,
+        /// The server was started, and ended with an error before it served clients.
+        FailedStart,
+        /// The server was started without Galera.
+        Standalone,
+        /// A server was started as a new primary component.
+        Bootstrap,
+        /// `pc.bootstrap` made a component primary.
+        ForcedPrimary,
+        /// The members of the last primary component restored it, by `pc.recovery` or by reconnecting.
+        Restoration,
+        /// Both sides of a partition stayed primary.
+        Split,
+        /// The nodes lost an inconsistency vote.
+        Vote,
+        FailedTransfer,
+        /// An SST or something else discarded data that the cluster lacks.
+        DataLoss,
+        /// The nodes served clients again.
+        Return,
+    }
+}
+
+impl KeyEvent {
+    /// Returns the description, followed by the reason if there is one.
+    pub fn with_reason(&self) -> String {
+        self.reason
+            .as_ref()
+            .map_or_else(|| self.description.clone(), |reason| format!("{}: {reason}", self.description))
+    }
+
+    /// Returns the event as a sentence such as `At 03:03:48, node3 was bootstrapped.` The date is included unless it is
+    /// that of `start`.
+    pub fn sentence(&self, start: Option<ReportTimestamp>) -> String {
+        let Some(at) = self.at else { return format!("{}.", self.with_reason()) };
+        let time = at.format_relative_to(start.unwrap_or(at));
+        // The title of a diagnosis is a headline, and does not fit into another sentence.
+        if self.kind == EventKind::Fault {
+            return format!("At {time}: {}.", self.description);
+        }
+        format!("At {time}, {}.", as_clause(&self.with_reason()))
+    }
+
+    /// Returns whether the nodes began to serve clients with this event.
+    pub fn is_recovery(&self) -> bool {
+        use EventKind::{Bootstrap, ForcedPrimary, Restoration, Return};
+        matches!(self.kind, Return | Bootstrap | ForcedPrimary | Restoration)
+    }
+
+    /// Returns how much a reader would miss without the event, from 0 for a routine step to 3 for a threat to the data.
+    pub fn importance(&self) -> u8 {
+        match self.kind {
+            _ if self.endangers_data => 3,
+            EventKind::Start | EventKind::Return => 0,
+            EventKind::FailedTransfer | EventKind::Restoration => 1,
+            EventKind::Partition if self.caused_by.is_some() => 1,
+            _ => 2,
+        }
+    }
+}
+
+/// Returns the indexes of the `limit` events that tell the most, in their order. Events that endangered data come first,
+/// then the first event, then the last failure of each node that has not returned, and then the others by importance.
+pub fn select_events(events: &[KeyEvent], limit: usize) -> Vec<usize> {
+    let is_outcome = |index: usize| {
+        let is_superseded = |node: &String| {
+            let mut later = events[index + 1..].iter().filter(|later| later.nodes.contains(node));
+            later.any(|later| later.is_recovery() || later.importance() > 1)
+        };
+        events[index].importance() > 1 && !events[index].nodes.iter().all(is_superseded)
+    };
+    let mut indexes = Vec::from_iter(0..events.len());
+    indexes.sort_by_cached_key(|&index| {
+        let event = &events[index];
+        Reverse((
+            event.endangers_data,
+            index == 0,
+            is_outcome(index),
+            event.importance(),
+            event.diagnosis.is_some(),
+            index,
+        ))
+    });
+    indexes.truncate(limit);
+    indexes.sort_unstable();
+    indexes
 }
 
 /// The totals over the period that the logs cover.
@@ -113,6 +267,9 @@ pub struct Availability {
     pub covered_seconds: i64,
     pub down_seconds: i64,
     pub outages: usize,
+    /// The start of an outage that lasts to the end of the logs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub down_since: Option<ReportTimestamp>,
 }
 
 /// The availability of one node.
@@ -136,9 +293,23 @@ impl Incident {
     pub fn data_answer(&self) -> DataAnswer {
         self.data.as_ref().map_or(DataAnswer::Unknown, |statement| statement.answer)
     }
+
+    /// Returns a key that orders incidents from the mildest to the worst: by lost data, split brain, the time without any
+    /// node in service, and duration.
+    pub fn gravity(&self) -> impl Ord + use<> {
+        let down_seconds: i64 =
+            self.cluster_outages.iter().chain(&self.blocked_commits).map(|outage| outage.seconds).sum();
+        let data = Reverse(self.data_answer().min(DataAnswer::Unknown));
+        (self.kind == IncidentKind::Failure, data, self.split_brain, down_seconds, self.seconds)
+    }
 }
 
 impl Document {
+    /// Returns the diagnosis with this rank.
+    pub fn diagnosis_with_rank(&self, rank: usize) -> Option<&Diagnosis> {
+        self.diagnoses.get(rank.checked_sub(1)?)
+    }
+
     /// Returns the number of incidents of one kind.
     pub fn count_incidents(&self, kind: IncidentKind) -> usize {
         self.incidents.iter().filter(|incident| incident.kind == kind).count()
@@ -151,7 +322,7 @@ impl Document {
 
     /// Returns the diagnosis of the root cause of an incident.
     pub fn root_cause_of(&self, incident: &Incident) -> Option<&Diagnosis> {
-        self.diagnoses.iter().find(|diagnosis| Some(diagnosis.rank) == incident.root)
+        self.diagnosis_with_rank(incident.root?)
     }
 
     /// Returns the incident that `--incident` has restricted the document to.

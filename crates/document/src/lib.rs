@@ -40,7 +40,7 @@ use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_log::parse::version::Version;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_plan::bootstrap::BootstrapAdvice;
-use galera_rca_plan::{FirstFix, Plan};
+use galera_rca_plan::{FirstFix, Plan, SuccessCheck};
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{Maturity, Risk, Role, RunOn, SettledBy, Severity};
 pub use galera_rca_text::{printable, prose, timestamp};
@@ -81,6 +81,10 @@ pub struct Document {
     /// The latest period in which no node served clients. Absent if the logs show none in the requested time range.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster_outage: Option<ClusterOutage>,
+    /// Sentences that say on which nodes clients can write, and what the next failure would cost. Present only during a
+    /// failure in which `cluster_outage` does not give that answer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service: Option<String>,
     /// Whether transactions were lost or are at risk. Absent if the evidence shows no position.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data: Option<data::DataReport>,
@@ -133,9 +137,12 @@ pub struct Document {
     /// in a redacted copy. Not serialized.
     #[serde(skip)]
     pub plan: Option<Plan>,
-    /// What the first screen shows as FIX. Not serialized.
-    #[serde(skip)]
+    /// The next step for this cluster, which every format shows as FIX.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fix: Option<FirstFix>,
+    /// The command that will show that the fix has worked. Present only if no check of the cause is left to run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub success_check: Option<SuccessCheck>,
 }
 
 /// The end of the requested time range, and the state of each node at that time.
@@ -672,6 +679,7 @@ impl Document {
             now: Vec::new(),
             range_end: None,
             cluster_outage: None,
+            service: None,
             data: None,
             diagnoses: Vec::new(),
             unexplained: Vec::new(),
@@ -691,6 +699,7 @@ impl Document {
             coverage: InputCoverage::default(),
             plan: None,
             fix: None,
+            success_check: None,
         }
     }
 

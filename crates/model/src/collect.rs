@@ -310,6 +310,8 @@ impl<'a> Collector<'a> {
             self.start_process(file, line, event, time, record, in_window);
         } else if matches!(event, Event::ArbitratorStart { .. }) {
             lifecycle::restart_arbitrator(&mut self.log);
+        } else if matches!(event, Event::ProviderLoad { .. }) && lifecycle::lacks_start_lines(&self.log) {
+            lifecycle::restart_without_start_line(&mut self.log, event, position);
         } else if let Some(process) = self.log.processes.last_mut() {
             process.observe(event, position);
         }

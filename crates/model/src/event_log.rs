@@ -33,6 +33,10 @@ pub struct EventLimits {
 pub const DIAGNOSIS_LIMITS: EventLimits =
     EventLimits { events: 1_500, connection_events: 0, retention: RetentionFactor::NORMAL };
 
+/// Limits for a diagnosis from a pipe, which cannot be read again if it turns out to have many incidents.
+pub const PIPE_LIMITS: EventLimits =
+    EventLimits { events: 5_000, connection_events: 0, retention: RetentionFactor::MEDIUM_HISTORY };
+
 /// Limits for the timeline, where the events are the main output.
 pub const TIMELINE_LIMITS: EventLimits =
     EventLimits { events: 20_000, connection_events: 5_000, retention: RetentionFactor::NORMAL };

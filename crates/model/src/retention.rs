@@ -7,6 +7,8 @@ pub struct RetentionFactor(usize);
 impl RetentionFactor {
     /// Enough for the latest incidents.
     pub const NORMAL: Self = Self(1);
+    /// Enough for about a hundred incidents.
+    pub const MEDIUM_HISTORY: Self = Self(5);
     /// Enough for about a thousand incidents.
     pub const LONG_HISTORY: Self = Self(50);
 

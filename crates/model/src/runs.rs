@@ -3,6 +3,7 @@
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::{MemberState, SstMethod};
 
+use crate::facts::LogFact;
 use crate::log::Log;
 use crate::process::LinePosition;
 
@@ -48,6 +49,16 @@ impl Log {
     /// Returns the number of members of the largest primary view, or `None` if the log has no primary view.
     pub fn largest_primary_view(&self) -> Option<usize> {
         self.membership.views().filter(|(_, view)| view.is_primary).map(|(_, view)| view.members.len()).max()
+    }
+
+    /// Returns the number of members of the primary component that the server is in when its log ends, if it is in one.
+    pub fn primary_component_size(&self) -> Option<usize> {
+        self.quorum.current_primary().map(|view| view.members.len())
+    }
+
+    /// Returns the number of hosts in the `wsrep_cluster_address` with which the server last connected.
+    pub fn configured_member_count(&self) -> Option<usize> {
+        Some(self.facts.get(LogFact::ClusterAddress)?.split(',').count())
     }
 
     /// Returns the method of the last SST script that the server ran.

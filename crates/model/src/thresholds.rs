@@ -166,3 +166,7 @@ impl EvsTimeouts {
         self.inactive.max(Self::DEFAULT.inactive) * 4
     }
 }
+
+/// A server that finds its disk full tries again after this time, and blocks commits until then, even if space is freed
+/// earlier (`MY_WAIT_FOR_USER_TO_FIX_PANIC` in `include/my_sys.h`).
+pub const DISK_FULL_RETRY: TimeDelta = TimeDelta::seconds(60);

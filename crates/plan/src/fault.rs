@@ -5,6 +5,7 @@ use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk};
 use galera_rca_text::fill::CommandValues;
 
 use crate::NodeRole;
+use crate::state::{Condition, Node};
 
 /// An open fault, with the steps that the planner does not generate itself. All text and names are escaped.
 #[derive(Clone, Debug, Default)]
@@ -119,4 +120,17 @@ pub struct Start {
     pub joiners: Vec<String>,
     /// Whether the fault lasts until this start, because it completes a fix and not an optional step.
     pub completes_fix: bool,
+}
+
+impl Check {
+    /// Returns whether the command can work on a node in its present condition.
+    pub fn works_on(&self, node: &Node) -> bool {
+        let available = match node.condition {
+            Condition::Down | Condition::Unreachable => Requirement::Container,
+            Condition::Joining => Requirement::Process,
+            Condition::NonPrimary | Condition::Detached => Requirement::Connection,
+            Condition::Member | Condition::PresumedMember | Condition::Unknown => Requirement::Quorum,
+        };
+        !node.is_host_unreachable && self.requires <= available
+    }
 }

@@ -1,22 +1,62 @@
-//! Selects the step of a recovery plan that the first screen shows as FIX.
+//! Selects the step of a recovery plan that every format shows as FIX, and the command that shows its success.
 
+use galera_rca_model::cluster::history::Reason;
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::fault::{Basis, Fault, Remedy};
-use super::state::{ClusterState, LastService, Node};
+use super::state::{ClusterState, Condition, LastService, Node};
 use super::steps::{Steps, list};
-use super::{Action, NodeRole, Plan, Step};
+use super::{Action, NodeRole, Plan, Precondition, Step};
+
+/// The words that refer to the complete plan. A fix has them at most once.
+const SEE_RUNBOOK: &str = ", as described by galera-rca runbook";
+
+/// Limits the repairs of other faults that a fix names, so that it fits the first screen.
+const MAX_OTHER_REPAIRS: usize = 2;
 
 /// The first step of the recovery plan that repairs something, or the prevention for a resolved fault.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FirstFix {
     /// The instruction, with the nodes on which it is carried out.
     pub text: String,
     pub risk: Risk,
     /// The commands or option file lines to copy. Empty if they are not safe without the steps before them.
     pub lines: Vec<String>,
+}
+
+/// A read-only command whose output shows that the cluster has been repaired.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SuccessCheck {
+    /// True if the input already shows what the checks of the cause would print.
+    pub is_cause_confirmed: bool,
+    /// The node on which to run the command.
+    pub on: String,
+    pub run: String,
+    /// The word that the command prints after a successful repair.
+    pub expected: String,
+}
+
+/// Returns the command that shows whether the node at fault, or else a node that is out of service, is back in a cluster
+/// of the full size. Returns `None` if no node is out of service.
+pub fn success_check(state: &ClusterState, at_fault: &[String], is_cause_confirmed: bool) -> Option<SuccessCheck> {
+    let must_rejoin =
+        |node: &&Node| node.unique.is_some() || !(node.condition.is_member() || node.condition == Condition::Unknown);
+    let nodes = state.nodes.iter().filter(must_rejoin).filter(|node| !node.has_placeholder_name);
+    let node = nodes.min_by_key(|node| !at_fault.contains(&node.name))?;
+    // A node in a second primary component is Synced too.
+    let (variable, expected) = if node.condition.is_member() {
+        ("wsrep_cluster_size", (state.nodes.len() + state.arbitrators.len()).to_string())
+    } else {
+        ("wsrep_local_state_comment", "Synced".to_owned())
+    };
+    if node.reason() == Some(Reason::NoPosition) {
+        return None;
+    }
+    let run = Steps::new(state).shell(&node.name).sql(&format!("SHOW STATUS LIKE '{variable}'"));
+    Some(SuccessCheck { is_cause_confirmed, on: node.name.clone(), run, expected })
 }
 
 /// Returns the first step that repairs something, or `None` if there is nothing to do. `plan` is the one for `state`,
@@ -27,11 +67,11 @@ pub struct FirstFix {
 pub fn first_fix(state: &ClusterState, plan: Option<&Plan>, fault: Option<&Fault>) -> Option<FirstFix> {
     let planned = plan.map_or(&[][..], |plan| &plan.steps);
     if let Some(choice) = planned.last().filter(|step| step.action == Action::Decide && !step.summary.is_empty()) {
-        return Some(from_plan(choice, planned));
+        return Some(from_plan(choice, planned, fault));
     }
     let own_step = |is_wanted: &dyn Fn(&Remedy) -> bool| {
         let remedy = fault?.remedies.iter().find(|remedy| is_wanted(remedy))?;
-        from_remedy(state, remedy, planned)
+        from_remedy(state, fault?, remedy, planned)
     };
     // A check outlines the bootstrap on its platform, which says more than the first step toward the positions.
     let outlines_bootstrap = fault.is_some_and(|fault| fault.basis == Basis::Status)
@@ -50,7 +90,7 @@ pub fn first_fix(state: &ClusterState, plan: Option<&Plan>, fault: Option<&Fault
     // A warning has no part in a plan that repairs something else.
     let is_planned = fault.is_none_or(|fault| fault.is_failure)
         || plan.is_some_and(|plan| plan.diagnosis == fault.map(|fault| fault.rank));
-    let repair = plan.filter(|_| is_planned).and_then(first_repair);
+    let repair = plan.filter(|_| is_planned).and_then(|plan| first_repair(state, plan, fault));
     // Without a plan, any advice of the rule is better than none, unless it can lose data.
     repair.or_else(|| own_step(&|remedy| remedy.risk != Risk::DataLoss))
 }
@@ -68,19 +108,72 @@ fn reset_desync(state: &ClusterState) -> Option<FirstFix> {
 }
 
 /// Returns the first step of a plan that repairs something, or else the step with which the plan ends early.
-fn first_repair(plan: &Plan) -> Option<FirstFix> {
+fn first_repair(state: &ClusterState, plan: &Plan, fault: Option<&Fault>) -> Option<FirstFix> {
     use Action::{
         Bootstrap, Collect, Decide, Fix, ForcePrimary, MoveDataAside, RecoverPosition, ReloadTls, Restart, Start,
     };
     let repairs =
         [Fix, ReloadTls, MoveDataAside, RecoverPosition, Bootstrap, ForcePrimary, Start, Restart, Decide, Collect];
-    let step = plan.steps.iter().find(|step| repairs.contains(&step.action));
+    let at_fault = fault.map_or(&[][..], |fault| &fault.nodes);
+    let mut candidates = plan.steps.iter().filter(|step| repairs.contains(&step.action));
+    // The repair of another fault comes first only if the fault on the screen needs no step of its own.
+    let is_own = |step: &&Step| {
+        step.action != Fix || step.nodes.is_empty() || step.nodes.iter().any(|node| at_fault.contains(node))
+    };
+    let other_repair = candidates.clone().next().filter(|step| !is_own(step));
+    let own_repair =
+        candidates.clone().find(is_own).filter(|step| other_repair.is_some() && step.action == MoveDataAside);
+    let step = own_repair.or_else(|| candidates.next());
     let step = step.or_else(|| plan.steps.iter().find(|step| step.action == Action::Wait))?;
-    Some(from_plan(step, &plan.steps))
+    let mut fix = from_plan(step, &plan.steps, fault);
+    if step.action == Start
+        && step.precondition == Precondition::PrimaryComponent
+        && state.nodes.iter().any(|node| node.condition == Condition::Member)
+    {
+        fix.text.push_str(" Do not bootstrap it, because the cluster is running.");
+    }
+    let known =
+        state.nodes.iter().filter_map(|node| Some((node.position.seqno().filter(|seqno| *seqno > 0)?, &node.name)));
+    if let Some((seqno, name)) = known.max().filter(|_| step.action == RecoverPosition) {
+        fix.text = format!("{} So far, {name} has the highest known seqno, {seqno}.", fix.text);
+    }
+    if step.action == Bootstrap {
+        fix.text = format!(
+            "{} The recovery plan has {} steps.",
+            outline_bootstrap(state, step, &plan.steps),
+            plan.steps.len()
+        );
+    }
+    Some(fix)
+}
+
+/// Describes the bootstrap among the `planned` steps, with the stops that must precede it and the starts that follow.
+fn outline_bootstrap(state: &ClusterState, bootstrap: &Step, planned: &[Step]) -> String {
+    let is_running = |name: &&String| {
+        let mut members = state.nodes.iter().chain(&state.arbitrators);
+        members.any(|node| node.name == **name && !matches!(node.condition, Condition::Down | Condition::Unreachable))
+    };
+    let nodes_of = |steps: &[Step], action| {
+        Vec::from_iter(steps.iter().filter(|step| step.action == action).flat_map(|step| step.nodes.clone()))
+    };
+    let place = planned.iter().position(|step| std::ptr::eq(step, bootstrap)).unwrap_or_default();
+    let stopped = nodes_of(&planned[..place], Action::Stop);
+    let running = Vec::from_iter(stopped.iter().filter(is_running));
+    let mut sentences = Vec::from_iter((!running.is_empty()).then(|| format!("First stop {}.", list(&running))));
+    sentences.push(describe(bootstrap, false).text);
+    let (mut started, rebuilt) = (nodes_of(&planned[place..], Action::Start), nodes_of(planned, Action::MoveDataAside));
+    started.retain(|name| !rebuilt.contains(name));
+    match &started[..] {
+        [] => {}
+        [only] => sentences.push(format!("Then start {only}.")),
+        several => sentences.push(format!("Then start {}, one at a time.", list(several))),
+    }
+    sentences.extend((!rebuilt.is_empty()).then(|| format!("Rebuild {} by SST.", list(&rebuilt))));
+    sentences.join(" ")
 }
 
 /// Describes one of the `planned` steps so that it can be read alone.
-fn from_plan(step: &Step, planned: &[Step]) -> FirstFix {
+fn from_plan(step: &Step, planned: &[Step], fault: Option<&Fault>) -> FirstFix {
     let mut earlier = planned.iter().take_while(|other| !std::ptr::eq(*other, step));
     // A command is shown only if it is safe without the steps before it.
     let stands_alone = step.risk != Risk::DataLoss
@@ -91,7 +184,9 @@ fn from_plan(step: &Step, planned: &[Step]) -> FirstFix {
             !other.action.is_change() && !is_precaution
         });
     let has_more = planned.iter().any(|other| other.action.is_change() && !std::ptr::eq(other, step));
-    let mut fix = describe(step, stands_alone);
+    // Editing an option file does no harm before the other steps, and the text refers to the line.
+    let is_edit = step.action == Action::Fix && step.run.is_empty() && step.risk != Risk::DataLoss;
+    let mut fix = describe(step, stands_alone || is_edit);
     if step.action == Action::Start && planned.iter().any(asks_for_unknown_member) {
         fix.text = format!(
             "On {}: Start the server only if another node is Primary. If none is, galera-rca bootstrap finds the node to \
@@ -99,7 +194,11 @@ fn from_plan(step: &Step, planned: &[Step]) -> FirstFix {
             step.on
         );
     }
-    if (has_more || !stands_alone) && planned.len() > 1 {
+    let rest =
+        outline_rest(planned, fault, step).filter(|_| matches!(step.action, Action::Fix | Action::MoveDataAside));
+    if let Some(rest) = rest {
+        fix.text = format!("{} {rest}", fix.text);
+    } else if (has_more || !stands_alone) && planned.len() > 1 {
         fix.text = format!("{} The recovery plan has {} steps.", fix.text, planned.len());
     }
     fix
@@ -129,38 +228,84 @@ fn mentions(text: &str, name: &str) -> bool {
 }
 
 /// Describes a remedy as the plan would, together with the start that follows it.
-fn from_remedy(state: &ClusterState, remedy: &Remedy, planned: &[Step]) -> Option<FirstFix> {
+fn from_remedy(state: &ClusterState, fault: &Fault, remedy: &Remedy, planned: &[Step]) -> Option<FirstFix> {
     let mut steps = Steps::new(state).remedy(remedy, RunbookStage::Fix, Action::Fix).into_iter();
     let mut first = steps.next()?;
     // Commands that differ between the nodes are left to the plan.
     let has_one_command = steps.all(|other| first.absorb(&other));
-    let summary = match remedy.then.as_ref().zip(describe_restoration(planned)) {
-        Some((then, restoration)) => format!("{} {restoration}", then.fix_text),
-        None => remedy.text.clone(),
-    };
+    let own_text = remedy.then.as_ref().map_or(&remedy.text, |then| &then.fix_text);
+    let restoration =
+        outline_rest(planned, Some(fault), &first).filter(|_| remedy.then.is_some() || remedy.kind == RemedyKind::Fix);
+    // The outline says when to start the node, which may have to wait for the primary component.
+    let has_later_steps = restoration.as_ref().is_some_and(|rest| rest.contains(SEE_RUNBOOK));
+    let summary = if has_later_steps { own_text } else { &remedy.text }.clone();
     let mut step = Step { risk: remedy.risk, summary, ..first.on(remedy.role, &remedy.nodes) };
     // A role alone adds nothing to the text of the rule, and the outline of a bootstrap concerns the whole cluster.
     if step.nodes.is_empty() || remedy.kind == RemedyKind::Bootstrap {
         step.on.clear();
     }
-    Some(describe(&step, has_one_command))
+    let mut fix = describe(&step, has_one_command);
+    let is_own_start =
+        |other: &Step| other.action == Action::Start && other.nodes.iter().any(|node| remedy.nodes.contains(node));
+    let is_start_implied = remedy.kind == RemedyKind::Fix && remedy.then.is_none() && !has_later_steps;
+    if is_start_implied && planned.iter().any(is_own_start) {
+        fix.text.push_str(" Then start the node.");
+    }
+    fix.text.extend(restoration.map(|sentence| format!(" {sentence}")));
+    Some(fix)
 }
 
-/// Says how the `planned` steps restore the primary component, without which no node can simply be started. Returns
-/// `None` if they do not.
-fn describe_restoration(planned: &[Step]) -> Option<String> {
-    planned.iter().find_map(|step| match step.action {
-        Action::Bootstrap => {
-            Some(format!("Then bootstrap the cluster from {}, as described by galera-rca runbook.", step.on))
+/// Outlines the `planned` steps other than `shown` and the repairs of `fault`: the repairs of other faults, the return
+/// of the primary component, the rebuilds and the starts. Returns `None` if there are none.
+fn outline_rest(planned: &[Step], fault: Option<&Fault>, shown: &Step) -> Option<String> {
+    let own_remedies = fault.iter().flat_map(|fault| &fault.remedies);
+    let own_texts =
+        Vec::from_iter(own_remedies.map(|remedy| remedy.then.as_ref().map_or(&remedy.text, |then| &then.fix_text)));
+    let is_other_repair = |step: &&Step| {
+        step.action == Action::Fix && step.text != shown.text && !own_texts.iter().any(|text| step.text.contains(*text))
+    };
+    let mut sentences = Vec::from_iter(planned.iter().filter(is_other_repair).map(describe_briefly));
+    sentences.dedup();
+    sentences.truncate(MAX_OTHER_REPAIRS);
+
+    let nodes_of = |action| {
+        let mut nodes =
+            Vec::from_iter(planned.iter().filter(|step| step.action == action).flat_map(|step| &step.nodes));
+        nodes.retain(|node| !shown.nodes.contains(node));
+        nodes.dedup();
+        nodes
+    };
+    let has = |action| planned.iter().find(|step| step.action == action);
+    let (rebuilt, mut started) = (nodes_of(Action::MoveDataAside), nodes_of(Action::Start));
+    started.retain(|node| !rebuilt.contains(node));
+    let service = match (has(Action::Bootstrap), has(Action::ForcePrimary), has(Action::RecoverPosition)) {
+        (Some(bootstrap), ..) => Some(format!("bootstrap the cluster from {}", bootstrap.on)),
+        (_, Some(_), _) => Some("restore the primary component".to_owned()),
+        (.., Some(_)) => Some("find the node to bootstrap".to_owned()),
+        // Every node that is down must be started, including the repaired one.
+        _ if started.is_empty() || shown.nodes.is_empty() => None,
+        _ => {
+            let mut starts = planned.iter().filter(|step| step.action == Action::Start).flat_map(|step| &step.nodes);
+            started.extend(starts.find(|node| shown.nodes.contains(node) && shown.action == Action::Fix));
+            Some(format!("start {}", list(&started)))
         }
-        Action::ForcePrimary => {
-            Some("Then restore the primary component, as described by galera-rca runbook.".to_owned())
-        }
-        Action::RecoverPosition => {
-            Some("Then find the node to bootstrap, as described by galera-rca runbook.".to_owned())
-        }
-        _ => None,
-    })
+    };
+    let rebuild = (!rebuilt.is_empty()).then(|| format!("rebuild {} by SST", list(&rebuilt)));
+    let clauses = Vec::from_iter(service.into_iter().chain(rebuild));
+    sentences.extend((!clauses.is_empty()).then(|| format!("Then {}{SEE_RUNBOOK}.", clauses.join(", and "))));
+    (!sentences.is_empty()).then(|| sentences.join(" "))
+}
+
+/// Describes the repair of another fault by its first sentence, which says what to do, and its line for an option file.
+fn describe_briefly(step: &Step) -> String {
+    let text = describe(step, false).text;
+    let sentence = text.split(". ").next().unwrap_or_default().trim_end_matches('.');
+    let line = if step.paste.is_empty() || step.paste.trim_end().contains('\n') {
+        String::new()
+    } else {
+        format!(" (`{}`)", step.paste.trim_end())
+    };
+    format!("Another fault: {sentence}{line}.")
 }
 
 /// Warns if a fix, or the start that usually follows it, could destroy data.
@@ -170,10 +315,10 @@ fn with_warning(fix: FirstFix, state: &ClusterState) -> FirstFix {
     let standalone = state.nodes.iter().find(|node| node.last_service == LastService::Standalone);
     let warning = match standalone {
         _ if at_risk.iter().any(|node| node.condition.may_connect()) => {
-            format!("First stop {names} and save the data, as described by galera-rca runbook.")
+            format!("First stop {names} and save the data{SEE_RUNBOOK}.")
         }
         _ if !at_risk.is_empty() => {
-            format!("Save the data on {names} before starting any node, as described by galera-rca runbook.")
+            format!("Save the data on {names} before starting any node{SEE_RUNBOOK}.")
         }
         Some(node) if fix.risk >= Risk::Restart => format!("Save the data on {} before it joins a cluster.", node.name),
         _ if fix.risk >= Risk::Restart && !state.gaps.is_empty() => {
@@ -182,5 +327,6 @@ fn with_warning(fix: FirstFix, state: &ClusterState) -> FirstFix {
         }
         _ => return fix,
     };
-    FirstFix { text: format!("{warning} {}", fix.text), ..fix }
+    let text = if warning.contains(SEE_RUNBOOK) { fix.text.replace(SEE_RUNBOOK, "") } else { fix.text };
+    FirstFix { text: format!("{warning} {text}"), ..fix }
 }

@@ -32,7 +32,7 @@ mod shell;
 pub mod state;
 mod steps;
 
-pub use fix::{FirstFix, first_fix};
+pub use fix::{FirstFix, SuccessCheck, first_fix, success_check};
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_text::timestamp::ReportTimestamp;
@@ -53,6 +53,9 @@ pub struct Plan {
     pub title: String,
     /// The state of the nodes on which the plan is based.
     pub situation: String,
+    /// The next step in brief, as the first screen shows it under FIX.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fix: Option<String>,
     /// The latest time that the evidence covers. The plan does not know what has happened since.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub evidence_end: Option<ReportTimestamp>,

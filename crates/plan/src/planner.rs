@@ -72,6 +72,7 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
         diagnosis: headline.map(|fault| fault.rank),
         title: headline.map_or(title, |fault| &fault.title).to_owned(),
         situation: describe_nodes(&state.nodes),
+        fix: None,
         evidence_end: state.evidence_end,
         assumption: planner.steps.platform().assumption(),
         obstacles: planner.obstacles,
@@ -455,13 +456,7 @@ impl Planner<'_> {
             let Some(node) = self.nodes.iter().find(|node| node.name == **name) else {
                 return !(is_for_servers && self.arbitrators.iter().any(|node| node.name == **name));
             };
-            let available = match node.condition {
-                Condition::Down | Condition::Unreachable => Requirement::Container,
-                Condition::Joining => Requirement::Process,
-                Condition::NonPrimary | Condition::Detached => Requirement::Connection,
-                Condition::Member | Condition::PresumedMember | Condition::Unknown => Requirement::Quorum,
-            };
-            !node.is_host_unreachable && check.requires <= available
+            check.works_on(node)
         };
         if check.nodes.is_empty() {
             let works = check.requires == Requirement::Host || !self.donors().is_empty();

@@ -582,11 +582,43 @@ impl<'a> Steps<'a> {
         // A side can have further nodes, whose data is at risk as well.
         let nodes = self.state.nodes.iter().filter(|node| node.unique.is_some() || at_risk.contains(&&*node.name));
         let at_risk: Vec<&str> = nodes.map(|node| &*node.name).collect();
-        step.summarized(format!(
-            "Do not start or restart {} yet, because an SST would replace data that may exist nowhere else. Back up \
-             both sides and decide which to keep; the other side then rejoins.{otherwise}",
-            list(&at_risk)
-        ))
+        step.summarized(format!("{}{otherwise}", self.summarize_choice(sides, &list(&at_risk))))
+    }
+
+    /// Says in brief what not to do to the nodes `at_risk`, and how to choose between `sides`.
+    fn summarize_choice(self, sides: &[Node], at_risk: &str) -> String {
+        let has_reason = |reason| sides.iter().filter(move |node| node.reason() == Some(reason));
+        if has_reason(Reason::NoPosition).next().is_some() {
+            return "Do not restart any node yet. Run `galera-rca compare --rows` to find the node with the most complete \
+                    data, and then `galera-rca runbook --keep NODE`."
+                .to_owned();
+        }
+        let members = self.state.nodes.iter().filter(|node| node.condition.is_member() && node.unique.is_none());
+        let members = Vec::from_iter(members.map(|node| &node.name));
+        let warning = format!(
+            "Do not start or restart {at_risk} yet, because an SST would replace data that may exist nowhere else."
+        );
+        let ahead = has_reason(Reason::AheadOfBootstrap).find(|node| !node.condition.is_member());
+        if let Some(ahead) = ahead.filter(|_| !members.is_empty()) {
+            return format!(
+                "{warning} Keep clients away from {}. Unless they have written there, keep the newer data: run `galera-rca \
+                 runbook --keep {}`. Otherwise back up both sides first.",
+                list(&members),
+                node_argument(&ahead.name)
+            );
+        }
+        let options = Vec::from_iter(sides.iter().map(|node| format!("`--keep {}`", node_argument(&node.name))));
+        let second = self.state.nodes.iter().filter(|node| node.condition.is_member() && node.unique.is_some());
+        let second = Vec::from_iter(second.map(|node| &node.name));
+        // Of two sides of equal size, the evidence does not say which one is right.
+        let stop = if !second.is_empty() && second.len() >= members.len() {
+            "Stop writes on one side. ".to_owned()
+        } else if second.is_empty() {
+            String::new()
+        } else {
+            format!("Keep clients away from {}. ", list(&second))
+        };
+        format!("{stop}{warning} Back up both sides, and run `galera-rca runbook` with {}.", options.join(" or "))
     }
 
     /// Says how to obtain the steps that rebuild Synced members from `donor`. Only `--keep` allows that.

@@ -5,8 +5,9 @@ use chrono::TimeDelta;
 use galera_rca_document::history::{Vote, VoteWinner};
 use galera_rca_document::node_status::{NodeStatus, join_as_label, join_as_prose};
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{ClusterOutage, ConfidenceLevel, Diagnosis, Document, Evidence, RangeEnd, Verdict};
+use galera_rca_document::{ClusterOutage, ConfidenceLevel, Diagnosis, Document, Evidence, RangeEnd, Source, Verdict};
 use galera_rca_model::state::OperationalState;
+use galera_rca_plan::SuccessCheck;
 use galera_rca_rules::schema::Maturity;
 use galera_rca_text::prose::format_name_list;
 
@@ -171,4 +172,18 @@ pub(crate) fn short_file_name<'a>(document: &Document, input: &'a str) -> &'a st
     let is_unique =
         |suffix: &&str| !document.inputs.iter().any(|other| other.name != input && other.name.ends_with(suffix));
     input.rmatch_indices('/').map(|(at, _)| &input[at + 1..]).find(is_unique).unwrap_or(input)
+}
+
+/// Says when the latest occurrence of a logged fault began, in cluster time. Returns `None` if that is unknown.
+pub(crate) fn describe_start(document: &Document, diagnosis: &Diagnosis) -> Option<String> {
+    let events = document.incident_of(diagnosis).into_iter().flat_map(|incident| &incident.events);
+    let mut own = events.filter(|event| event.diagnosis == Some(diagnosis.rank));
+    let at = own.find_map(|event| event.at).or(diagnosis.first_seen.filter(|_| diagnosis.source == Source::Log))?;
+    Some(format!("It began at {}.", at.format_relative_to(document.end_time().unwrap_or(at))))
+}
+
+/// Returns the words that precede the command which shows that the fix has worked.
+pub(crate) fn introduce_success_check(check: &SuccessCheck) -> String {
+    let confirmation = if check.is_cause_confirmed { "The input confirms the cause. " } else { "" };
+    format!("{confirmation}After the fix, expect {} on {}:", check.expected, check.on)
 }

@@ -30,3 +30,12 @@ pub fn format_bytes(bytes: f64) -> String {
     let (number, name) = unit.map_or((bytes, "bytes"), |(unit, name)| (bytes / unit as f64, name));
     if number >= 10.0 || number.fract() < 0.05 { format!("{number:.0} {name}") } else { format!("{number:.1} {name}") }
 }
+
+/// Returns a sentence as a clause that can follow a comma. Only an article loses its capital, because the first word may
+/// be a name.
+pub fn as_clause(sentence: &str) -> String {
+    match sentence.split_once(' ') {
+        Some((article @ ("A" | "An" | "The"), rest)) => format!("{} {rest}", article.to_ascii_lowercase()),
+        _ => sentence.to_owned(),
+    }
+}

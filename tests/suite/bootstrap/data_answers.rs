@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::history::{DataAnswer, DataHistory, NodeData, Reason, SavedPosition, Standing, Writes};
+use galera_rca_model::log::Log;
 use proptest::prelude::*;
 
 use super::simulation::ClusterAction::{
@@ -12,6 +13,7 @@ use super::simulation::ClusterAction::{
 };
 use super::simulation::{CLUSTER_UUID, ClusterAction, ReplicatedEvent, SimulatedCluster};
 use super::{scan_logs, timed_action_strategy};
+use crate::support::incidents::{incident, plain_logs};
 
 /// Returns the history of each cluster that the state files and the logs of the nodes in `with_log` show.
 fn histories(world: &SimulatedCluster, with_log: &[bool]) -> Vec<DataHistory> {
@@ -44,6 +46,26 @@ fn history_after(actions: &[ClusterAction], with_log: [bool; 3]) -> DataHistory 
         world.apply(action);
     }
     histories(&world, &with_log).remove(0)
+}
+
+fn logs_of_incident(name: &str) -> Vec<Log> {
+    scan_logs(&Vec::from_iter(plain_logs(&incident(name)).into_iter().map(|(file, text)| (file, None, text))))
+}
+
+#[test]
+fn data_node_that_is_left_with_the_arbitrator_is_the_last_member() {
+    let logs = logs_of_incident("only-the-arbitrator-is-left");
+    let model = ClusterModel::new(&super::SCANNER.table, &logs, &[]);
+    let last_members = model.nodes().filter(|node| !node.is_arbitrator && model.was_last_member(node));
+    assert_eq!(Vec::from_iter(last_members.map(|node| node.name)), ["fra1"]);
+}
+
+#[test]
+fn backup_client_is_not_a_member_without_a_history() {
+    let logs = logs_of_incident("backup-on-a-healthy-cluster");
+    let model = ClusterModel::new(&super::SCANNER.table, &logs, &[]);
+    assert_eq!(logs[0].largest_primary_view(), Some(model.nodes().count() + 1));
+    assert!(model.shows_cluster_outages(logs[0].cluster));
 }
 
 fn reason(history: &DataHistory, name: &str) -> Option<Reason> {

@@ -3,6 +3,7 @@
 //! `live::recovery::random` produces an [`Episode`], and [`oracle`] compares the program's answers with it. Nothing in
 //! the record comes from our own analysis.
 
+mod chain;
 pub(crate) mod oracle;
 pub(crate) mod results;
 
@@ -23,6 +24,12 @@ pub(crate) struct Episode {
     pub cluster: BTreeMap<String, String>,
     /// The faults, reactions and damage to the evidence, in order, such as `kill db2`.
     pub actions: Vec<String>,
+    /// The faults and reactions with their times. Empty for an episode that was recorded without them.
+    #[serde(default)]
+    pub trace: Vec<TracedAction>,
+    /// The nodes whose logs are missing from the first evidence or were shortened.
+    #[serde(default)]
+    pub damaged_logs: Vec<String>,
     /// The faults that were in force when the first evidence was collected.
     pub faults: Vec<Fault>,
     /// The nodes of which the first evidence has nothing.
@@ -38,6 +45,22 @@ pub(crate) struct Episode {
     pub spoiled_by: Option<String>,
     /// Whether a server logged a fatal signal. Such an episode must not be added to the repository.
     pub has_server_crashed: bool,
+}
+
+/// When an action was performed, and the events with which a chain must show it.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct TracedAction {
+    pub name: String,
+    /// The start and the end of its script, in seconds since the Unix epoch.
+    pub seconds: (i64, i64),
+    /// The nodes on which it acted.
+    pub nodes: Vec<String>,
+    /// Those of them that were in service just before.
+    pub serving: Vec<String>,
+    /// The kinds of event, one of which must show that a node in service has left.
+    pub departure: Vec<String>,
+    /// The kinds of event, one of which must show that a server or a component was started.
+    pub start: Vec<String>,
 }
 
 /// A fault that is in force, and the diagnoses that describe it.

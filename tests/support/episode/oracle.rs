@@ -1,20 +1,22 @@
-//! The five checks of a random incident. docs/internals/random-incidents.md defines them.
+//! The six checks of a random incident. docs/internals/random-incidents.md defines them.
 //!
-//! Status, cause and history compare the output of `analyze` with the recorded truth, so they can be repeated offline
+//! Status, cause, chain and history compare the output of `analyze` with the recorded truth, so they can be repeated offline
 //! with another build. Safety and progress judge what following the plans did to the real cluster.
 
 use std::fmt;
 use std::path::Path;
 use std::process::Command;
 
+use galera_rca_document::timestamp::ReportTimestamp;
 use regex::Regex;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::chain::{self, ReportedIncident};
 use super::{Episode, Fault, ServerState, Truth};
 
 /// The names of the checks, in the order of [`Judgment::outcomes`].
-pub(crate) const CHECKS: [&str; 5] = ["status", "cause", "history", "safety", "progress"];
+pub(crate) const CHECKS: [&str; 6] = ["status", "cause", "chain", "history", "safety", "progress"];
 
 /// The result of one check.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,6 +34,7 @@ pub(crate) enum Outcome {
 pub(crate) struct Judgment {
     pub status: Outcome,
     pub cause: Outcome,
+    pub chain: Outcome,
     pub history: Outcome,
     pub safety: Outcome,
     pub progress: Outcome,
@@ -49,6 +52,14 @@ struct Answer {
     diagnoses: Vec<ReportedDiagnosis>,
     #[serde(default)]
     data: Value,
+    #[serde(default)]
+    incidents: Vec<ReportedIncident>,
+    totals: Option<ReportedTotals>,
+}
+
+#[derive(Deserialize)]
+struct ReportedTotals {
+    to: ReportTimestamp,
 }
 
 #[derive(Deserialize)]
@@ -72,6 +83,7 @@ pub(crate) fn judge(episode: &Episode, directory: &Path, program: &str) -> Judgm
     let mut judgment = Judgment {
         status: Outcome::NotApplicable,
         cause: Outcome::NotApplicable,
+        chain: Outcome::NotApplicable,
         history: Outcome::NotApplicable,
         safety: check_safety(episode),
         progress: check_progress(episode),
@@ -89,6 +101,7 @@ pub(crate) fn judge(episode: &Episode, directory: &Path, program: &str) -> Judgm
         let is_incident = index == 0;
         if is_incident {
             judgment.cause = check_cause(&answer, &round.truth, &episode.faults);
+            judgment.chain = chain::check(episode, &answer.incidents, answer.totals.as_ref().map(|totals| totals.to));
             judgment.is_confident = answer.diagnoses.first().is_some_and(|first| first.confidence_level == "high");
         }
         let unseen_nodes = if is_incident { episode.unseen_nodes.as_slice() } else { &[] };
@@ -253,7 +266,7 @@ impl fmt::Display for Outcome {
 
 impl Judgment {
     /// Returns the outcomes in the order of [`CHECKS`].
-    pub(crate) fn outcomes(&self) -> [&Outcome; 5] {
-        [&self.status, &self.cause, &self.history, &self.safety, &self.progress]
+    pub(crate) fn outcomes(&self) -> [&Outcome; 6] {
+        [&self.status, &self.cause, &self.chain, &self.history, &self.safety, &self.progress]
     }
 }

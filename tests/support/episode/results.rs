@@ -23,8 +23,12 @@ pub(crate) fn format_results(results: &[(Episode, Judgment)]) -> String {
     let confident = counted.iter().filter(|judgment| judgment.is_confident);
     text += &format_totals("cause, at high confidence", confident.map(|judgment| &judgment.cause));
 
-    let _ =
-        writeln!(text, "\n| seed | cluster | actions | {} | spoiled by |\n{}|", CHECKS.join(" | "), "|---".repeat(9));
+    let _ = writeln!(
+        text,
+        "\n| seed | cluster | actions | {} | spoiled by |\n{}|",
+        CHECKS.join(" | "),
+        "|---".repeat(CHECKS.len() + 4)
+    );
     for (episode, judgment) in results {
         let cluster: Vec<String> = episode.cluster.iter().map(|(name, value)| format!("{name}={value}")).collect();
         let (seed, cluster, actions) = (episode.seed, cluster.join(" "), episode.actions.join(", "));

@@ -10,7 +10,6 @@ mod corrections;
 mod divergence;
 pub mod finding;
 pub mod gaps;
-mod inodes;
 mod layout;
 pub mod live;
 
@@ -20,6 +19,7 @@ pub mod status;
 mod text;
 pub mod tls;
 pub mod upgrade;
+mod volumes;
 
 pub use finding::CheckFinding;
 

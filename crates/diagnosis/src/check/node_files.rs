@@ -34,7 +34,7 @@ pub use super::status::attribution::StatusInput;
 use super::status::names::KnownNode;
 use super::status::{self, NodePosition, STATUS_FORMAT};
 use super::tls::{self, TlsFile, TlsFileSet, ValidityWindow};
-use super::{CheckFinding, NodeConfig, cluster, container, divergence, inodes, layout, live, startup, upgrade};
+use super::{CheckFinding, NodeConfig, cluster, container, divergence, layout, live, startup, upgrade, volumes};
 use crate::diagnose::matching::finding::Finding;
 use crate::diagnose::text::history::node_name;
 use galera_rca_model::platform::container_platforms;
@@ -143,7 +143,7 @@ impl NodeFiles {
             nodes.iter().flat_map(|node| configuration::findings(node, targets)).collect();
         document.corrections = nodes.iter().filter_map(|node| build_patch(node, targets)).collect();
         findings.extend(cluster::findings(nodes, snapshots));
-        findings.extend(inodes::findings(&by_node.activities, nodes));
+        findings.extend(volumes::findings(&by_node.activities, nodes, model));
         // Logs and status snapshots also show the members that the address list leaves out.
         if logs.is_empty() && snapshots.is_empty() {
             findings.extend(cluster::check_two_nodes(nodes));

@@ -13,6 +13,7 @@ mod fold;
 mod incidents;
 mod nodes;
 mod rank;
+mod service;
 #[cfg(test)]
 mod tests;
 mod unexplained;

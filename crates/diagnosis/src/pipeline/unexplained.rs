@@ -3,6 +3,7 @@
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckResult, Document, Effect, Source};
+use galera_rca_model::cluster::history::{DataAnswer, NodeData, Reason};
 use galera_rca_model::cluster::incidents::IncidentId;
 use galera_rca_model::cluster::retries::RetriedTransfer;
 use galera_rca_model::cluster::transfers::TransferFacts;
@@ -83,6 +84,12 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
             ));
         }
     }
+    if failures.iter().all(|fault| fault.effect != Some(Effect::DataAtRisk)) {
+        let differing = members_that_may_differ(effects.model, document);
+        let names = format_name_list(&Vec::from_iter(differing.iter().map(|member| member.node.name)));
+        let check = finding_for("members-may-differ", &differing).with_text("node", names);
+        result.extend(to_fault(check, Effect::DataAtRisk, &differing, effects));
+    }
     for group in groups {
         let check = finding_for("member-out-of-service", &group)
             .with_text("node", format_name_list(&Vec::from_iter(group.iter().map(|member| member.node.name))))
@@ -91,6 +98,24 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
         result.extend(to_fault(check, Effect::MemberOut, &group, effects));
     }
     result
+}
+
+/// Returns the nodes that are in service although the history of the data says that their rows may differ.
+fn members_that_may_differ<'a>(model: &'a ClusterModel<'a>, document: &'a Document) -> Vec<FailingMember<'a>> {
+    let mut members = Vec::new();
+    for (cluster, history) in model.data_histories() {
+        let is_unverified = |data: &&NodeData| {
+            history.risk(data) == Some(DataAnswer::MayDiffer)
+                && data.divergence().is_some_and(|known| known.reason == Reason::NoPosition)
+        };
+        for data in history.nodes.iter().filter(is_unverified) {
+            let status = document.now.iter().find(|status| status.node == sanitize(&data.name));
+            members.extend(
+                model.node(*cluster, &data.name).zip(status).map(|(node, status)| FailingMember { node, status }),
+            );
+        }
+    }
+    members
 }
 
 /// Creates the finding about a `joiner` that receives a second state transfer.

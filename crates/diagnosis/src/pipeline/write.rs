@@ -18,6 +18,7 @@ use super::fold::Fault;
 use super::incidents::totals::totals;
 use super::incidents::{self, ListedIncident};
 use super::rank::rank;
+use super::service::service;
 use super::{AnalysisInputs, AnalysisOptions, Detail};
 use crate::data_report::data_report;
 use crate::diagnose::commands::answers::answer_checks;
@@ -115,8 +116,10 @@ pub(super) fn write_details(
     document.history = build_history(model);
     document.data = data_report(model, &mut document.incidents);
     for incident in &mut document.incidents {
-        incidents::add_recovery(incident, &document.history.transfers);
+        incident.blocked_commits = incidents::blocked_commits(table, model, incident, &document.diagnoses);
     }
+    document.service = service(model, document);
+    incidents::add_chains(model, &mut document.incidents, &document.diagnoses);
     match document.incidents.first().filter(|_| document.selected_incident.is_some()) {
         Some(selected) if selected.is_open => document.history.restrict(selected.from, None),
         Some(selected) => {

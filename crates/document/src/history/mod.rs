@@ -3,8 +3,6 @@
 //!
 //! "Cluster time" is a log's time adjusted for the clock skew between nodes, so that it is comparable across logs.
 
-mod highlight;
-
 use galera_rca_log::keyword_enum;
 use galera_rca_log::parse::vocabulary::{
     MemberState, ProcessEnding, SstMethod, TransferKind, TransferOutcome, TransferRole,
@@ -86,6 +84,19 @@ pub struct NodeHistory {
     /// The node's most recent states according to all logs, oldest first.
     #[serde(default)]
     pub intervals: Vec<StatePeriod>,
+    /// The primary components that the node was in, oldest first.
+    #[serde(default)]
+    pub components: Vec<ComponentEntry>,
+}
+
+/// The entry of a node into another primary component than it was in before.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ComponentEntry {
+    pub at: Option<ReportTimestamp>,
+    /// Identifies one uninterrupted run of a component. Later runs have higher numbers.
+    pub component: usize,
+    /// True if the component began while another one was serving clients (split brain).
+    pub is_second: bool,
 }
 
 /// A period in which a node was in one state. It lasts until the next period starts or the logs end.

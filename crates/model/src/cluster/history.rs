@@ -52,10 +52,14 @@ pub struct DataHistory {
     pub position: Option<Gtid>,
     /// The points at which the main component was started or restored, oldest first.
     pub bootstraps: Vec<BootstrapPoint>,
+    /// The starts of all primary components, including those that were abandoned, in the order of their views.
+    pub formations: Vec<BootstrapPoint>,
     /// The data that was discarded and that the main component lacks, oldest first.
     pub losses: Vec<Loss>,
     /// The reasons why the evidence cannot rule out a further loss.
     pub doubts: Vec<Doubt>,
+    /// The lines at which doubts arose. A doubt that is not listed applies to the whole period.
+    pub doubt_lines: Vec<(Doubt, Moment)>,
 }
 
 /// The data of one node at the end of the evidence.
@@ -73,6 +77,9 @@ pub struct NodeData {
     /// Whether the node is in the running main component and has its state.
     pub is_member: bool,
     pub standing: Standing,
+    /// When the node got the state of another primary component than before, with the number of that component. All
+    /// members of one uninterrupted run of a component have the same number, and later runs have higher numbers.
+    pub components: Vec<(Moment, usize)>,
     /// The nodes whose data has diverged from this node's under the same state UUID. Listed only if the standing is
     /// [`Standing::Unique`].
     pub forks: Vec<Fork>,
@@ -187,6 +194,10 @@ pub enum Writes {
 pub struct BootstrapPoint {
     /// The node whose data the component began with.
     pub node: String,
+    /// The members that started it together, sorted by name. All of them log a `pc.bootstrap`, wherever it was set.
+    pub founders: Box<[String]>,
+    /// The number of the component, as in [`NodeData::components`].
+    pub component: usize,
     pub formation: Formation,
     /// The seqno of that data, or `None` if the node had no position.
     pub seqno: Option<i64>,
@@ -531,7 +542,7 @@ impl Replay<'_, '_> {
                 None => true,
             };
             if is_news && !is_member {
-                self.move_to(index, gtid);
+                self.move_to(index, gtid, None);
             } else if gtid.seqno < 0 && !is_member {
                 // A clean shutdown saves the seqno, so the server has run since without writing to this log.
                 let logged = self.model.final_position(&self.nodes[index].logs);
@@ -573,6 +584,7 @@ impl Replay<'_, '_> {
                 line: node.line,
                 is_member: is_running && (is_in_main || is_in_main_side),
                 standing,
+                components: node.components.clone(),
                 forks,
                 outvoted_at: node.outvoted_at,
                 vote_table: None,
@@ -589,6 +601,8 @@ impl Replay<'_, '_> {
         history.position =
             main.pieces.last().map(|last| Gtid { uuid: last.uuid, seqno: self.branches[last.branch].until });
         history.bootstraps = main.pieces.iter().filter_map(|piece| self.branches[piece.branch].point.clone()).collect();
+        history.formations = self.branches.iter().filter_map(|branch| branch.point.clone()).collect();
+        history.doubt_lines = self.doubt_lines;
         history.doubts = self.doubts.into_iter().collect();
         history.nodes.sort_by(|left, right| left.name.cmp(&right.name));
         history.losses.sort_by_key(|loss| loss.line.at);
@@ -661,9 +675,17 @@ impl Replay<'_, '_> {
             .nodes
             .iter()
             .flat_map(|node| &node.logs)
-            .filter_map(|&log| Some(self.model.logs[log].facts.get(LogFact::ClusterAddress)?.split(',').count()));
+            .filter_map(|&log| self.model.logs[log].configured_member_count());
         let largest_view = self.views.iter().map(|view| view.size).max().unwrap_or_default();
         if addresses.max().unwrap_or_default().max(2) > self.nodes.len().max(largest_view) {
+            self.doubts.insert(Doubt::UnknownMembers);
+        }
+        // A log that begins with the loss of quorum has no primary view with the members that were lost.
+        let losses = self.model.quorum_losses();
+        if losses
+            .iter()
+            .any(|loss| loss.cluster == self.cluster && loss.members.len() > largest_view.max(self.nodes.len()))
+        {
             self.doubts.insert(Doubt::UnknownMembers);
         }
         match main.pieces.last() {

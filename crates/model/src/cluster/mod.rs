@@ -11,11 +11,13 @@
 //! [`ClusterModel::observe`] then adds the [`live`] evidence from hosts and servers.
 //!
 //! The [`incidents`], [`operations`], [`views`], state [`transfers`], [`votes`], losses of [`quorum`], [`waiting`]
-//! nodes, the [`coverage`] of the evidence and the [`history`] of the data are reconstructed on demand.
+//! nodes, the [`coverage`] of the evidence, the [`history`] of the data and the events of each [`chain`] are
+//! reconstructed on demand.
 //!
 //! All durations are in [`thresholds`]. The model borrows the logs, whose size is bounded.
 
 pub mod arbitrator;
+pub mod chain;
 pub mod coverage;
 mod current;
 mod derived;
@@ -51,6 +53,7 @@ use crate::compare::lineage::{DataLineage, OngoingSplit, ongoing_splits};
 use crate::thresholds::{self, EvsTimeouts};
 use chrono::NaiveDateTime;
 pub use events::LoggedEvent;
+use galera_rca_log::parse::event::GaleraId;
 use galera_rca_rules::table::RuleTable;
 use history::{DataHistory, SavedPosition};
 pub use moment::{Moment, Span};
@@ -85,6 +88,8 @@ pub struct ClusterModel<'a> {
     /// The lineage of each log.
     lineages: Vec<DataLineage<'a>>,
     ongoing_splits: Vec<OngoingSplit>,
+    /// The members that joined only to take a backup. They are not among `nodes`.
+    backup_clients: Vec<NodeKey<'a>>,
     silent_ends: BTreeMap<LogId, SilentEnd>,
     derived_bursts: derived::DerivedBursts,
     /// The result of [`Self::data_histories`]. New evidence about a node's state clears it.
@@ -135,6 +140,7 @@ impl<'a> ClusterModel<'a> {
             saved_positions,
             ongoing_splits: ongoing_splits(&Vec::from_iter(logs), &lineages),
             lineages,
+            backup_clients: Vec::new(),
             silent_ends: BTreeMap::new(),
             derived_bursts: Vec::new(),
             data_histories: OnceCell::new(),
@@ -161,6 +167,7 @@ impl<'a> ClusterModel<'a> {
         let backup_clients = model.nodes.iter().filter(|(_, node)| model.is_departed_backup_client(node));
         for key in Vec::from_iter(backup_clients.map(|(key, _)| *key)) {
             model.nodes.remove(&key);
+            model.backup_clients.push(key);
         }
         for node in model.nodes.values() {
             let returns = node.outages.iter().filter_map(|outage| outage.end?.at);
@@ -317,10 +324,22 @@ impl<'a> ClusterModel<'a> {
     /// was set back.
     pub fn shows_cluster_outages(&self, cluster: ClusterId) -> bool {
         let logs = self.data_nodes_of(cluster).filter_map(|node| self.log_of(node));
-        let largest_view = logs.filter_map(Log::largest_primary_view).max();
+        let largest_view = logs.filter_map(|log| self.largest_view_of_nodes(log)).max();
         // Without a history for every member, an unnamed one may have kept serving.
         largest_view.is_some_and(|size| size <= self.nodes_of(cluster).count())
             && !self.data_nodes_of(cluster).any(NodeHistory::has_clock_step)
+    }
+
+    /// Returns the size of the largest primary view in a log, without the members that only took a backup.
+    fn largest_view_of_nodes(&self, log: &Log) -> Option<usize> {
+        if self.backup_clients.is_empty() {
+            return log.largest_primary_view();
+        }
+        let is_node = |id: &&GaleraId| {
+            self.name_of_id(log, id).is_none_or(|name| !self.backup_clients.contains(&(log.cluster, name)))
+        };
+        let views = log.membership.views().filter(|(_, view)| view.is_primary);
+        views.map(|(_, view)| view.members.iter().filter(is_node).count()).max()
     }
 
     /// Returns the periods in which every data node of the cluster is known to have been out of service after one had

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
 
+use super::Basis;
 use super::ClusterModel;
 use super::live::ProcessProbe;
 use crate::compare::lineage::PrimarySpan;
@@ -13,6 +14,8 @@ use crate::identity::id::is_same_id;
 use crate::ids::{ClusterId, LogId, logs_with_ids};
 use crate::log::Log;
 use crate::membership::MembershipChange;
+use crate::state::OperationalState;
+use crate::thresholds::CLOCK_SKEW;
 use crate::thresholds::STALE_LOG_MARGIN;
 
 /// The latest evidence in the logs of its peers that a node was a member.
@@ -47,7 +50,12 @@ impl<'a> ClusterModel<'a> {
                 let is_probed = self.node(cluster, name).is_some_and(|node| {
                     node.live.present.is_some() || node.live.probe == Some(ProcessProbe::WritesLog)
                 });
-                if sighting.outdates(end) && !is_probed && !self.is_arbitrator(cluster, name) {
+                // A server logs its own graceful leave, so a log without that line ends too early.
+                let lacks_leave = self.node(cluster, name).and_then(|node| node.current()).is_some_and(|current| {
+                    (current.state, current.basis) == (OperationalState::Disconnected, Basis::PeerLog)
+                        && current.start.at > Some(end + CLOCK_SKEW)
+                });
+                if (sighting.outdates(end) || lacks_leave) && !is_probed && !self.is_arbitrator(cluster, name) {
                     stale.push(name);
                 }
             }

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::{Event, GaleraId, Gtid};
 
-use super::ClusterModel;
+use super::{ClusterModel, Moment};
 use crate::ids::LogId;
 use crate::thresholds::VOTE_TRIGGER_WINDOW;
 
@@ -20,6 +20,8 @@ pub struct Ballot<'a> {
     pub gtid: &'a Gtid,
     /// When the first member logged the vote, in cluster time.
     pub at: Option<NaiveDateTime>,
+    /// The first line about the vote.
+    pub line: Moment,
     /// The error that the nodes voted with.
     pub error: Option<&'a str>,
     /// The table of the row event that failed, if an applier logged it.
@@ -33,9 +35,9 @@ pub struct Ballot<'a> {
 }
 
 impl<'a> Ballot<'a> {
-    fn new(gtid: &'a Gtid) -> Self {
+    fn new(gtid: &'a Gtid, line: Moment) -> Self {
         let (at, error, table, votes, has_success_won, expelled) = Default::default();
-        Self { gtid, at, error, table, votes, has_success_won, expelled }
+        Self { gtid, at, line, error, table, votes, has_success_won, expelled }
     }
 
     /// Returns the names of the nodes that applied the write-set, or of those that failed to.
@@ -63,14 +65,17 @@ impl<'a> ClusterModel<'a> {
         let mut applier_errors: Vec<ApplierError<'a>> = Vec::new();
         let mut last_vote_by_log: BTreeMap<LogId, (GaleraId, i64)> = BTreeMap::new();
         for (log, timed) in self.merged_events(is_about_vote) {
+            let line = Moment::new(self.logs, log, timed.position());
             match &timed.event {
                 Event::ApplierError { table, .. } => {
                     applier_errors.extend(timed.at.map(|at| ApplierError { at, table: table.as_str() }))
                 }
                 Event::Vote { name, gtid, hash, error, .. } => {
                     let key = (gtid.uuid, gtid.seqno);
-                    let ballot = ballots.entry(key).or_insert_with(|| Ballot::new(gtid));
-                    ballot.at = ballot.at.or(timed.at);
+                    let ballot = ballots.entry(key).or_insert_with(|| Ballot::new(gtid, line));
+                    if ballot.votes.is_empty() {
+                        (ballot.at, ballot.line) = (timed.at, line);
+                    }
                     ballot.votes.entry(name.as_str()).or_insert(is_success(hash));
                     if ballot.error.is_none() {
                         ballot.error = error.as_deref().map(str::trim);
@@ -80,7 +85,7 @@ impl<'a> ClusterModel<'a> {
                     last_vote_by_log.insert(log, key);
                 }
                 Event::VoteResult { gtid, winner } => {
-                    let ballot = ballots.entry((gtid.uuid, gtid.seqno)).or_insert_with(|| Ballot::new(gtid));
+                    let ballot = ballots.entry((gtid.uuid, gtid.seqno)).or_insert_with(|| Ballot::new(gtid, line));
                     ballot.at = ballot.at.or(timed.at);
                     ballot.has_success_won.get_or_insert(is_success(winner));
                 }

@@ -76,6 +76,25 @@ pub(crate) fn restart_arbitrator(log: &mut Log) {
     }
 }
 
+/// Returns whether the log has shown a member of a group but no start of a server, as after `grep WSREP`.
+pub(crate) fn lacks_start_lines(log: &Log) -> bool {
+    log.processes
+        .last()
+        .is_some_and(|last| last.availability.in_group && !last.start_seen && !last.availability.is_arbitrator)
+}
+
+/// Begins a new process at the line that loads the provider. The lines that would show how the previous one ended may
+/// have been filtered out too.
+pub(crate) fn restart_without_start_line(log: &mut Log, event: &Event, position: LinePosition) {
+    if let Some(last) = log.processes.last_mut().filter(|last| last.is_running()) {
+        last.ending = ProcessEnding::Unknown;
+    }
+    let mut process = ServerProcess::before_log();
+    process.availability.awaits_first_primary = true;
+    process.observe(event, position);
+    add_process(log, process);
+}
+
 fn add_process(log: &mut Log, process: ServerProcess) {
     let limit = log.retention.times(MAX_PROCESSES);
     if log.processes.len() >= 2 * limit {

@@ -12,11 +12,22 @@ pub(crate) const MAX_ANSWER_BYTES: usize = 6000;
 const MAX_PAGE_BYTES: usize = 3600;
 
 /// Keys whose values are commands. A truncated command may do something different, so they are kept whole or omitted.
-const COMMAND_KEYS: [&str; 5] = ["run", "lookup_command", "check", "paste", "diff"];
+const COMMAND_KEYS: [&str; 6] = ["run", "lines", "lookup_command", "check", "paste", "diff"];
 
 /// Keys of the lists that are truncated last, because they hold the caveats of a diagnosis or are already paginated.
-const HIGH_PRIORITY_LISTS: [&str; 8] =
-    ["nodes_of_paths", "messages", "unproven", "missing", "refusals", "rows", "steps", "procedures"];
+const HIGH_PRIORITY_LISTS: [&str; 11] = [
+    "story",
+    "positions",
+    "matches",
+    "nodes_of_paths",
+    "messages",
+    "unproven",
+    "missing",
+    "refusals",
+    "rows",
+    "steps",
+    "procedures",
+];
 
 /// Keys of the lists that are truncated first: they get half the entries of an ordinary list.
 const LOW_PRIORITY_LISTS: [&str; 5] = ["explains", "harmless", "settled", "before", "after"];

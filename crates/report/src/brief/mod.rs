@@ -6,17 +6,24 @@
 pub mod budget;
 pub mod untrusted;
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-use galera_rca_document::{CheckResult, Diagnosis, Document, UnexplainedSummary, Verdict};
+use galera_rca_document::data::DataPosition;
+use galera_rca_document::incident::select_events;
+use galera_rca_document::{CheckResult, Diagnosis, Document, Source, UnexplainedSummary, Verdict};
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_rules::schema::Role;
 use serde_json::{Value, json};
 
+use super::incidents::wording;
 use super::summary;
 
 /// The identifier and version of this JSON format.
 pub const SCHEMA: &str = "galera-rca/brief/1";
+
+/// Limits the events of the story, which must leave room for the diagnosis.
+const MAX_STORY_EVENTS: usize = 8;
 
 /// Writes the brief for the top-ranked diagnosis as one line of at most `budget::MAX_ANSWER_BYTES` bytes.
 ///
@@ -31,6 +38,7 @@ pub fn write(out: &mut dyn Write, document: &Document) -> io::Result<()> {
 pub fn brief(document: &Document, index: usize) -> Value {
     let selected = document.diagnoses.get(index);
     let others = document.diagnoses.iter().filter(|other| selected.is_some_and(|selected| selected.rank != other.rank));
+    let others = others.filter(|other| !is_hint(document, other));
     let other_json = |other: &Diagnosis| json!({ "rank": other.rank, "severity": other.severity, "over": other.is_resolved(), "title": other.title });
     let error_json = |unexplained: &UnexplainedSummary| json!({ "input": summary::short_file_name(document, &unexplained.input), "line": unexplained.line, "count": unexplained.count, "text": unexplained.text });
     json!({
@@ -40,17 +48,47 @@ pub fn brief(document: &Document, index: usize) -> Value {
         "headline": format!("{}: {}", document.headline.label.as_str(), document.headline.text),
         "now": summary::summarize_nodes(&document.now, document.end_time()),
         "cluster_outage": summary::describe_outage(document),
+        "service": document.service,
+        "story": story(document, selected),
+        "positions": Vec::from_iter(document.data.iter().flat_map(|data| &data.positions).map(DataPosition::brief)),
+        "fix": document.fix.as_ref().filter(|_| index == 0),
         "data": Vec::from_iter(document.data.iter().flat_map(|data| data.current()).take(2).map(|statement| &statement.text)),
         "logs_end": document.end_time(),
         "next": document.node_to_check().map(|node| json!({ "on": node.node, "run": node.run })),
         "bootstrap": document.bootstrap,
         "diagnosis": selected.map(|selected| diagnosis_json(document, selected)),
         "others": Value::from_iter(others.map(other_json)),
+        "configuration_hints": configuration_hints(document),
         "unknown_errors": Value::from_iter(document.unexplained.iter().filter(|unexplained| unexplained.level == Level::Error).map(error_json)),
         "harmless": most_frequent_benign(document),
         "unproven": unproven_statements(document, selected),
         "missing": missing_inputs(document),
     })
+}
+
+/// Returns whether a diagnosis is advice on the configuration beside a fault in the logs. Such advice gets no page of its
+/// own.
+pub fn is_hint(document: &Document, diagnosis: &Diagnosis) -> bool {
+    let has_logged_fault =
+        document.diagnoses.first().is_some_and(|first| first.source == Source::Log || first.effect.is_some());
+    has_logged_fault && diagnosis.source == Source::Check && diagnosis.effect.is_none()
+}
+
+/// Lists the ids of all configuration hints in one line, or returns `None` if there is none.
+fn configuration_hints(document: &Document) -> Option<String> {
+    let hints = document.diagnoses.iter().filter(|diagnosis| is_hint(document, diagnosis));
+    let ids = Vec::from_iter(BTreeSet::from_iter(hints.map(|hint| hint.rule.as_str())));
+    (!ids.is_empty()).then(|| format!("Not a cause of this incident; `check` has the details: {}.", ids.join(", ")))
+}
+
+/// Returns the key events of the incident of `selected`, or of the latest incident, each as a sentence with its line.
+fn story(document: &Document, selected: Option<&Diagnosis>) -> Vec<String> {
+    let incident = selected.and_then(|selected| document.incident_of(selected)).or(document.incidents.last());
+    let Some(incident) = incident else { return Vec::new() };
+    let events = select_events(&incident.events, MAX_STORY_EVENTS).into_iter().map(|index| &incident.events[index]);
+    events
+        .map(|event| format!("{} ({})", event.sentence(document.end_time()), wording::cite(document, event)))
+        .collect()
 }
 
 /// Serializes a diagnosis as in the full JSON report, but with short file names and without references, evidence

@@ -3,8 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use galera_rca_document::history::LogPosition;
-
 use super::limits::{MAX_DIAGNOSES, MAX_LIST_ITEMS, effective_limit};
 use crate::ticket::Ticket;
 use crate::ticket::excerpt::Excerpt;
@@ -64,10 +62,5 @@ impl<'a> Anchors<'a> {
     /// Returns the link to a log line, or `None` if no excerpt on the page contains it.
     pub(crate) fn line_link(&self, input: &str, line: u64) -> Option<String> {
         self.line_id(input, line).map(|id| format!("#{id}"))
-    }
-
-    /// Returns the link to the log line at `position`, or `None` if no excerpt on the page contains it.
-    pub(crate) fn position_link(&self, position: &LogPosition) -> Option<String> {
-        self.line_link(&position.input, position.line)
     }
 }

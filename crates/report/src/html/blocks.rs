@@ -74,7 +74,7 @@ impl HtmlWriter<'_> {
     }
 
     /// Returns the link to the write-up of an incident, or `None` if that is not on the page.
-    fn incident_link(&self, number: usize) -> Option<String> {
+    pub(super) fn incident_link(&self, number: usize) -> Option<String> {
         let shown = with_write_up(self);
         shown.iter().any(|incident| incident.number == number).then(|| format!("#incident-{number}"))
     }

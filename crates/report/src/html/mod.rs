@@ -35,7 +35,7 @@ const INCLUDED_WRITE_UPS: usize = 50;
 /// The size by which each further write-up may enlarge the page, so that no incident of a long history is omitted.
 const BYTES_PER_WRITE_UP: usize = 4_000;
 
-/// The largest shrink factor. At this factor the page has no timeline picture and shows only one diagnosis in full.
+/// The largest shrink factor. At this factor the page has no chart and shows only one diagnosis in full.
 const MAX_SHRINK: usize = 60;
 
 /// Writes the HTML report. If it would exceed [`MAX_PAGE_BYTES`], it is rendered with less and less detail until it
@@ -83,7 +83,7 @@ fn render_page(ticket: &Ticket, content: &Markup) -> Markup {
 /// The analyzer navigates into the logs through the attributes `data-node`, `data-input`, `data-line` and `data-at`
 /// (cluster time in milliseconds).
 ///
-/// All list limits and the resolution of the timeline picture are divided by `shrink`.
+/// All list limits and the resolution of the chart are divided by `shrink`.
 pub fn render_content(ticket: &Ticket, shrink: usize) -> Markup {
     render_body(
         ticket,
@@ -114,23 +114,8 @@ fn render_sections(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -> Markup 
     html! {
         @for section in sections.iter().filter(|section| matches!(section.kind, SectionKind::Settings)) { (writer.section(section)) }
         (incidents::render(writer, sections.iter().find(|section| matches!(section.kind, SectionKind::Incidents))))
-        h2 #timeline { "Timeline" (document.time_zone_suffix()) }
-        @if shrink >= MAX_SHRINK {
-            p.hint { "The chart was omitted to limit the page size." }
-        } @else if let Some(picture) = picture::render_timeline(document, &writer.anchors, shrink) {
-            div.scroll tabindex="0" role="region" aria-label="Timeline" { (picture) }
-            (legend())
-            @if document.history.nodes.len() > picture::MAX_LANES {
-                p.hint { "The chart shows " (picture::MAX_LANES) " of " (document.history.nodes.len()) " nodes." }
-            }
-        }
-        // The table of events is also the text alternative of the picture.
-        div #picture-text {
-            @match events {
-                Some(events) => (writer.blocks(&events.blocks)),
-                None => p.hint { "The logs show no quorum loss, failed state transfer or server crash." },
-            }
-        }
+        // The table of events is also the text alternative of the chart.
+        @if let Some(events) = events { h2 #events { "Events" (document.time_zone_suffix()) } (writer.blocks(&events.blocks)) }
         @if !diagnoses.is_empty() { h2 #diagnoses { "Diagnoses" } }
         @for section in sections {
             @match section.kind {
@@ -140,21 +125,6 @@ fn render_sections(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -> Markup 
                 }
                 _ => (writer.section(section)),
             }
-        }
-    }
-}
-
-/// Renders the legend for the colors and shapes of the timeline picture.
-fn legend() -> Markup {
-    html! {
-        ul.legend {
-            li { i.joiner {} "joining" }
-            @for state in ["synced", "donor"] { li { i.(state) {} (state) } }
-            li { i.out {} "not a member" }
-            li { i.lost {} "non-Primary or unreachable" }
-            li { "dot: a view and its member count" }
-            li { "arrow: a state transfer" }
-            li { "number: a diagnosis" }
         }
     }
 }

@@ -1,13 +1,15 @@
 //! Describes incidents and their totals, in the same words for every format.
 
-use galera_rca_document::Document;
 use galera_rca_document::data::DataAnswer;
-use galera_rca_document::incident::{Availability, Incident, IncidentKind, NodeOutage};
+use galera_rca_document::incident::{Availability, Incident, IncidentKind, KeyEvent, NodeOutage};
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_text::prose::format_name_list;
+use galera_rca_document::{ClusterOutage, Document};
+use galera_rca_log::parse::version::Version;
+use galera_rca_text::prose::{as_clause, capitalized, format_name_list};
 
 use crate::html::labels::count_with_noun;
 use crate::html::picture::time::format_duration;
+use crate::summary::short_file_name;
 
 /// The statement about the data if no log shows a seqno.
 pub(crate) const NO_POSITIONS: &str = "Unknown: the logs do not show the position of any node.";
@@ -17,6 +19,12 @@ const MAX_NAME_LIST_CHARS: usize = 20;
 
 /// Limits the recurring causes that are named.
 const MAX_RECURRING_CAUSES: usize = 5;
+
+/// Limits the events that endangered data in the summary of an incident.
+const MAX_SUMMARY_DANGERS: usize = 2;
+
+/// A percentage is given only for a period of at least this many seconds, in which one second is at most 1%.
+const MIN_SECONDS_FOR_PERCENTAGE: i64 = 100;
 
 /// Counts the incidents, as in `25 incidents and 2 planned restarts`.
 pub(crate) fn count_incidents(document: &Document) -> String {
@@ -38,7 +46,7 @@ pub(crate) fn totals(document: &Document) -> Vec<(&'static str, Vec<String>)> {
     }
     let cluster = totals.cluster.map_or_else(
         || "The availability is unknown, because a log is missing or a clock was set back.".to_owned(),
-        availability,
+        |cluster| capitalized(&availability(cluster)),
     );
     let nodes = totals.nodes.iter().map(|node| format!("{}: {}", node.node, availability(node.availability)));
     let causes = totals.recurring.iter().take(MAX_RECURRING_CAUSES);
@@ -52,16 +60,25 @@ pub(crate) fn totals(document: &Document) -> Vec<(&'static str, Vec<String>)> {
     ]
 }
 
-/// Formats an availability, as in `99.998% available; down for 2min 1s in 9 outages`.
+/// Formats an availability, as in `99.998% available; down for 2min 1s in 9 outages`. The percentage has no more digits than
+/// times in whole seconds support.
 pub(crate) fn availability(availability: Availability) -> String {
-    let Availability { covered_seconds, down_seconds, outages } = availability;
+    let Availability { covered_seconds, down_seconds, outages, down_since } = availability;
     if outages == 0 {
         return "100% available".to_owned();
     }
-    // Rounding down keeps any outage from being shown as 100%.
-    let thousandths = ((covered_seconds - down_seconds) * 100_000 / covered_seconds.max(1)).clamp(0, 99_999);
-    let percent = thousandths as f64 / 1000.0;
-    format!("{percent}% available; down for {} in {}", seconds(down_seconds), count_with_noun(outages, "outage"))
+    let mut parts = Vec::from_iter(down_since.map(|since| format!("down since {}", since.format_time())));
+    if covered_seconds >= MIN_SECONDS_FOR_PERCENTAGE {
+        let decimals = (2 * covered_seconds / MIN_SECONDS_FOR_PERCENTAGE).ilog10().min(3);
+        let scale = 10_i64.pow(decimals);
+        // Rounding down keeps any outage from being shown as 100%.
+        let scaled = ((covered_seconds - down_seconds) * 100 * scale / covered_seconds).clamp(0, 100 * scale - 1);
+        parts.push(format!("{}% available", scaled as f64 / scale as f64));
+    }
+    if down_since.is_none() || outages > 1 {
+        parts.push(format!("down for {} in {}", seconds(down_seconds), count_with_noun(outages, "outage")));
+    }
+    parts.join("; ")
 }
 
 /// Formats the time until the recovery, as in `19s` or `at least 2h 1min`.
@@ -82,6 +99,8 @@ pub(crate) fn impact(incident: &Incident) -> String {
         "cluster down".to_owned()
     } else if !incident.cluster_outages.is_empty() {
         format!("cluster down {}", seconds(incident.cluster_outages.iter().map(|outage| outage.seconds).sum()))
+    } else if !incident.blocked_commits.is_empty() {
+        "commits blocked".to_owned()
     } else if names.is_empty() {
         "no outage".to_owned()
     } else if names.chars().count() > MAX_NAME_LIST_CHARS {
@@ -137,24 +156,90 @@ pub(crate) fn row(incident: &Incident) -> String {
     format!("{start}, {}, {}, data: {}. {}", duration(incident), impact(incident), data(incident), incident.title)
 }
 
-/// States when an incident began, how long it lasted and what caused it.
-pub(crate) fn summary(document: &Document, incident: &Incident) -> String {
-    // A title is a headline in the present tense, so it is quoted rather than used as a sentence about the past.
-    let mut sentences = vec![format!("This report covers the incident \"{}\".", incident.title)];
-    if let Some(from) = incident.from {
-        sentences.push(format!("It began at {}{}.", from.format_date_time(), document.time_zone_suffix()));
+/// Summarizes an incident for a reader who reads nothing else: what failed, the effect on clients, the duration, the data,
+/// and what ended it.
+pub(crate) fn summary(incident: &Incident) -> String {
+    let mut sentences = Vec::new();
+    let first = incident.trigger.and_then(|index| incident.events.get(index));
+    let is_root = |event: &&KeyEvent| event.diagnosis.is_some() && event.diagnosis == incident.root;
+    let dangers = incident.events.iter().filter(|event| event.endangers_data).take(MAX_SUMMARY_DANGERS);
+    let mut told = Vec::from_iter(first.into_iter().chain(incident.events.iter().find(is_root)).chain(dangers));
+    told.extend(incident.events.first().filter(|_| told.is_empty()));
+    told.sort_by_key(|event| event.at);
+    told.dedup_by(|later, earlier| std::ptr::eq(*later, *earlier));
+    sentences.extend(incident.from.map(|from| format!("The incident began on {}.", from.date())));
+    sentences.extend(told.iter().map(|event| event.sentence(incident.from)));
+    if told.is_empty() {
+        sentences.push(format!("{}.", incident.title));
     }
+    sentences.push(describe_clients(incident));
+    let answer = match incident.data_answer() {
+        DataAnswer::AboutToBeLost => "Data is at risk.",
+        DataAnswer::MayDiffer => "The data of the nodes may differ.",
+        DataAnswer::Lost => "Transactions were lost.",
+        DataAnswer::MayBeLost => "Transactions may have been lost.",
+        DataAnswer::Unknown => "The logs do not show whether transactions were lost.",
+        DataAnswer::NoneLost => "No transaction was lost.",
+    };
+    sentences.push(answer.to_owned());
     let end = incident.to.zip(incident.from).map(|(to, from)| to.format_relative_to(from));
+    let last = incident.events.iter().rfind(|event| event.is_recovery());
+    let means = last.map(|event| format!(", when {}", as_clause(&event.description))).unwrap_or_default();
     sentences.push(match (end, incident.seconds) {
         (_, Some(_)) if incident.is_open => {
-            format!("It had lasted {} when the logs ended, and was still ongoing.", duration(incident))
+            format!("The incident had lasted {} when the logs ended, and was still ongoing.", duration(incident))
         }
-        _ if incident.is_open => "It was still ongoing when the logs ended.".to_owned(),
-        (Some(end), Some(_)) => format!("It ended at {end} and lasted {}.", duration(incident)),
+        _ if incident.is_open => "The incident was still ongoing when the logs ended.".to_owned(),
+        (Some(end), Some(_)) => format!("The incident lasted {} and ended at {end}{means}.", duration(incident)),
         (Some(_), None) => "Its duration is unknown, because a clock was changed.".to_owned(),
         (None, _) => "Its time is unknown, because the lines have no timestamps.".to_owned(),
     });
     sentences.join(" ")
+}
+
+/// Describes the worst effect of an incident on clients in one sentence.
+fn describe_clients(incident: &Incident) -> String {
+    let total = |periods: &[ClusterOutage]| seconds(periods.iter().map(|period| period.seconds).sum());
+    if incident.cluster_outages.iter().any(|outage| outage.to.is_none()) {
+        "In the end, no node served clients.".to_owned()
+    } else if incident.split_brain {
+        "Clients could write to two primary components that did not replicate to each other.".to_owned()
+    } else if !incident.cluster_outages.is_empty() {
+        format!("No node served clients for {}.", total(&incident.cluster_outages))
+    } else if !incident.blocked_commits.is_empty() {
+        format!("Commits were blocked for at least {}.", total(&incident.blocked_commits))
+    } else if incident.nodes.is_empty() {
+        "No node left service.".to_owned()
+    } else {
+        let names = format_name_list(&Vec::from_iter(incident.nodes.iter().map(String::as_str)));
+        format!("Clients could not use {names}.")
+    }
+}
+
+/// States the name of the cluster, its versions and the time zone of the report.
+pub(crate) fn describe_cluster(document: &Document) -> String {
+    let cluster = &document.cluster;
+    let mut sentences = Vec::from_iter(cluster.name.as_ref().map(|name| format!("The cluster is called {name}.")));
+    let server = cluster.nodes.iter().find_map(|node| Version::parse(node.server_version.as_deref()?));
+    let provider = cluster.nodes.iter().find_map(|node| Version::parse_provider(node.provider_version.as_deref()?));
+    let provider = provider.map(|provider| format!(" with Galera {provider}")).unwrap_or_default();
+    let versions = server.map(|server| format!("The servers have version {server}{provider}."));
+    sentences.extend(cluster.mixed_versions_note().or(versions));
+    let has_zone = document.inputs.iter().any(|input| input.first_time.is_some_and(|time| time.offset().is_some()));
+    let zone = cluster.time_zone.as_deref().or(has_zone.then_some("UTC"));
+    sentences.push(format!(
+        "All times are in {}.",
+        zone.unwrap_or("the local time of the servers, which the logs do not name")
+    ));
+    sentences.join(" ")
+}
+
+/// Cites the line of an event as `FILE:LINE`. A pipe has no name.
+pub(crate) fn cite(document: &Document, event: &KeyEvent) -> String {
+    if event.input == galera_rca_input::STDIN {
+        return format!("line {} of the input", event.line);
+    }
+    format!("{}:{}", short_file_name(document, &event.input), event.line)
 }
 
 /// Describes what clients felt in complete sentences.
@@ -170,6 +255,10 @@ pub(crate) fn describe_impact(incident: &Incident) -> String {
             Some(_) => format!("No node served clients for {}, starting at {from}.", seconds(outage.seconds)),
             None => format!("No node served clients from {from} until the logs ended."),
         });
+    }
+    for period in &incident.blocked_commits {
+        let from = period.from.format_relative_to(incident.from.unwrap_or(period.from));
+        sentences.push(format!("Commits were blocked for at least {}, starting at {from}.", seconds(period.seconds)));
     }
     let mut still_out = Vec::new();
     for node in &incident.nodes {

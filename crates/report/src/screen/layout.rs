@@ -27,6 +27,8 @@ pub(crate) enum LayoutPriority {
     VeryHigh,
     /// The cause, and a statement about lost data.
     Higher,
+    /// Whether clients can write, and the shortest story.
+    Important,
     High,
     Medium,
     Low,
@@ -77,6 +79,18 @@ impl ScreenLayout {
             label,
             lengths.iter().map(|(priority, max_lines)| (*priority, wrap_truncated(text, width, *max_lines))),
         );
+    }
+
+    /// Works like [`Self::add_text`], but leaves out whole sentences instead of truncating one. The first sentence is
+    /// always complete.
+    pub(crate) fn add_sentences(&mut self, label: &'static str, text: &str, lengths: &[(LayoutPriority, usize)]) {
+        let ends = text.match_indices(". ").map(|(at, _)| at + 1).chain([text.len()]);
+        let candidates = Vec::from_iter(ends.map(|end| self.wrap(&text[..end])));
+        let longest =
+            |max_lines: usize| candidates.iter().rfind(|lines| lines.len() <= max_lines).or(candidates.first());
+        let variants =
+            lengths.iter().filter_map(|(priority, max_lines)| Some((*priority, longest(*max_lines)?.clone())));
+        self.add_section(label, variants);
     }
 
     /// Formats a command with its lead-in, as in `On node3: command`. Uses several lines if one is not enough.

@@ -5,10 +5,10 @@
 
 mod command;
 mod layout;
+mod story;
 
 use std::io::{self, Write};
 
-use anstyle::Style;
 use galera_rca_document::data::{DataAnswer, DataReport};
 use galera_rca_document::incident::IncidentKind;
 use galera_rca_document::node_status::NodeStatus;
@@ -16,17 +16,17 @@ use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, EvidenceRole, UnexplainedSummary, Verdict};
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::state::OperationalState;
-use galera_rca_plan::FirstFix;
+use galera_rca_plan::{FirstFix, SuccessCheck};
 use galera_rca_rules::schema::{Risk, Severity};
-use layout::LayoutPriority::{Always, High, Higher, Highest, Low, Lowest, Medium, VeryHigh};
+use layout::LayoutPriority::{Always, High, Higher, Highest, Important, Low, Lowest, Medium, VeryHigh};
 use layout::{MAX_ROWS, ScreenLayout, wrap_truncated};
+use story::Story;
 use textwrap::core::display_width;
 
 use super::highlight::{HighlightedMessage, bold_marked_text};
 use super::incidents::wording;
 use super::labels::describe_location;
 use super::summary;
-use super::terms::TermExplainer;
 use super::text::{TextOptions, risk_suffix, verdict_style, wrap};
 
 /// Maximum number of further diagnoses that are listed.
@@ -49,7 +49,7 @@ const TOO_LONG: &str = "Too long for this screen; add --full to see it.";
 /// # Errors
 /// Returns an error if writing to `out` fails.
 pub fn write(out: &mut dyn Write, document: &Document, options: TextOptions) -> io::Result<()> {
-    let mut screen = SummaryScreen { document, layout: ScreenLayout::new(options) };
+    let mut screen = SummaryScreen { document, layout: ScreenLayout::new(options), story: Story::of(document) };
     let first = document.headline_diagnosis();
     screen.add_headline();
     if document.leads_with_incidents() {
@@ -83,6 +83,8 @@ pub(crate) fn describe_fix(fix: &FirstFix) -> String {
 struct SummaryScreen<'a> {
     document: &'a Document,
     layout: ScreenLayout,
+    /// The events of the headline's incident, if their order matters.
+    story: Option<Story>,
 }
 
 impl<'a> SummaryScreen<'a> {
@@ -101,6 +103,7 @@ impl<'a> SummaryScreen<'a> {
         }
         self.add_status();
         self.add_cause(diagnosis);
+        self.add_story();
         self.layout.add_text(
             "VOTE",
             &summary::describe_vote(self.document, diagnosis).unwrap_or_default(),
@@ -131,6 +134,8 @@ impl<'a> SummaryScreen<'a> {
         }
         if let Some(check) = self.document.next_check() {
             self.add_check(check);
+        } else if let Some(check) = &self.document.success_check {
+            self.add_success_check(check);
         }
         self.add_fix("");
         if let Some(stall) = &diagnosis.stall {
@@ -194,6 +199,9 @@ impl<'a> SummaryScreen<'a> {
     /// Adds the node states and what explains the headline: the state of one node, or the latest unknown error.
     fn add_state_without_fault(&mut self) {
         self.add_status();
+        let cause = self.document.selected_incident().and_then(|incident| incident.cause.as_deref());
+        self.layout.add_text("CAUSE", cause.unwrap_or_default(), &[(Higher, usize::MAX)]);
+        self.add_story();
         self.add_data();
         if self.document.is_harmless_excerpt() {
             return self.add_harmless_lines();
@@ -229,13 +237,13 @@ impl<'a> SummaryScreen<'a> {
         let statements = self.document.data.iter().flat_map(DataReport::current);
         for (index, statement) in statements.take(MAX_DATA_STATEMENTS).enumerate() {
             let lengths: &[_] = match (index, statement.answer) {
-                (0, DataAnswer::AboutToBeLost) => &[(Always, 2), (Higher, 5)],
-                (_, DataAnswer::NoneLost) => &[(Low, 3)],
+                (0, DataAnswer::AboutToBeLost) => &[(Always, 2), (Higher, 3), (High, 5)],
+                (_, DataAnswer::NoneLost) => &[(Medium, 3)],
                 (_, DataAnswer::Unknown) => &[(Medium, 3)],
-                (0, _) => &[(Higher, 2), (High, 5)],
+                (0, _) => &[(VeryHigh, 2), (High, 5)],
                 _ => &[(High, 2), (Medium, 4)],
             };
-            self.layout.add_text("DATA", &statement.text, lengths);
+            self.layout.add_sentences("DATA", &statement.text, lengths);
         }
     }
 
@@ -266,6 +274,8 @@ impl<'a> SummaryScreen<'a> {
         // After a clean shutdown of all nodes, the sentence would only repeat the rows above.
         let outage = summary::describe_outage(self.document).filter(|_| !summary::is_cluster_shut_down(self.document));
         self.layout.add_text("STATUS", &outage.unwrap_or_default(), &[(Highest, usize::MAX)]);
+        let service = self.document.service.as_deref().unwrap_or_default();
+        self.layout.add_text("STATUS", service, &[(Important, usize::MAX)]);
         if let Some(zone) = &self.document.cluster.time_zone {
             self.layout.add_text("STATUS", &format!("All times are in {zone}."), &[(High, usize::MAX)]);
         }
@@ -292,14 +302,28 @@ impl<'a> SummaryScreen<'a> {
         self.layout.add_text("STATUS", &format!("systemd restarts {nodes} automatically{last}."), &[(High, 2)]);
     }
 
-    /// Adds the cause in full or not at all, because a truncated cause is misleading.
+    /// Adds the cause with its time, in full or not at all, because a truncated cause is misleading. Only the arithmetic
+    /// of a lost quorum can be left out.
     fn add_cause(&mut self, diagnosis: &Diagnosis) {
-        let cause = self.layout.wrap(&diagnosis.cause);
-        let terms = TermExplainer::default().explain_new_terms(&format!("{} {}", diagnosis.title, diagnosis.cause));
-        let terms = self.layout.wrap(&terms);
-        let dimmed = terms.iter().map(|line| self.layout.options.paint(Style::new().dimmed(), line));
-        let explained = cause.iter().cloned().chain(dimmed).collect();
-        self.layout.add_section("CAUSE", [(Higher, cause), (Lowest, explained)]);
+        let time = summary::describe_start(self.document, diagnosis).unwrap_or_default();
+        let mut losses = self.document.history.quorum_losses.iter().rev();
+        let essential = losses.find_map(|loss| diagnosis.cause.strip_suffix(&loss.reason)).map(str::trim_end);
+        let complete = self.layout.wrap(&format!("{} {time}", diagnosis.cause));
+        let variants = match essential.filter(|essential| !essential.is_empty()) {
+            // The arithmetic is the cause itself if the diagnosis is about the quorum.
+            Some(_) if diagnosis.rule.starts_with("quorum-") => vec![(Higher, complete)],
+            Some(essential) => vec![(Higher, self.layout.wrap(&format!("{essential} {time}"))), (Medium, complete)],
+            None => vec![(Higher, self.layout.wrap(&diagnosis.cause)), (Higher, complete)],
+        };
+        self.layout.add_section("CAUSE", variants);
+    }
+
+    /// Adds the key events of the incident, as many as fit.
+    fn add_story(&mut self) {
+        let Some(story) = &self.story else { return };
+        let width = self.layout.text_width();
+        let variants = [(Important, 2), (Important, 3), (High, 4), (High, story::MAX_EVENTS)];
+        self.layout.add_section("STORY", variants.map(|(priority, count)| (priority, story.rows(count, width))));
     }
 
     /// Adds an evidence line after its citation, `place`. `label` precedes the message and `remark` follows it.
@@ -345,6 +369,12 @@ impl<'a> SummaryScreen<'a> {
         }
     }
 
+    /// Adds the command that will show that the fix has worked.
+    fn add_success_check(&mut self, check: &SuccessCheck) {
+        let command = self.layout.format_command(&summary::introduce_success_check(check), &check.run);
+        self.layout.add_section("CHECK", [(Medium, command)]);
+    }
+
     /// Adds the first step of the recovery plan that repairs something, with its commands. `lead_in` precedes its text.
     fn add_fix(&mut self, lead_in: &str) {
         let Some(fix) = self.document.fix.clone() else { return };
@@ -384,7 +414,12 @@ impl<'a> SummaryScreen<'a> {
                 .add_section("CHECK", [(Always, self.layout.wrap(TOO_LONG)), (High, command), (High, explained)]);
         }
         if node.state.has_ended() || node.state == OperationalState::Disconnected {
-            self.add_fix(&format!("If {name} was removed on purpose, it needs no repair. "));
+            let lead_in = if self.document.is_cluster_stopped() {
+                "To start the cluster again, do the following. ".to_owned()
+            } else {
+                format!("If {name} was removed on purpose, it needs no repair. ")
+            };
+            self.add_fix(&lead_in);
         }
     }
 
@@ -394,7 +429,9 @@ impl<'a> SummaryScreen<'a> {
         // A node is only advised if the state files show that the servers stopped, even though a log may end earlier.
         let state = |node: &NodeStatus| if advice.node.is_some() { node.state } else { node.displayed_state() };
         if !self.document.now.iter().any(|node| state(node).is_available()) {
-            self.layout.add_text("BOOTSTRAP", &advice.summary(), &[(Highest, 1), (Medium, 3)]);
+            // FIX already says what to do about the bootstrap.
+            let priority = if self.document.fix.is_some() { High } else { Highest };
+            self.layout.add_sentences("BOOTSTRAP", &advice.summary(), &[(priority, 1), (Low, 3)]);
         }
     }
 
@@ -414,7 +451,18 @@ impl<'a> SummaryScreen<'a> {
     fn add_other_diagnoses(&mut self, has_headline: bool) {
         // An error that a successful operation has retried would only alarm the reader.
         let is_listed = |diagnosis: &&Diagnosis| diagnosis.severity > Severity::Info || !diagnosis.is_resolved();
-        let others = Vec::from_iter(self.document.diagnoses.iter().skip(usize::from(has_headline)).filter(is_listed));
+        let mut others =
+            Vec::from_iter(self.document.diagnoses.iter().skip(usize::from(has_headline)).filter(is_listed));
+        others.retain(|other| !self.story.as_ref().is_some_and(|story| story.tells(other)));
+        if let Some(failure) = self.document.headline_diagnosis().filter(|first| first.effect.is_some()) {
+            let incident = |diagnosis| self.document.incident_of(diagnosis).map(|incident| incident.number);
+            // An earlier incident has nothing to do with this one.
+            others.retain(|other| !other.is_resolved() || incident(other) == incident(failure));
+        }
+        // Advice on the configuration must not displace anything about a failure.
+        let is_urgent =
+            others.first().is_some_and(|other| other.effect.is_some()) || self.document.verdict != Verdict::Failure;
+        let priority = if is_urgent { High } else { Low };
         let mut summaries: Vec<String> =
             others.iter().take(MAX_OTHER_DIAGNOSES).map(|diagnosis| self.summarize_diagnosis(diagnosis)).collect();
         // Advice about a setting has the same title for each node.
@@ -434,7 +482,7 @@ impl<'a> SummaryScreen<'a> {
         // A truncated title may lose its key word, so the screen shows fewer diagnoses rather than shorter titles.
         let mut variants = Vec::new();
         if !summaries.is_empty() {
-            variants.extend([(High, variant(1, 1)), (High, variant(1, usize::MAX))]);
+            variants.extend([(priority, variant(1, 1)), (priority, variant(1, usize::MAX))]);
         }
         variants.extend((2..=summaries.len()).map(|shown| (Low, variant(shown, usize::MAX))));
         self.layout.add_section("ALSO", variants);

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use galera_rca_document::{CheckResult, Diagnosis, DiagnosisCheck, Document, Evidence, EvidenceRole, RemedyStep};
 use galera_rca_model::template::template;
+use galera_rca_plan::FirstFix;
 
 use super::{Block, Detail, Item, field, text_field};
 use crate::labels::describe_faulty_node;
@@ -23,7 +24,7 @@ pub(super) fn facts(diagnosis: &Diagnosis) -> Block<'_> {
 }
 
 /// Returns all fields of a diagnosis other than its [`facts`].
-pub(super) fn details<'a>(diagnosis: &'a Diagnosis, detail: Detail<'_>) -> Vec<Block<'a>> {
+pub(super) fn details<'a>(document: &Document, diagnosis: &'a Diagnosis, detail: Detail<'_>) -> Vec<Block<'a>> {
     let is_condensed = matches!(detail, Detail::Condensed);
     let lines = if is_condensed {
         distinct_evidence(diagnosis, MAX_EVIDENCE_LINES)
@@ -36,8 +37,14 @@ pub(super) fn details<'a>(diagnosis: &'a Diagnosis, detail: Detail<'_>) -> Vec<B
     blocks.extend(diagnosis.verify.iter().map(check_field));
     let steps = diagnosis.remedy.iter().zip(1..).flat_map(|(remedy, number)| step_items(remedy, Some(number)));
     let sources = Item::Sources(if is_condensed { &[] } else { &diagnosis.references });
+    // The remedies of a rule are written for any cluster, and the next step is the one for this cluster.
+    match document.fix.as_ref().filter(|_| document.headline.diagnosis == Some(diagnosis.rank)) {
+        Some(fix) if diagnosis.remedy.first().is_none_or(|first| first.step != fix.text) => {
+            blocks.extend([fix_field(fix), field("REMEDIES", steps)]);
+        }
+        _ => blocks.push(field("FIX", steps)),
+    }
     blocks.extend([
-        field("FIX", steps),
         text_field("WHY", Some(&diagnosis.why)),
         text_field("IMPACT", Some(&diagnosis.impact)),
         field("SYMPTOMS", symptom_items(diagnosis)),
@@ -71,9 +78,11 @@ pub(super) fn digest<'a>(document: &'a Document, diagnosis: &'a Diagnosis) -> Ve
     let mut blocks = Vec::from(cause_and_result(diagnosis));
     blocks.push(text_field("NODE", Some(describe_faulty_node(diagnosis))));
     blocks.extend(document.next_check().map(check_field));
-    if let Some(fix) = document.fix.clone() {
-        blocks.push(field("FIX", [Item::Step(None, fix.text, fix.risk), Item::Command(fix.lines.join("\n"))]));
+    if let Some(check) = &document.success_check {
+        let lead = Item::Lead(summary::introduce_success_check(check));
+        blocks.push(field("CHECK", [lead, Item::Command(check.run.clone())]));
     }
+    blocks.extend(document.fix.as_ref().map(fix_field));
     blocks.push(field("EVIDENCE", [Item::Evidence(diagnosis, distinct_evidence(diagnosis, 1))]));
     blocks
 }
@@ -81,6 +90,10 @@ pub(super) fn digest<'a>(document: &'a Document, diagnosis: &'a Diagnosis) -> Ve
 /// Returns a command with the words that say where to run it.
 pub(super) fn command_on<'a>(location: &str, command: &str) -> [Item<'a>; 2] {
     [Item::Lead(format!("On {}:", describe_location(location))), Item::Command(command.to_owned())]
+}
+
+fn fix_field<'a>(fix: &FirstFix) -> Block<'a> {
+    field("FIX", [Item::Step(None, fix.text.clone(), fix.risk), Item::Command(fix.lines.join("\n"))])
 }
 
 fn cause_and_result(diagnosis: &Diagnosis) -> [Block<'_>; 2] {

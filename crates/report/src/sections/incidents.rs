@@ -1,16 +1,29 @@
-//! Builds the sections about incidents: their list with its totals, and the write-up of one of them.
+//! Builds the sections about incidents: their list with its totals, their timeline, and the write-up of one of them.
+
+use std::cmp::Reverse;
 
 use galera_rca_document::Document;
-use galera_rca_document::incident::{Incident, IncidentKind};
+use galera_rca_document::incident::{Incident, IncidentKind, KeyEvent};
+use galera_rca_document::printable::truncate_chars;
+use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_rules::schema::Severity;
 
 use super::tables::{count, format_time, new_table, text};
-use super::{Block, Cell, CellKind, Item, Section, SectionKind, field, text_field};
+use super::{Block, Cell, CellKind, Item, Section, SectionKind, Table, field, text_field};
 use crate::incidents::wording;
-use crate::summary::{describe_rule, short_file_name};
+use crate::summary::describe_rule;
 
 /// Limits the contributing factors in a write-up.
 const MAX_FACTORS: usize = 4;
+
+/// Limits the log lines that a write-up quotes.
+const MAX_QUOTES: usize = 4;
+
+/// Limits the length of a quoted line.
+const MAX_QUOTE_CHARS: usize = 200;
+
+/// The number of incidents that the top of a report on a period names.
+const MAX_WORST_INCIDENTS: usize = 3;
 
 /// Returns the totals, followed by a table of all incidents in chronological order.
 pub(crate) fn list(document: &Document) -> Section<'_> {
@@ -36,34 +49,78 @@ pub(crate) fn list(document: &Document) -> Section<'_> {
     Section::new(SectionKind::Incidents, title, blocks)
 }
 
+/// Returns the availability and the worst incidents, which a report on a period begins with.
+pub(super) fn overview(document: &Document) -> Vec<Block<'_>> {
+    let totals = wording::totals(document).into_iter().filter(|(label, _)| ["PERIOD", "CLUSTER"].contains(label));
+    let mut blocks =
+        Vec::from_iter(totals.map(|(label, sentences)| field(label, sentences.into_iter().map(Item::Text))));
+    let mut worst = Vec::from_iter(&document.incidents);
+    worst.sort_by_key(|incident| Reverse(incident.gravity()));
+    let rows = worst
+        .iter()
+        .take(MAX_WORST_INCIDENTS)
+        .map(|incident| format!("Incident {}: {}", incident.number, wording::row(incident)));
+    blocks.push(field("WORST", rows.map(Item::Entry)));
+    blocks
+}
+
+/// Returns the chains of all incidents as one table. Only the latest incident has its routine events.
+pub(super) fn timeline(document: &Document) -> Section<'_> {
+    let mut table = Table { keeps_last_rows: true, ..new_table("events", &["time", "event"]) };
+    let mut events = Vec::new();
+    for incident in &document.incidents {
+        let is_latest = document.incidents.last().is_some_and(|last| last.number == incident.number);
+        events.extend(incident.events.iter().filter(|event| is_latest || event.importance() > 0));
+    }
+    events.sort_by_key(|event| event.at.map(ReportTimestamp::truncated_to_second));
+    for event in events {
+        table.rows.push(vec![Cell(format_time(event.at), CellKind::Time(event.at)), text(event.with_reason())]);
+    }
+    Section::new(SectionKind::Timeline, format!("Timeline{}", document.time_zone_suffix()), [Block::Table(table)])
+}
+
 /// Returns the draft of a post-mortem. It leaves out what the logs cannot know.
 pub(crate) fn write_up<'a>(document: &'a Document, incident: &'a Incident) -> Section<'a> {
+    let time_of = |event: &KeyEvent| event.at.zip(incident.from).map(|(at, from)| at.format_relative_to(from));
     let mut events = new_table("events", &["time", "event", "source"]);
+    let mut quotes = Vec::new();
     for event in &incident.events {
-        let time = event.at.zip(incident.from).map(|(at, from)| at.format_relative_to(from));
-        let source = format!("{}:{}", short_file_name(document, &event.input), event.line);
+        let source = wording::cite(document, event);
+        if let Some(quote) = &event.quote {
+            quotes.push(format!("{source}  {}", truncate_chars(quote, MAX_QUOTE_CHARS)));
+        }
+        let cause = event.caused_by.and_then(|index| time_of(incident.events.get(index)?));
+        let cause = cause.map(|time| format!(", as a result of the event at {time}")).unwrap_or_default();
         events.rows.push(vec![
-            Cell(time.unwrap_or_else(|| "-".to_owned()), CellKind::Time(event.at)),
-            text(&event.description),
+            Cell(time_of(event).unwrap_or_else(|| "-".to_owned()), CellKind::Time(event.at)),
+            text(format!("{}{cause}", event.with_reason())),
             Cell(source, CellKind::Line(&event.input, event.line)),
         ]);
     }
-    let cause = match document.root_cause_of(incident) {
-        Some(root) => Some(format!("{} (Diagnosis: {}.)", root.cause, describe_rule(root))),
-        None => (incident.kind == IncidentKind::Failure).then(|| "No diagnosis explains this incident.".to_owned()),
+    quotes.dedup();
+    let cause = match (&incident.cause, document.root_cause_of(incident)) {
+        (Some(cause), Some(root)) => Some(format!("{cause} (Diagnosis: {}.)", describe_rule(root))),
+        (Some(cause), None) => Some(cause.clone()),
+        (None, _) => {
+            (incident.kind == IncidentKind::Failure).then(|| "No diagnosis explains this incident.".to_owned())
+        }
     };
-    let mut factors = Vec::from_iter(document.diagnoses.iter());
-    factors.retain(|other| incident.diagnoses.contains(&other.rank) && Some(other.rank) != incident.root);
+    let trigger = incident.trigger.and_then(|index| incident.events.get(index));
+    let is_in_chain = |rank| incident.events.iter().any(|event| event.diagnosis == Some(rank));
+    let mut factors = Vec::from_iter(incident.diagnoses.iter().filter_map(|rank| document.diagnosis_with_rank(*rank)));
+    factors.retain(|other| Some(other.rank) != incident.root && !is_in_chain(other.rank));
     factors.sort_by_key(|other| other.severity < Severity::Error);
     let factors = factors.into_iter().take(MAX_FACTORS).map(|other| Item::Entry(format!("{}.", other.title)));
     let blocks = [
-        text_field("SUMMARY", Some(wording::summary(document, incident))),
+        text_field("SUMMARY", Some(wording::summary(incident))),
+        text_field("CLUSTER", Some(wording::describe_cluster(document))),
         text_field("IMPACT", Some(wording::describe_impact(incident))),
         text_field("DATA", Some(incident.data.as_ref().map_or(wording::NO_POSITIONS, |statement| &statement.text))),
-        Block::Table(events),
+        text_field("TRIGGER", trigger.map(|event| event.sentence(incident.from))),
         text_field("ROOT CAUSE", cause),
-        field("CONTRIBUTING FACTORS", factors),
-        field("RETURN TO SERVICE", incident.recovery.iter().cloned().map(Item::Entry)),
+        Block::Table(events),
+        field("LOG LINES", quotes.into_iter().take(MAX_QUOTES).map(Item::Entry)),
+        field("OTHER FACTORS", factors),
         field("PREVENTION", incident.prevention.iter().cloned().map(Item::Entry)),
     ];
     let title = format!("Incident {}: {}", incident.number, incident.title);

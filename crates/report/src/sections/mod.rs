@@ -214,9 +214,9 @@ pub(crate) fn build<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Secti
     }
     match document.selected_incident() {
         Some(incident) => sections.push(incidents::write_up(document, incident)),
-        None => sections.extend(list),
+        None => sections.extend(list.into_iter().chain([incidents::timeline(document)])),
     }
-    sections.extend([tables::timeline(document), tables::unexplained(document)]);
+    sections.push(tables::unexplained(document));
     sections.push(missing_section(document));
     sections.extend(ticket.map(|_| tables::nodes(document)));
     sections.push(tables::inputs(document, ticket));
@@ -228,7 +228,7 @@ pub(crate) fn build<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Secti
 /// Returns the sections that show one diagnosis of any rank in full, with the node states and the inputs.
 pub(crate) fn build_for_diagnosis<'a>(document: &'a Document, diagnosis: &'a Diagnosis) -> Vec<Section<'a>> {
     let mut blocks = vec![diagnosis::facts(diagnosis), status_field(document, false)];
-    blocks.extend(diagnosis::details(diagnosis, Detail::Condensed));
+    blocks.extend(diagnosis::details(document, diagnosis, Detail::Condensed));
     let details = Section::new(SectionKind::Diagnosis(diagnosis, DiagnosisLabel::Severity), &diagnosis.title, blocks);
     let sections = [details, missing_section(document), tables::inputs(document, None)];
     sections.into_iter().filter(|section| !section.blocks.is_empty()).collect()
@@ -252,9 +252,11 @@ fn summary_section(document: &Document, stands_alone: bool) -> Section<'_> {
     let positions = proven.flat_map(|data| &data.positions).map(|position| Item::Entry(position.summary()));
     blocks.push(field("DATA", shown.map(|statement| Item::Text(statement.with_evidence())).chain(positions)));
     match document.headline_diagnosis() {
+        Some(_) if stands_alone && document.leads_with_incidents() => blocks.extend(incidents::overview(document)),
         Some(first) if stands_alone => blocks.extend(diagnosis::digest(document, first)),
         Some(_) => {}
         None => {
+            blocks.push(text_field("CAUSE", document.selected_incident().and_then(|incident| incident.cause.as_ref())));
             blocks.push(text_field("NOTE", summary::liveness_note(document)));
             blocks.push(text_field("NOTE", summary::short_log_note(document)));
             let check = document.node_to_check().map(|node| diagnosis::command_on(&node.node, &node.run));
@@ -288,7 +290,8 @@ fn status_field(document: &Document, is_grouped: bool) -> Block<'_> {
         summary::describe_each_node(document).map(Item::Entry).collect()
     };
     let zone = document.cluster.time_zone.as_ref().map(|zone| format!("All times are in {zone}."));
-    let notes = [summary::describe_range_end(document), summary::describe_outage(document), zone];
+    let notes =
+        [summary::describe_range_end(document), summary::describe_outage(document), document.service.clone(), zone];
     field("STATUS", nodes.into_iter().chain(notes.into_iter().flatten().map(Item::Text)))
 }
 
@@ -300,7 +303,7 @@ fn diagnosis_sections<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Sec
         let is_first = diagnosis.rank == first.rank;
         let label = label_of(document, diagnosis, is_first);
         let title = format!("{}. {}", diagnosis.rank, diagnosis.title);
-        let (facts, details) = (diagnosis::facts(diagnosis), diagnosis::details(diagnosis, detail));
+        let (facts, details) = (diagnosis::facts(diagnosis), diagnosis::details(document, diagnosis, detail));
         // Next to the state of a node, an informational diagnosis is not worth a page.
         let is_main = is_first && (document.headline.node.is_none() || diagnosis.severity > Severity::Info);
         if !stands_alone && document.headline.diagnosis == Some(diagnosis.rank) && !document.leads_with_incidents() {

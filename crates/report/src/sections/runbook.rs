@@ -65,7 +65,10 @@ pub(crate) fn plan_blocks(plan: &Plan) -> Vec<Block<'_>> {
 
 /// Returns a plan as the only section of a page.
 pub(crate) fn plan_page(plan: &Plan) -> Section<'_> {
-    Section::new(SectionKind::Runbook, &plan.title, plan_blocks(plan))
+    let mut blocks = plan_blocks(plan);
+    let steps = blocks.iter().position(|block| matches!(block, Block::Steps(_)));
+    blocks.insert(steps.unwrap_or_default(), text_field("FIX", plan.fix.as_ref()));
+    Section::new(SectionKind::Runbook, &plan.title, blocks)
 }
 
 /// Returns a procedure as the only section of a page.

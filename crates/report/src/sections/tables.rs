@@ -1,4 +1,4 @@
-//! Builds the sections that are tables: the timeline, unrecognized messages, nodes and inputs.
+//! Builds the sections that are tables: unrecognized messages, nodes and inputs.
 
 use galera_rca_document::history::LogPosition;
 use galera_rca_document::printable::truncate_chars;
@@ -19,15 +19,6 @@ const MAX_SERVER_RUNS: usize = 20;
 
 /// A smaller offset between the clocks of two logs is only logging delay.
 const MIN_CLOCK_OFFSET_MS: i64 = 1_500;
-
-/// Returns the notable events of the history.
-pub(super) fn timeline(document: &Document) -> Section<'_> {
-    let mut table = Table { keeps_last_rows: true, ..new_table("events", &["time", "event"]) };
-    for highlight in document.history.highlights() {
-        table.rows.push(vec![Cell(format_time(highlight.at), CellKind::Time(highlight.at)), text(highlight.text)]);
-    }
-    Section::new(SectionKind::Timeline, format!("Timeline{}", document.time_zone_suffix()), [Block::Table(table)])
-}
 
 /// Returns the errors and warnings that no rule matches.
 pub(super) fn unexplained(document: &Document) -> Section<'_> {

@@ -2,6 +2,7 @@
 
 use galera_rca_log::parse::event::{Event, ViewMember};
 use galera_rca_log::parse::vocabulary::ViewStatus;
+use galera_rca_log::parse::vocabulary::{TransferOutcome, TransferRole};
 use galera_rca_model::compare::resolve::NodeResolver;
 use galera_rca_model::log::Log;
 
@@ -31,6 +32,8 @@ pub(crate) struct EventLabeler<'a> {
     pub endpoints: &'a TransferEndpoints,
     /// The members of the previous view.
     pub previous_members: &'a [ViewMember],
+    /// Whether an IST replaces the SST of the current transfer.
+    pub is_bypassed: bool,
 }
 
 impl EventLabeler<'_> {
@@ -39,7 +42,7 @@ impl EventLabeler<'_> {
         process_label(event)
             .or_else(|| state_label(event))
             .or_else(|| view_label(event, self))
-            .or_else(|| transfer_label(event, self.endpoints))
+            .or_else(|| transfer_label(event, self.endpoints, self.is_bypassed))
             .or_else(|| vote_or_flow_label(event))
             .or_else(|| connection_label(event, self.names))
     }
@@ -134,7 +137,7 @@ fn describe_view_members(event: &Event, labeler: &EventLabeler) -> Option<String
     Some(text)
 }
 
-fn transfer_label(event: &Event, endpoints: &TransferEndpoints) -> Option<(RowKind, String)> {
+fn transfer_label(event: &Event, endpoints: &TransferEndpoints, is_bypassed: bool) -> Option<(RowKind, String)> {
     let name = |end: &Option<String>| end.clone().unwrap_or_else(|| DEPARTED_MEMBER.to_owned());
     let (from, to) = (name(&endpoints.donor), name(&endpoints.joiner));
     let text = match event {
@@ -143,6 +146,12 @@ fn transfer_label(event: &Event, endpoints: &TransferEndpoints) -> Option<(RowKi
             format!("{to} <= {from} {}", shared_description(event)?)
         }
         Event::NoDonor { .. } => format!("{to}: {}", shared_description(event)?),
+        Event::SstRun { .. } if is_bypassed => "IST as donor".to_owned(),
+        Event::SstReceived { .. } | Event::SstSent { outcome: TransferOutcome::Complete, .. } if is_bypassed => {
+            return None;
+        }
+        // The joiner's script starts before it is known whether the transfer will be an SST or an IST.
+        Event::SstRun { role: TransferRole::Joiner, method, .. } => format!("ready to receive ({method})"),
         Event::SstRun { role, method, .. } => format!("SST {method} as {role}"),
         Event::SstScriptFailed { method, role, code, .. } => {
             format!("SST {method} as {role} FAILED{}", code.map_or_else(String::new, |code| format!(", exit {code}")))

@@ -121,7 +121,12 @@ fn log_entries(model: &ClusterModel<'_>, id: LogId, columns: &ColumnNames) -> Ve
             }
         }
         let endpoints = transfers.track(&timed.event);
-        let labeler = EventLabeler { names, endpoints: &endpoints, previous_members: &members };
+        let labeler = EventLabeler {
+            names,
+            endpoints: &endpoints,
+            previous_members: &members,
+            is_bypassed: transfers.is_bypassed,
+        };
         let description = labeler.label(&timed.event);
         update_members(&timed.event, &mut members);
         let Some((kind, text)) = description else { continue };

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use galera_rca_document::printable::printable;
-use galera_rca_log::parse::event::Event;
+use galera_rca_log::parse::event::{Event, Gtid};
 use galera_rca_log::parse::vocabulary::TransferRole;
 use galera_rca_model::log::Log;
 
@@ -67,16 +67,26 @@ pub(crate) struct TransferTracker<'a> {
     columns: &'a ColumnNames<'a>,
     /// The joiner for which this node was last selected as donor. A donor serves one joiner at a time.
     current_joiner: Option<String>,
+    /// Whether the SST script of the latest transfer sent no data, because an IST replaces the SST.
+    pub is_bypassed: bool,
+    /// The node's own position when it last needed a transfer.
+    own_position: Option<Gtid>,
 }
 
 impl<'a> TransferTracker<'a> {
     pub(crate) fn new(log: &'a Log, columns: &'a ColumnNames<'a>) -> Self {
-        Self { log, columns, current_joiner: None }
+        Self { log, columns, current_joiner: None, is_bypassed: false, own_position: None }
     }
 
     /// Advances the tracker by `event` and returns its donor and joiner. Both are `None` if it is not part of a
     /// transfer. Events must be passed in log order.
     pub(crate) fn track(&mut self, event: &Event) -> TransferEndpoints {
+        match event {
+            Event::TransferRequired { local, .. } => self.own_position = Some(local.clone()),
+            Event::SstRun { command, .. } => self.is_bypassed = command.contains("--bypass"),
+            Event::SstReceived { position } => self.is_bypassed = self.own_position.as_ref() == Some(position),
+            _ => {}
+        }
         let own_column = || Some(printable(self.log.name().as_bytes()));
         let column = |member: &str| Some(self.columns.column_for(self.log, member));
         // A member that has left the cluster is logged with a negative index and without its name.

@@ -15,8 +15,8 @@ use crate::nearest::hint;
 use crate::read::LoadedRule;
 use crate::schema::Risk;
 use crate::tables::read::{
-    CONFIG_CHECKS, DOCKER, EVENTS, KUBERNETES, MANAGERS, PROCEDURES, PROGRAMS, PROVIDER_OPTIONS, RELEASES, STALLS,
-    SYSTEMD, TableFile, VARIABLES,
+    CONFIG_CHECKS, DOCKER, EVENTS, KUBERNETES, MANAGERS, PREVENTION, PROCEDURES, PROGRAMS, PROVIDER_OPTIONS, RELEASES,
+    STALLS, SYSTEMD, TableFile, VARIABLES,
 };
 use crate::tables::stall::StallRuleSet;
 use crate::tables::{ConfigCheck, EventDescription, Procedure, ProviderOptionSpec, Release, RunbookStage};
@@ -38,6 +38,7 @@ pub fn lint_tables(rules: &[LoadedRule]) -> Vec<LintDiagnostic> {
     for file in &CONFIG_CHECKS {
         diagnostics.extend(lint_file(file, |output, table| check_config_checks(output, &table.check, &mut names)));
     }
+    diagnostics.extend(lint_file(&PREVENTION, |_, _| {}));
     diagnostics.extend(lint_file(&PROCEDURES, |output, table| check_procedures(output, &table.procedure, &names)));
     diagnostics.extend(
         RELEASES.iter().flat_map(|file| lint_file(file, |output, release| check_release(output, release, &names))),

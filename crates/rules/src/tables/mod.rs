@@ -1,11 +1,12 @@
 //! The built-in knowledge other than log rules, read from `rules/tables`: configuration checks, stall rules,
-//! procedures, event descriptions, the glossary, provider options, server variables, releases,
+//! procedures, prevention, event descriptions, the glossary, provider options, server variables, releases,
 //! upgrade obstacles and the commands for each platform.
 
 pub mod condition;
 mod descriptions;
 mod option;
 pub mod platform;
+mod prevention;
 pub(super) mod read;
 mod release;
 pub mod stall;
@@ -15,8 +16,9 @@ mod variable;
 
 pub use descriptions::{ConfigCheck, EventDescription, FixPlacement, GlossaryEntry, Normality, StartupOutcome};
 pub use option::{OptionRestriction, ProviderOptionSpec, Uniformity};
+pub use prevention::{PreventedEffect, PreventionTable};
 pub use read::{
-    advice_sources, config_check, config_checks, event_description, glossary, glossary_entry, procedures,
+    advice_sources, config_check, config_checks, event_description, glossary, glossary_entry, prevention, procedures,
     provider_option_specs, releases, stalls, variable_notes,
 };
 pub use release::{Release, UpgradeObstacle};

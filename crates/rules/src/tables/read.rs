@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use super::descriptions::{ConfigCheck, EventDescription, GlossaryEntry};
 use super::option::ProviderOptionSpec;
 use super::platform::{Manager, ManagerTable, PlatformTable, ProgramNames};
+use super::prevention::PreventionTable;
 use super::release::Release;
 use super::stall::StallRuleSet;
 use super::step::Procedure;
@@ -79,6 +80,8 @@ pub(crate) static STALLS: [TableFile<StallRuleSet>; 2] =
     [table!("tables/stalls/indicators.toml"), table!("tables/stalls/rules.toml")];
 /// Step-by-step procedures for planned work.
 pub(crate) static PROCEDURES: TableFile<ProceduresFile> = table!("tables/procedures.toml");
+/// The lasting measures against causes and effects.
+pub(crate) static PREVENTION: TableFile<PreventionTable> = table!("tables/prevention.toml");
 /// The glossary of Galera terms.
 pub(crate) static GLOSSARY: TableFile<GlossaryFile> = table!("tables/concepts.toml");
 /// The description of each event kind.
@@ -135,9 +138,21 @@ pub(crate) struct GlossaryFile {
 
 /// Returns the TOML text of the tables from which reports take sentences and commands.
 pub fn advice_sources() -> impl Iterator<Item = &'static str> {
-    let others =
-        [PROCEDURES.text(), SYSTEMD.text(), DOCKER.text(), KUBERNETES.text(), MANAGERS.text(), PROGRAMS.text()];
+    let others = [
+        PROCEDURES.text(),
+        PREVENTION.text(),
+        SYSTEMD.text(),
+        DOCKER.text(),
+        KUBERNETES.text(),
+        MANAGERS.text(),
+        PROGRAMS.text(),
+    ];
     CONFIG_CHECKS.iter().map(TableFile::text).chain(STALLS.iter().map(TableFile::text)).chain(others)
+}
+
+/// Returns the lasting measures that a post-mortem proposes.
+pub fn prevention() -> &'static PreventionTable {
+    PREVENTION.expect_valid()
 }
 
 /// Returns all configuration checks.

@@ -5,13 +5,14 @@ use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
+use chrono::Utc;
 use galera_rca_plan::{Action, Step};
 use regex::Regex;
 
 use super::catalog::{Blame, Catalog, Primitive};
 use crate::live::recovery::lab::Lab;
 use crate::live::recovery::operator::{Operator, Progress, Provision, Scenario};
-use crate::support::episode::{Episode, Fault, Round};
+use crate::support::episode::{Episode, Fault, Round, TracedAction};
 use crate::support::seeded::SeededChoices;
 
 /// The number of complete plans that may be needed to repair the cluster.
@@ -111,6 +112,21 @@ impl<'a> Incident<'a> {
         self.lab.run(&script, &[&instance.name()]).map(drop).map_err(|output| format!("{}: {output}", instance.name()))
     }
 
+    /// Performs an action, and records when it ran and which of its nodes had been in service.
+    fn run_and_trace(&mut self, instance: &Instance<'_>) -> Result<(), String> {
+        let Primitive { acts_on, departure, start, run, .. } = instance.primitive;
+        let words = |text: String| Vec::from_iter(text.split_whitespace().map(str::to_owned));
+        let nodes = self.lab.run(&instance.script(&format!("echo {}", acts_on.as_deref().unwrap_or("$node"))), &[])?;
+        let filter = "for each in $1; do [ $each != garb ] && ! has_state $each 'synced|donor' || echo $each; done";
+        let serving = words(self.lab.run(filter, &[&nodes])?);
+        let began = Utc::now().timestamp();
+        let result = self.run(instance, run);
+        let (name, seconds) = (instance.name(), (began, Utc::now().timestamp()));
+        let (nodes, departure, start) = (words(nodes), departure.clone(), start.clone());
+        self.episode.trace.push(TracedAction { name, seconds, nodes, serving, departure, start });
+        result
+    }
+
     /// Injects the faults and does what people do next, while the writer runs.
     fn perform(&mut self) -> Result<(), String> {
         self.lab.run("begin_episode", &[])?;
@@ -118,7 +134,7 @@ impl<'a> Incident<'a> {
         for (primitives, counts) in [(&catalog.fault, &FAULT_COUNTS[..]), (&catalog.reaction, &REACTION_COUNTS[..])] {
             for _ in 0..*self.choices.pick(counts) {
                 let Some(instance) = self.draw(primitives) else { continue };
-                let result = self.run(&instance, &instance.primitive.run);
+                let result = self.run_and_trace(&instance);
                 self.performed.push(instance);
                 result?;
                 thread::sleep(Duration::from_secs(*self.choices.pick(&PAUSES)));
@@ -186,6 +202,7 @@ impl<'a> Incident<'a> {
         let catalog = self.catalog;
         let damage = if *self.choices.pick(&DAMAGE_COUNTS) > 0 { self.draw(&catalog.damage) } else { None };
         let is_whole = self.observe(operator, damage.as_ref())?;
+        self.episode.damaged_logs.extend(damage.as_ref().map(|damage| damage.node.clone()));
         self.episode.unseen_nodes.extend(damage.filter(|damage| damage.primitive.hides_node).map(|damage| damage.node));
         let mut consequences = Vec::new();
         for primitive in &catalog.consequence {

@@ -1,10 +1,13 @@
 //! Numbers the incidents of the model, and writes each with its duration and its outages.
 
-mod outline;
+mod chain;
+mod prevention;
+mod sentences;
 pub(super) mod totals;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub(super) use chain::add_chains;
 use chrono::NaiveDateTime;
 use galera_rca_document::incident::{Incident, IncidentKind, NodeOutage};
 use galera_rca_document::timestamp::ReportTimestamp;
@@ -12,9 +15,9 @@ use galera_rca_document::{ClusterOutage, Diagnosis, Source};
 use galera_rca_model::cluster::incidents::IncidentId;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory, Outage};
 use galera_rca_model::ids::ClusterId;
-use galera_rca_model::thresholds::{CLOCK_SKEW, MAX_CONNECT_TIME};
+use galera_rca_model::thresholds::{CLOCK_SKEW, DISK_FULL_RETRY, MAX_CONNECT_TIME};
 use galera_rca_rules::schema::Severity;
-pub(super) use outline::add_recovery;
+use galera_rca_rules::table::RuleTable;
 
 use super::effect::ClusterEffects;
 use super::fold::Fault;
@@ -133,7 +136,7 @@ impl ListedIncident<'_> {
         self.is_open || self.outages.first().is_some_and(may_be_older)
     }
 
-    /// Writes the incident. `diagnoses` are its own, in rank order. `cluster_outages` are all those of its cluster.
+    /// Writes the incident without its chain. `diagnoses` are its own, in rank order. `cluster_outages` are all those of its cluster.
     pub(super) fn write(
         &self,
         model: &ClusterModel<'_>,
@@ -144,7 +147,13 @@ impl ListedIncident<'_> {
         let mut outages = Vec::new();
         for (node, outage) in &self.outages {
             let (from, to) = (outage.start.at, outage.end.and_then(|end| end.at));
-            outages.push(NodeOutage { node: sanitize(node.name), from: from.map(Into::into), to: to.map(Into::into) });
+            let index = node.outages.iter().position(|known| std::ptr::eq(known, *outage)).unwrap_or_default();
+            outages.push(NodeOutage {
+                node: sanitize(node.name),
+                from: from.map(Into::into),
+                to: to.map(Into::into),
+                index,
+            });
         }
         let nodes: BTreeSet<&str> = outages.iter().map(|outage| outage.node.as_str()).collect();
         let nodes = Vec::from_iter(nodes);
@@ -168,11 +177,14 @@ impl ListedIncident<'_> {
             diagnoses: diagnoses.iter().map(|diagnosis| diagnosis.rank).collect(),
             nodes: nodes.into_iter().map(str::to_owned).collect(),
             cluster_outages: cluster_outages.iter().filter(is_own).copied().collect(),
+            blocked_commits: Vec::new(),
             split_brain: rules.any(|rule| SPLIT_BRAIN_RULES.contains(&rule.as_str())),
             data: None,
-            events: outline::key_events(model, &self.outages, diagnoses),
+            cause: root.map(|root| root.cause.clone()),
+            trigger: None,
+            events: Vec::new(),
             recovery: Vec::new(),
-            prevention: outline::prevention(diagnoses),
+            prevention: Vec::new(),
             symptoms: symptoms().map(|symptom| symptom.count).sum(),
             cluster: self.cluster,
             outages,
@@ -204,4 +216,33 @@ pub(super) fn cluster_outages(model: &ClusterModel<'_>) -> Vec<ClusterOutage> {
         }
     }
     written
+}
+
+/// Returns the periods in which the faults of an incident blocked commits, as their rules say. A period ends when its
+/// fault is resolved or its node leaves the cluster.
+pub(super) fn blocked_commits(
+    table: &RuleTable,
+    model: &ClusterModel<'_>,
+    incident: &Incident,
+    diagnoses: &[Diagnosis],
+) -> Vec<ClusterOutage> {
+    let mut periods = Vec::new();
+    for diagnosis in incident.diagnoses.iter().filter_map(|rank| diagnoses.get(rank - 1)) {
+        let is_blocking = table.rule_by_id(&diagnosis.rule).is_some_and(|compiled| compiled.rule.blocks_commits);
+        let Some((from, last)) = diagnosis.latest.filter(|_| is_blocking) else { continue };
+        let mut nodes = diagnosis.nodes().filter_map(|name| model.node(incident.cluster, name));
+        let Some(node) = nodes.find(|node| node.interval_at(from).is_some_and(|known| known.state.is_available()))
+        else {
+            continue;
+        };
+        let departure = node.outages.iter().filter_map(|outage| outage.start.at).find(|start| *start >= from);
+        // The server logs nothing when it resumes, so a later status shows only that one retry has passed.
+        let resumed = diagnosis.is_resolved().then_some(last.max(from + DISK_FULL_RETRY));
+        let to = departure.into_iter().chain(resumed).min();
+        let seconds = to.or_else(|| model.end_of_open_period(from)).map_or(0, |end| (end - from).num_seconds());
+        if to.is_none() || seconds > CLOCK_SKEW.num_seconds() {
+            periods.push(ClusterOutage { from: from.into(), to: to.map(Into::into), seconds });
+        }
+    }
+    periods
 }

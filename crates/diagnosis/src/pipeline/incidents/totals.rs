@@ -33,7 +33,8 @@ pub(in crate::pipeline) fn totals(
 ) -> Option<IncidentTotals> {
     let logs = model.logs().iter().filter(|log| log.cluster == ClusterId::MAIN);
     let start = logs.filter_map(|log| log.cluster_time(log.files.iter().find_map(|file| file.first_time))).min()?;
-    let end = model.end_time()?;
+    let blocked = blocked_periods(document);
+    let end = model.end_time().max(blocked.iter().filter_map(|(_, end)| *end).max())?;
     let covered = Period { from: start.max(read.since.unwrap_or(start)), to: end.min(read.until.unwrap_or(end)) };
     if covered.to < covered.from {
         return None;
@@ -55,7 +56,7 @@ pub(in crate::pipeline) fn totals(
     Some(IncidentTotals {
         from: covered.from.into(),
         to: covered.to.into(),
-        cluster: cluster_availability(model, retained),
+        cluster: cluster_availability(model, retained, blocked),
         nodes,
         gaps: describe_gaps(model, forgotten_until.filter(|until| *until > covered.from)),
         ssts,
@@ -69,15 +70,36 @@ fn first_service(node: &NodeHistory<'_>) -> Option<NaiveDateTime> {
     first.start.at.filter(|_| !node.has_clock_step())
 }
 
-fn cluster_availability(model: &ClusterModel<'_>, period: Period) -> Option<Availability> {
+/// Returns the periods in which a fault blocked the commits of the whole cluster, although its nodes were Synced.
+fn blocked_periods(document: &Document) -> Vec<(NaiveDateTime, Option<NaiveDateTime>)> {
+    let periods = document.incidents.iter().flat_map(|incident| &incident.blocked_commits);
+    periods.map(|period| (period.from.instant(), period.to.map(ReportTimestamp::instant))).collect()
+}
+
+fn cluster_availability(
+    model: &ClusterModel<'_>,
+    period: Period,
+    mut outages: Vec<(NaiveDateTime, Option<NaiveDateTime>)>,
+) -> Option<Availability> {
     if !model.shows_cluster_outages(ClusterId::MAIN)
         || model.data_nodes_of(ClusterId::MAIN).any(|node| node.log.is_none())
     {
         return None;
     }
     let since = model.data_nodes_of(ClusterId::MAIN).filter_map(first_service).min()?;
-    let outages = cluster_outages(model).into_iter();
-    availability(period, since, outages.map(|outage| (outage.from.instant(), outage.to.map(ReportTimestamp::instant))))
+    outages.extend(
+        cluster_outages(model).iter().map(|outage| (outage.from.instant(), outage.to.map(ReportTimestamp::instant))),
+    );
+    outages.sort();
+    // Commits may still have been blocked when the nodes went down.
+    outages.dedup_by(|(start, end), (_, earlier_end)| {
+        let overlaps = earlier_end.is_none_or(|earlier_end| *start <= earlier_end);
+        if overlaps {
+            *earlier_end = earlier_end.zip(*end).map(|(earlier, later)| earlier.max(later));
+        }
+        overlaps
+    });
+    availability(period, since, outages.into_iter())
 }
 
 /// Adds up the parts of `outages` that lie in `period` and after `since`. An outage has its start and its end, if any.
@@ -87,13 +109,19 @@ fn availability(
     outages: impl Iterator<Item = (NaiveDateTime, Option<NaiveDateTime>)>,
 ) -> Option<Availability> {
     let from = period.from.max(since);
-    let mut result = Availability { covered_seconds: (period.to - from).num_seconds(), down_seconds: 0, outages: 0 };
+    let mut result = Availability {
+        covered_seconds: (period.to - from).num_seconds(),
+        down_seconds: 0,
+        outages: 0,
+        down_since: None,
+    };
     for (start, end) in outages {
         let is_open = end.is_none();
         let (start, end) = (start.max(from), end.unwrap_or(period.to).min(period.to));
         if start < end || (is_open && start == end) {
             result.down_seconds += (end - start).num_seconds();
             result.outages += 1;
+            result.down_since = is_open.then_some(start.into());
         }
     }
     (result.covered_seconds > 0).then_some(result)

@@ -51,6 +51,8 @@ pub(super) struct NodeState<'a> {
     pub view: Option<usize>,
     /// The latest branch whose data the node had as a member.
     pub branch: Option<usize>,
+    /// Each change of `branch`, with the line that shows it.
+    pub components: Vec<(Moment, usize)>,
     /// The node has not left `view`, as far as the logs show.
     pub is_in_view: bool,
     /// The node has the state of `view`, and applies its write-sets.
@@ -98,6 +100,7 @@ pub(super) struct Replay<'m, 'a> {
     pub last_view: Option<usize>,
     pub losses: Vec<Loss>,
     pub doubts: BTreeSet<Doubt>,
+    pub doubt_lines: Vec<(Doubt, Moment)>,
 }
 
 impl<'m, 'a> Replay<'m, 'a> {
@@ -119,6 +122,7 @@ impl<'m, 'a> Replay<'m, 'a> {
             last_view,
             losses,
             doubts,
+            doubt_lines: Vec::new(),
         };
         for (id, log) in logs_with_ids(model.logs).filter(|(_, log)| log.cluster == cluster && log.is_member()) {
             if log.is_arbitrator() {
@@ -210,8 +214,16 @@ impl<'m, 'a> Replay<'m, 'a> {
             (None, Some(source)) => (self.data_at_bootstrap(source.node, &gtid, source.line), Some(source)),
             (None, None) => (Data::at(gtid.clone(), true), None),
         };
+        let mut founders = Vec::from_iter(
+            entries.iter().filter(|entry| entry.has_state).map(|entry| self.nodes[entry.node].name.clone()),
+        );
+        founders.extend(source.map(|entry| self.nodes[entry.node].name.clone()));
+        founders.sort();
+        founders.dedup();
         let point = source.map(|entry| BootstrapPoint {
             node: self.nodes[entry.node].name.clone(),
+            founders: founders.into(),
+            component: self.branches.len(),
             formation: entry.formation.unwrap_or(Formation::Split),
             seqno: base.position().filter(|_| base.is_exact()).map(|position| position.seqno),
             was_paused: self.nodes[entry.node].is_paused,
@@ -246,10 +258,10 @@ impl<'m, 'a> Replay<'m, 'a> {
             self.set_position(index, gtid, line);
         } else if (node.has_no_saved_state && !has_newest_data) || own.is_none() {
             // The state UUID is new, and the data directory may or may not be the same.
-            if own.is_some() {
-                self.doubts.insert(Doubt::UnexplainedPosition(node.name.clone()));
-            }
             node.data = Data { unverified: node.data.unverified, ..Data::at(gtid.clone(), false) };
+            if own.is_some() {
+                self.doubt_position(index, Some(line));
+            }
         }
         self.nodes[index].data.clone()
     }
@@ -300,7 +312,7 @@ impl<'m, 'a> Replay<'m, 'a> {
             && self.nodes[index].data.pieces.is_empty()
             && divergence.reason != Reason::NoPosition
         {
-            self.doubts.insert(Doubt::UnexplainedPosition(self.nodes[index].name.clone()));
+            self.doubt_position(index, Some(line));
         }
         let data = &mut self.nodes[index].data;
         let difference = data.missing_from(&group);
@@ -324,7 +336,11 @@ impl<'m, 'a> Replay<'m, 'a> {
         if std::mem::take(&mut node.ran_standalone) {
             self.doubts.insert(Doubt::RanStandalone(node.name.clone()));
         }
-        (node.has_state, node.branch, node.line) = (true, Some(self.branch_of_view[view]), Some(line));
+        let branch = self.branch_of_view[view];
+        if node.branch != Some(branch) {
+            node.components.push((line, branch));
+        }
+        (node.has_state, node.branch, node.line) = (true, Some(branch), Some(line));
         (node.is_empty, node.is_unexplained, node.has_lost_vote) = (false, false, false);
         node.ist_branch = None;
         (node.reached, node.donor_data) = (self.views[view].first_seqno(), node.data.clone());
@@ -527,7 +543,7 @@ impl<'m, 'a> Replay<'m, 'a> {
     /// Records that the data of a node ends exactly at `gtid`, as `line` shows.
     pub(super) fn set_position(&mut self, index: usize, gtid: &Gtid, line: Moment) {
         let before = self.nodes[index].data.clone();
-        self.move_to(index, gtid);
+        self.move_to(index, gtid, Some(line));
         let node = &mut self.nodes[index];
         node.line = Some(line);
         let mut ranges = before.missing_from(&node.data).ranges;
@@ -544,7 +560,8 @@ impl<'m, 'a> Replay<'m, 'a> {
     }
 
     /// Makes the data of a node end at `gtid`. If its views cannot have led there, only the position remains known.
-    pub(super) fn move_to(&mut self, index: usize, gtid: &Gtid) {
+    /// `line` shows the position, unless it comes from a state file.
+    pub(super) fn move_to(&mut self, index: usize, gtid: &Gtid, line: Option<Moment>) {
         let is_further = |own: Gtid| own.uuid == gtid.uuid && own.seqno < gtid.seqno;
         if let Some(branch) = self.nodes[index].ist_branch.take()
             && self.nodes[index].data.position().is_some_and(is_further)
@@ -562,10 +579,18 @@ impl<'m, 'a> Replay<'m, 'a> {
         }
         let is_older = |first: &Piece| first.uuid == gtid.uuid && gtid.seqno < first.after;
         node.is_unexplained |= node.data.pieces.first().is_some_and(|first| !is_older(first));
-        if node.is_unexplained {
-            self.doubts.insert(Doubt::UnexplainedPosition(node.name.clone()));
-        }
         node.data = Data { unverified: node.data.unverified, ..Data::at(gtid.clone(), false) };
+        if node.is_unexplained {
+            let line = line.or(node.line);
+            self.doubt_position(index, line);
+        }
+    }
+
+    /// Records that no log shows how a node got its position, and the line at which that turned out.
+    fn doubt_position(&mut self, index: usize, line: Option<Moment>) {
+        let doubt = Doubt::UnexplainedPosition(self.nodes[index].name.clone());
+        self.doubt_lines.extend(line.map(|line| (doubt.clone(), line)));
+        self.doubts.insert(doubt);
     }
 
     fn receive_sst(&mut self, index: usize, line: Moment) {
@@ -576,7 +601,7 @@ impl<'m, 'a> Replay<'m, 'a> {
             (self.nodes[index].data, self.nodes[index].stored) = (Data::default(), None);
             return;
         };
-        if node.branch.is_none() && node.data.position().is_none() && self.begins_with_rebuild() {
+        if node.branch.is_none() && node.data.position().is_none() && self.begins_after_first_write() {
             self.doubts.insert(Doubt::MissingLog(node.name.clone()));
         }
         let donor = node.donor.map(|name| self.node_named(name));
@@ -587,11 +612,11 @@ impl<'m, 'a> Replay<'m, 'a> {
         self.mark_member(index, line);
     }
 
-    /// Returns whether the logs begin with a single node that already has data. The other nodes may then have had newer
-    /// data, which was discarded before their logs begin, as when pods are created again.
-    fn begins_with_rebuild(&self) -> bool {
+    /// Returns whether the cluster already has data when the logs begin. A node without a position may then have had other
+    /// data, which was discarded before its log begins, as when pods are created again or after a lost vote.
+    fn begins_after_first_write(&self) -> bool {
         let Some(first) = self.first_view.map(|view| &self.views[view]) else { return false };
-        first.seqno > 0 && first.joined <= 1
+        first.seqno > 0
     }
 
     /// Records that a new data directory was initialized.
@@ -612,7 +637,7 @@ impl<'m, 'a> Replay<'m, 'a> {
             Standing::Unique(Divergence { reason: Reason::AheadOfBootstrap, is_likely: false, .. })
                 if node.data.pieces.is_empty() =>
             {
-                self.doubts.insert(Doubt::UnexplainedPosition(node.name.clone()));
+                self.doubt_position(index, Some(line));
             }
             Standing::Unique(divergence) => {
                 self.losses.push(Loss {
@@ -629,6 +654,7 @@ impl<'m, 'a> Replay<'m, 'a> {
             }
             Standing::Unknown | Standing::Contained | Standing::Empty => {}
         }
+        let node = &mut self.nodes[index];
         (node.ran_standalone, node.was_rejected, node.is_paused) = (false, false, false);
         (node.has_lost_vote, node.outvoted_at, node.error_won_at, node.is_unexplained) = (false, None, None, false);
     }

@@ -3,7 +3,7 @@
 //! Logs are rotated, and users often pass those of only some nodes. A state file, a status snapshot or a vote in the log
 //! of a peer can then still show that a node outside the cluster may have writes that the cluster lacks.
 
-use galera_rca_log::parse::event::Gtid;
+use galera_rca_log::parse::event::{Event, Gtid};
 
 use super::{DataHistory, Divergence, Doubt, NodeData, Reason, SavedPosition, Standing, Writes};
 use crate::cluster::votes::Ballot;
@@ -25,14 +25,23 @@ impl ClusterModel<'_> {
     /// more than a missing log.
     fn is_data_covered(&self, node: &NodeHistory<'_>, data: Option<&NodeData>) -> bool {
         let Some(log) = self.log_of(node).filter(|log| log.is_member()) else { return true };
+        // The log ends between the decision to bootstrap and the view that shows with which data.
+        let is_starting =
+            log.last_process().is_some_and(|last| last.is_running() && last.availability.awaits_first_primary);
+        if is_starting && log.last_process_events().any(|timed| matches!(timed.event, Event::Bootstrapping { .. })) {
+            return false;
+        }
         let first_run =
             log.processes.iter().find(|process| !process.is_auxiliary() && process.availability.last().is_some());
         if log.dropped_processes > 0 || first_run.is_some_and(|process| process.start_seen) {
             return true;
         }
         // A log that begins during a join lacks the position that the join has replaced.
-        let first_state = first_run.and_then(|process| process.availability.changes.first());
-        let begins_in_join = first_state.is_some_and(|change| change.state == OperationalState::Joining);
+        let changes = first_run.iter().flat_map(|process| &process.availability.changes);
+        // A joiner is a member of the primary view before it logs that it needs a transfer.
+        let first_state = changes.map(|change| change.state).find(|state| *state != OperationalState::Running);
+        let begins_in_join = first_state == Some(OperationalState::Joining)
+            || first_run.is_some_and(|process| process.availability.sst_received.is_some());
         let is_compared = data.is_some_and(|data| data.is_member || !matches!(data.standing, Standing::Unknown));
         (is_compared || self.begins_with_departure(node)) && !begins_in_join && !self.begins_after_departure(node)
     }
@@ -133,6 +142,7 @@ impl NodeData {
             line: None,
             is_member: false,
             standing: Standing::Unknown,
+            components: Vec::new(),
             forks: Vec::new(),
             outvoted_at: None,
             vote_table: None,

@@ -10,16 +10,20 @@ pub(crate) const WIDTH: f64 = 1104.0;
 pub(crate) const LEFT: f64 = 128.0;
 /// The x coordinate at which the lanes end.
 pub(crate) const RIGHT: f64 = 1098.0;
-/// Space after the last event, through which the bands of running servers extend to the right edge.
-pub(crate) const TAIL_WIDTH: f64 = 60.0;
 /// Width of the lane names. They are a separate SVG, which stays visible when the timeline is scrolled.
 pub(crate) const NAMES_WIDTH: f64 = 120.0;
-/// The y coordinate of the cluster lane.
-pub(crate) const CLUSTER_LANE_TOP: f64 = 38.0;
+/// The y coordinate of the row with the incident numbers.
+pub(crate) const INCIDENT_ROW_TOP: f64 = 32.0;
 /// The y coordinate of the first node lane.
-pub(crate) const FIRST_LANE_TOP: f64 = 68.0;
+pub(crate) const FIRST_LANE_TOP: f64 = 58.0;
 /// Height of one node lane.
-pub(crate) const LANE_HEIGHT: f64 = 46.0;
+pub(crate) const LANE_HEIGHT: f64 = 48.0;
+/// Height of a band that shows a node's state.
+pub(crate) const BAND_HEIGHT: f64 = 18.0;
+/// The space above a band, which is for the labels of its events.
+pub(crate) const BAND_OFFSET: f64 = 26.0;
+/// Font size of labels.
+pub(crate) const LABEL_FONT_SIZE: f64 = 10.0;
 
 /// Character width of the page's monospace fonts as a fraction of the font size, rounded up.
 const CHAR_WIDTH_RATIO: f64 = 0.62;
@@ -58,11 +62,27 @@ pub(crate) struct LabelLayout {
 impl LabelLayout {
     /// Reserves `area` if it overlaps no occupied area, and returns whether it did.
     pub(crate) fn try_reserve(&mut self, area: BoundingBox) -> bool {
-        let is_free = !self.occupied.iter().any(|other| other.overlaps(&area));
+        let is_free = self.is_free(area);
         if is_free {
-            self.occupied.push(area);
+            self.reserve(area);
         }
         is_free
+    }
+
+    /// Returns whether `area` overlaps no occupied area.
+    pub(crate) fn is_free(&self, area: BoundingBox) -> bool {
+        !self.occupied.iter().any(|other| other.overlaps(&area))
+    }
+
+    /// Marks `area` as occupied.
+    pub(crate) fn reserve(&mut self, area: BoundingBox) {
+        self.occupied.push(area);
+    }
+
+    /// Reserves the space for a label. Returns `false` if it would overlap another label or leave the lanes.
+    pub(crate) fn try_place(&mut self, text: &str, left: f64, baseline: f64) -> bool {
+        let area = BoundingBox::of_text(text, left, baseline, LABEL_FONT_SIZE);
+        LEFT <= area.left && area.right <= RIGHT && self.try_reserve(area)
     }
 }
 
@@ -87,6 +107,11 @@ pub(crate) fn truncate_start(name: &str, max_columns: usize) -> String {
         end.push(c);
     }
     std::iter::once('…').chain(end.into_iter().rev()).collect()
+}
+
+/// Formats a length in pixels with at most one decimal.
+pub(crate) fn px(value: f64) -> String {
+    ((value * 10.0).round() / 10.0).to_string()
 }
 
 #[cfg(test)]

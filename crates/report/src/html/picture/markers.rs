@@ -1,215 +1,137 @@
-//! Computes the markers of the timeline picture: diagnoses on their nodes' lanes, views, votes and quorum losses on the
-//! cluster lane, and arrows for state transfers.
+//! Draws the incident numbers, and the bootstraps, losses of data and state transfers of each node.
 //!
-//! Items that are closer together than the width of a marker share one marker with a count.
+//! A marker is drawn only if there is room, and the most important ones get their room first.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::fmt::Write as _;
 
-use galera_rca_document::history::{LogPosition, Transfer};
-use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, Document};
-use galera_rca_log::parse::vocabulary::TransferKind;
+use galera_rca_document::Document;
+use galera_rca_document::history::Transfer;
+use galera_rca_document::incident::{EventKind, Incident, IncidentKind, KeyEvent};
+use galera_rca_log::parse::vocabulary::{TransferKind, TransferOutcome};
+use maud::{Markup, html};
 
 use super::axis::TimeAxis;
-use super::lanes::{NodeLane, find_lane};
-use super::time::{ClockOffsets, first_seen_millis, format_millis, to_millis};
+use super::layout::{BoundingBox, INCIDENT_ROW_TOP, LABEL_FONT_SIZE, LabelLayout, RIGHT, px, text_width};
+use super::time::to_millis;
+use crate::html::blocks::HtmlWriter;
 
-/// Cluster events that are closer than this many pixels share one marker.
-const MIN_VIEW_DISTANCE: f64 = 10.0;
-/// Diagnoses that are closer than this many pixels share one marker.
-const MIN_DIAGNOSIS_DISTANCE: f64 = 20.0;
-/// State transfers that are closer than this many pixels share one arrow.
-const MIN_TRANSFER_DISTANCE: f64 = 6.0;
+/// The baselines of the two rows of labels, in pixels above the band.
+const LABEL_ROWS: [f64; 2] = [3.0, 16.0];
 
-/// Maximum number of items that a tooltip lists.
-const MAX_TOOLTIP_LINES: usize = 8;
-
-/// Items that share one marker.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct MarkerGroup<T> {
-    pub x: f64,
-    /// The items in chronological order. Never empty.
-    pub items: Vec<T>,
-}
-
-/// Groups items by x coordinate. Each group holds the items within `min_distance` pixels of its first one.
-pub(crate) fn group_nearby<T>(mut items: Vec<(f64, T)>, min_distance: f64) -> Vec<MarkerGroup<T>> {
-    items.sort_by(|(left, _), (right, _)| left.total_cmp(right));
-    let mut groups: Vec<MarkerGroup<T>> = Vec::new();
-    for (x, item) in items {
-        match groups.last_mut().filter(|last| x - last.x < min_distance) {
-            Some(last) => last.items.push(item),
-            None => groups.push(MarkerGroup { x, items: vec![item] }),
+/// Draws a bar for the duration of each incident, and its number as a link to its write-up.
+pub(super) fn draw_incidents(writer: &HtmlWriter<'_>, axis: TimeAxis, labels: &mut LabelLayout) -> Markup {
+    let mut incidents = Vec::from_iter(&writer.ticket.document.incidents);
+    let span = |incident: &Incident| {
+        let from = to_millis(incident.from)?;
+        let to = to_millis(incident.to).filter(|_| !incident.is_open).unwrap_or(axis.to);
+        Some((axis.x(from), axis.x(to)))
+    };
+    let (mut bars, mut drawn_until) = (String::new(), 0.0);
+    for (left, right) in incidents.iter().filter_map(|incident| span(incident)) {
+        if right > drawn_until {
+            drawn_until = right.max(left + 1.0);
+            let _ = write!(bars, "M{} {}H{}", px(left), INCIDENT_ROW_TOP + 21.0, px(drawn_until));
         }
     }
-    groups
-}
-
-/// Joins up to [`MAX_TOOLTIP_LINES`] lines into a tooltip, and adds a count of the remaining ones.
-pub(crate) fn tooltip_text(lines: impl ExactSizeIterator<Item = String>) -> String {
-    let more = lines.len().saturating_sub(MAX_TOOLTIP_LINES);
-    let mut lines: Vec<String> = lines.take(MAX_TOOLTIP_LINES).collect();
-    if more > 0 {
-        lines.push(format!("and {more} more"));
-    }
-    lines.join("\n")
-}
-
-/// Returns the diagnosis markers for the lane with index `lane`. A diagnosis goes on the lane of the node at fault,
-/// else on that of an observer, else on the first lane.
-pub(crate) fn diagnosis_markers<'a>(
-    document: &'a Document,
-    lanes: &[NodeLane<'_>],
-    lane: usize,
-    axis: &TimeAxis,
-    clocks: &ClockOffsets,
-) -> Vec<MarkerGroup<&'a Diagnosis>> {
-    let lane_index = |diagnosis: &Diagnosis, at: i64| {
-        let observers = || diagnosis.observed_by.iter().find_map(|name| find_lane(lanes, name, at));
-        diagnosis.nodes().find_map(|node| find_lane(lanes, node, at)).or_else(observers).unwrap_or(0)
-    };
-    let timed =
-        document.diagnoses.iter().filter_map(|diagnosis| Some((first_seen_millis(diagnosis, clocks)?, diagnosis)));
-    let placed = timed
-        .filter(|(at, diagnosis)| lane_index(diagnosis, *at) == lane)
-        .map(|(at, diagnosis)| (axis.x(at), diagnosis))
-        .collect();
-    group_nearby(placed, MIN_DIAGNOSIS_DISTANCE)
-}
-
-/// The kinds of cluster-wide events, from the least to the most severe.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum ClusterEventKind {
-    View,
-    NonPrimary,
-    Vote,
-    NoQuorum,
-}
-
-/// An event on the cluster lane.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct ClusterLaneEvent<'a> {
-    pub kind: ClusterEventKind,
-    pub label: String,
-    pub tooltip: String,
-    pub position: Option<&'a LogPosition>,
-}
-
-/// Returns the markers for views, inconsistency votes and quorum losses.
-pub(crate) fn cluster_events<'a>(document: &'a Document, axis: &TimeAxis) -> Vec<MarkerGroup<ClusterLaneEvent<'a>>> {
-    let history = &document.history;
-    let mut events = Vec::new();
-    let mut add = |at: Option<ReportTimestamp>, weight, label: String, text: String, position| {
-        if let Some(at) = to_millis(at) {
-            let text = format!("{} {text}", format_millis(at));
-            events.push((axis.x(at), ClusterLaneEvent { kind: weight, label, tooltip: text, position }));
-        }
-    };
-    for view in &history.views {
-        let weight = if view.primary { ClusterEventKind::View } else { ClusterEventKind::NonPrimary };
-        let kind = if view.primary { "primary" } else { "non-primary" };
-        let mut text = format!("{kind} view with {} members: {}", view.members.len(), view.members.join(", "));
-        for (change, members) in [("joined", &view.joined), ("left", &view.left), ("lost", &view.partitioned)] {
-            if !members.is_empty() {
-                text.push_str(&format!("; {change}: {}", members.join(", ")));
+    incidents.sort_by_key(|incident| Reverse(incident.gravity()));
+    html! {
+        @if !bars.is_empty() { path.durations d=(bars) {} }
+        @for (incident, (left, _)) in incidents.iter().filter_map(|incident| Some((incident, span(incident)?))) {
+            @let width = (text_width(&incident.number.to_string(), 11.0) + 6.0).max(16.0);
+            @let left = left.min(RIGHT - width);
+            @let area = BoundingBox { left, right: left + width, top: INCIDENT_ROW_TOP, bottom: INCIDENT_ROW_TOP + 16.0 };
+            @if labels.try_reserve(area) {
+                @let class = match incident.kind {
+                    IncidentKind::Failure => "error",
+                    IncidentKind::Warning => "warning",
+                    IncidentKind::Planned => "info",
+                };
+                @let content = html! {
+                    title { "Incident " (incident.number) ": " (incident.title) }
+                    rect x=(px(left)) y=(INCIDENT_ROW_TOP) width=(px(width)) height="16" rx="8" {}
+                    text x=(px(left + width / 2.0)) y=(INCIDENT_ROW_TOP + 12.0) { (incident.number) }
+                };
+                @match writer.incident_link(incident.number) {
+                    Some(link) => a.marker.(class) href=(link) { (content) },
+                    None => g.marker.(class) { (content) },
+                }
             }
         }
-        add(
-            view.at,
-            weight,
-            view.members.len().to_string(),
-            text,
-            view.confirmed_by.first().map(|confirmation| &confirmation.place),
-        );
     }
-    for vote in &history.votes {
-        let text = format!("vote on write-set {}: failed on {}", vote.seqno, vote.failed.join(", "));
-        add(vote.at, ClusterEventKind::Vote, "vote".to_owned(), text, None);
-    }
-    for loss in &history.quorum_losses {
-        let nodes: Vec<&str> = loss.nodes.iter().map(|observation| observation.node.as_str()).collect();
-        let text = format!("no quorum on {}: {}", nodes.join(", "), loss.reason);
-        add(
-            loss.at,
-            ClusterEventKind::NoQuorum,
-            "no quorum".to_owned(),
-            text,
-            loss.nodes.first().map(|observation| &observation.place),
-        );
-    }
-    group_nearby(events, MIN_VIEW_DISTANCE)
 }
 
-/// One or more state transfers between the same two nodes at nearly the same x coordinate.
-#[derive(Clone, Debug)]
-pub(crate) struct TransferArrow<'a> {
-    pub x: f64,
-    /// The index of the donor's lane, or `None` if no donor was selected or it has no lane.
-    pub donor_lane: Option<usize>,
-    pub joiner_lane: usize,
-    pub transfers: Vec<&'a Transfer>,
+/// A labeled line at a point in a lane.
+struct Marker<'a> {
+    at: i64,
+    label: String,
+    class: &'static str,
+    /// The event, if the marker stands for one. Such a marker is drawn even if its label does not fit.
+    event: Option<&'a KeyEvent>,
 }
 
-/// Returns the arrows for all state transfers that have a time and whose joiner has a lane.
-pub(crate) fn transfer_arrows<'a>(
-    document: &'a Document,
-    lanes: &[NodeLane<'_>],
-    axis: &TimeAxis,
-) -> Vec<TransferArrow<'a>> {
-    let mut by_pair: BTreeMap<_, Vec<(f64, &Transfer)>> = BTreeMap::new();
-    for transfer in &document.history.transfers {
-        let at = to_millis(transfer.requested.or(transfer.ended));
-        let Some(at) = at else { continue };
-        let Some(to) = find_lane(lanes, &transfer.joiner, at) else { continue };
-        by_pair
-            .entry((to, transfer.donor.as_deref().and_then(|donor| find_lane(lanes, donor, at))))
-            .or_default()
-            .push((axis.x(at), transfer));
+/// Draws the markers of the node `name` above its band, whose upper edge is at `top`.
+pub(super) fn draw_lane(document: &Document, name: &str, axis: TimeAxis, top: f64, labels: &mut LabelLayout) -> Markup {
+    let events = document.incidents.iter().flat_map(|incident| &incident.events);
+    let mut markers =
+        Vec::from_iter(events.filter(|event| event.nodes.iter().any(|node| node == name)).filter_map(event_marker));
+    markers.sort_by_key(|marker| marker.class != "danger");
+    let transfers = document.history.transfers.iter().filter(|transfer| transfer.joiner == name);
+    markers.extend(transfers.filter_map(transfer_marker));
+    let mut columns: Vec<f64> = Vec::new();
+    html! {
+        @for marker in markers.iter().filter(|marker| axis.contains(marker.at)) {
+            @let x = axis.x(marker.at);
+            @let place = place_label(&marker.label, x, top, labels);
+            @if place.is_some() || (marker.event.is_some() && columns.iter().all(|other| (other - x).abs() > 6.0)) {
+                @let () = columns.push(x);
+                @let tip = place.map_or(top, |(_, baseline)| baseline - LABEL_FONT_SIZE + 2.0);
+                g.event.(marker.class) data-input=[marker.event.map(|event| &event.input)] data-line=[marker.event.map(|event| event.line)] {
+                    @if let Some(event) = marker.event { title { (event.sentence(None)) } }
+                    path d=(format!("M{} {}V{}", px(x), px(tip), px(top + 7.0))) {}
+                    @if let Some((left, baseline)) = place { text x=(px(left)) y=(px(baseline)) { (marker.label) } }
+                }
+            }
+        }
     }
-    let arrow = |to, from, group: MarkerGroup<_>| TransferArrow {
-        x: group.x,
-        donor_lane: from,
-        joiner_lane: to,
-        transfers: group.items,
+}
+
+/// Returns the left edge and the baseline of a label beside the line at `x`, or `None` if it fits nowhere.
+fn place_label(label: &str, x: f64, top: f64, labels: &mut LabelLayout) -> Option<(f64, f64)> {
+    let before = x - 3.0 - text_width(label, LABEL_FONT_SIZE);
+    let places = [x + 3.0, before].into_iter().flat_map(|left| LABEL_ROWS.map(|row| (left, top - row)));
+    // The line must not cross another label, and a later label must not cross the line.
+    let line = BoundingBox { left: x, right: x, top: top - LABEL_ROWS[1], bottom: top };
+    if !labels.is_free(line) {
+        return None;
+    }
+    let place = places.into_iter().find(|(left, baseline)| labels.try_place(label, *left, *baseline))?;
+    labels.reserve(BoundingBox { top: place.1, ..line });
+    Some(place)
+}
+
+fn event_marker(event: &KeyEvent) -> Option<Marker<'_>> {
+    let label = match (event.kind, event.lost_seqnos) {
+        (EventKind::Bootstrap, _) => "bootstrap".to_owned(),
+        (EventKind::ForcedPrimary, _) => "pc.bootstrap".to_owned(),
+        (EventKind::Vote, _) => "lost a vote".to_owned(),
+        (EventKind::DataLoss, Some((first, last))) if first == last => format!("lost seqno {first}"),
+        (EventKind::DataLoss, Some((first, last))) => format!("lost seqnos {first}–{last}"),
+        (EventKind::DataLoss, None) => "data may be lost".to_owned(),
+        _ => return None,
     };
-    let groups = by_pair.into_iter().flat_map(|((to, from), list)| {
-        group_nearby(list, MIN_TRANSFER_DISTANCE).into_iter().map(move |group| arrow(to, from, group))
-    });
-    groups.collect()
+    let class = if event.endangers_data { "danger" } else { "action" };
+    Some(Marker { at: to_millis(event.at)?, label, class, event: Some(event) })
 }
 
-/// Describes a state transfer in one line.
-pub(crate) fn describe_transfer(transfer: &Transfer) -> String {
-    let at = to_millis(transfer.requested).map_or_else(|| "time unknown".to_owned(), format_millis);
-    let from = transfer.donor.as_deref().unwrap_or("no donor");
-    let method = transfer.method.as_ref().map_or_else(String::new, |method| format!(" using {method}"));
-    let seconds = transfer.seconds.map_or_else(String::new, |seconds| format!(" after {seconds} s"));
-    format!(
-        "{at} {}{method}, {from} to {}: {}{seconds}",
-        transfer_kind_label(transfer),
-        transfer.joiner,
-        transfer.outcome
-    )
-}
-
-/// Returns `SST` or `IST`, or `transfer` if no log shows the kind.
-pub(crate) fn transfer_kind_label(transfer: &Transfer) -> &str {
-    if transfer.kind == TransferKind::Unknown { "transfer" } else { transfer.kind.as_str() }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn nearby_items_share_a_marker() {
-        let groups = group_nearby(vec![(30.0, 'c'), (1.0, 'a'), (4.0, 'b')], 5.0);
-        let items: Vec<_> = groups.iter().map(|group| (group.x, group.items.len())).collect();
-        assert_eq!(items, [(1.0, 2), (30.0, 1)]);
-    }
-
-    #[test]
-    fn long_tooltip_is_truncated() {
-        assert_eq!(tooltip_text((0..20).map(|n| n.to_string())).lines().last(), Some("and 12 more"));
-    }
+fn transfer_marker(transfer: &Transfer) -> Option<Marker<'_>> {
+    let kind = if transfer.kind == TransferKind::Unknown { "transfer" } else { transfer.kind.as_str() };
+    let (label, class) = match (&transfer.outcome, &transfer.donor) {
+        (TransferOutcome::Complete | TransferOutcome::Unknown, Some(donor)) => {
+            (format!("{kind} from {donor}"), "transfer")
+        }
+        (TransferOutcome::NoDonor, _) => ("no donor".to_owned(), "danger"),
+        _ => (format!("{kind} failed"), "danger"),
+    };
+    Some(Marker { at: to_millis(transfer.requested)?, label, class, event: None })
 }

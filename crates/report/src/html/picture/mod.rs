@@ -1,63 +1,77 @@
-//! Draws the cluster history as an SVG timeline, with time running from left to right, one lane for the cluster and one
-//! for each node.
+//! Draws the chart of the HTML report as SVG: one lane for each node, on a linear time axis from left to right.
 
 mod axis;
-mod draw;
-mod lanes;
+mod bands;
 mod layout;
 mod markers;
 pub(crate) mod time;
 
 use axis::TimeAxis;
-use draw::TimelineDrawing;
-use galera_rca_document::Document;
-pub(crate) use lanes::MAX_LANES;
-use layout::{FIRST_LANE_TOP, LANE_HEIGHT, LEFT, LabelLayout, NAMES_WIDTH, RIGHT, TAIL_WIDTH, WIDTH};
+use layout::{
+    BAND_HEIGHT, BAND_OFFSET, FIRST_LANE_TOP, INCIDENT_ROW_TOP, LANE_HEIGHT, LEFT, LabelLayout, NAMES_WIDTH, RIGHT,
+    WIDTH, px, text_width, truncate_start,
+};
 use maud::{Markup, html};
-use time::{ClockOffsets, first_seen_millis, to_millis};
 
-use super::anchors::Anchors;
+use super::blocks::HtmlWriter;
 
-/// Renders the timeline picture, or returns `None` if no event has a timestamp.
-pub(crate) fn render_timeline(document: &Document, anchors: &Anchors<'_>, shrink: usize) -> Option<Markup> {
-    let clocks = ClockOffsets::from_history(&document.history);
-    let axis = TimeAxis::new(event_timestamps(document, &clocks), LEFT, RIGHT - TAIL_WIDTH)?;
-    let lanes = lanes::node_lanes(document);
-    let height = FIRST_LANE_TOP + LANE_HEIGHT * lanes.len() as f64 + 18.0;
-    let mut drawing =
-        TimelineDrawing { document, anchors, axis: &axis, lanes: &lanes, labels: LabelLayout::default(), height };
-    let (markers, axis_markup) = (drawing.draw_diagnoses(&clocks), drawing.draw_axis());
-    let (cluster, bands, arrows) =
-        (drawing.draw_cluster_lane(), drawing.draw_node_lanes(shrink), drawing.draw_transfers());
+/// Maximum number of lanes, since more cannot be compared by eye.
+const MAX_LANES: usize = 40;
+
+/// Font size of lane names in pixels.
+const NAME_FONT_SIZE: f64 = 12.0;
+
+/// Renders the chart with its legend, or returns `None` if no state has a timestamp.
+pub(super) fn render(writer: &HtmlWriter<'_>) -> Option<Markup> {
+    let document = &writer.ticket.document;
+    let axis = TimeAxis::of(document)?;
+    // A node has one entry for each of its logs, all with the same states.
+    let mut nodes = document.history.nodes.clone();
+    nodes.dedup_by(|later, earlier| later.node == earlier.node && later.intervals.len() == earlier.intervals.len());
+    let node_count = nodes.len();
+    nodes.truncate(MAX_LANES);
+    let height = FIRST_LANE_TOP + LANE_HEIGHT * nodes.len() as f64 + 4.0;
+    let band_top = |lane: usize| FIRST_LANE_TOP + LANE_HEIGHT * lane as f64 + BAND_OFFSET;
+    let max_columns = (NAMES_WIDTH / text_width("n", NAME_FONT_SIZE)) as usize;
+    // The size of the page grows with the number of columns in all lanes.
+    let column_width = (nodes.len() as f64 / 2.0).max(2.0).floor();
+    let mut labels = LabelLayout::default();
     Some(html! {
-        svg.names width=(NAMES_WIDTH) height=(height) viewBox=(format!("0 0 {NAMES_WIDTH} {height}")) aria-hidden="true" {
-            (drawing.draw_lane_names())
-        }
-        svg.picture data-axis=(axis.to_json()) width=(WIDTH - NAMES_WIDTH) height=(height)
-            viewBox=(format!("{NAMES_WIDTH} 0 {} {height}", WIDTH - NAMES_WIDTH))
-            role="group" aria-labelledby="picture-title" aria-describedby="picture-text" {
-            title #picture-title {
-                "Timeline from " (time::format_millis(axis.start())) " to " (time::format_millis(axis.end()))
-                ", one lane per node"
+        div.scroll tabindex="0" role="region" aria-label="Timeline" {
+            svg.names width=(NAMES_WIDTH) height=(height) viewBox=(format!("0 0 {NAMES_WIDTH} {height}")) aria-hidden="true" {
+                @if !document.incidents.is_empty() { text x="0" y=(INCIDENT_ROW_TOP + 12.0) { "incidents" } }
+                @for (lane, node) in nodes.iter().enumerate() {
+                    text x="0" y=(px(band_top(lane) + 13.0)) { title { (node.node) } (truncate_start(&node.node, max_columns)) }
+                }
             }
-            (axis_markup) (bands) (cluster) (arrows) (markers)
+            svg.picture data-axis=(axis.to_json()) width=(WIDTH - NAMES_WIDTH) height=(height)
+                viewBox=(format!("{NAMES_WIDTH} 0 {} {height}", WIDTH - NAMES_WIDTH))
+                role="group" aria-labelledby="picture-title" {
+                title #picture-title {
+                    "Timeline from " (time::format_millis(axis.from)) " to " (time::format_millis(axis.to))
+                    ", one lane per node"
+                }
+                (axis.draw(&mut labels, height))
+                (markers::draw_incidents(writer, axis, &mut labels))
+                @for (lane, (node, bands)) in nodes.iter().zip(bands::bands_of(&nodes, axis)).enumerate() {
+                    @let (top, mut labels) = (band_top(lane), LabelLayout::default());
+                    g.lane data-node=(node.node) {
+                        line.rail x1=(LEFT) x2=(RIGHT) y1=(px(top + BAND_HEIGHT / 2.0)) y2=(px(top + BAND_HEIGHT / 2.0)) {}
+                        (bands::draw(&node.node, &bands, axis, top, column_width, &mut labels))
+                        (markers::draw_lane(document, &node.node, axis, top, &mut labels))
+                    }
+                }
+            }
         }
+        ul.legend {
+            li { i.synced {} "in the primary component" }
+            li { i.second {} "in a second one (split brain)" }
+            li { i.donor {} "donor" }
+            li { i.joiner {} "joining" }
+            li { i.lost {} "non-Primary or unreachable" }
+            li { i.out {} "down" }
+            li { "line: unknown" }
+        }
+        @if node_count > MAX_LANES { p.hint { "The chart shows " (MAX_LANES) " of " (node_count) " nodes." } }
     })
-}
-
-/// Returns the timestamps, in milliseconds, of everything that is drawn.
-fn event_timestamps(document: &Document, clocks: &ClockOffsets) -> Vec<i64> {
-    let history = &document.history;
-    let runs = history.nodes.iter().flat_map(|node| &node.lifetimes);
-    let run_times =
-        runs.flat_map(|run| run.started.iter().chain(lanes::last_known_position(run))).map(|position| &position.at);
-    let states = history.nodes.iter().flat_map(|node| &node.intervals).map(|period| &period.proof.place.at);
-    let views = history.views.iter().map(|view| &view.at);
-    let losses = history.quorum_losses.iter().map(|loss| &loss.at);
-    let votes = history.votes.iter().map(|vote| &vote.at);
-    let transfers = history.transfers.iter().flat_map(|transfer| [&transfer.requested, &transfer.ended]);
-    let times = run_times.chain(states).chain(views).chain(losses).chain(votes).chain(transfers);
-    let mut timestamps: Vec<i64> = times.filter_map(|at| to_millis(*at)).collect();
-    timestamps.extend(document.diagnoses.iter().filter_map(|diagnosis| first_seen_millis(diagnosis, clocks)));
-    timestamps
 }

@@ -5,7 +5,6 @@
 use std::collections::BTreeMap;
 
 use chrono::DateTime;
-use galera_rca_document::Diagnosis;
 use galera_rca_document::history::{ClusterHistory, LogPosition};
 use galera_rca_document::timestamp::ReportTimestamp;
 
@@ -59,13 +58,6 @@ impl ClockOffsets {
         Self { nodes }
     }
 
-    /// Returns the milliseconds to add to a timestamp that `node` logged, or 0 if no offset is known.
-    pub(crate) fn offset_at(&self, node: &str, logged_ms: i64) -> i64 {
-        let offsets = self.nodes.get(node).map_or(&[][..], Vec::as_slice);
-        let before = offsets.iter().rev().find(|(from, _)| *from <= logged_ms);
-        before.or(offsets.first()).map_or(0, |(_, offset)| *offset)
-    }
-
     /// Returns the last known offset of a node's log in milliseconds.
     pub(crate) fn last_offset(&self, node: &str) -> Option<i64> {
         self.nodes.get(node)?.last().map(|(_, offset)| *offset)
@@ -76,15 +68,6 @@ impl ClockOffsets {
 fn offset_sample(position: &LogPosition) -> Option<(i64, i64)> {
     let logged_ms = to_millis(position.time)?;
     Some((logged_ms, to_millis(position.at)? - logged_ms))
-}
-
-/// Returns when a diagnosis was first seen, in milliseconds of cluster time.
-pub(crate) fn first_seen_millis(diagnosis: &Diagnosis, clocks: &ClockOffsets) -> Option<i64> {
-    let logged_ms = to_millis(diagnosis.first_seen)?;
-    let first_evidence = diagnosis.evidence.iter().find(|evidence| evidence.time == diagnosis.first_seen);
-    let evidence = first_evidence.or(diagnosis.evidence.first());
-    let node = evidence.map_or_else(|| diagnosis.node.to_string(), |evidence| evidence.node.clone());
-    Some(logged_ms + clocks.offset_at(&node, logged_ms))
 }
 
 #[cfg(test)]

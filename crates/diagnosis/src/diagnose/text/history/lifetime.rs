@@ -1,7 +1,7 @@
 //! Summarizes the server processes of each node: when each started, how far it got, which states it passed through and
 //! how it ended. It also counts consecutive failed starts.
 
-use galera_rca_document::history::{NodeHistory, QuotedLine, ServerRun, StatePeriod, StateSpan};
+use galera_rca_document::history::{ComponentEntry, NodeHistory, QuotedLine, ServerRun, StatePeriod, StateSpan};
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::ids::{LogId, logs_with_ids};
@@ -17,8 +17,8 @@ const MAX_PROCESSES_PER_NODE: usize = 50;
 /// Number of most recent state changes reported per process.
 const MAX_STATES_PER_PROCESS: usize = 50;
 
-/// Number of most recent state intervals reported per node.
-const MAX_INTERVALS_PER_NODE: usize = 300;
+/// Number of most recent state intervals reported per node. It is enough for the chart of a thousand incidents.
+const MAX_INTERVALS_PER_NODE: usize = 5_000;
 
 /// Returns the process history of each server log, sorted by node name and first start.
 pub(crate) fn node_histories(model: &ClusterModel<'_>) -> Vec<NodeHistory> {
@@ -47,7 +47,22 @@ fn node_history(model: &ClusterModel<'_>, id: LogId) -> NodeHistory {
         earlier: log.dropped_processes + runs.len() - reported.len(),
         failed_starts: model.failed_starts(id),
         intervals: state_periods(model, id),
+        components: component_entries(model, log),
     }
+}
+
+/// Returns the primary components of the node that wrote a log.
+fn component_entries(model: &ClusterModel<'_>, log: &Log) -> Vec<ComponentEntry> {
+    let Some((_, history)) = model.data_histories().iter().find(|(id, _)| *id == log.cluster) else {
+        return Vec::new();
+    };
+    let mut entries = Vec::new();
+    for &(line, component) in history.node(log.name()).iter().flat_map(|node| &node.components) {
+        let point = history.formations.iter().find(|point| point.component == component);
+        let is_second = point.is_some_and(|point| !model.nodes_serving_beside(history, point).is_empty());
+        entries.push(ComponentEntry { at: line.at.map(Into::into), component, is_second });
+    }
+    entries
 }
 
 /// Returns the most recent state intervals of the node that wrote a log.

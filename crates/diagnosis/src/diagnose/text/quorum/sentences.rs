@@ -39,9 +39,8 @@ pub(crate) fn quorum_loss(loss: &QuorumLoss<'_>) -> String {
             format!("{names}, with weight {}, {outcome}.", loss.weight_of(fate))
         });
     }
-    let has_unknown_weight = loss.members.iter().any(|member| member.voter.known_weight.is_none());
     let remark = if !are_weights_wrong {
-        has_unknown_weight.then_some("This assumes the default weight of 1.")
+        None
     } else if loss.has_surviving_primary() {
         Some("That is possible only with pc.ignore_sb, pc.ignore_quorum or a higher pc.weight than the logs show.")
     } else {

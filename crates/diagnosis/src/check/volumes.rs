@@ -1,0 +1,50 @@
+//! Finds the file systems of a server that have no free inodes or no free space, in the output of `df`.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use galera_rca_model::cluster::ClusterModel;
+use galera_rca_node::activity::Activity;
+use galera_rca_node::activity::host::HostMetricValue;
+use galera_rca_rules::schema::CaptureType;
+
+use super::{CheckFinding, NodeConfig};
+
+/// Returns a finding for each such file system that holds `/tmp`, the data directory or `tmpdir`. Others are ignored,
+/// because mounted images are always full. A lack of space is reported only for the data directory of a server that is not
+/// running, because a running server logs it. `activities` are keyed by node name.
+pub(crate) fn findings(
+    activities: &BTreeMap<String, Activity>,
+    nodes: &[NodeConfig],
+    model: &ClusterModel<'_>,
+) -> Vec<CheckFinding> {
+    let mut findings = Vec::new();
+    for (node, activity) in activities {
+        let configured = |name| nodes.iter().find(|config| config.name == *node)?.server.value(name);
+        let datadir = configured("datadir").unwrap_or("/var/lib/mysql");
+        let is_down = model.nodes().any(|known| known.name == node && known.live.is_not_running());
+        let paths = ["/tmp", datadir, configured("tmpdir").unwrap_or("/tmp")];
+        // `df` prints a file system once for each path in it.
+        let mut by_mount = BTreeMap::new();
+        for metric in &activity.host_metrics {
+            let (check_id, mount) = match &metric.value {
+                HostMetricValue::InodesFull(mount) if paths.iter().any(|path| Path::new(path).starts_with(mount)) => {
+                    ("disk-out-of-inodes", mount)
+                }
+                // The root file system is a prefix of every path, and may be listed only for /tmp.
+                HostMetricValue::DiskFull(mount)
+                    if is_down && mount != "/" && Path::new(datadir).starts_with(mount) =>
+                {
+                    ("data-volume-full", mount)
+                }
+                _ => continue,
+            };
+            by_mount.insert(mount, (check_id, metric));
+        }
+        for (mount, (check_id, metric)) in by_mount {
+            let finding = CheckFinding::new(check_id, node).with_value("path", mount, CaptureType::Path);
+            findings.push(finding.with_evidence(&metric.position.input, metric.position.line, &metric.text));
+        }
+    }
+    findings
+}

@@ -1,0 +1,440 @@
+//! Lists what happened to the nodes of a cluster as typed events, from which the chain of each incident is built.
+//!
+//! The events of one node come from its state intervals. Those of the cluster are the starts of primary components, the
+//! inconsistency votes, the failed state transfers and the losses of data. An event has a [`Mechanism`] only if the model
+//! knows what brought it about. Events that merely follow each other have none.
+
+use chrono::NaiveDateTime;
+use galera_rca_log::parse::event::Event;
+use galera_rca_log::parse::vocabulary::{MemberState, TransferKind, TransferOutcome};
+
+use super::history::{BootstrapPoint, DataHistory, Divergence, Formation, Loss, Reason, Writes};
+use super::quorum::{Fate, QuorumLoss};
+use super::transfers::TransferFacts;
+use super::{Basis, ClusterModel, Moment, NodeHistory, Outage, StateInterval};
+use crate::ids::{ClusterId, logs_with_ids};
+use crate::state::OperationalState;
+use crate::thresholds::{CLOCK_SKEW, MAX_LEAVE_AFTER_VOTE};
+
+/// One thing that happened to one or more nodes. Node names are display names and are not escaped.
+#[derive(Clone, Debug)]
+pub struct ChainEvent<'a> {
+    pub nodes: Vec<&'a str>,
+    pub change: Change<'a>,
+    /// The line that shows the event.
+    pub line: Moment,
+    /// When a start or a state transfer failed, or the latest time at which a server can have died. In cluster time.
+    pub until: Option<NaiveDateTime>,
+    /// The position of the node's own data at that moment, or the write-set of a vote.
+    pub seqno: Option<i64>,
+    pub mechanism: Option<Mechanism<'a>>,
+}
+
+/// What happened in an event.
+#[derive(Clone, Debug)]
+pub enum Change<'a> {
+    /// A clean shutdown began.
+    Stopped,
+    /// The server ended without logging anything.
+    Killed {
+        /// No peer and no host noticed the death, so it happened at some time after the cited line.
+        is_time_unknown: bool,
+    },
+    Crashed,
+    Aborted,
+    /// The peers dropped the node, and its own log shows nothing.
+    Unreachable,
+    QuorumLost,
+    /// The server left the group without a shutdown.
+    Left,
+    Started,
+    /// The server was started, and aborted or crashed before it served clients.
+    StartFailed,
+    /// The server was started without Galera.
+    Standalone,
+    /// A primary component began that did not continue a running one.
+    Formed(NewComponent<'a>),
+    /// The nodes lost an inconsistency vote.
+    Outvoted {
+        /// They had applied the write-set, on which the winners failed.
+        had_applied: bool,
+        /// The table of the write-set as `schema.table`, if known.
+        table: Option<&'a str>,
+    },
+    TransferFailed(Transfer<'a>),
+    /// Data that the cluster lacks was discarded.
+    Discarded(&'a Loss),
+    /// The node served clients again, after this state transfer if it needed one.
+    Returned(Option<Transfer<'a>>),
+}
+
+impl Change<'_> {
+    /// Returns whether the same thing happened in both changes, whatever their nodes and positions are.
+    pub fn is_like(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Killed { is_time_unknown: own }, Self::Killed { is_time_unknown: other }) => own == other,
+            (Self::TransferFailed(own), Self::TransferFailed(other)) => own.donor.is_some() == other.donor.is_some(),
+            (Self::Returned(own), Self::Returned(other)) => own == other,
+            (Self::Formed(own), Self::Formed(other)) => own.point.formation == other.point.formation,
+            _ => std::mem::discriminant(self) == std::mem::discriminant(other),
+        }
+    }
+}
+
+/// The start of a primary component, and the nodes that it has endangered.
+#[derive(Clone, Debug)]
+pub struct NewComponent<'a> {
+    pub point: &'a BootstrapPoint,
+    /// The nodes that went on serving in another primary component. If there are any, this is a split brain.
+    pub beside: Vec<&'a str>,
+    /// The nodes that had, or probably had, later transactions than the new component.
+    pub behind: Vec<&'a str>,
+}
+
+/// A state transfer, as far as an event needs it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Transfer<'a> {
+    pub kind: TransferKind,
+    /// `None` if no donor was available.
+    pub donor: Option<&'a str>,
+}
+
+/// What brought an event about.
+#[derive(Clone, Debug)]
+pub enum Mechanism<'a> {
+    /// The remaining members had too little weight without these nodes.
+    LossOf(Vec<&'a str>),
+    /// The data differed from that of the cluster because a primary component began at this line.
+    Formation(Moment),
+}
+
+/// A state transfer that has ended well.
+struct CompletedTransfer<'a> {
+    joiner: &'a str,
+    requested_at: Option<NaiveDateTime>,
+    transfer: Transfer<'a>,
+}
+
+/// The seqno with which a server process left the primary component.
+struct Departure {
+    process: usize,
+    line: Moment,
+    /// `None` if the process has begun to receive a state transfer, which makes its earlier position void.
+    seqno: Option<i64>,
+}
+
+/// The events of one cluster.
+pub struct ClusterEvents<'a> {
+    model: &'a ClusterModel<'a>,
+    /// The events that do not follow from the states of one node, in chronological order.
+    shared: Vec<ChainEvent<'a>>,
+    completed_transfers: Vec<CompletedTransfer<'a>>,
+    quorum_losses: Vec<QuorumLoss<'a>>,
+    /// The departures in each log, in log order.
+    departures: Vec<Vec<Departure>>,
+}
+
+impl<'a> ChainEvent<'a> {
+    fn new(nodes: Vec<&'a str>, change: Change<'a>, line: Moment) -> Self {
+        Self { nodes, change, line, until: None, seqno: None, mechanism: None }
+    }
+}
+
+impl<'a> ClusterEvents<'a> {
+    /// Reconstructs the events of the cluster with this id.
+    pub fn new(model: &'a ClusterModel<'a>, cluster: ClusterId) -> Self {
+        let mut quorum_losses = model.quorum_losses();
+        quorum_losses.retain(|loss| loss.cluster == cluster);
+        let (shared, completed_transfers) = Default::default();
+        let mut events = Self { model, shared, completed_transfers, quorum_losses, departures: departures(model) };
+        if let Some((_, history)) = model.data_histories().iter().find(|(id, _)| *id == cluster) {
+            events.add_formations_and_losses(history);
+        }
+        events.add_votes(cluster);
+        events.add_transfers(cluster);
+        events.shared.sort_by_key(|event| event.line.at);
+        events
+    }
+
+    /// Returns the starts of primary components, the votes, the failed state transfers and the losses of data, in
+    /// chronological order.
+    pub fn shared(&self) -> &[ChainEvent<'a>] {
+        &self.shared
+    }
+
+    /// Returns the events of `node` from the start of one of its outages to its return, in the order of its log.
+    pub fn of_outage(&self, node: &'a NodeHistory<'a>, outage: &Outage) -> Vec<ChainEvent<'a>> {
+        let mut events: Vec<ChainEvent<'a>> = Vec::new();
+        let intervals = node.intervals_of(outage);
+        // The index of the start of a server that has not served yet.
+        let mut start: Option<usize> = None;
+        for (index, interval) in intervals.iter().enumerate() {
+            let start_event = start.and_then(|start| events.get_mut(start));
+            let change = match (interval.state, start_event) {
+                (OperationalState::Joining, _) if self.is_start(interval) => Change::Started,
+                (OperationalState::Aborted | OperationalState::Crashed, Some(started)) => {
+                    (started.change, started.until, start) = (Change::StartFailed, interval.start.at, None);
+                    continue;
+                }
+                (OperationalState::Standalone, Some(started)) => {
+                    (started.change, start) = (Change::Standalone, None);
+                    continue;
+                }
+                _ if is_step_toward_exit(interval, &intervals[index + 1..]) => continue,
+                _ => match self.change_to(node, outage, interval) {
+                    Some(change) => change,
+                    None => continue,
+                },
+            };
+            let mut event = ChainEvent::new(vec![node.name], change, interval.start);
+            match event.change {
+                Change::Started => start = Some(events.len()),
+                Change::QuorumLost => event.mechanism = self.lost_members(interval.start),
+                Change::Killed { is_time_unknown: true } => {
+                    let Some(last_line) = self.last_line_before(node, interval) else { continue };
+                    event.line = last_line;
+                    event.until = intervals.get(index + 1).and_then(|next| next.start.at);
+                }
+                _ => {}
+            }
+            if interval.state.has_ended() || interval.state == OperationalState::Stopping {
+                start = None;
+                // A shutdown may be logged twice, and the host confirms what a peer has noticed.
+                if index > 0 && is_exit(&intervals[index - 1]) && interval.basis != Basis::OwnLog {
+                    continue;
+                }
+            }
+            event.seqno = self.own_seqno(interval);
+            events.push(event);
+        }
+        events
+    }
+
+    /// Returns the change with which a node entered a state, or `None` if that is no event.
+    fn change_to(&self, node: &NodeHistory<'_>, outage: &Outage, interval: &StateInterval) -> Option<Change<'a>> {
+        let is_live = interval.basis == Basis::Live;
+        Some(match interval.state {
+            OperationalState::Killed | OperationalState::Down => {
+                Change::Killed { is_time_unknown: is_live || interval.basis == Basis::OwnLog }
+            }
+            _ if is_live => return None,
+            OperationalState::Stopped | OperationalState::Stopping => Change::Stopped,
+            OperationalState::Disconnected if !self.is_outvoted(node, interval.start) => Change::Left,
+            OperationalState::Crashed => Change::Crashed,
+            OperationalState::Aborted => Change::Aborted,
+            OperationalState::Unreachable => Change::Unreachable,
+            OperationalState::NonPrimary => Change::QuorumLost,
+            OperationalState::Standalone => Change::Standalone,
+            state if state.is_available() && !self.has_formed_component(node, outage, interval.start) => {
+                let is_own = |completed: &&CompletedTransfer<'_>| {
+                    completed.joiner == node.name
+                        && outage.start.at <= completed.requested_at
+                        && completed.requested_at <= interval.start.at.map(|at| at + CLOCK_SKEW)
+                };
+                Change::Returned(self.completed_transfers.iter().rfind(is_own).map(|completed| completed.transfer))
+            }
+            _ => return None,
+        })
+    }
+
+    /// Returns whether an interval is the first of a server process whose start is in the log.
+    fn is_start(&self, interval: &StateInterval) -> bool {
+        let process = interval.process.and_then(|index| self.model.logs[interval.start.log].process(index));
+        let first =
+            process.filter(|process| process.start_seen).and_then(|process| process.availability.changes.first());
+        first.is_some_and(|first| first.position == interval.start.position)
+    }
+
+    /// Returns the line to cite for a death at an unknown time, with the time at which the server last logged anything.
+    fn last_line_before(&self, node: &NodeHistory<'_>, death: &StateInterval) -> Option<Moment> {
+        if !death.start.is_after_log() {
+            return Some(death.start);
+        }
+        let last = node.intervals.iter().rfind(|interval| !interval.start.is_after_log())?.start;
+        let log_end = self.model.log_of(node).and_then(|log| log.end_time());
+        Some(Moment { at: last.at.max(log_end), ..last })
+    }
+
+    /// Returns the seqno with which the server of an interval left the primary component, as its own log shows it.
+    fn own_seqno(&self, interval: &StateInterval) -> Option<i64> {
+        let (process, departures) = (interval.process?, &self.departures[interval.start.log.index()]);
+        let own = &departures[departures.partition_point(|departure| departure.process < process)..];
+        let mut own = own[..own.partition_point(|departure| departure.process == process)].iter();
+        let departure = match interval.state {
+            OperationalState::Stopped | OperationalState::Stopping | OperationalState::Aborted => own.next_back(),
+            OperationalState::NonPrimary | OperationalState::Disconnected => {
+                own.find(|departure| !departure.line.is_above(interval.start))
+            }
+            _ => None,
+        };
+        departure?.seqno
+    }
+
+    /// Returns the members whose failure took the quorum from the node that logged `line`.
+    fn lost_members(&self, line: Moment) -> Option<Mechanism<'a>> {
+        let is_own = |loss: &&QuorumLoss<'_>| {
+            let mut moments = loss.observations.iter().map(|observation| observation.moment);
+            moments.any(|moment| moment.log == line.log && are_simultaneous(moment, line))
+        };
+        let loss = self.quorum_losses.iter().find(is_own)?;
+        let failed = loss.lost_members().filter(|member| member.fate.is_down() && member.fate != Fate::LeftGracefully);
+        let names = Vec::from_iter(failed.map(|member| member.voter.name));
+        (!names.is_empty() && !loss.has_surviving_primary()).then_some(Mechanism::LossOf(names))
+    }
+
+    /// Iterates over the shared events of `node` from `MAX_LEAVE_AFTER_VOTE` before `line` until just after it.
+    fn shared_before(&self, node: &NodeHistory<'_>, line: Moment) -> impl Iterator<Item = &ChainEvent<'a>> {
+        let (from, to) = (line.at.map(|at| at - MAX_LEAVE_AFTER_VOTE), line.at.map(|at| at + CLOCK_SKEW));
+        let first = self.shared.partition_point(|event| event.line.at < from);
+        let recent = self.shared[first..].iter().take_while(move |event| event.line.at <= to);
+        recent.filter(|event| event.nodes.contains(&node.name))
+    }
+
+    fn is_outvoted(&self, node: &NodeHistory<'_>, line: Moment) -> bool {
+        self.shared_before(node, line).any(|event| matches!(event.change, Change::Outvoted { .. }))
+    }
+
+    fn has_formed_component(&self, node: &NodeHistory<'_>, outage: &Outage, line: Moment) -> bool {
+        let mut during_outage = self.shared_before(node, line).filter(|event| outage.start.at <= event.line.at);
+        during_outage.any(|event| matches!(event.change, Change::Formed(_)))
+    }
+
+    fn add_formations_and_losses(&mut self, history: &'a DataHistory) {
+        for point in &history.formations {
+            let began_here = |divergence: &Divergence| {
+                divergence.point.as_ref() == Some(point)
+                    && divergence.reason == Reason::AheadOfBootstrap
+                    && divergence.writes != Writes::None
+                    && (divergence.is_likely || matches!(divergence.writes, Writes::Proven { .. }))
+            };
+            let ahead = history.nodes.iter().filter(|node| node.divergence().is_some_and(began_here));
+            let overwritten = history.losses.iter().filter(|loss| began_here(&loss.divergence));
+            let mut behind = Vec::from_iter(ahead.map(|node| &*node.name).chain(overwritten.map(|loss| &*loss.node)));
+            let beside = self.model.nodes_serving_beside(history, point);
+            behind.retain(|name| !beside.contains(name));
+            behind.sort_unstable();
+            behind.dedup();
+            let nodes = point.founders.iter().map(String::as_str).collect();
+            let event = ChainEvent::new(nodes, Change::Formed(NewComponent { point, beside, behind }), point.line);
+            self.shared.push(ChainEvent { seqno: point.seqno.filter(|seqno| *seqno >= 0), ..event });
+        }
+        for loss in &history.losses {
+            let mechanism = loss.divergence.point.as_ref().map(|point| Mechanism::Formation(point.line));
+            let event = ChainEvent::new(vec![&loss.node], Change::Discarded(loss), loss.line);
+            self.shared.push(ChainEvent { seqno: loss.position, mechanism, ..event });
+        }
+    }
+
+    fn add_votes(&mut self, cluster: ClusterId) {
+        for ballot in self.model.votes() {
+            if self.model.logs[ballot.line.log].cluster != cluster {
+                continue;
+            }
+            let had_applied = ballot.has_success_won == Some(false);
+            let mut losers = ballot.expelled.clone();
+            if losers.is_empty() && ballot.has_success_won.is_some() {
+                losers = ballot.voters(had_applied).iter().map(|name| self.model.display_name(cluster, name)).collect();
+            }
+            if !losers.is_empty() {
+                let event = ChainEvent::new(losers, Change::Outvoted { had_applied, table: ballot.table }, ballot.line);
+                self.shared.push(ChainEvent { seqno: Some(ballot.gtid.seqno), ..event });
+            }
+        }
+    }
+
+    fn add_transfers(&mut self, cluster: ClusterId) {
+        let model = self.model;
+        for request in model.transfers() {
+            let Some(&(log, timed)) = request.confirmed_by.first() else { continue };
+            if model.logs[log].cluster != cluster {
+                continue;
+            }
+            let facts = TransferFacts::new(&request);
+            let (joiner, requested_at) = (model.display_name(cluster, request.joiner), request.requested_at);
+            let donor = request.donor.map(|donor| model.display_name(cluster, donor));
+            let transfer = Transfer { kind: facts.kind(), donor };
+            match facts.outcome(&request) {
+                TransferOutcome::Complete => {
+                    self.completed_transfers.push(CompletedTransfer { joiner, requested_at, transfer });
+                }
+                TransferOutcome::Unknown => {}
+                TransferOutcome::Failed | TransferOutcome::NoDonor | TransferOutcome::JoinerLeft => {
+                    let line = Moment::new(model.logs, log, timed.position());
+                    let event = ChainEvent::new(vec![joiner], Change::TransferFailed(transfer), line);
+                    self.shared.push(ChainEvent { until: facts.ended, ..event });
+                }
+            }
+        }
+    }
+}
+
+impl<'a> ClusterModel<'a> {
+    /// Returns the data nodes that went on serving in another primary component when the one of `point` began.
+    pub fn nodes_serving_beside(&self, history: &DataHistory, point: &BootstrapPoint) -> Vec<&'a str> {
+        let Some(at) = point.line.at.filter(|_| point.formation != Formation::Merge) else { return Vec::new() };
+        let mut names = Vec::new();
+        for node in self.data_nodes_of(history.cluster) {
+            let is_serving = |time| node.interval_at(time).is_some_and(|interval| interval.state.is_available());
+            // A server that has died unnoticed looks like an idle one, so something must show that it lived on.
+            let has_lived_on = self.log_of(node).is_some_and(|log| log.end_time() >= Some(at))
+                || (node.live.status().is_some() && node.is_serving())
+                || history.sides.iter().flatten().any(|name| name == node.name);
+            let is_founder = point.founders.iter().any(|founder| founder == node.name);
+            if !is_founder && has_lived_on && is_serving(at - CLOCK_SKEW) && is_serving(at + CLOCK_SKEW) {
+                names.push(node.name);
+            }
+        }
+        names
+    }
+}
+
+/// Returns for each log the seqnos with which its servers left the primary component.
+fn departures(model: &ClusterModel<'_>) -> Vec<Vec<Departure>> {
+    use MemberState::{Closed, Donor, DonorOrDesynced, Joined, Joiner, Open, Primary, Synced};
+    let mut by_log = Vec::new();
+    for (id, log) in logs_with_ids(model.logs) {
+        let mut own = Vec::new();
+        for (_, timed) in log.event_log.of_kinds(&["shift"]) {
+            let Event::Shift { from, to, seqno } = &timed.event else { continue };
+            // A joiner logs the seqno of the group, and not that of its own data.
+            let seqno = match (from, to) {
+                (Synced | Donor | DonorOrDesynced | Joined, Open | Closed) => Some(*seqno),
+                (Primary | Joiner, Open | Closed) => None,
+                _ => continue,
+            };
+            own.push(Departure { process: timed.process, line: Moment::new(model.logs, id, timed.position()), seqno });
+        }
+        by_log.push(own);
+    }
+    by_log
+}
+
+fn is_exit(interval: &StateInterval) -> bool {
+    interval.state.has_ended() || interval.state == OperationalState::Stopping
+}
+
+/// Returns whether a server passed through a state only because it was leaving the group or exiting. `later` holds the
+/// states that follow.
+fn is_step_toward_exit(interval: &StateInterval, later: &[StateInterval]) -> bool {
+    let Some(next) = later.first() else { return false };
+    let follows_within = |limit| interval.start.at.zip(next.start.at).is_none_or(|(own, next)| next - own <= limit);
+    // The peers may notice a partition a moment before the node does.
+    if (interval.state, next.state) == (OperationalState::Unreachable, OperationalState::NonPrimary) {
+        return follows_within(CLOCK_SKEW);
+    }
+    if next.process != interval.process {
+        return false;
+    }
+    let is_logged_exit = is_exit(next) && next.state != OperationalState::Killed;
+    match interval.state {
+        OperationalState::NonPrimary => {
+            (is_logged_exit || next.state == OperationalState::Disconnected) && follows_within(CLOCK_SKEW)
+        }
+        OperationalState::Disconnected => is_logged_exit && follows_within(MAX_LEAVE_AFTER_VOTE),
+        _ => false,
+    }
+}
+
+fn are_simultaneous(left: Moment, right: Moment) -> bool {
+    left.at.zip(right.at).is_none_or(|(left, right)| (left - right).abs() <= CLOCK_SKEW)
+}
