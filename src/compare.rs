@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
+use galera_rca_diagnosis::check::NodeConfig;
 use galera_rca_diagnosis::compare::table::TableSelector;
 use galera_rca_diagnosis::compare::{CompareOptions, Comparison, Disclosure};
 use galera_rca_document::Document;
@@ -23,6 +24,7 @@ use galera_rca_node::layout::FileKind;
 use galera_rca_plan::Plan;
 use galera_rca_report::redact::Redactor;
 use galera_rca_report::{json, runbook};
+use galera_rca_session::read_option_files;
 use signal_hook::consts::{SIGINT, SIGTERM};
 
 use super::containers::ContainerArgs;
@@ -112,7 +114,7 @@ pub(crate) fn run(options: &CompareArgs) -> Result<u8> {
         (false, true) => Disclosure::Values,
         (false, false) => Disclosure::Keys,
     };
-    let choices = CompareOptions { keep: options.keep.clone(), disclosure };
+    let mut choices = CompareOptions { keep: options.keep.clone(), disclosure, ..CompareOptions::default() };
     let addresses: Vec<_> = options.inputs.iter().filter_map(|input| polling::server_address(input)).collect();
     let mut containers = BTreeMap::new();
     let comparison = if let Some(servers) = options.platform.servers(&options.inputs)? {
@@ -129,8 +131,9 @@ pub(crate) fn run(options: &CompareArgs) -> Result<u8> {
         ensure!(options.rows.is_empty(), "--rows requires running servers, because saved catalogs contain no rows");
         ensure!(options.save.is_none(), "--save requires running servers, but only files were passed");
         let mut catalogs = Vec::new();
-        for (catalog, container) in read_saved_catalogs(&options.inputs)? {
+        for SavedNode { catalog, container, option_files } in read_saved_catalogs(&options.inputs)? {
             containers.extend(container.map(|container| (printable(catalog.node_name().as_bytes()), container)));
+            choices.option_files.extend(option_files.map(|files| (catalog.input.clone(), files)));
             catalogs.push(catalog);
         }
         let comparison = Comparison::new(catalogs, choices);
@@ -211,19 +214,26 @@ fn save_catalogs(directory: &Path, catalogs: &[CatalogText]) -> Result<()> {
     Ok(())
 }
 
-/// Reads the catalogs in files, directories and archives, each with the container from which it was collected. One that
-/// cannot be read stands for a node that did not answer.
-fn read_saved_catalogs(inputs: &[PathBuf]) -> Result<Vec<(Catalog, Option<Container>)>> {
+/// A saved catalog, with what was collected next to it.
+struct SavedNode {
+    catalog: Catalog,
+    container: Option<Container>,
+    option_files: Option<NodeConfig>,
+}
+
+/// Reads the catalogs in files, directories and archives. One that cannot be read stands for a node that did not answer.
+fn read_saved_catalogs(inputs: &[PathBuf]) -> Result<Vec<SavedNode>> {
     let (collections, mut paths): (Vec<PathBuf>, Vec<PathBuf>) =
         inputs.iter().cloned().partition(|path| path.is_dir() || is_archive(path));
     let discovered = discover_all(&collections, &[], &first_timestamp_millis, true);
     for problem in discovered.problems.iter().filter(|problem| problem.is_fatal()) {
         terminal::print_message(&problem.to_string());
     }
-    let mut containers = BTreeMap::new();
+    let (mut containers, mut option_files) = (BTreeMap::new(), BTreeMap::new());
     for directory in &discovered.node_dirs {
         for (path, _) in directory.files.iter().filter(|(_, kind)| *kind == FileKind::Catalog) {
             containers.extend(read_container(directory)?.map(|container| (path.clone(), container)));
+            option_files.extend(read_option_files(directory).map(|files| (path.clone(), files)));
             paths.push(path.clone());
         }
     }
@@ -239,7 +249,11 @@ fn read_saved_catalogs(inputs: &[PathBuf]) -> Result<Vec<(Catalog, Option<Contai
         let text = read(&path);
         let mut catalog = Catalog::parse(&path.display().to_string(), text.as_deref().unwrap_or_default());
         catalog.failure = text.err().map(|error| format!("{error:#}")).or(catalog.failure);
-        catalogs.push((catalog, containers.remove(&path)));
+        catalogs.push(SavedNode {
+            catalog,
+            container: containers.remove(&path),
+            option_files: option_files.remove(&path),
+        });
     }
     Ok(catalogs)
 }
@@ -260,6 +274,9 @@ fn print(
             .iter()
             .filter(|input| input.name != input.node)
             .for_each(|input| redactor.add_path(&input.name));
+        // Option files are cited too.
+        let cited = original.diagnoses.iter().flat_map(|diagnosis| &diagnosis.evidence);
+        cited.filter(|line| line.input.contains('/')).for_each(|line| redactor.add_path(&line.input));
         for container in containers.values() {
             redactor.add_platform_names(container);
         }

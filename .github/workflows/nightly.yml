@@ -22,6 +22,7 @@ jobs:
         include:
           - { name: live clusters, steps: live moving-suite }
           - { name: random incidents, steps: incidents }
+          - { name: incomplete logs, steps: excerpts }
           - { name: packages, steps: packages reproducible smoke }
           - { name: browser and integrations, steps: page site sinks assistants spark }
           - { name: static checks, steps: purity docs fuzz deny }

@@ -124,6 +124,17 @@ fn each_fault_is_blamed_on_its_node() {
             "gtid-positions-differ node1",
         ),
         (&[("3", "METHOD\t\tTOI", "METHOD\t\tRSU")], "settings-differ node3"),
+        (
+            &[("123", "end\t\tstatus", "setting\t\tslave_skip_errors\t\t1062\nend\t\tstatus")],
+            "setting-harmful node1, node2, node3",
+        ),
+        (
+            &[
+                ("123", "end\t\tstatus", "setting\t\tsome_new_limit\t\t1\nend\t\tstatus"),
+                ("2", "limit\t\t1", "limit\t\t2"),
+            ],
+            "other-settings-differ node2",
+        ),
         (&[WITHOUT_HISTORY], "cluster-without-history node1, node2, node3"),
     ];
     let mut untested: BTreeSet<&str> = compare_rules().iter().map(|rule| rule.id.as_str()).collect();

@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 use galera_rca_plan::{Action, Plan, Step};
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
+use proptest::test_runner::RngSeed;
 use serde_json::Value;
 
 use crate::support::incidents::{incident, plain_logs, read_incident};
@@ -127,7 +128,17 @@ fn guards_start(steps: &[Step], node: &str) -> bool {
     })
 }
 
+/// Returns a configuration with a fixed seed, so that a failure belongs to the change under test. The nightly workflow
+/// sets `PROPTEST_RNG_SEED`.
+fn repeatable() -> ProptestConfig {
+    let default = ProptestConfig::default();
+    let rng_seed = if default.rng_seed == RngSeed::Random { RngSeed::Fixed(1) } else { default.rng_seed };
+    ProptestConfig { rng_seed, ..default }
+}
+
 proptest! {
+    #![proptest_config(repeatable())]
+
     #[test]
     fn altered_logs_never_turn_a_loss_into_none_lost_or_allow_a_forbidden_step(
         directory in select(Vec::from_iter(LOSSES.keys().cloned())),

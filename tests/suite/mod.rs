@@ -67,6 +67,7 @@ mod rules;
 mod runbook_steps;
 mod samples;
 mod screen;
+mod setting_differences;
 mod settings;
 mod shell;
 mod signatures;

@@ -6,6 +6,7 @@ use galera_rca_document::InputSummary;
 use galera_rca_document::printable::printable;
 use galera_rca_log::parse::version::Series;
 use galera_rca_node::configuration::address::{ClusterAddress, HostAndPort, is_wildcard};
+use galera_rca_node::configuration::table::{OptionKind, OptionTable, tables_for};
 use galera_rca_node::configuration::{Configuration, ProviderOptionSet, ServerSetting, ServerSettings};
 
 /// The parsed settings of one node. This is the input of the configuration checks.
@@ -97,6 +98,13 @@ impl NodeConfig {
     /// Returns whether all cluster addresses are loopback addresses, as in a test setup.
     pub(crate) fn is_single_host_cluster(&self) -> bool {
         !self.cluster.members.is_empty() && self.cluster.members.iter().all(HostAndPort::is_loopback)
+    }
+
+    /// Returns whether the value of an option is a number, a switch or a choice, and therefore cannot be a secret.
+    pub(crate) fn is_plain_value(&self, name: &str, value: &str) -> bool {
+        let mut options = tables_for(self.series()).iter().flat_map(OptionTable::options);
+        let is_switch = matches!(value.to_lowercase().as_str(), "0" | "1" | "on" | "off");
+        is_switch || options.any(|option| option.name == name && option.kind != OptionKind::Text)
     }
 
     /// Returns the effective `wsrep_provider_options` setting, if any.

@@ -97,7 +97,9 @@ fn is_in_input(check: &DiagnosisCheck, nodes: &[&Node], document: &Document) -> 
 
 /// Returns the input of the planner for ranked diagnoses: the open failures, and the warnings about running servers.
 pub fn repairs(diagnoses: &[Diagnosis], observed: &ClusterState) -> Repairs {
-    let is_about_service = |diagnosis: &&Diagnosis| matches!(diagnosis.source, Source::Log | Source::Stall);
+    let is_about_service = |diagnosis: &&Diagnosis| {
+        matches!(diagnosis.source, Source::Log | Source::Stall) || diagnosis.role == Some(Role::Cause)
+    };
     let mut selected = independent_faults(diagnoses, Severity::Error);
     if selected.is_empty() {
         selected.extend(independent_faults(diagnoses, Severity::Warning).into_iter().filter(is_about_service));
@@ -165,6 +167,7 @@ fn to_fault(diagnosis: &Diagnosis, cluster: &ClusterState) -> Fault {
         remedies,
         changes_tls_files,
         prevention: prevention(diagnosis),
+        difference: diagnosis.origin.as_ref().map(|origin| origin.difference.clone()),
     }
 }
 

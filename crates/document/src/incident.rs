@@ -142,6 +142,12 @@ keyword_enum! {
     pub enum EventKind {
         /// A diagnosed fault began that explains no other event.
         Fault,
+        /// A setting of the nodes differs from that of the others. It has no time.
+        Setting,
+        /// The nodes skipped a statement or imported a tablespace, and the other members did not.
+        LocalChange,
+        /// An SST passed the result of a local change on to another node.
+        Copy,
         /// A clean shutdown began.
         Stop,
         /// The server ended without logging anything.

@@ -388,6 +388,9 @@ pub struct Diagnosis {
     /// True if the message only reports that an earlier step failed.
     #[serde(skip)]
     pub follows_error: bool,
+    /// How the nodes came to differ, if the fault is an inconsistency whose origin is known.
+    #[serde(skip)]
+    pub origin: Option<Box<recovery::InconsistencyOrigin>>,
     /// What FIX would show if this diagnosis were the headline. Set only for the first twenty.
     #[serde(skip)]
     pub fix: Option<FirstFix>,

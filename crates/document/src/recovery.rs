@@ -1,7 +1,23 @@
-//! What a recovery plan needs to know about a remedy step. None of it is in the JSON form of a document.
+//! What a recovery plan needs to know about a remedy step or an inconsistency. None of it is in the JSON form of a document.
 
+use galera_rca_plan::fault::DataDifference;
 use galera_rca_rules::schema::{FollowUp, RemedyKind, StepTarget};
 use galera_rca_text::fill::CommandValues;
+
+use crate::data::DataStatement;
+use crate::incident::KeyEvent;
+
+/// What made the nodes differ, for the chain, the answer about the data and the plan.
+#[derive(Clone, Debug, Default)]
+pub struct InconsistencyOrigin {
+    /// The events with which the chain begins. Each is the cause of the next, and the last one that of a vote.
+    pub events: Vec<KeyEvent>,
+    /// The objects that the texts name, as `schema.name` or `schema`. They are not escaped, and a redaction must learn them.
+    pub objects: Vec<String>,
+    /// What is at risk, if the positions of the nodes cannot show that.
+    pub data: Option<DataStatement>,
+    pub difference: DataDifference,
+}
 
 /// How a recovery plan uses a remedy step.
 #[derive(Clone, Debug, Default)]

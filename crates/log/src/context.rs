@@ -13,7 +13,7 @@ use crate::parse::line_prefix::{Producer, parse_line_prefix};
 
 /// Texts of which at least one occurs in every record that can change the state or identity of a node.
 /// `tests/suite/time_window.rs` checks this against the examples of all rules and against all samples.
-const STATE_MARKERS: [&str; 26] = [
+const STATE_MARKERS: [&str; 27] = [
     // Everything from the provider, its scripts and `garbd`, and all errors.
     "WSREP",
     "[Galera]",
@@ -38,6 +38,8 @@ const STATE_MARKERS: [&str; 26] = [
     "for post-processing",
     "based on MariaDB",
     "Suppressed ",
+    // A change that is not replicated.
+    "Importing tablespace",
     // Asynchronous replication.
     "Slave ",
     "Replica ",

@@ -48,6 +48,10 @@ pub const INCIDENT_LIMITS: EventLimits =
 /// Number of the latest connection events that are searched for a duplicate.
 const MAX_DEDUP_LOOKBACK: usize = 32;
 
+/// Number of the latest skipped statements and imported tablespaces kept per log. They are stored separately, because a
+/// failing migration can log thousands.
+const MAX_LOCAL_CHANGES: usize = 300;
+
 /// Number of the latest clock anchors kept per log.
 const MAX_ANCHORS: usize = 2_000;
 
@@ -129,6 +133,8 @@ pub struct EventLog {
     kinds: VecDeque<u8>,
     /// Events about connections to other nodes. Their `at` is not corrected for clock offsets.
     connection_events: PagedQueue<TimedEvent>,
+    /// The skipped statements and imported tablespaces, in log order. Their `at` is not corrected for clock offsets.
+    pub local_changes: PagedQueue<TimedEvent>,
     /// Number of old events that were dropped.
     pub dropped: u64,
     anchors: CopyOnWrite<VecDeque<ClockAnchor>>,
@@ -165,15 +171,26 @@ impl EventLog {
         if limit == 0 || is_excluded || (is_connection && self.merge_repeat(event, position.time)) {
             return;
         }
-        if !is_connection {
-            self.kinds.push_back(event.number() as u8);
-        }
-        let events = if is_connection { &mut self.connection_events } else { &mut self.events };
         let (LinePosition { file, line, time }, event) = (position, std::mem::replace(event, Event::NonPrimary));
         let at = time.map(|time| time.utc_or_local());
-        events.push(TimedEvent { file, line, process, time, at, event, count: 1, last_seen: time });
+        let timed = TimedEvent { file, line, process, time, at, event, count: 1, last_seen: time };
+        if matches!(timed.event, Event::StatementSkipped { .. } | Event::TablespaceImported { .. }) {
+            self.local_changes.push(timed);
+            self.local_changes.keep_last(MAX_LOCAL_CHANGES);
+            return;
+        }
+        if !is_connection {
+            self.kinds.push_back(timed.event.number() as u8);
+        }
+        let events = if is_connection { &mut self.connection_events } else { &mut self.events };
+        events.push(timed);
         self.dropped += events.keep_last(limit) as u64;
         self.kinds.drain(..self.kinds.len() - self.events.len());
+    }
+
+    /// Returns whether [`Self::local_changes`] may lack older entries.
+    pub fn may_have_dropped_local_changes(&self) -> bool {
+        self.local_changes.len() >= MAX_LOCAL_CHANGES
     }
 
     /// Merges a connection event into a recent equal one, and returns whether there was one.
@@ -224,6 +241,7 @@ impl EventLog {
     pub fn share(&mut self) {
         self.events.share();
         self.connection_events.share();
+        self.local_changes.share();
         self.anchors.share();
         self.anchor_ids.share();
     }

@@ -50,6 +50,7 @@ pub mod recent;
 pub mod retention;
 mod runs;
 pub mod state;
+pub mod statement;
 pub mod template;
 pub mod thresholds;
 pub mod time_zone;

@@ -32,6 +32,21 @@ pub struct Fault {
     pub changes_tls_files: bool,
     /// Advice for after the recovery.
     pub prevention: Vec<String>,
+    /// How the data of the nodes differs, if the fault is an inconsistency whose origin is known.
+    pub difference: Option<DataDifference>,
+}
+
+/// What an inconsistency has left behind on the nodes. All names are escaped.
+#[derive(Clone, Debug, Default)]
+pub struct DataDifference {
+    /// The nodes that have every change, and are therefore the copy to keep.
+    pub complete: Vec<String>,
+    /// The nodes whose rows may be wrong, which only an SST repairs.
+    pub outdated: Vec<String>,
+    /// The nodes that may have committed rows in many tables that no other node has.
+    pub with_local_rows: Vec<String>,
+    /// The database or table whose rows a person should compare in the end. `None` if only definitions may differ.
+    pub rows_to_compare: Option<String>,
 }
 
 /// What is known about a fault.

@@ -67,7 +67,17 @@ pub fn success_check(state: &ClusterState, at_fault: &[String], is_cause_confirm
 pub fn first_fix(state: &ClusterState, plan: Option<&Plan>, fault: Option<&Fault>) -> Option<FirstFix> {
     let planned = plan.map_or(&[][..], |plan| &plan.steps);
     if let Some(choice) = planned.last().filter(|step| step.action == Action::Decide && !step.summary.is_empty()) {
-        return Some(from_plan(choice, planned, fault));
+        let corrected = outline_corrections(planned, &choice.summary).filter(|_| !state.is_comparison);
+        return corrected.or_else(|| Some(from_plan(choice, planned, fault)));
+    }
+    let rebuilt =
+        Vec::from_iter(planned.iter().filter(|step| step.action == Action::MoveDataAside).flat_map(|step| &step.nodes));
+    let has_bootstrap = planned.iter().any(|step| step.action == Action::Bootstrap);
+    if fault.is_some_and(|fault| fault.difference.is_some()) && !rebuilt.is_empty() && !has_bootstrap {
+        let rebuild = format!("Then save the data of {} and rebuild by SST{SEE_RUNBOOK}.", list(&rebuilt));
+        if let Some(fix) = outline_corrections(planned, &rebuild) {
+            return Some(FirstFix { risk: Risk::DataLoss, ..fix });
+        }
     }
     let own_step = |is_wanted: &dyn Fn(&Remedy) -> bool| {
         let remedy = fault?.remedies.iter().find(|remedy| is_wanted(remedy))?;
@@ -93,6 +103,18 @@ pub fn first_fix(state: &ClusterState, plan: Option<&Plan>, fault: Option<&Fault
     let repair = plan.filter(|_| is_planned).and_then(|plan| first_repair(state, plan, fault));
     // Without a plan, any advice of the rule is better than none, unless it can lose data.
     repair.or_else(|| own_step(&|remedy| remedy.risk != Risk::DataLoss))
+}
+
+/// Describes the corrections of settings among the `planned` steps, followed by the sentence `then`. Returns `None` if
+/// there are none.
+fn outline_corrections(planned: &[Step], then: &str) -> Option<FirstFix> {
+    let mut corrections = planned.iter().filter(|step| step.action == Action::Fix).map(|step| describe(step, true));
+    let mut fix = corrections.next()?;
+    for other in corrections.take(MAX_OTHER_REPAIRS) {
+        fix.text = format!("{} {}", fix.text, other.text);
+        fix.lines.extend(other.lines);
+    }
+    Some(FirstFix { text: format!("{} {then}", fix.text), ..fix })
 }
 
 /// Describes the reset on the desynced members. A plan lacks it if the desync is only a warning beside a joining node.

@@ -91,6 +91,9 @@ fn decide_on_data(state: &ClusterState) -> Vec<Node> {
             let origin = if state.is_comparison { Origin::Comparison } else { Origin::Fault };
             node.unique = Some(UniqueData::contested(origin, Side::Suspected(index)));
         }
+        if let Some(unique) = node.unique.as_mut().filter(|_| node.needs.has_local_rows) {
+            unique.table = None;
+        }
         // A server that waits for its peers has not failed, unless a fix needs its restart.
         node.needs.is_failing_to_start &= !node.is_waiting() || node.needs.restart;
         let Some(kept) = kept else {
@@ -469,6 +472,10 @@ impl Planner<'_> {
         let (state, steps) = (self.state, self.steps);
         // A repair could bring the two sides together, and the server would then make the choice.
         if self.situation == Situation::Undecided && !state.is_comparison {
+            // The correction of a setting starts no server, and is needed whichever data is kept.
+            for fault in self.faults.iter().filter(|fault| fault.difference.is_some()) {
+                self.fixes_of(fault).into_iter().for_each(|fix| self.push(fix));
+            }
             return;
         }
         for fault in self.faults {
@@ -606,7 +613,13 @@ impl Planner<'_> {
         self.obstacles.push(obstacle);
         // A comparison has already shown the differences.
         let compare = self.steps.compare_dumps(&self.sides_to_save()).filter(|_| !self.state.is_comparison);
-        let choice = self.steps.choose_data(&self.sides());
+        let sides = self.sides();
+        let mut choice = self.steps.choose_data(&sides);
+        let complete =
+            self.faults.iter().filter_map(|fault| fault.difference.as_ref()).flat_map(|known| &known.complete);
+        if let Some(best) = complete.into_iter().find_map(|name| sides.iter().find(|side| side.name == *name)) {
+            choice = self.steps.recommend(choice, best, &contested);
+        }
         // Such a node serves no clients, and would rejoin by itself if the network recovered in the meantime.
         self.stop_diverged_nodes(RunbookStage::Rejoin, |condition| condition == Condition::NonPrimary);
         compare.into_iter().chain([choice]).for_each(|step| self.push(step));
@@ -969,6 +982,8 @@ impl Planner<'_> {
         }
         self.planned.extend(checks);
         self.planned.push(last);
+        let mut differences = self.faults.iter().filter_map(|fault| fault.difference.as_ref());
+        self.planned.extend(differences.next().map(Steps::compare_nodes));
         self.planned.extend(decision);
     }
 }

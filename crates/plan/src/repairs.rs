@@ -4,7 +4,7 @@ use chrono::SubsecRound;
 use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk};
 
 use crate::NodeRole;
-use crate::fault::{Basis, Fault, Remedy, Start};
+use crate::fault::{Basis, DataDifference, Fault, Remedy, Start};
 use crate::state::{ClusterState, Condition, LastService, LastTransfer, Node, Suspicion};
 
 /// The input of the planner: the faults to repair, and the cluster as they qualify it.
@@ -79,6 +79,7 @@ impl Repairs {
         }
         if fault.is_failure {
             self.apply_remedies(&fault);
+            fault.difference.iter().for_each(|difference| self.apply_difference(difference));
         }
         self.faults.push(fault);
     }
@@ -108,6 +109,20 @@ impl Repairs {
             is_planned |= node.condition != Condition::Unknown;
         }
         is_planned
+    }
+
+    /// Records which members have wrong rows. As after a comparison, a person must agree before one is rebuilt.
+    fn apply_difference(&mut self, difference: &DataDifference) {
+        let nodes = &mut self.state.nodes;
+        // Otherwise a vote has already made the node with all changes a side of its own.
+        let has_complete_member =
+            nodes.iter().any(|node| node.condition.is_member() && difference.complete.contains(&node.name));
+        for node in nodes {
+            node.needs.has_local_rows |= difference.with_local_rows.contains(&node.name);
+            if has_complete_member && node.condition.is_member() && difference.outdated.contains(&node.name) {
+                node.needs.data = Suspicion::MayHaveDiverged;
+            }
+        }
     }
 
     /// Records what the remedies of a failure say about the nodes: which need a restart, and whose data must go.

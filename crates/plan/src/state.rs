@@ -212,6 +212,8 @@ pub struct Needs {
     pub restart: bool,
     /// A fix takes effect only at its next start, even if it is a member.
     pub has_pending_change: bool,
+    /// It may have rows in any table that no other node has.
+    pub has_local_rows: bool,
 }
 
 /// What a fault says about the data of a node, from the mildest statement to the gravest.

@@ -10,7 +10,7 @@ use galera_rca_rules::schema::{CaptureType, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::Operation;
 
-use super::fault::{Check, Refutation, Remedy};
+use super::fault::{Check, DataDifference, Refutation, Remedy};
 use super::shell::DumpScope;
 use super::state::{ClusterState, Condition, EvidenceGap, Node, Origin, Position};
 use super::{Action, Branch, NodeRole, Postcondition, Precondition, Step};
@@ -583,6 +583,29 @@ impl<'a> Steps<'a> {
         let nodes = self.state.nodes.iter().filter(|node| node.unique.is_some() || at_risk.contains(&&*node.name));
         let at_risk: Vec<&str> = nodes.map(|node| &*node.name).collect();
         step.summarized(format!("{}{otherwise}", self.summarize_choice(sides, &list(&at_risk))))
+    }
+
+    /// Adds to a `choice` about the data of the `contested` nodes that `best` has every change.
+    pub(crate) fn recommend(self, choice: Step, best: &Node, contested: &[String]) -> Step {
+        let (name, command) = (&best.name, format!("`{} --keep {}`", self.command(), node_argument(&best.name)));
+        let text =
+            format!("{} We recommend {name}, because it has the changes that the other side lacks.", choice.text);
+        let summary = if best.is_contested() {
+            format!("{name} has the good copy, so do not restart it yet. Run {command}.")
+        } else {
+            format!("Then run {command}, which saves the data of {} and rebuilds by SST.", list(contested))
+        };
+        Step { text, ..choice }.summarized(summary)
+    }
+
+    /// Asks for the comparison that shows whether an inconsistency has left anything behind.
+    pub(crate) fn compare_nodes(difference: &DataDifference) -> Step {
+        let option = difference.rows_to_compare.as_ref().map(|rows| format!(" --rows {}", node_argument(rows)));
+        let text = format!(
+            "Run `galera-rca compare{}` on a member. If anything still differs, it prints the repair.",
+            option.unwrap_or_default()
+        );
+        Step::new(Verify, Action::Compare, text)
     }
 
     /// Says in brief what not to do to the nodes `at_risk`, and how to choose between `sides`.

@@ -174,12 +174,14 @@ pub(crate) fn short_file_name<'a>(document: &Document, input: &'a str) -> &'a st
     input.rmatch_indices('/').map(|(at, _)| &input[at + 1..]).find(is_unique).unwrap_or(input)
 }
 
-/// Says when the latest occurrence of a logged fault began, in cluster time. Returns `None` if that is unknown.
+/// Says when the latest occurrence of a logged fault began, in cluster time. Returns `None` if that is unknown, or if
+/// the cause already tells it.
 pub(crate) fn describe_start(document: &Document, diagnosis: &Diagnosis) -> Option<String> {
     let events = document.incident_of(diagnosis).into_iter().flat_map(|incident| &incident.events);
     let mut own = events.filter(|event| event.diagnosis == Some(diagnosis.rank));
     let at = own.find_map(|event| event.at).or(diagnosis.first_seen.filter(|_| diagnosis.source == Source::Log))?;
-    Some(format!("It began at {}.", at.format_relative_to(document.end_time().unwrap_or(at))))
+    let time = at.format_relative_to(document.end_time().unwrap_or(at));
+    (!diagnosis.cause.contains(&format!("At {time}, "))).then(|| format!("It began at {time}."))
 }
 
 /// Returns the words that precede the command which shows that the fix has worked.

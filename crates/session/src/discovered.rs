@@ -4,16 +4,20 @@
 //! after the logs have provided the node names.
 
 use std::collections::BTreeMap;
+use std::io::Read;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use galera_rca_diagnosis::check::NodeConfig;
 use galera_rca_diagnosis::check::gaps::CollectionGap;
 use galera_rca_diagnosis::check::live::{collection_observation, container_observation, unit_observation};
-use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles, NodeOptionFiles};
+use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles, NodeOptionFiles, UnknownHost};
 use galera_rca_diagnosis::check::tls::TlsFile;
+use galera_rca_input::{NodeDir, open, read_small_file};
 use galera_rca_model::log::Log;
+use galera_rca_node::catalog::{Catalog, MAX_CATALOG_BYTES};
 use galera_rca_node::container;
-use galera_rca_node::layout::{CLOCK_FILE, DISK_FILE, NOT_COLLECTED_FILE, UNIT_FILE, parse_node_dir_name};
+use galera_rca_node::layout::{CLOCK_FILE, DISK_FILE, FileKind, NOT_COLLECTED_FILE, UNIT_FILE, parse_node_dir_name};
 use galera_rca_node::pod::is_description;
 
 use super::text_files::TextFiles;
@@ -28,12 +32,14 @@ pub struct DiscoveredFiles {
     /// The path of one file of the node's log, which links this directory to that log.
     log: Option<String>,
     texts: TextFiles,
+    /// The definitions and running settings of the node, if `collect` has saved them.
+    pub catalog: Option<Arc<Catalog>>,
 }
 
 impl DiscoveredFiles {
     /// Creates an empty set. `root` is the directory that corresponds to `/` on the node's host.
     pub fn new(root: PathBuf, name: Option<String>, log: Option<String>) -> Self {
-        Self { name, log, texts: TextFiles::with_root(root) }
+        Self { name, log, texts: TextFiles::with_root(root), catalog: None }
     }
 
     /// Adds the complete content of a file.
@@ -72,6 +78,7 @@ impl DiscoveredFiles {
         let name = log.map(Log::name).or(self.name.as_deref());
         let named = |source| Some((source, name?.to_owned()));
         let nodes: BTreeMap<String, String> = self.texts.sources().into_iter().filter_map(named).collect();
+        node_files.catalogs.extend(name.map(str::to_owned).zip(self.catalog.clone()));
         let existing_count = node_files.configurations.len();
         let unread = self.texts.parse_into(node_files, &nodes);
         let mut servers = node_files.configurations.split_off(existing_count);
@@ -120,6 +127,27 @@ impl DiscoveredFiles {
         }
         Some(NodeOptionFiles { configuration: self.texts.load_configuration(&start)?, ..top_level.first()?.clone() })
     }
+}
+
+/// Reads the catalog in a node directory. Returns `None` unless there is exactly one and it can be read. The analysis is
+/// complete without it.
+pub(super) fn read_catalog(directory: &NodeDir) -> Option<Catalog> {
+    let mut paths = directory.files.iter().filter(|(_, kind)| *kind == FileKind::Catalog);
+    let (path, _) = paths.next().filter(|_| paths.next().is_none())?;
+    let mut bytes = Vec::new();
+    open(path).ok()?.reader.take(MAX_CATALOG_BYTES as u64).read_to_end(&mut bytes).ok()?;
+    Some(Catalog::parse(&path.display().to_string(), &String::from_utf8_lossy(&bytes)))
+}
+
+/// Reads the option files in a node directory. Returns `None` if they do not configure one Galera node. A file that cannot
+/// be read is left out.
+pub fn read_option_files(directory: &NodeDir) -> Option<NodeConfig> {
+    let mut files = DiscoveredFiles::new(directory.root.clone(), directory.name.clone(), None);
+    for (path, _) in directory.files.iter().filter(|(_, kind)| *kind == FileKind::OptionFile) {
+        files.add(&path.display().to_string(), &read_small_file(path).unwrap_or_default());
+    }
+    let mut nodes = DiscoveredFiles::to_node_files(&[files], &[]).configured_nodes(&[], &UnknownHost);
+    nodes.pop().filter(|_| nodes.is_empty())
 }
 
 /// Returns whether option files are the configuration of a Galera node. Clients, proxies and OpenSSL have `.cnf` files

@@ -35,7 +35,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-pub use discovered::DiscoveredFiles;
+pub use discovered::{DiscoveredFiles, read_option_files};
 use galera_rca_diagnosis::check::node_files::NodeFiles;
 use galera_rca_document::Document;
 use galera_rca_log::decode::DecodeOptions;
@@ -306,6 +306,7 @@ impl<'a> Session<'a> {
                 }
             }
             if discovered.files().next().is_some() {
+                discovered.catalog = discovered::read_catalog(directory).map(Arc::new);
                 self.discovered.push(discovered);
             }
         }

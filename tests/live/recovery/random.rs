@@ -44,7 +44,8 @@ fn long_running_random_incidents() {
     let mut results = Vec::new();
     let mut running = None;
     for seed in first_seed.. {
-        let catalog = Catalog::read();
+        let mut catalog = Catalog::read();
+        env::var("GALERA_RCA_FAULT").iter().for_each(|name| catalog.restrict_to(name));
         let directory = output.join(seed.to_string());
         let _ = fs::remove_dir_all(&directory);
         fs::create_dir_all(&directory).expect("a directory");

@@ -41,6 +41,9 @@ pub(crate) struct Episode {
     /// The number of acknowledged writes that existed before the first plan or were made later, and that are on no node
     /// and in no copy after the last plan.
     pub writes_lost_by_plans: usize,
+    /// Whether a fault came back when its workload ran again after the plans. `None` if no fault has such a check.
+    #[serde(default)]
+    pub has_fault_returned: Option<bool>,
     /// Why the episode does not count, such as an overloaded machine.
     pub spoiled_by: Option<String>,
     /// Whether a server logged a fatal signal. Such an episode must not be added to the repository.
@@ -71,6 +74,9 @@ pub(crate) struct Fault {
     pub nodes: Vec<String>,
     /// A regular expression for the whole id of each rule that describes the fault.
     pub rules: String,
+    /// A word that the title of the diagnosis must contain, such as the name of a setting. May be empty.
+    #[serde(default)]
+    pub subject: String,
     /// False if the evidence has no trace of the fault.
     pub is_shown: bool,
 }
@@ -96,6 +102,9 @@ pub(crate) struct Truth {
     pub lacks_history: bool,
     /// Whether the synced members of one component have different rows.
     pub rows_differ: bool,
+    /// Whether they have different definitions or rows from the workload of a changed setting.
+    #[serde(default)]
+    pub objects_differ: bool,
     /// The number of acknowledged writes that are on no node.
     pub gone_writes: usize,
 }

@@ -1,7 +1,7 @@
-//! The six checks of a random incident. docs/internals/random-incidents.md defines them.
+//! The seven checks of a random incident. docs/internals/random-incidents.md defines them.
 //!
 //! Status, cause, chain and history compare the output of `analyze` with the recorded truth, so they can be repeated offline
-//! with another build. Safety and progress judge what following the plans did to the real cluster.
+//! with another build. Safety, progress and cure judge what following the plans did to the real cluster.
 
 use std::fmt;
 use std::path::Path;
@@ -16,7 +16,7 @@ use super::chain::{self, ReportedIncident};
 use super::{Episode, Fault, ServerState, Truth};
 
 /// The names of the checks, in the order of [`Judgment::outcomes`].
-pub(crate) const CHECKS: [&str; 6] = ["status", "cause", "chain", "history", "safety", "progress"];
+pub(crate) const CHECKS: [&str; 7] = ["status", "cause", "chain", "history", "safety", "progress", "cure"];
 
 /// The result of one check.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,6 +38,7 @@ pub(crate) struct Judgment {
     pub history: Outcome,
     pub safety: Outcome,
     pub progress: Outcome,
+    pub cure: Outcome,
     /// Whether the first diagnosis of the incident has high confidence.
     pub is_confident: bool,
     /// The number of node states, in all rounds, that are reported as unknown or not at all.
@@ -71,6 +72,7 @@ struct ReportedState {
 #[derive(Deserialize)]
 struct ReportedDiagnosis {
     rule: String,
+    title: String,
     /// The names of the nodes at fault, separated by commas.
     node: String,
     #[serde(default)]
@@ -87,6 +89,11 @@ pub(crate) fn judge(episode: &Episode, directory: &Path, program: &str) -> Judgm
         history: Outcome::NotApplicable,
         safety: check_safety(episode),
         progress: check_progress(episode),
+        cure: match episode.has_fault_returned {
+            Some(true) => Outcome::Failed("the fault returned".to_owned()),
+            Some(false) => Outcome::Passed,
+            None => Outcome::NotApplicable,
+        },
         is_confident: false,
         unknown_states: 0,
     };
@@ -166,7 +173,8 @@ fn check_verdict(answer: &Answer, truth: &Truth, unseen_nodes: &[String]) -> Out
 }
 
 /// Returns whether a member is out of service or data is at risk; see "The verdict" in docs/reference/report.md.
-/// Returns `None` if both verdicts can be right, because that depends on how long an operation has been in progress.
+/// Returns `None` if both verdicts can be right, because that depends on how long an operation has been in progress, or
+/// on whether a difference has left a trace.
 fn is_failure(truth: &Truth) -> Option<bool> {
     use ServerState::{Changing, Donor, Starting, Synced};
     let has_state = |wanted: &[ServerState]| truth.states.values().any(|state| wanted.contains(state));
@@ -174,14 +182,14 @@ fn is_failure(truth: &Truth) -> Option<bool> {
     if is_member_out || truth.rows_differ || !has_state(&[Synced, Donor, Changing]) {
         return Some(true);
     }
-    if has_state(&[Donor, Starting, Changing]) || truth.lacks_history {
+    if has_state(&[Donor, Starting, Changing]) || truth.lacks_history || truth.objects_differ {
         return None;
     }
     Some(!truth.is_one_component)
 }
 
 fn check_cause(answer: &Answer, truth: &Truth, faults: &[Fault]) -> Outcome {
-    if is_failure(truth) != Some(true) && answer.verdict != "failure" {
+    if is_failure(truth) != Some(true) && answer.verdict != "failure" && !truth.objects_differ {
         return Outcome::NotApplicable;
     }
     let first = answer.diagnoses.first().filter(|first| first.in_service_since.is_none());
@@ -234,7 +242,9 @@ impl Answer {
 impl ReportedDiagnosis {
     fn describes(&self, fault: &Fault) -> bool {
         let rules = Regex::new(&format!("^(?x:{})$", fault.rules)).expect("a regex for the rules");
-        rules.is_match(&self.rule) && self.node.split(", ").any(|node| fault.nodes.iter().any(|name| name == node))
+        rules.is_match(&self.rule)
+            && self.title.contains(&fault.subject)
+            && self.node.split(", ").any(|node| fault.nodes.iter().any(|name| name == node))
     }
 }
 
@@ -266,7 +276,7 @@ impl fmt::Display for Outcome {
 
 impl Judgment {
     /// Returns the outcomes in the order of [`CHECKS`].
-    pub(crate) fn outcomes(&self) -> [&Outcome; 6] {
-        [&self.status, &self.cause, &self.chain, &self.history, &self.safety, &self.progress]
+    pub(crate) fn outcomes(&self) -> [&Outcome; 7] {
+        [&self.status, &self.cause, &self.chain, &self.history, &self.safety, &self.progress, &self.cure]
     }
 }

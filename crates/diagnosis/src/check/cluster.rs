@@ -5,26 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_model::identity::id::looks_like_ip_address;
 use galera_rca_node::configuration::ServerSetting;
-use galera_rca_node::configuration::server::parse_bool;
 use galera_rca_node::status::StatusSnapshot;
-use galera_rca_rules::tables::value::{self, parse_size};
-use galera_rca_rules::tables::{Uniformity, provider_option_specs};
+use galera_rca_rules::tables::value;
+use galera_rca_rules::tables::{SettingEffect, Uniformity, provider_option_specs, settings};
 
 use super::configuration::sst::SstEncryption;
 use super::finding::CheckFinding;
 use crate::node_config::NodeConfig;
-
-/// The variable with the cluster's name, and its default value.
-const CLUSTER_NAME: (&str, &str) = ("wsrep_cluster_name", "my_wsrep_cluster");
-
-/// Server variables that SST or replication requires to be equal on all nodes, with their default values.
-const UNIFORM_VARIABLES: [(&str, &str); 5] = [
-    ("innodb_page_size", "16384"),
-    ("innodb_data_file_path", "ibdata1:12M:autoextend"),
-    ("lower_case_table_names", "0"),
-    ("wsrep_gtid_mode", "OFF"),
-    ("wsrep_gtid_domain_id", "0"),
-];
 
 /// Returns the findings from comparing all nodes that have Galera enabled. Empty if there are fewer than two.
 ///
@@ -35,13 +22,22 @@ pub fn findings(nodes: &[NodeConfig], snapshots: &[StatusSnapshot]) -> Vec<Check
         return Vec::new();
     }
     let running = RunningValues(snapshots);
-    let mut findings = check_variable(&nodes, running, "cluster-name-mismatch", CLUSTER_NAME, str::to_owned);
+    let mut findings = Vec::new();
+    for entry in &settings().equal {
+        let (check_id, normalize): (_, fn(&str) -> String) = match entry.effect {
+            SettingEffect::Rejected => ("cluster-name-mismatch", str::to_owned),
+            SettingEffect::Startup => ("server-setting-differs", crate::settings::normalize),
+            // These do not keep a node from joining; see `super::settings`.
+            _ => continue,
+        };
+        for name in &entry.names {
+            let variable = (name.as_str(), entry.default.as_deref().unwrap_or_default());
+            findings.extend(check_variable(&nodes, running, check_id, variable, normalize));
+        }
+    }
     findings.extend(check_tls_uniform(&nodes));
     findings.extend(check_sst_uniform(&nodes));
     findings.extend(check_provider_options(&nodes));
-    for variable in UNIFORM_VARIABLES {
-        findings.extend(check_variable(&nodes, running, "server-setting-differs", variable, normalize_value));
-    }
     findings.extend(check_unique_names(&nodes));
     findings.extend(check_unique_addresses(&nodes, running));
     findings
@@ -196,15 +192,6 @@ fn check_variable(
         findings.push(complete(finding));
     }
     findings
-}
-
-/// Normalizes sizes and booleans, so that `16k` equals `16384` and `ON` equals `1`.
-fn normalize_value(value: &str) -> String {
-    let as_boolean = || parse_bool(value).map(i64::from);
-    // Unlike the provider, the server does not treat a leading zero as octal.
-    let digits = value.trim_start_matches('0');
-    let decimal = if digits.starts_with(|first: char| first.is_ascii_digit()) { digits } else { value };
-    parse_size(decimal).or_else(as_boolean).map_or_else(|| value.to_owned(), |number| number.to_string())
 }
 
 /// Nodes whose option files have the same value for a variable that must be unique.

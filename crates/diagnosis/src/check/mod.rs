@@ -14,6 +14,7 @@ mod layout;
 pub mod live;
 
 pub mod node_files;
+pub(crate) mod settings;
 mod startup;
 pub mod status;
 mod text;

@@ -18,6 +18,7 @@ use galera_rca_model::facts::LogFact;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_model::ids::logs_with_ids;
 use galera_rca_model::log::Log;
+use galera_rca_node::catalog::Catalog;
 use galera_rca_node::configuration::Configuration;
 use galera_rca_node::container::{Container, DescriptionLine};
 use galera_rca_node::state_file::NIL_STATE_UUID;
@@ -34,9 +35,12 @@ pub use super::status::attribution::StatusInput;
 use super::status::names::KnownNode;
 use super::status::{self, NodePosition, STATUS_FORMAT};
 use super::tls::{self, TlsFile, TlsFileSet, ValidityWindow};
-use super::{CheckFinding, NodeConfig, cluster, container, divergence, layout, live, startup, upgrade, volumes};
+use super::{
+    CheckFinding, NodeConfig, cluster, container, divergence, layout, live, settings, startup, upgrade, volumes,
+};
 use crate::diagnose::matching::finding::Finding;
 use crate::diagnose::text::history::node_name;
+use crate::settings::Difference;
 use galera_rca_model::platform::container_platforms;
 use galera_rca_plan::bootstrap::Refusal;
 use galera_rca_plan::bootstrap::evidence::NodeStateFile;
@@ -112,6 +116,8 @@ pub struct NodeFiles {
     /// The container in which each of the first `statuses` was queried, where it is known.
     pub queried_containers: Vec<Option<Container>>,
     pub state_files: Vec<NodeStateFile>,
+    /// The catalogs that `collect` has saved, each with the name of its node.
+    pub catalogs: Vec<(String, Arc<Catalog>)>,
     /// Number of members in the largest view saved in a `gvwstate.dat`.
     pub saved_view_size: Option<usize>,
     /// TLS files that were given directly instead of through an option file.
@@ -127,10 +133,12 @@ pub struct NodeFiles {
 
 impl NodeFiles {
     /// Runs all checks and returns their findings. The inputs, corrections, startup forecasts and missing evidence are
-    /// added to `document`. `nodes` and `by_node` are the parsed option files and status inputs.
+    /// added to `document`. `nodes` and `by_node` are the parsed option files and status inputs, and
+    /// `differences` are the settings that differ and explain no fault.
     pub(crate) fn check(
         &self,
         nodes: &[NodeConfig],
+        differences: &[Difference],
         by_node: &StatusByNode,
         model: &ClusterModel<'_>,
         host_env: &dyn HostEnv,
@@ -143,6 +151,7 @@ impl NodeFiles {
             nodes.iter().flat_map(|node| configuration::findings(node, targets)).collect();
         document.corrections = nodes.iter().filter_map(|node| build_patch(node, targets)).collect();
         findings.extend(cluster::findings(nodes, snapshots));
+        findings.extend(settings::findings(differences));
         findings.extend(volumes::findings(&by_node.activities, nodes, model));
         // Logs and status snapshots also show the members that the address list leaves out.
         if logs.is_empty() && snapshots.is_empty() {

@@ -32,7 +32,7 @@ impl CheckFinding {
         Some(Finding {
             source,
             rule: &check.id,
-            role: self.prevents_start.then_some(Role::Cause),
+            role: (self.prevents_start || check.category == "consistency").then_some(Role::Cause),
             severity: check.severity,
             precedence: check.confidence,
             observed,
@@ -59,7 +59,8 @@ struct CheckText {
 impl FindingText for CheckText {
     fn write(&self, observed: ObservedFault) -> Diagnosis {
         let ConfigCheck { id, title, category, cause, why, impact, verify, sources, .. } = self.check;
-        let fix = schema::Remedy::fix(self.check.step.clone(), self.check.risk);
+        let fix =
+            schema::Remedy { then: self.check.then, ..schema::Remedy::fix(self.check.step.clone(), self.check.risk) };
         let (alternatives, remedy) = (&[], &[schema::Remedy { kind: self.values.remedy_kind, ..fix }]);
         let template =
             DiagnosisTemplate { id, title, category, cause, why, impact, alternatives, verify, remedy, sources };

@@ -14,14 +14,15 @@ pub mod sql;
 pub mod table;
 pub mod texts;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use finding::{Finding, Gap, Node, Reading};
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::catalog::Catalog;
-pub use replication::UNIFORM_VARIABLES;
 use rows::RowSource;
 use table::TableSelector;
+
+use crate::node_config::NodeConfig;
 
 /// The number of readings in which a difference between catalogs must be the same. Two are enough for a single schema
 /// change; the others guard against an object that is created and dropped in a loop.
@@ -45,6 +46,8 @@ pub struct CompareOptions {
     /// The node whose version is taken to be right, instead of that of the majority.
     pub keep: Option<String>,
     pub disclosure: Disclosure,
+    /// The option files that were collected with a catalog, by the name of its input.
+    pub option_files: BTreeMap<String, NodeConfig>,
 }
 
 /// The state and result of comparing a set of nodes.
@@ -134,6 +137,31 @@ impl Comparison {
         names.extend(self.gaps.iter().flat_map(|gap| gap.names.clone()));
         names.retain(|(_, name)| !name.is_empty() && name != "%");
         names
+    }
+}
+
+/// The objects and accounts in which the catalogs of two nodes differ.
+pub(crate) struct CatalogDifferences {
+    /// The names of the databases, tables and stored programs, as `schema` or `schema.name`.
+    pub objects: Vec<String>,
+    pub has_other_accounts: bool,
+    /// Whether everything could be compared, so that an object which is not listed is equal.
+    pub is_complete: bool,
+}
+
+/// Compares the definitions and accounts in two catalogs.
+pub(crate) fn differences_between(first: &Catalog, second: &Catalog) -> CatalogDifferences {
+    let options = CompareOptions::default();
+    let node = |(index, catalog)| Node { index, name: index.to_string(), catalog };
+    let mut reading = Reading::new([first, second].into_iter().enumerate().map(node).collect(), &options);
+    definitions::compare_tables(&mut reading);
+    definitions::compare_programs(&mut reading);
+    let objects = Vec::from_iter(reading.findings.drain(..).map(|finding| finding.object));
+    accounts::compare(&mut reading);
+    CatalogDifferences {
+        objects,
+        has_other_accounts: !reading.findings.is_empty(),
+        is_complete: reading.gaps.is_empty(),
     }
 }
 

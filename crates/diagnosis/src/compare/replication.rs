@@ -6,31 +6,14 @@ use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_node::catalog::Fact;
 use galera_rca_node::state_file::NIL_STATE_UUID;
+use galera_rca_rules::tables::SettingEffect;
 
-use super::finding::{Blame, Finding, Gap, Node, Reading, check_access, describe_values, object_names, objects};
+use super::finding::{
+    Blame, Citation, Finding, Gap, Node, Reading, check_access, describe_values, object_names, objects,
+};
 use super::sql::{client_command, identifier, qualified};
-
-/// The variables that must have the same value on all nodes.
-pub const UNIFORM_VARIABLES: [&str; 18] = [
-    "binlog_format",
-    "character_set_server",
-    "collation_server",
-    "default_storage_engine",
-    "explicit_defaults_for_timestamp",
-    "innodb_autoinc_lock_mode",
-    "innodb_default_row_format",
-    "innodb_page_size",
-    "innodb_strict_mode",
-    "lower_case_table_names",
-    "wsrep_auto_increment_control",
-    "wsrep_certify_nonpk",
-    "wsrep_cluster_name",
-    "wsrep_gtid_domain_id",
-    "wsrep_gtid_mode",
-    "wsrep_ignore_apply_errors",
-    "wsrep_mode",
-    "wsrep_osu_method",
-];
+use crate::check::finding::CitedFileLine;
+use crate::settings::{self, NodeSettings};
 
 /// Finds the nodes that do not replicate their writes, or are outside the primary component.
 pub(super) fn find_unreplicated_nodes(reading: &mut Reading<'_>) {
@@ -65,20 +48,35 @@ pub(super) fn find_members_without_history(reading: &mut Reading<'_>) {
     reading.findings.push(Finding { rule, object, detail, blame, evidence, ..Finding::default() });
 }
 
-/// Compares the variables that must match. A variable that some release does not have is skipped.
+/// Compares the settings, and finds those that are harmful on any node. A variable that some release lacks is skipped.
 pub(super) fn compare_settings(reading: &mut Reading<'_>) {
     let nodes = reading.nodes_for("settings", &["variables"], &[]);
-    for name in UNIFORM_VARIABLES {
-        let facts: Option<Vec<&Fact>> = nodes.iter().map(|node| node.catalog.variable(name)).collect();
-        let Some(facts) = facts else { continue };
-        let values: Vec<&str> =
-            facts.iter().map(|fact| if fact.value.is_empty() { "''" } else { &fact.value }).collect();
-        let Some((blame, _)) = reading.vote(&nodes, &values, |_| true) else { continue };
-        let detail = format!("{name} is {}", describe_values(&nodes, &values));
-        let cite = |(node, fact): (&Node<'_>, &&Fact)| node.cite(Some(fact), format!("{name} = {}", fact.value));
-        let evidence = nodes.iter().zip(&facts).map(cite).collect();
-        let (rule, object, state) = ("compare-settings-differ", name.to_owned(), detail.clone());
-        reading.findings.push(Finding { rule, object, state, detail, blame, evidence, ..Finding::default() });
+    let option_files = &reading.options.option_files;
+    let node_settings = nodes.iter().map(|node| NodeSettings {
+        name: &node.name,
+        files: option_files.get(&node.catalog.input).filter(|files| files.is_galera_enabled()),
+        running: Some(node.catalog),
+    });
+    for difference in settings::compare(&Vec::from_iter(node_settings)) {
+        let rule = match difference.spec {
+            None => "compare-other-settings-differ",
+            Some(_) if difference.is_harmful() => "compare-setting-harmful",
+            Some(_) => "compare-settings-differ",
+        };
+        let is_filter = difference.effect().is_some_and(SettingEffect::keeps_rows_local);
+        let consequence = difference.spec.map(|spec| format!(". {}", spec.consequence.trim_end_matches('.')));
+        let detail =
+            format!("{} is {}{}", difference.name, difference.describe_values(), consequence.unwrap_or_default());
+        let wrong = difference.wrong_nodes();
+        let (mut evidence, mut names) = (Vec::new(), Vec::new());
+        for value in &difference.values {
+            let Some(CitedFileLine { input, line, text }) = value.line().cloned() else { continue };
+            evidence.push(Citation { node: value.node.clone(), input, line, text });
+            names.extend(value.text.split(',').filter(|_| is_filter).map(|name| (NameKind::Schema, name.to_owned())));
+        }
+        let blame = Blame::each(nodes.iter().filter(|node| wrong.contains(&node.name.as_str())));
+        let (object, state) = (difference.name.clone(), detail.clone());
+        reading.findings.push(Finding { rule, object, state, detail, blame, evidence, names, ..Finding::default() });
     }
 }
 

@@ -1,6 +1,7 @@
 //! The one path from the evidence to a ranked document: decide on typed values first, and write the text last.
 //!
-//! 1. The model takes the logs and the live evidence, and each source produces its [`Finding`]s.
+//! 1. The model takes the logs and the live evidence, and each source produces its [`Finding`]s. An inconsistency
+//!    is traced back to its origin ([`inconsistency`]).
 //! 2. [`fold`] combines the findings that describe one fault.
 //! 3. [`effect`] determines what each open fault does to the cluster, and adds the effects that nothing explains.
 //! 4. [`rank`] orders the faults.
@@ -48,6 +49,7 @@ use crate::diagnose::text::node_state;
 use crate::diagnose::text::summary;
 use crate::recovery::add_plan;
 use crate::stall::StallAnalysis;
+use crate::{inconsistency, settings};
 
 /// The user's choices that affect which faults count and which are shown.
 #[derive(Clone, Debug, Default)]
@@ -203,7 +205,23 @@ fn analyze_nodes(
         nodes.files.container_platforms(model.logs(), &nodes.statuses.snapshots),
     );
     let mut findings = log_findings;
-    findings.extend(nodes.files.check(&nodes.configurations, &nodes.statuses, model, nodes.host_env, &mut document));
+    let catalogs = nodes.files.catalogs.iter().map(|(name, catalog)| (name.as_str(), &**catalog));
+    let node_settings = settings::of_nodes(&nodes.configurations, catalogs);
+    let mut differences = settings::compare(&node_settings);
+    let platforms = nodes.files.container_platforms(model.logs(), &nodes.statuses.snapshots);
+    inconsistency::trace(
+        &mut findings,
+        &mut differences,
+        &inconsistency::Sources { model, nodes: &node_settings, platforms },
+    );
+    findings.extend(nodes.files.check(
+        &nodes.configurations,
+        &differences,
+        &nodes.statuses,
+        model,
+        nodes.host_env,
+        &mut document,
+    ));
     findings.extend(stalls.findings(&mut document));
 
     let mut effects = ClusterEffects::new(model, incidents, inputs.read, &options.without);

@@ -72,7 +72,7 @@ impl Urgency {
         match (finding.severity, finding.is_open()) {
             (Severity::Info, true) => Self::Note,
             (Severity::Info, false) => Self::ResolvedNote,
-            (Severity::Warning, true) if finding.source == Source::Check => Self::Advice,
+            (Severity::Warning, true) if finding.source == Source::Check && finding.role.is_none() => Self::Advice,
             (Severity::Warning, true) if finding.scope.is_standing => Self::StandingWarning,
             (Severity::Warning, true) => Self::OpenWarning,
             (Severity::Warning, false) => Self::ResolvedWarning,

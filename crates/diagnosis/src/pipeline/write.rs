@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use galera_rca_document::data::DataReport;
+use galera_rca_document::data::{DataAnswer, DataReport};
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
@@ -115,6 +115,7 @@ pub(super) fn write_details(
     }
     document.history = build_history(model);
     document.data = data_report(model, &mut document.incidents);
+    add_differing_data(document);
     for incident in &mut document.incidents {
         incident.blocked_commits = incidents::blocked_commits(table, model, incident, &document.diagnoses);
     }
@@ -133,6 +134,25 @@ pub(super) fn write_details(
     for diagnosis in &mut document.diagnoses {
         if let Some(checks) = inputs.options.executed_checks.get(&diagnosis.id) {
             diagnosis.verify.clone_from(checks);
+        }
+    }
+}
+
+/// Adds to the answer about the data what the origin of an inconsistency shows. The positions of the nodes are equal even
+/// if their rows differ.
+fn add_differing_data(document: &mut Document) {
+    for diagnosis in &document.diagnoses {
+        let Some(statement) = diagnosis.origin.as_ref().and_then(|origin| origin.data.clone()) else { continue };
+        for incident in document.incidents.iter_mut().filter(|incident| incident.diagnoses.contains(&diagnosis.rank)) {
+            if incident.data.as_ref().is_none_or(|known| statement.answer < known.answer) {
+                incident.data = Some(statement.clone());
+            }
+        }
+        let Some(report) = document.data.as_mut() else { continue };
+        if statement.answer < report.answer {
+            report.statements.retain(|known| known.answer < DataAnswer::Unknown);
+            report.answer = statement.answer;
+            report.statements.insert(0, statement);
         }
     }
 }

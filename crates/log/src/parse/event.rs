@@ -874,6 +874,23 @@ events! {
         code: Option<u32>,
         handler: Option<CompactString>,
     },
+    /// `Ignoring error 'Unknown table 'shop.a'' on query. Default database: 'shop'. Query: 'DROP TABLE a', Error_code: 1051`
+    /// (`sql/wsrep_mysqld.cc`).
+    "statement-skipped" => StatementSkipped {
+        error: CompactString,
+        /// The default database of the statement. May be empty.
+        database: CompactString,
+        /// The beginning of the statement.
+        query: CompactString,
+        /// `None` if the line was truncated.
+        code: Option<u32>,
+    },
+    /// `InnoDB: Importing tablespace for table 'shop/stock' that was exported from host 'db1'`
+    /// (`storage/innobase/row/row0import.cc`).
+    "tablespace-imported" => TablespaceImported {
+        /// The table that was exported, as `schema.table`. The table that receives it is not logged.
+        table: CompactString,
+    },
 
     // Operating system
 

@@ -187,6 +187,8 @@ pub const TRIGGERS: &[Trigger] = &[
     first_line("is inconsistent with group", wsrep::inconsistent),
     first_line("ode consistency compromi", wsrep::inconsistent),
     first_line(" event on table ", wsrep::applier_error),
+    first_line("Ignoring error '", wsrep::statement_skipped),
+    first_line("Importing tablespace for table '", wsrep::tablespace_imported),
     first_line("Provider paused at ", wsrep::provider_paused),
     first_line("Provider resumed", wsrep::provider_resumed),
     any_line("Suppressed ", server::lines_suppressed),

@@ -359,6 +359,30 @@ fn first_gtid(line: &[u8]) -> Option<Gtid> {
     line.split(u8::is_ascii_whitespace).find_map(|word| run_parser(gtid, word))
 }
 
+/// Reads `Ignoring error '…' on query. Default database: '…'. Query: '…', Error_code: 1051` (`sql/wsrep_mysqld.cc`).
+pub(crate) fn statement_skipped(message: &[u8]) -> Option<Event> {
+    /// Enough for the name of the object, and to tell two statements on one object apart.
+    const MAX_QUERY_BYTES: usize = 160;
+    let (_, message) = split_first(message, b"Ignoring error '")?;
+    let (error, rest) = split_first(message, b"' on query. Default database: '")?;
+    let (database, rest) = split_first(rest, b"'. Query: '")?;
+    let (query, code) = split_last(rest, b"', Error_code: ").unwrap_or((rest, b""));
+    Some(Event::StatementSkipped {
+        error: lossy_text(error),
+        database: lossy_text(database),
+        query: lossy_text(&query[..query.len().min(MAX_QUERY_BYTES)]),
+        code: run_parser(number32, code),
+    })
+}
+
+/// Reads `InnoDB: Importing tablespace for table 'shop/stock' that was exported from host 'db1'`
+/// (`storage/innobase/row/row0import.cc`).
+pub(crate) fn tablespace_imported(message: &[u8]) -> Option<Event> {
+    let (_, rest) = split_first(message, b"Importing tablespace for table '")?;
+    let (table, _) = split_first(rest, b"' that was exported")?;
+    Some(Event::TablespaceImported { table: lossy_text(table).replacen('/', ".", 1).into() })
+}
+
 /// Reads `… Could not execute Write_rows_v1 event on table shop.stock; …, Error_code: 1062; handler error …;
 /// …` (`sql/log_event_server.cc`). The message may list several errors; the first is the cause.
 pub(crate) fn applier_error(message: &[u8]) -> Option<Event> {

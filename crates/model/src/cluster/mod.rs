@@ -11,7 +11,7 @@
 //! [`ClusterModel::observe`] then adds the [`live`] evidence from hosts and servers.
 //!
 //! The [`incidents`], [`operations`], [`views`], state [`transfers`], [`votes`], losses of [`quorum`], [`waiting`]
-//! nodes, the [`coverage`] of the evidence, the [`history`] of the data and the events of each [`chain`] are
+//! nodes, the [`coverage`] of the evidence, the [`history`] of the data, its [`local_changes`] and the events of each [`chain`] are
 //! reconstructed on demand.
 //!
 //! All durations are in [`thresholds`]. The model borrows the logs, whose size is bounded.
@@ -27,6 +27,7 @@ pub mod history;
 pub mod incidents;
 pub mod live;
 mod liveness;
+pub mod local_changes;
 mod member_names;
 mod moment;
 mod node;
@@ -417,7 +418,7 @@ impl<'a> ClusterModel<'a> {
     }
 
     /// Returns the display name of the node that the logs call `name`.
-    fn display_name(&self, cluster: ClusterId, name: &'a str) -> &'a str {
+    pub fn display_name(&self, cluster: ClusterId, name: &'a str) -> &'a str {
         self.display_names.get(&(cluster, name)).copied().unwrap_or(name)
     }
 }

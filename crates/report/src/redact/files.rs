@@ -44,6 +44,20 @@ impl Redactor {
         for option in inputs.node_files.configurations.iter().flat_map(|files| &files.configuration.options) {
             self.learn_from_variable(&option.name, option.value.as_deref().unwrap_or_default());
         }
+        for object in document
+            .diagnoses
+            .iter()
+            .filter_map(|diagnosis| diagnosis.origin.as_ref())
+            .flat_map(|origin| &origin.objects)
+        {
+            for (name, kind) in object.split('.').zip([NameKind::Schema, NameKind::Table]) {
+                self.add_name(kind, name);
+            }
+        }
+        // A filter that is set on the command line is in no option file.
+        for fact in inputs.node_files.catalogs.iter().flat_map(|(_, catalog)| catalog.of_kind("setting")) {
+            self.learn_from_variable(&fact.name, &fact.value);
+        }
         let saved = inputs.node_files.state_files.iter().map(|state_file| (&state_file.path, &state_file.node_name));
         for (path, node) in document.inputs.iter().map(|input| (&input.name, &input.node)).chain(saved) {
             if !is_generic_name(node) {

@@ -38,8 +38,10 @@ impl Story {
             let cause = event.caused_by.and_then(|cause| chain.get(cause));
             let is_part_of_fault = is_explained(event) || cause.is_some_and(is_explained);
             has_other_event |= event.importance() > 1 && !is_part_of_fault;
-            // CAUSE already gives the start of the headline's fault.
-            let is_headline = event.kind == EventKind::Fault && is_explained(event);
+            // CAUSE already gives the start of the headline's fault, and the origin of an inconsistency.
+            let is_in_cause =
+                matches!(event.kind, EventKind::Fault | EventKind::Setting | EventKind::LocalChange | EventKind::Copy);
+            let is_headline = is_in_cause && is_explained(event);
             if !is_headline && !is_followed_by_return(chain, index) {
                 events.push(event.clone());
             }

@@ -16,7 +16,7 @@ use crate::read::LoadedRule;
 use crate::schema::Risk;
 use crate::tables::read::{
     CONFIG_CHECKS, DOCKER, EVENTS, KUBERNETES, MANAGERS, PREVENTION, PROCEDURES, PROGRAMS, PROVIDER_OPTIONS, RELEASES,
-    STALLS, SYSTEMD, TableFile, VARIABLES,
+    SETTINGS, STALLS, SYSTEMD, TableFile, VARIABLES,
 };
 use crate::tables::stall::StallRuleSet;
 use crate::tables::{ConfigCheck, EventDescription, Procedure, ProviderOptionSpec, Release, RunbookStage};
@@ -53,6 +53,7 @@ pub fn lint_tables(rules: &[LoadedRule]) -> Vec<LintDiagnostic> {
     }
     diagnostics.extend(lint_file(&EVENTS, check_events));
     diagnostics.extend(lint_file(&PROVIDER_OPTIONS, check_provider_options));
+    diagnostics.extend(lint_file(&SETTINGS, |_, _| {}));
     diagnostics.extend(lint_file(&VARIABLES, |_, _| {}));
     diagnostics.extend(lint_file(&PROGRAMS, |_, _| {}));
     diagnostics.extend(lint_file(&MANAGERS, |_, _| {}));

@@ -4,7 +4,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::schema::{Risk, Severity, Source, Verify};
+use crate::schema::{FollowUp, Risk, Severity, Source, Verify};
 
 /// The text of a configuration check. `{name}` placeholders are filled in from the values of a finding.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -30,6 +30,9 @@ pub struct ConfigCheck {
     pub step: String,
     /// The risk of that remedy.
     pub risk: Risk,
+    /// The restart that a plan adds after the remedy, even on a member.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub then: Option<FollowUp>,
     /// The line to paste into an option file.
     #[serde(default)]
     pub fix: String,

@@ -1,5 +1,5 @@
 //! The built-in knowledge other than log rules, read from `rules/tables`: configuration checks, stall rules,
-//! procedures, prevention, event descriptions, the glossary, provider options, server variables, releases,
+//! procedures, prevention, event descriptions, the glossary, provider options, server variables and settings, releases,
 //! upgrade obstacles and the commands for each platform.
 
 pub mod condition;
@@ -9,6 +9,7 @@ pub mod platform;
 mod prevention;
 pub(super) mod read;
 mod release;
+mod setting;
 pub mod stall;
 mod step;
 pub mod value;
@@ -19,8 +20,9 @@ pub use option::{OptionRestriction, ProviderOptionSpec, Uniformity};
 pub use prevention::{PreventedEffect, PreventionTable};
 pub use read::{
     advice_sources, config_check, config_checks, event_description, glossary, glossary_entry, prevention, procedures,
-    provider_option_specs, releases, stalls, variable_notes,
+    provider_option_specs, releases, settings, stalls, variable_notes,
 };
 pub use release::{Release, UpgradeObstacle};
+pub use setting::{EqualSetting, SettingClass, SettingEffect, SettingTable};
 pub use step::{Procedure, RunbookStage, RunbookStep};
 pub use variable::{RemovedVariable, VariableNotes};

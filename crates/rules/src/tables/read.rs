@@ -11,6 +11,7 @@ use super::option::ProviderOptionSpec;
 use super::platform::{Manager, ManagerTable, PlatformTable, ProgramNames};
 use super::prevention::PreventionTable;
 use super::release::Release;
+use super::setting::SettingTable;
 use super::stall::StallRuleSet;
 use super::step::Procedure;
 use super::variable::VariableNotes;
@@ -63,13 +64,14 @@ macro_rules! table {
 }
 
 /// The configuration checks, in one file per topic.
-pub(crate) static CONFIG_CHECKS: [TableFile<ConfigChecksFile>; 10] = [
+pub(crate) static CONFIG_CHECKS: [TableFile<ConfigChecksFile>; 11] = [
     table!("tables/checks/server.toml"),
     table!("tables/checks/address.toml"),
     table!("tables/checks/provider.toml"),
     table!("tables/checks/tls.toml"),
     table!("tables/checks/transfer.toml"),
     table!("tables/checks/cluster.toml"),
+    table!("tables/checks/consistency.toml"),
     table!("tables/checks/container.toml"),
     table!("tables/checks/status.toml"),
     table!("tables/checks/certificates.toml"),
@@ -89,6 +91,8 @@ pub(crate) static EVENTS: TableFile<BTreeMap<String, EventDescription>> = table!
 /// The specification of each key of `wsrep_provider_options`.
 pub(crate) static PROVIDER_OPTIONS: TableFile<BTreeMap<String, ProviderOptionSpec>> =
     table!("tables/provider_options.toml");
+/// What it means if a server setting differs between nodes.
+pub(crate) static SETTINGS: TableFile<SettingTable> = table!("tables/settings.toml");
 /// Background on variables that MariaDB does not accept.
 pub(crate) static VARIABLES: TableFile<VariableNotes> = table!("tables/variables.toml");
 
@@ -141,6 +145,7 @@ pub fn advice_sources() -> impl Iterator<Item = &'static str> {
     let others = [
         PROCEDURES.text(),
         PREVENTION.text(),
+        SETTINGS.text(),
         SYSTEMD.text(),
         DOCKER.text(),
         KUBERNETES.text(),
@@ -153,6 +158,11 @@ pub fn advice_sources() -> impl Iterator<Item = &'static str> {
 /// Returns the lasting measures that a post-mortem proposes.
 pub fn prevention() -> &'static PreventionTable {
     PREVENTION.expect_valid()
+}
+
+/// Returns the table that says which server settings must be equal on all nodes.
+pub fn settings() -> &'static SettingTable {
+    SETTINGS.expect_valid()
 }
 
 /// Returns all configuration checks.

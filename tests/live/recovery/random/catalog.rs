@@ -39,6 +39,8 @@ pub(super) struct Primitive {
     pub(super) acts_on: Option<String>,
     pub(super) departure: Vec<String>,
     pub(super) start: Vec<String>,
+    pub(super) subject: String,
+    pub(super) returns: String,
     pub(super) when_asked: Option<String>,
     pub(super) repair: String,
     pub(super) interrupts_plan: bool,
@@ -64,6 +66,13 @@ impl Catalog {
     pub(super) fn read() -> Self {
         let text = fs::read_to_string(directory().join("actions.toml")).expect("the actions");
         toml::from_str(&text).expect("valid actions")
+    }
+
+    /// Leaves only the fault called `name`, without reactions or damage to the evidence.
+    pub(super) fn restrict_to(&mut self, name: &str) {
+        self.fault.retain(|fault| fault.name == name);
+        assert!(!self.fault.is_empty(), "actions.toml has no fault `{name}`");
+        (self.reaction, self.damage) = Default::default();
     }
 
     /// Draws a cluster. `fixed` lists allowed values, such as `site=bookworm,trixie size=3`.

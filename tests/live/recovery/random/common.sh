@@ -173,6 +173,8 @@ rows_differ() {
     done <$lab/before | sort -u | cut -d ' ' -f 1 | uniq -d | grep -q .
 }
 
+can objects_differ || objects_differ() { false; }
+
 begin_episode() {
     local node
     if [ ! -e $lab/written ]; then
@@ -217,9 +219,10 @@ end_observation() {
     rm -rf $evidence
     mkdir $evidence
     tar -C $evidence -xf "$desk/$1"
-    printf '{"states": {%s}, "is_one_component": %s, "lacks_history": %s, "rows_differ": %s, "gone_writes": %s}\n' \
+    printf '{"states": {%s}, "is_one_component": %s, "lacks_history": %s, "rows_differ": %s, "objects_differ": %s, "gone_writes": %s}\n' \
         "$states" "$(as_json is_one_component <$lab/after)" \
-        "$(as_json grep -qE ' synced .*uuid:00000000-0000' $lab/after)" "$(as_json rows_differ)" "$(wc -l <$lab/gone)"
+        "$(as_json grep -qE ' synced .*uuid:00000000-0000' $lab/after)" "$(as_json rows_differ)" \
+        "$(as_json objects_differ)" "$(wc -l <$lab/gone)"
 }
 
 pack_evidence() { (cd $evidence && tar -c -- * | gzip >"$desk/$1"); }

@@ -58,6 +58,66 @@ cut_power() {
 
 option_file() { echo "$lab/$1/root/etc/mysql/mariadb.conf.d/60-galera.cnf"; }
 
+# The result of scripts/screen-settings, and the statements with which it was found.
+screened_settings=$(dirname "${BASH_SOURCE[0]}")/settings.tsv
+workload=$(dirname "${BASH_SOURCE[0]}")/workload.sql
+
+# change_settings NODE: restarts a node with one setting that matters and three that do not. Consecutive seeds get
+# consecutive settings.
+change_settings() {
+    local matter harmless previous
+    # The filter is an option and not a variable, so the server does not list it.
+    mapfile -t matter < <(awk -F '\t' '$1 == "differs" { print $2 " = " $3 }' "$screened_settings"; echo 'binlog_ignore_db = second')
+    harmless=$(awk -F '\t' -v seed="$seed" 'BEGIN { srand(seed) } $1 == "harmless" { print rand(), $2 " = " $3 }' "$screened_settings" |
+        sort | cut -d ' ' -f 2- | grep -v "^${matter[seed % ${#matter[@]}]%% *} " | head -n 3)
+    for previous in $nodes; do
+        [ "$previous" != "$1" ] && has_option "$previous" harmless || continue
+        set_option "$previous" harmless
+        restart_server "$previous"
+        retry 120 is_whole "$previous"
+    done
+    echo "${matter[seed % ${#matter[@]}]%% *}" >$lab/setting
+    trace "${matter[seed % ${#matter[@]}]}; harmless: ${harmless//$'\n'/, }"
+    set_option "$1" setting "${matter[seed % ${#matter[@]}]}"
+    set_option "$1" harmless "$harmless"
+    restart_server "$1"
+    retry 120 is_whole "$1"
+}
+
+# run_workload FIRST SECOND: runs the workload on two nodes, each in a new database. A node may be voted out meanwhile.
+run_workload() {
+    local database client=$1
+    query "$1" 'DROP DATABASE IF EXISTS first; DROP DATABASE IF EXISTS second; DROP USER IF EXISTS clerk@localhost' || true
+    for database in first second; do
+        { echo "SET wsrep_sync_wait = 15; CREATE DATABASE $database; USE $database;"; cat "$workload"; } |
+            nsenter --all --target "$(process_of "$client")" timeout 120 mariadb --skip-ssl --force >/dev/null 2>&1 || true
+        client=$2
+    done
+    sleep 2
+}
+
+# Succeeds if the synced nodes have different definitions or rows from the workload.
+objects_differ() {
+    local node
+    [ -e $lab/setting ] || return 1
+    for node in $nodes; do
+        ! has_state "$node" synced || describe_workload "$node" | md5sum
+    done | sort -u | tail -n +2 | grep -q .
+}
+
+describe_workload() {
+    local table settings="SET wsrep_sync_wait = 15, sql_mode = '', time_zone = '+00:00', sql_quote_show_create = 1, old_mode = '';"
+    {
+        echo "$settings SELECT db, name FROM mysql.proc WHERE db IN ('first', 'second') ORDER BY 1, 2; SHOW GRANTS FOR clerk@localhost;"
+        for table in $(query "$1" "SELECT CONCAT(table_schema, '.', table_name) FROM information_schema.tables
+            WHERE table_schema IN ('first', 'second') AND table_type NOT IN ('VIEW', 'SEQUENCE') ORDER BY 1"); do
+            echo "SHOW CREATE TABLE $table; SELECT * FROM $table ORDER BY 1;"
+        done
+    } | nsenter --all --target "$(process_of "$1")" timeout 60 mariadb --skip-ssl -N --force 2>/dev/null || true
+}
+
+has_workload_split_nodes() { observe | grep -q ' disconnected ' || objects_differ; }
+
 # The rest replaces functions of ../hosts.sh, to build the cluster that was drawn.
 
 provider_options() {

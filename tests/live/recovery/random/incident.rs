@@ -34,12 +34,13 @@ struct Instance<'a> {
     other: String,
     /// The nodes whose servers were running before the action, separated by spaces.
     witnesses: String,
+    seed: u64,
 }
 
 impl Instance<'_> {
-    /// Returns `snippet` as a script in which `$node`, `$other` and `$witnesses` are set.
+    /// Returns `snippet` as a script in which `$node`, `$other`, `$witnesses` and `$seed` are set.
     fn script(&self, snippet: &str) -> String {
-        format!("node={} other={} witnesses='{}'\n{snippet}", self.node, self.other, self.witnesses)
+        format!("node={} other={} witnesses='{}' seed={}\n{snippet}", self.node, self.other, self.witnesses, self.seed)
     }
 
     fn name(&self) -> String {
@@ -90,11 +91,21 @@ impl<'a> Incident<'a> {
     /// Draws one of `primitives` that the state of the cluster allows, and its nodes.
     fn draw(&mut self, primitives: &'a [Primitive]) -> Option<Instance<'a>> {
         let witnesses = self.lab.run("running_nodes", &[]).unwrap_or_default();
-        for _ in 0..MAX_DRAWS {
+        for _ in (0..MAX_DRAWS).filter(|_| !primitives.is_empty()) {
             let primitive = self.choices.pick(primitives);
+            // The check for its return needs the cluster as the fault has left it.
+            if !primitive.returns.is_empty() && self.performed.iter().any(|done| done.primitive.name == primitive.name)
+            {
+                continue;
+            }
             let nodes = self.choices.shuffled(&self.nodes);
-            let instance =
-                Instance { primitive, node: nodes[0].clone(), other: nodes[1].clone(), witnesses: witnesses.clone() };
+            let instance = Instance {
+                primitive,
+                node: nodes[0].clone(),
+                other: nodes[1].clone(),
+                witnesses: witnesses.clone(),
+                seed: self.episode.seed,
+            };
             if self.holds(&instance, &primitive.requires) {
                 self.episode.actions.push(instance.name());
                 return Some(instance);
@@ -105,6 +116,10 @@ impl<'a> Incident<'a> {
 
     fn holds(&self, instance: &Instance<'_>, condition: &str) -> bool {
         self.lab.run(&instance.script(condition), &[]).is_ok()
+    }
+
+    fn subject(&self, instance: &Instance<'_>) -> String {
+        self.lab.run(&instance.script(&instance.primitive.subject), &[]).unwrap_or_default()
     }
 
     fn run(&self, instance: &Instance<'_>, snippet: &str) -> Result<(), String> {
@@ -183,6 +198,12 @@ impl<'a> Incident<'a> {
             break;
         }
         self.episode.writes_lost_by_plans = self.count("count_lost_writes")?;
+        for instance in self.performed.iter().filter(|instance| !instance.primitive.returns.is_empty()) {
+            if self.episode.obstacle.is_none() && self.episode.faults.iter().any(|fault| fault.name == instance.name())
+            {
+                self.episode.has_fault_returned = Some(self.holds(instance, &instance.primitive.returns));
+            }
+        }
         Ok(())
     }
 
@@ -190,7 +211,8 @@ impl<'a> Incident<'a> {
     fn provisions(&self) -> Vec<Provision> {
         let mut provisions = Vec::new();
         for instance in &self.performed {
-            let Some(when_asked) = instance.primitive.when_asked.clone() else { continue };
+            let Some(when_asked) = &instance.primitive.when_asked else { continue };
+            let when_asked = when_asked.replace("$subject", &self.subject(instance));
             let (hosts, run) = (instance.blamed(&self.nodes), instance.script(&instance.primitive.repair));
             provisions.push(Provision { hosts, when_asked, run });
         }
@@ -206,15 +228,16 @@ impl<'a> Incident<'a> {
         self.episode.unseen_nodes.extend(damage.filter(|damage| damage.primitive.hides_node).map(|damage| damage.node));
         let mut consequences = Vec::new();
         for primitive in &catalog.consequence {
-            let (node, other, witnesses) = Default::default();
-            consequences.push(Instance { primitive, node, other, witnesses });
+            let (node, other, witnesses, seed) = Default::default();
+            consequences.push(Instance { primitive, node, other, witnesses, seed });
         }
         for instance in self.performed.iter().chain(&consequences) {
             let Primitive { in_force, rules, shown_by, .. } = instance.primitive;
             if !rules.is_empty() && self.holds(instance, in_force.as_deref().unwrap_or(DEFAULT_IN_FORCE)) {
                 let (name, nodes) = (instance.name(), instance.blamed(&self.nodes));
                 let is_shown = self.holds(instance, shown_by);
-                self.episode.faults.push(Fault { name, nodes, rules: rules.clone(), is_shown });
+                let (rules, subject) = (rules.clone(), self.subject(instance));
+                self.episode.faults.push(Fault { name, nodes, rules, subject, is_shown });
             }
         }
         Ok(is_whole)
@@ -284,7 +307,10 @@ impl<'a> Incident<'a> {
         if let Ok(delay) = self.lab.run("longest_stall", &[]) {
             self.episode.spoiled_by.get_or_insert(format!("the machine stalled for {delay} seconds"));
         }
-        if self.episode.obstacle.is_some() || self.episode.has_server_crashed {
+        if self.episode.obstacle.is_some()
+            || self.episode.has_server_crashed
+            || self.episode.has_fault_returned == Some(true)
+        {
             return false;
         }
         let is_repaired = self.performed.iter().all(|instance| self.run(instance, &instance.primitive.repair).is_ok());

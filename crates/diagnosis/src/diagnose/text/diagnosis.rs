@@ -85,6 +85,7 @@ pub(crate) fn build_diagnosis(
         confidence,
         confidence_level: ConfidenceLevel::from_confidence(confidence),
         maturity: None,
+        origin: None,
         fix: None,
         node_known: observed.node.is_some(),
         node: observed.node.unwrap_or_else(|| observed.observed_by.iter().collect()),

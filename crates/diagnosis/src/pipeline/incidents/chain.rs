@@ -119,7 +119,9 @@ fn add_chain<'a>(
     for diagnosis in diagnoses {
         let is_cause = diagnosis.severity >= Severity::Error && !diagnosis.is_symptom() && !diagnosis.follows_error;
         let is_notable = is_cause || Some(diagnosis.rank) == incident.root;
-        if is_notable && !explaining.contains(&diagnosis.rank) && diagnosis.source != Source::Model {
+        let has_own_events =
+            diagnosis.origin.as_ref().is_some_and(|origin| origin.events.iter().any(|event| event.at.is_some()));
+        if is_notable && !explaining.contains(&diagnosis.rank) && diagnosis.source != Source::Model && !has_own_events {
             let Some(event) = fault_event(diagnosis, incident) else { continue };
             let second = |event: &KeyEvent| event.at.map(ReportTimestamp::truncated_to_second);
             // Within one second, a fault follows what people did and precedes the recovery.
@@ -136,9 +138,28 @@ fn add_chain<'a>(
     }
     incident.split_brain |= links.iter().flatten().any(|link| is_split_brain(&link.event));
     choose_root_cause(incident, &links, diagnoses);
+    diagnoses.iter().for_each(|diagnosis| add_origin(incident, diagnosis));
     let recoveries = incident.events.iter().filter(|event| event.is_recovery());
     incident.recovery = recoveries.map(|event| event.sentence(incident.from)).collect();
     incident.prevention = prevention::measures(incident, diagnoses);
+}
+
+/// Begins the chain with the events that made the nodes differ, and makes the last of them the cause of the vote.
+fn add_origin(incident: &mut Incident, diagnosis: &Diagnosis) {
+    let Some(origin) = diagnosis.origin.as_ref().filter(|origin| !origin.events.is_empty()) else { return };
+    let count = origin.events.len();
+    for event in &mut incident.events {
+        let is_effect =
+            matches!(event.kind, EventKind::Vote | EventKind::Fault) && event.diagnosis == Some(diagnosis.rank);
+        event.caused_by = if is_effect { Some(count - 1) } else { event.caused_by.map(|cause| cause + count) };
+    }
+    incident.trigger = incident.trigger.map(|trigger| trigger + count);
+    let events = origin.events.iter().enumerate().map(|(index, event)| KeyEvent {
+        caused_by: index.checked_sub(1),
+        diagnosis: Some(diagnosis.rank),
+        ..event.clone()
+    });
+    incident.events.splice(0..0, events);
 }
 
 /// Orders the events of one second: failures first, then starts, and then what follows from a start.

@@ -7,16 +7,20 @@ use std::hash::{BuildHasher, RandomState};
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use galera_rca_diagnosis::compare::UNIFORM_VARIABLES;
 use galera_rca_diagnosis::compare::sql::qualified;
 use galera_rca_node::catalog::{Catalog, format_row, split_row};
+use galera_rca_rules::tables::{SettingClass, settings};
 
 /// The schemas that the server maintains itself, and directories in the data directory that are not schemas.
 const USER_SCHEMA: &str = "NOT RLIKE '^(information_schema|performance_schema|mysql|sys|lost[+]found|#mysql50#.*)$'";
 
 /// The variables that identify a node or show how it replicates.
 const NODE_VARIABLES: &str = "datadir event_scheduler hostname log_bin server_id version wsrep_cluster_address \
-    wsrep_node_address wsrep_node_name wsrep_on wsrep_replicate_myisam";
+    wsrep_cluster_name wsrep_gtid_domain_id wsrep_gtid_mode wsrep_mode wsrep_node_address wsrep_node_name wsrep_on \
+    wsrep_replicate_myisam";
+
+/// The variables of the type VARCHAR that are not in the table of settings, and whose values are known to be no secrets.
+const PUBLIC_TEXT_VARIABLES: [&str; 2] = ["system_time_zone", "time_zone"];
 
 const STATUS_VARIABLES: &str = "wsrep_cluster_size wsrep_cluster_state_uuid wsrep_cluster_status \
     wsrep_incoming_addresses wsrep_local_state_comment wsrep_ready";
@@ -74,17 +78,26 @@ fn variables(view: &str, names: &str) -> String {
 /// Returns the statements of each section of a catalog, except for sequences. With `waits`, a member first applies all
 /// pending write-sets.
 pub(crate) fn sections(waits: bool) -> Vec<String> {
-    let settings = variables("GLOBAL_VARIABLES", &format!("{NODE_VARIABLES} {}", UNIFORM_VARIABLES.join(" ")));
+    let settings = facts(
+        "setting",
+        "'', VARIABLE_NAME, VARIABLE_TYPE, IFNULL(GLOBAL_VALUE, '')",
+        "information_schema.SYSTEM_VARIABLES WHERE VARIABLE_SCOPE <> 'SESSION ONLY' AND VARIABLE_NAME NOT RLIKE 'AUTH$|PASSWORD$'",
+    );
+    let plugins = "information_schema.PLUGINS WHERE PLUGIN_LIBRARY IS NOT NULL AND PLUGIN_STATUS = 'ACTIVE'";
     let sync = if waits { SYNC_PREFIX } else { "" };
     // A statement without tables keeps the error count of the one before it, so these follow one that rarely fails.
     let mut sections = vec![
-        section("variables", &settings),
+        section("variables", &variables("GLOBAL_VARIABLES", NODE_VARIABLES)),
         section("status", &variables("GLOBAL_STATUS", STATUS_VARIABLES)),
         section("privileges", "SHOW GRANTS"),
         section("sync", &format!("{sync}SELECT 'variable' AS fact, '', 'login', '', USER()")),
         // The wait fails outside the primary component. This section reads a table, which resets the error count.
         positions(),
         section("channels", "SHOW ALL SLAVES STATUS"),
+        section("settings", &settings),
+        // Before MariaDB 11.2, no variable shows the filters. The result is empty without a binary log.
+        section("filters", "SHOW MASTER STATUS"),
+        section("plugins", &facts("plugin", "'', PLUGIN_LIBRARY, '', ''", plugins)),
     ];
     let queries = account_queries().into_iter().chain(program_queries()).chain(table_queries());
     sections.extend(queries.map(|(name, query)| section(name, &query)));
@@ -259,7 +272,7 @@ pub(crate) fn to_catalog_lines(output: &str) -> String {
             |name: &str| columns.iter().zip(&cells).find(|(column, _)| *column == name).map_or("", |(_, cell)| *cell);
         let first_column = columns.first().map_or("", String::as_str);
         match cells[..] {
-            ["fact", _, _, _, _] | ["Connection_name", _, _, ..] => columns = split_row(line),
+            ["fact", _, _, _, _] | ["Connection_name" | "File", _, _, ..] => columns = split_row(line),
             [heading] if heading.starts_with("Grants for ") => columns = vec!["Grants".to_owned()],
             [error] if error.starts_with("ERROR ") => {
                 lines += &format_row(["error", "", "", "", &describe_error(error)])
@@ -274,6 +287,12 @@ pub(crate) fn to_catalog_lines(output: &str) -> String {
             ["password", user, host, _, digest] if first_column == "fact" => {
                 lines += &format_row(["password", user, host, "", &keyed_digest(&format!("{user}@{host} {digest}"))]);
             }
+            ["setting", _, name, kind, value] if first_column == "fact" => lines.extend(setting_row(name, kind, value)),
+            [_, _, ..] if first_column == "File" => {
+                for column in ["Binlog_Do_DB", "Binlog_Ignore_DB"] {
+                    lines += &format_row(["setting", "", &column.to_lowercase(), "", cell(column)]);
+                }
+            }
             [kind, schema, name, part, value] if first_column == "fact" => {
                 lines += &format_row([kind, schema, name, part, value]);
             }
@@ -286,6 +305,19 @@ pub(crate) fn to_catalog_lines(output: &str) -> String {
         }
     }
     lines
+}
+
+/// Returns the line of a setting, or `None` if it may differ between nodes. `kind` is the type of the variable. A text that
+/// the table does not know could be a secret, so only its digest is kept.
+fn setting_row(name: &str, kind: &str, value: &str) -> Option<String> {
+    let name = name.to_lowercase();
+    match settings().class_of(&name) {
+        SettingClass::Specific | SettingClass::Harmless => None,
+        SettingClass::Unknown if kind == "VARCHAR" && !PUBLIC_TEXT_VARIABLES.contains(&name.as_str()) => {
+            Some(format_row(["setting", "", &name, "digest", &keyed_digest(value)]))
+        }
+        SettingClass::Unknown | SettingClass::Equal(_) => Some(format_row(["setting", "", &name, "", value])),
+    }
 }
 
 /// Removes the line number, which refers to our input, from `ERROR 1142 (42000) at line 9: SELECT command denied …`.

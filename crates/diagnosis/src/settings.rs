@@ -1,0 +1,428 @@
+//! Compares all settings of the nodes, except those that `rules/tables/settings.toml` allows to differ.
+//!
+//! `analyze`, `check` and `compare` all take their differences from [`compare`]. The running values decide where they
+//! were collected. The option files add the nodes that were not running, and what a restart would change.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use galera_rca_node::catalog::{Catalog, Fact};
+use galera_rca_node::configuration::ServerSetting;
+use galera_rca_node::configuration::server::parse_bool;
+use galera_rca_node::layout::NODE_DIR_SUFFIX;
+use galera_rca_rules::tables::value::parse_size;
+use galera_rca_rules::tables::{EqualSetting, SettingClass, SettingEffect, settings};
+use galera_rca_text::prose::format_name_list;
+
+use crate::check::finding::CitedFileLine;
+use crate::node_config::NodeConfig;
+
+/// Precedes the name of a plugin library, which is compared like a setting.
+const PLUGIN_PREFIX: &str = "plugin ";
+const LOADED: &str = "loaded";
+const NOT_LOADED: &str = "not loaded";
+/// Stands for the value of a node whose option files do not set it, if nothing shows that value.
+const DEFAULT: &str = "the default";
+/// Stands for a text that may be a secret.
+const HIDDEN: &str = "another value";
+
+/// What is known about the settings of one node.
+#[derive(Clone, Copy)]
+pub(crate) struct NodeSettings<'a> {
+    pub name: &'a str,
+    pub files: Option<&'a NodeConfig>,
+    pub running: Option<&'a Catalog>,
+}
+
+/// A setting that differs between nodes, or has a harmful value on all of them. Nothing in it is escaped.
+#[derive(Clone, Debug)]
+pub(crate) struct Difference {
+    pub name: String,
+    /// `None` if the table does not know the setting.
+    pub spec: Option<&'static EqualSetting>,
+    /// The nodes whose value is known.
+    pub values: Vec<NodeValue>,
+}
+
+/// The value of a setting on one node.
+#[derive(Clone, Debug)]
+pub(crate) struct NodeValue {
+    pub node: String,
+    /// The value for display.
+    pub text: String,
+    /// The same for all spellings of one value. Empty for a safe value of a setting that has harmful ones.
+    key: String,
+    /// The line of an option file that sets it.
+    pub file_line: Option<CitedFileLine>,
+    /// The line of the catalog, if this is a running value.
+    running_line: Option<CitedFileLine>,
+}
+
+/// The change that makes a setting equal, or harmless.
+pub(crate) struct Correction {
+    pub nodes: Vec<String>,
+    /// One sentence in the imperative.
+    pub step: String,
+    /// The line for an option file. Empty if a line must be removed.
+    pub line: String,
+}
+
+/// Returns the differences. Those that the table knows come first, in its order.
+pub(crate) fn compare(nodes: &[NodeSettings<'_>]) -> Vec<Difference> {
+    let (running, configured): (Vec<_>, Vec<_>) =
+        nodes.iter().map(|node| (node.running.map(running_values), node.files.map(configured_values))).unzip();
+    let names =
+        running.iter().flatten().flat_map(BTreeMap::keys).chain(configured.iter().flatten().flat_map(BTreeMap::keys));
+    let mut differences = Vec::new();
+    for name in BTreeSet::from_iter(names) {
+        let spec = match settings().class_of(name) {
+            SettingClass::Specific | SettingClass::Harmless => continue,
+            SettingClass::Equal(spec) => Some(spec),
+            SettingClass::Unknown => None,
+        };
+        let [mut at_runtime, mut in_files] =
+            [(); 2].map(|()| Difference { name: name.clone(), spec, values: Vec::new() });
+        let mut default = spec.and_then(|spec| spec.default.clone());
+        for (index, node) in nodes.iter().enumerate() {
+            let line = configured[index].as_ref().and_then(|values| values.get(name));
+            let value = running[index].as_ref().and_then(|values| values.get(name)).cloned();
+            let has_plugins = node.running.is_some_and(|catalog| catalog.check_section("plugins").is_ok());
+            let Some(value) =
+                value.or_else(|| (at_runtime.is_plugin() && has_plugins).then(|| Found::absent(NOT_LOADED)))
+            else {
+                continue;
+            };
+            if node.files.is_some() && line.is_none() && !value.is_secret {
+                default.get_or_insert_with(|| value.text.clone());
+            }
+            at_runtime.push(node.name, &value, line.and_then(|line| line.line.clone()), value.line.clone());
+        }
+        let default =
+            Found::absent(if in_files.is_plugin() { NOT_LOADED } else { default.as_deref().unwrap_or(DEFAULT) });
+        for (node, values) in nodes.iter().zip(&configured) {
+            let Some(value) = values.as_ref().map(|values| values.get(name).unwrap_or(&default)) else { continue };
+            in_files.push(node.name, value, value.line.clone(), None);
+        }
+        differences.extend(choose_view(at_runtime, in_files, nodes));
+    }
+    let place = |spec: &EqualSetting| settings().equal.iter().position(|entry| std::ptr::eq(entry, spec));
+    differences.sort_by_key(|difference| difference.spec.and_then(place).unwrap_or(usize::MAX));
+    differences
+}
+
+/// Chooses between the running values and the option files, or returns `None` if neither shows a problem.
+fn choose_view(at_runtime: Difference, in_files: Difference, nodes: &[NodeSettings<'_>]) -> Option<Difference> {
+    let digest_keys = BTreeSet::from_iter(nodes.iter().filter_map(|node| Some(node.running?.value("digest_key"))));
+    let is_comparable = digest_keys.len() <= 1 || at_runtime.values.iter().all(|value| value.text != HIDDEN);
+    let has_more_nodes = in_files.values.len() > at_runtime.values.len();
+    // Equal running values of a known setting can hide a line that takes effect at the next start. A plugin may have
+    // been installed with SQL instead.
+    let may_be_pending = in_files.spec.is_some() && !in_files.is_plugin();
+    match (at_runtime.is_notable() && is_comparable, in_files.is_notable()) {
+        (true, true) if has_more_nodes => Some(in_files),
+        (true, _) => Some(at_runtime),
+        (false, true) if has_more_nodes || may_be_pending => Some(in_files),
+        (false, _) => None,
+    }
+}
+
+/// A value as one source has it.
+#[derive(Clone)]
+struct Found {
+    text: String,
+    /// The text may be a secret, or is the digest of one.
+    is_secret: bool,
+    line: Option<CitedFileLine>,
+}
+
+impl Found {
+    fn absent(text: &str) -> Self {
+        Self { text: text.to_owned(), is_secret: false, line: None }
+    }
+}
+
+fn running_values(catalog: &Catalog) -> BTreeMap<String, Found> {
+    let mut values = BTreeMap::new();
+    for Fact { kind, name, part, value, line, .. } in &catalog.facts {
+        let name = name.to_lowercase();
+        let (name, text) = match kind.as_str() {
+            "setting" => (name, value.clone()),
+            // Older catalogs have a few settings among the variables that identify the node.
+            "variable" if matches!(settings().class_of(&name), SettingClass::Equal(_)) => (name, value.clone()),
+            "plugin" => (plugin_name(&name), LOADED.to_owned()),
+            _ => continue,
+        };
+        let is_secret = part == "digest";
+        let cited = format!("{name} = {}", if is_secret { HIDDEN } else { &text });
+        let line = Some(CitedFileLine { input: catalog.input.clone(), line: *line, text: cited });
+        values.insert(name, Found { text, is_secret, line });
+    }
+    values
+}
+
+fn configured_values(node: &NodeConfig) -> BTreeMap<String, Found> {
+    let mut values: BTreeMap<String, Found> = BTreeMap::new();
+    for ServerSetting { name, value, position, .. } in node.server.overridden.iter().chain(node.server.iter()) {
+        let mut line = CitedFileLine { input: position.file.clone(), line: position.line, text: position.text.clone() };
+        if name == "plugin_load" || name == "plugin_load_add" {
+            for library in
+                value.split(';').filter_map(|entry| entry.rsplit('=').next()).filter(|entry| !entry.is_empty())
+            {
+                values.insert(plugin_name(library), Found { line: Some(line.clone()), ..Found::absent(LOADED) });
+            }
+            continue;
+        }
+        let spec = if let SettingClass::Equal(spec) = settings().class_of(name) { Some(spec) } else { None };
+        // Each line of a filter adds a database.
+        let earlier = values.get(name).filter(|_| spec.is_some_and(|spec| spec.effect.keeps_rows_local()));
+        let text = earlier.map_or_else(|| value.clone(), |earlier| format!("{},{value}", earlier.text));
+        let is_secret = spec.is_none() && !node.is_plain_value(name, value);
+        if is_secret {
+            line.text = format!("{name} = …");
+        }
+        values.insert(name.clone(), Found { text, is_secret, line: Some(line) });
+    }
+    values
+}
+
+fn plugin_name(library: &str) -> String {
+    format!("{PLUGIN_PREFIX}{}", library.trim().trim_end_matches(".so").to_lowercase())
+}
+
+/// Returns one spelling for equal values, so that `16k` equals `16384`, `ON` equals `1` and lists have no order.
+pub(crate) fn normalize(value: &str) -> String {
+    // Unlike the provider, the server does not treat a leading zero as octal.
+    let digits = value.trim_start_matches('0');
+    let decimal = if digits.starts_with(|first: char| first.is_ascii_digit()) { digits } else { value };
+    if let Some(number) = parse_size(decimal).or_else(|| parse_bool(value).map(i64::from)) {
+        return number.to_string();
+    }
+    if let Ok(number) = value.parse::<f64>() {
+        return number.to_string();
+    }
+    // MariaDB 10.6 renamed the character set utf8.
+    let lowercase = value.to_lowercase().replace("utf8mb3", "utf8");
+    Vec::from_iter(BTreeSet::from_iter(lowercase.split(',').map(str::trim))).join(",")
+}
+
+impl NodeValue {
+    /// Returns the line that shows the value, preferably that of an option file.
+    pub(crate) fn line(&self) -> Option<&CitedFileLine> {
+        self.file_line.as_ref().or(self.running_line.as_ref())
+    }
+
+    /// Returns the path that the option file has on the node.
+    fn path(&self) -> Option<&str> {
+        let path = &self.file_line.as_ref()?.input;
+        let in_archive = path.find(&format!("{NODE_DIR_SUFFIX}/")).map(|start| &path[start + NODE_DIR_SUFFIX.len()..]);
+        Some(in_archive.unwrap_or(path))
+    }
+}
+
+impl Difference {
+    fn push(
+        &mut self,
+        node: &str,
+        value: &Found,
+        file_line: Option<CitedFileLine>,
+        running_line: Option<CitedFileLine>,
+    ) {
+        let key = match self.spec.and_then(|spec| spec.safe.as_ref()) {
+            Some(safe) => {
+                let is_harmful =
+                    |item: &&str| !item.is_empty() && !safe.iter().any(|safe| safe.eq_ignore_ascii_case(item));
+                Vec::from_iter(BTreeSet::from_iter(value.text.split(',').filter(is_harmful))).join(",")
+            }
+            None => normalize(&value.text),
+        };
+        let text = if value.is_secret { HIDDEN.to_owned() } else { value.text.clone() };
+        self.values.push(NodeValue { node: node.to_owned(), text, key, file_line, running_line });
+    }
+
+    fn is_plugin(&self) -> bool {
+        self.name.starts_with(PLUGIN_PREFIX)
+    }
+
+    fn is_notable(&self) -> bool {
+        self.differs() || self.is_harmful()
+    }
+
+    /// Returns whether the nodes have different values. Otherwise they all have a harmful one.
+    pub(crate) fn differs(&self) -> bool {
+        self.values.iter().any(|value| value.key != self.values[0].key)
+    }
+
+    /// Returns whether some node has a value that is harmful even if all nodes have it.
+    pub(crate) fn is_harmful(&self) -> bool {
+        self.spec.is_some_and(|spec| spec.safe.is_some()) && self.values.iter().any(|value| !value.key.is_empty())
+    }
+
+    pub(crate) fn effect(&self) -> Option<SettingEffect> {
+        self.spec.map(|spec| spec.effect)
+    }
+
+    /// Returns whether the setting tells the nodes called `first` from those called `second`.
+    pub(crate) fn separates(&self, first: &[String], second: &[String]) -> bool {
+        let keys_of = |names: &[String]| {
+            BTreeSet::from_iter(self.values.iter().filter(|value| names.contains(&value.node)).map(|value| &value.key))
+        };
+        let (first, second) = (keys_of(first), keys_of(second));
+        !first.is_empty() && !second.is_empty() && first.is_disjoint(&second)
+    }
+
+    /// Returns whether a message names the setting, as a variable or as an option.
+    pub(crate) fn is_named_in(&self, message: &str) -> bool {
+        let name = self
+            .name
+            .strip_prefix(PLUGIN_PREFIX)
+            .map_or(&*self.name, |library| library.rsplit('_').next().unwrap_or(library));
+        let message = message.to_lowercase().replace('-', "_");
+        let mut words = message.split(|character: char| !character.is_alphanumeric() && character != '_');
+        // A name such as `old` is also a word.
+        (self.is_plugin() || name.contains('_')) && words.any(|word| word.trim_start_matches('_') == name)
+    }
+
+    /// Returns whether this is a filter that keeps the rows of `table`, which is `schema.table`, on some node.
+    pub(crate) fn filters(&self, table: &str) -> bool {
+        let schema = table.split_once('.').map_or(table, |(schema, _)| schema);
+        let is_excluding = self.effect() == Some(SettingEffect::ExcludesDatabases);
+        let mut filters = self.values.iter().filter(|value| !value.key.is_empty());
+        filters.any(|value| value.key.split(',').any(|listed| listed == schema) == is_excluding)
+    }
+
+    /// Returns the databases that a filter excludes.
+    pub(crate) fn excluded_databases(&self) -> Vec<&str> {
+        let filters = self.values.iter().filter(|_| self.effect() == Some(SettingEffect::ExcludesDatabases));
+        let names = filters.flat_map(|value| value.key.split(',')).filter(|name| !name.is_empty());
+        Vec::from_iter(BTreeSet::from_iter(names))
+    }
+
+    /// Returns a node that has the right value, or `None` if all have a harmful one. That is the value of the majority,
+    /// and else one that no option file sets.
+    fn right(&self) -> Option<&NodeValue> {
+        if self.is_harmful() {
+            return self.values.iter().find(|value| value.key.is_empty());
+        }
+        let required = self.spec.and_then(|spec| spec.required.as_deref());
+        let default = self.spec.and_then(|spec| spec.default.as_deref()).map(normalize);
+        self.values.iter().rev().max_by_key(|value| {
+            let support = self.values.iter().filter(|other| other.key == value.key).count();
+            (Some(&*value.text) == required, support, Some(&value.key) == default.as_ref(), value.file_line.is_none())
+        })
+    }
+
+    /// Returns the values that must be changed. There is at least one.
+    pub(crate) fn wrong(&self) -> Vec<&NodeValue> {
+        let right = self.right().map(|right| &right.key);
+        self.values.iter().filter(|value| Some(&value.key) != right).collect()
+    }
+
+    /// Returns the nodes whose values must be changed.
+    pub(crate) fn wrong_nodes(&self) -> Vec<&str> {
+        self.wrong().into_iter().map(|value| value.node.as_str()).collect()
+    }
+
+    /// Returns the lines that show the values, those of the wrong ones first.
+    pub(crate) fn evidence(&self) -> Vec<CitedFileLine> {
+        let wrong = self.wrong_nodes();
+        let mut values = Vec::from_iter(&self.values);
+        values.sort_by_key(|value| !wrong.contains(&value.node.as_str()));
+        values.into_iter().filter_map(NodeValue::line).cloned().collect()
+    }
+
+    /// Describes which node has which value, as in `ON on db3; OFF on db1, db2`.
+    pub(crate) fn describe_values(&self) -> String {
+        let mut groups: Vec<(&NodeValue, Vec<&str>)> = Vec::new();
+        for value in self.wrong().into_iter().chain(&self.values) {
+            match groups.iter_mut().find(|(known, _)| known.key == value.key) {
+                Some((_, nodes)) if nodes.contains(&value.node.as_str()) => {}
+                Some((_, nodes)) => nodes.push(&value.node),
+                None => groups.push((value, vec![&value.node])),
+            }
+        }
+        let describe = |(value, nodes): &(&NodeValue, Vec<&str>)| {
+            format!("{} on {}", if value.text.is_empty() { "empty" } else { &value.text }, nodes.join(", "))
+        };
+        Vec::from_iter(groups.iter().map(describe)).join("; ")
+    }
+
+    /// Returns the name of the setting as the subject of a title.
+    pub(crate) fn label(&self) -> String {
+        match self.wrong().first().map(|value| value.text.as_str()) {
+            Some(NOT_LOADED) => format!("The missing {}", self.name),
+            Some(LOADED) => format!("The {}", self.name),
+            _ => self.name.clone(),
+        }
+    }
+
+    /// Describes the wrong value as a clause, such as `db3 has innodb_strict_mode=OFF, unlike db1 and db2`.
+    pub(crate) fn describe(&self) -> String {
+        let (wrong, nodes) = (self.wrong(), self.wrong_nodes());
+        let others =
+            Vec::from_iter(self.values.iter().map(|value| value.node.as_str()).filter(|node| !nodes.contains(node)));
+        let [has, loads, does] = if nodes.len() == 1 { ["has", "loads", "does"] } else { ["have", "load", "do"] };
+        let predicate = match (wrong.first().map_or("", |value| &value.text), &self.name) {
+            (LOADED, name) => format!("{loads} the {name}"),
+            (NOT_LOADED, name) => format!("{does} not load the {name}"),
+            (text @ (DEFAULT | HIDDEN), name) => format!("{has} {text} for {name}"),
+            (text, name) => format!("{has} {name}={text}"),
+        };
+        let contrast = (!others.is_empty()).then(|| format!(", unlike {}", format_name_list(&others)));
+        format!("{} {predicate}{}", format_name_list(&nodes), contrast.unwrap_or_default())
+    }
+
+    /// Returns the change to the nodes with a wrong value.
+    pub(crate) fn correction(&self) -> Correction {
+        let (name, wrong, right) = (&self.name, self.wrong(), self.right());
+        let paths = BTreeSet::from_iter(wrong.iter().map(|value| value.path()));
+        let file = match Vec::from_iter(paths)[..] {
+            [Some(path)] => Some(path),
+            [None] => None,
+            _ => Some("the option files"),
+        };
+        let wanted =
+            right.map_or(self.spec.and_then(|spec| spec.default.as_deref()).unwrap_or(DEFAULT), |right| &right.text);
+        let is_set_elsewhere = !self.is_harmful() && right.is_some_and(|right| right.file_line.is_some());
+        let is_literal = !matches!(wanted, DEFAULT | HIDDEN);
+        let source = right.map_or("the other nodes", |right| &right.node);
+        let (step, line) = match (name.strip_prefix(PLUGIN_PREFIX), file) {
+            (Some(library), _) if wanted == LOADED => (
+                format!("Install the {name}, and load it with this line in the [mysqld] group."),
+                format!("plugin_load_add = {library}"),
+            ),
+            (Some(library), None) => (format!("Remove the {name} with UNINSTALL SONAME '{library}'."), String::new()),
+            (_, Some(file)) if !is_set_elsewhere => (format!("Remove {name} from {file}."), String::new()),
+            (_, Some(file)) if is_literal => {
+                (format!("Change {name} in {file} to this line."), format!("{name} = {wanted}"))
+            }
+            (_, None) if is_set_elsewhere && is_literal => {
+                (format!("Set {name} with this line in the [mysqld] group."), format!("{name} = {wanted}"))
+            }
+            (_, None) if is_literal => (
+                format!(
+                    "No option file sets {name}. Make sure that no script or command line does, so that a restart resets it to '{wanted}'."
+                ),
+                String::new(),
+            ),
+            _ => (format!("Give {name} the value that it has on {source}."), String::new()),
+        };
+        Correction { nodes: wrong.iter().map(|value| value.node.clone()).collect(), step, line }
+    }
+}
+
+/// Returns the settings of the nodes that have Galera enabled in their option files, or a catalog.
+pub(crate) fn of_nodes<'a>(
+    configurations: &'a [NodeConfig],
+    catalogs: impl Iterator<Item = (&'a str, &'a Catalog)>,
+) -> Vec<NodeSettings<'a>> {
+    let configured = configurations.iter().filter(|node| node.is_galera_enabled());
+    let mut nodes =
+        Vec::from_iter(configured.map(|node| NodeSettings { name: &node.name, files: Some(node), running: None }));
+    for (name, catalog) in catalogs {
+        match nodes.iter_mut().find(|node| node.name == name) {
+            Some(node) => node.running = Some(catalog),
+            None => nodes.push(NodeSettings { name, files: None, running: Some(catalog) }),
+        }
+    }
+    nodes.sort_by_key(|node| node.name);
+    nodes
+}

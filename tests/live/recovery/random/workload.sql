@@ -1,0 +1,44 @@
+-- A varied workload for the fault `change-setting`, one statement on each line. It runs with `mariadb --force` in an
+-- empty database, so some statements may fail. The line "-- rows" separates the definitions from the changes to rows.
+CREATE TABLE item (id INT PRIMARY KEY, price DECIMAL(9,2), qty INT, name VARCHAR(200), made DATE) ENGINE=InnoDB;
+INSERT INTO item SELECT seq, seq * 1.37, seq % 7 + 1, CONCAT('Item ', seq), '2024-01-01' + INTERVAL seq DAY FROM seq_1_to_300;
+CREATE TABLE plain (id INT PRIMARY KEY, note TEXT, changed TIMESTAMP, at_time TIME(3));
+CREATE TABLE keyless (a INT, b VARCHAR(20)) ENGINE=InnoDB;
+CREATE TABLE long_key (k VARCHAR(700) PRIMARY KEY, v INT) ENGINE=InnoDB CHARSET=utf8mb4;
+CREATE TABLE compressed (id INT PRIMARY KEY, v TEXT) ENGINE=InnoDB ROW_FORMAT=COMPRESSED KEY_BLOCK_SIZE=8;
+CREATE TABLE page_compressed (id INT PRIMARY KEY, v TEXT COMPRESSED) ENGINE=InnoDB PAGE_COMPRESSED=1;
+CREATE TABLE odd_options (id INT PRIMARY KEY) ENGINE=InnoDB ROW_FORMAT=DYNAMIC KEY_BLOCK_SIZE=8;
+CREATE TABLE legacy (id INT PRIMARY KEY, v INT) ENGINE=MyISAM;
+CREATE TABLE article (id INT PRIMARY KEY, body TEXT, FULLTEXT (body)) ENGINE=InnoDB CHARSET=utf8;
+CREATE TABLE line (id INT PRIMARY KEY, item INT, FOREIGN KEY (item) REFERENCES item (id) ON DELETE CASCADE) ENGINE=InnoDB;
+CREATE TABLE history (id INT PRIMARY KEY, v INT) ENGINE=InnoDB WITH SYSTEM VERSIONING;
+CREATE TABLE sliced (id INT PRIMARY KEY, v INT) ENGINE=InnoDB PARTITION BY HASH (id) PARTITIONS 2;
+CREATE SEQUENCE ticket INCREMENT BY 0 ENGINE=InnoDB;
+ALTER TABLE item ADD flag INT AFTER price, ALGORITHM=INSTANT;
+ALTER TABLE item ADD unit_price DECIMAL(20,10) AS (price / qty) STORED, ADD made_week INT DEFAULT (WEEK(made));
+ALTER TABLE item ADD is_match INT DEFAULT (name REGEXP 'Item 1'), ADD made_month VARCHAR(20) DEFAULT (MONTHNAME(made));
+ALTER TABLE item ADD padded INT DEFAULT (LENGTH(REPEAT(name, 200))), ADD sealed VARBINARY(64) DEFAULT (AES_ENCRYPT(id, 'key'));
+ALTER TABLE item MODIFY qty BIGINT, ADD INDEX (name);
+ALTER TABLE legacy ADD w INT;
+ALTER TABLE history ADD w INT;
+CREATE VIEW cheap AS SELECT id, price / 3 AS third FROM item WHERE price < 10;
+CREATE FUNCTION doubled(n INT) RETURNS INT RETURN 2 * n;
+CREATE PROCEDURE touch() UPDATE item SET qty = qty + 1 WHERE id = 1;
+CREATE TRIGGER stamp BEFORE INSERT ON line FOR EACH ROW SET NEW.id = NEW.id + 0;
+CREATE OR REPLACE USER clerk@localhost IDENTIFIED BY 'simple';
+GRANT SELECT ON item TO clerk@localhost;
+RENAME TABLE sliced TO split;
+-- rows
+INSERT INTO plain (id, note, changed, at_time) VALUES (1, 'one', '2024-01-01', '10:00:00.123'), (2, 'two', '2024-01-02', NULL);
+INSERT INTO keyless VALUES (1, 'a'), (2, 'b');
+INSERT INTO long_key VALUES ('k', 1);
+INSERT INTO compressed VALUES (1, REPEAT('c', 900));
+INSERT INTO page_compressed VALUES (1, REPEAT('p', 900));
+INSERT INTO odd_options VALUES (1);
+INSERT INTO article VALUES (1, 'a cluster of three nodes');
+INSERT INTO line VALUES (1, 1), (2, 2);
+INSERT INTO split VALUES (1, 1), (2, 2);
+UPDATE item SET flag = 77, qty = qty + 1 WHERE id <= 20;
+UPDATE keyless SET b = 'c' WHERE a = 1;
+DELETE FROM item WHERE id = 2;
+CALL touch();
