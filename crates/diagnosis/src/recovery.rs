@@ -1,7 +1,7 @@
 //! Hands the open diagnoses to the planner as typed faults, and writes its plan and FIX into the document.
 
 use galera_rca_document::headline::CheckRef;
-use galera_rca_document::{CheckResult, Diagnosis, DiagnosisCheck, Document, RemedyStep, Source};
+use galera_rca_document::{CheckResult, Diagnosis, DiagnosisCheck, Document, Evidence, RemedyStep, Source};
 use galera_rca_plan::fault::{Basis, Check, Fault, Refutation, Remedy, Requirement, Start};
 use galera_rca_plan::state::Node;
 use galera_rca_plan::{ClusterState, FirstFix, NodeRole, Plan, Repairs, first_fix, plan, success_check};
@@ -104,7 +104,21 @@ pub fn repairs(diagnoses: &[Diagnosis], observed: &ClusterState) -> Repairs {
     if selected.is_empty() {
         selected.extend(independent_faults(diagnoses, Severity::Warning).into_iter().filter(is_about_service));
     }
-    Repairs::new(observed, selected.into_iter().map(|diagnosis| to_fault(diagnosis, observed)).collect())
+    let has_cause = selected.iter().any(|diagnosis| diagnosis.role == Some(Role::Cause) && !diagnosis.follows_error);
+    let mut faults = Vec::new();
+    for diagnosis in selected {
+        let mut fault = to_fault(diagnosis, observed);
+        // The fix of a symptom is a guess at its cause, which would only distract from a known one.
+        let is_symptom =
+            diagnosis.role == Some(Role::Symptom) || (diagnosis.source == Source::Status && diagnosis.role.is_none());
+        if has_cause && is_symptom && diagnosis.rank > 1 {
+            fault.remedies.retain(|remedy| {
+                !matches!(remedy.kind, RemedyKind::Fix | RemedyKind::Alternative) || remedy.then.is_some()
+            });
+        }
+        faults.push(fault);
+    }
+    Repairs::new(observed, faults)
 }
 
 /// Returns the unresolved diagnoses of at least the given severity, without those that another one covers.
@@ -125,10 +139,18 @@ fn independent_faults(diagnoses: &[Diagnosis], min_severity: Severity) -> Vec<&D
             logged.role.is_some()
                 && logged.category == check.category
                 && check.nodes().all(|node| logged.node.contains(node))
+                && !is_about_other_option(check, logged)
         };
         check.role.is_none() && check.stall.is_none() && open.iter().any(covers)
     };
     open.iter().copied().filter(|diagnosis| !is_explained(diagnosis) && !is_repeated(diagnosis)).collect()
+}
+
+/// Returns whether a `logged` fault has been traced to a line of an option file, and `check` is about another line.
+fn is_about_other_option(check: &Diagnosis, logged: &Diagnosis) -> bool {
+    let has_own_correction = logged.remedy.first().is_some_and(|remedy| !remedy.paste.is_empty());
+    let is_cited = |line: &Evidence| logged.evidence.iter().any(|own| own.input == line.input && own.line == line.line);
+    check.category == "config" && has_own_correction && !check.evidence.first().is_some_and(is_cited)
 }
 
 /// Places the checks and remedies of a diagnosis on the nodes of a cluster.

@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use galera_rca_node::catalog::{Catalog, Fact};
 use galera_rca_node::configuration::ServerSetting;
 use galera_rca_node::configuration::server::parse_bool;
-use galera_rca_node::layout::NODE_DIR_SUFFIX;
 use galera_rca_rules::tables::value::parse_size;
 use galera_rca_rules::tables::{EqualSetting, SettingClass, SettingEffect, settings};
 use galera_rca_text::prose::format_name_list;
@@ -209,13 +208,6 @@ impl NodeValue {
     pub(crate) fn line(&self) -> Option<&CitedFileLine> {
         self.file_line.as_ref().or(self.running_line.as_ref())
     }
-
-    /// Returns the path that the option file has on the node.
-    fn path(&self) -> Option<&str> {
-        let path = &self.file_line.as_ref()?.input;
-        let in_archive = path.find(&format!("{NODE_DIR_SUFFIX}/")).map(|start| &path[start + NODE_DIR_SUFFIX.len()..]);
-        Some(in_archive.unwrap_or(path))
-    }
 }
 
 impl Difference {
@@ -373,7 +365,8 @@ impl Difference {
     /// Returns the change to the nodes with a wrong value.
     pub(crate) fn correction(&self) -> Correction {
         let (name, wrong, right) = (&self.name, self.wrong(), self.right());
-        let paths = BTreeSet::from_iter(wrong.iter().map(|value| value.path()));
+        let paths =
+            BTreeSet::from_iter(wrong.iter().map(|value| value.file_line.as_ref().map(CitedFileLine::path_on_node)));
         let file = match Vec::from_iter(paths)[..] {
             [Some(path)] => Some(path),
             [None] => None,

@@ -12,8 +12,6 @@ use crate::incident::KeyEvent;
 pub struct InconsistencyOrigin {
     /// The events with which the chain begins. Each is the cause of the next, and the last one that of a vote.
     pub events: Vec<KeyEvent>,
-    /// The objects that the texts name, as `schema.name` or `schema`. They are not escaped, and a redaction must learn them.
-    pub objects: Vec<String>,
     /// What is at risk, if the positions of the nodes cannot show that.
     pub data: Option<DataStatement>,
     pub difference: DataDifference,

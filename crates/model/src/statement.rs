@@ -6,6 +6,12 @@ use std::fmt;
 const VERBS: &str =
     "ALTER CREATE DELETE DROP GRANT INSERT INSTALL LOAD RENAME REPLACE REVOKE SET TRUNCATE UNINSTALL UPDATE";
 
+/// The first words of the replicated statements that change nothing that matters.
+const MAINTENANCE_VERBS: &str = "ANALYZE CHECK FLUSH OPTIMIZE REPAIR";
+
+/// Stands for the verb of a statement that cannot be read, as in a redacted log.
+const UNKNOWN_VERB: &str = "a statement";
+
 /// The words that name the kind of object.
 const NOUNS: &str =
     "DATABASE EVENT FUNCTION INDEX PASSWORD PLUGIN PROCEDURE ROLE SCHEMA SEQUENCE SONAME TABLE TRIGGER USER VIEW";
@@ -47,7 +53,10 @@ impl Statement {
         }
         let separators = |character: char| character.is_whitespace() || "(),;".contains(character);
         let words = Vec::from_iter(query.split(separators).filter(|word| !word.is_empty() && !word.starts_with("/*!")));
-        let verb = find_word(VERBS, words.first()?)?;
+        let first = words.first().filter(|first| find_word(MAINTENANCE_VERBS, first).is_none())?;
+        let Some(verb) = find_word(VERBS, first) else {
+            return Some(Self { verb: UNKNOWN_VERB, noun: None, object: None });
+        };
         let has_noun = !matches!(verb, "DELETE" | "GRANT" | "INSERT" | "LOAD" | "REPLACE" | "REVOKE" | "UPDATE");
         let noun = words
             .iter()
@@ -83,10 +92,12 @@ impl Statement {
         }
     }
 
-    /// Returns whether the statement is about `object`, which is `schema.name`, or about its database.
+    /// Returns whether the statement is about `object`, which is `schema.name`, or about its database. One that cannot be
+    /// read may be about any object.
     pub fn concerns(&self, object: &str) -> bool {
         let schema = object.split_once('.').map_or(object, |(schema, _)| schema);
-        self.object.as_ref().is_some_and(|own| own.eq_ignore_ascii_case(object) || own == schema)
+        self.verb == UNKNOWN_VERB
+            || self.object.as_ref().is_some_and(|own| own.eq_ignore_ascii_case(object) || own == schema)
     }
 }
 
@@ -118,6 +129,7 @@ mod tests {
             ("CREATE USER kim IDENTIFIED BY 'secret'", Some("CREATE USER")),
             ("GRANT CREATE VIEW ON a.* TO kim", Some("GRANT")),
             ("INSERT INTO visits VALUES ('a table')", Some("INSERT shop.visits")),
+            ("sql-1", Some("a statement")),
             ("FLUSH PRIVILEGES", None),
             ("", None),
         ] {

@@ -3,11 +3,12 @@
 use galera_rca_model::cluster::history::Reason;
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage;
+use galera_rca_text::quote::node_argument;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::fault::{Basis, Fault, Remedy};
-use super::state::{ClusterState, Condition, LastService, Node};
+use super::state::{ClusterState, Condition, LastService, Node, Position};
 use super::steps::{Steps, list};
 use super::{Action, NodeRole, Plan, Precondition, Step};
 
@@ -65,6 +66,68 @@ pub fn success_check(state: &ClusterState, at_fault: &[String], is_cause_confirm
 /// A choice between two sets of data comes first, because any other advice could destroy one of them. The fix for the
 /// fault's cause follows, and then the step that brings a node or the cluster back.
 pub fn first_fix(state: &ClusterState, plan: Option<&Plan>, fault: Option<&Fault>) -> Option<FirstFix> {
+    let planned = plan.map_or(&[][..], |plan| &plan.steps);
+    let mut fix = choose_fix(state, plan, fault)?;
+    if fault.is_none_or(|fault| fault.is_failure) {
+        let recovers_positions = planned.iter().any(|step| step.action == Action::RecoverPosition);
+        let notes = [
+            describe_highest_seqno(state).filter(|_| recovers_positions),
+            outline_quorum(state, planned),
+            warn_of_stale_flag(state, planned),
+        ];
+        fix.text.extend(notes.into_iter().flatten().map(|note| format!(" {note}")));
+    }
+    Some(fix)
+}
+
+/// Says how service returns if the running members lack quorum, and a node that is down would restore it.
+fn outline_quorum(state: &ClusterState, planned: &[Step]) -> Option<String> {
+    let in_condition = |condition| state.nodes.iter().filter(move |node| node.condition == condition);
+    let has_other_way =
+        planned.iter().any(|step| matches!(step.action, Action::Bootstrap | Action::Decide | Action::ForcePrimary));
+    if has_other_way
+        || in_condition(Condition::NonPrimary).next().is_none()
+        || state.nodes.iter().any(|node| node.condition.is_member())
+    {
+        return None;
+    }
+    let is_started =
+        |node: &&Node| planned.iter().any(|step| step.action == Action::Start && step.nodes.contains(&node.name));
+    let failed = in_condition(Condition::Down).chain(in_condition(Condition::Unreachable)).filter(is_started);
+    // A node that was shut down cleanly has given up its vote.
+    let absent =
+        Vec::from_iter(failed.filter(|node| !matches!(node.position, Position::Saved(_))).map(|node| &node.name));
+    let first = node_argument(absent.first()?);
+    Some(format!(
+        "Quorum returns with {}. If that is not possible, `galera-rca runbook --without {first}` restores it safely.",
+        list(&absent)
+    ))
+}
+
+/// Warns of a stopped node that `galera_new_cluster` would accept, although another node is running or has newer data.
+fn warn_of_stale_flag(state: &ClusterState, planned: &[Step]) -> Option<String> {
+    let is_bootstrapped =
+        |node: &Node| planned.iter().any(|step| step.action == Action::Bootstrap && step.nodes.contains(&node.name));
+    let is_overtaken = |node: &Node| {
+        let mut others = state.nodes.iter().filter(|other| other.name != node.name);
+        others.any(|other| {
+            other.condition == Condition::Member
+                || other.seqno().zip(node.seqno()).is_some_and(|(other, own)| other > own)
+        })
+    };
+    let mut flagged = state.nodes.iter().filter(|node| node.is_marked_safe && node.condition == Condition::Down);
+    let node = flagged.find(|node| node.unique.is_none() && is_overtaken(node) && !is_bootstrapped(node))?;
+    Some(format!("Do not bootstrap {}: it is behind, although it has safe_to_bootstrap: 1.", node.name))
+}
+
+/// Says which node the positions favor so far.
+fn describe_highest_seqno(state: &ClusterState) -> Option<String> {
+    let known =
+        state.nodes.iter().filter_map(|node| Some((node.position.seqno().filter(|seqno| *seqno > 0)?, &node.name)));
+    known.max().map(|(seqno, name)| format!("So far, {name} has the highest known seqno, {seqno}."))
+}
+
+fn choose_fix(state: &ClusterState, plan: Option<&Plan>, fault: Option<&Fault>) -> Option<FirstFix> {
     let planned = plan.map_or(&[][..], |plan| &plan.steps);
     if let Some(choice) = planned.last().filter(|step| step.action == Action::Decide && !step.summary.is_empty()) {
         let corrected = outline_corrections(planned, &choice.summary).filter(|_| !state.is_comparison);
@@ -153,11 +216,6 @@ fn first_repair(state: &ClusterState, plan: &Plan, fault: Option<&Fault>) -> Opt
         && state.nodes.iter().any(|node| node.condition == Condition::Member)
     {
         fix.text.push_str(" Do not bootstrap it, because the cluster is running.");
-    }
-    let known =
-        state.nodes.iter().filter_map(|node| Some((node.position.seqno().filter(|seqno| *seqno > 0)?, &node.name)));
-    if let Some((seqno, name)) = known.max().filter(|_| step.action == RecoverPosition) {
-        fix.text = format!("{} So far, {name} has the highest known seqno, {seqno}.", fix.text);
     }
     if step.action == Bootstrap {
         fix.text = format!(

@@ -6,6 +6,7 @@ use galera_rca_document::Effect;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_node::configuration::ServerSetting;
 use galera_rca_node::configuration::load::FileLine;
+use galera_rca_node::layout::NODE_DIR_SUFFIX;
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{CaptureType, RemedyKind, Severity};
 use galera_rca_rules::tables::{StartupOutcome, config_check};
@@ -62,6 +63,14 @@ pub struct CitedFileLine {
     /// Line number, starting at 1.
     pub line: u64,
     pub text: String,
+}
+
+impl CitedFileLine {
+    /// Returns the path that the file has on its node, without the archive and the node directory of a collection.
+    pub(crate) fn path_on_node(&self) -> &str {
+        let start = self.input.find(&format!("{NODE_DIR_SUFFIX}/")).map_or(0, |start| start + NODE_DIR_SUFFIX.len());
+        &self.input[start..]
+    }
 }
 
 impl CheckFinding {

@@ -75,7 +75,9 @@ impl FindingText for CheckText {
 impl Placeholders for CheckFinding {
     fn get(&self, name: &str, _: Option<LogId>) -> Option<(String, CaptureType)> {
         let node = || (name == "node").then(|| (self.node.to_string(), CaptureType::Node));
-        self.values.get(name).cloned().or_else(node)
+        let cited = self.evidence.first().filter(|_| name == "option_file");
+        let file = || cited.map(|line| (line.path_on_node().to_owned(), CaptureType::Path));
+        self.values.get(name).cloned().or_else(node).or_else(file)
     }
 
     fn render_text(&self, text: &str) -> String {

@@ -145,6 +145,8 @@ pub(crate) struct CatalogDifferences {
     /// The names of the databases, tables and stored programs, as `schema` or `schema.name`.
     pub objects: Vec<String>,
     pub has_other_accounts: bool,
+    /// The lines that describe the differences, such as `password of app@%: version 1`.
+    pub details: Vec<String>,
     /// Whether everything could be compared, so that an object which is not listed is equal.
     pub is_complete: bool,
 }
@@ -156,13 +158,11 @@ pub(crate) fn differences_between(first: &Catalog, second: &Catalog) -> CatalogD
     let mut reading = Reading::new([first, second].into_iter().enumerate().map(node).collect(), &options);
     definitions::compare_tables(&mut reading);
     definitions::compare_programs(&mut reading);
-    let objects = Vec::from_iter(reading.findings.drain(..).map(|finding| finding.object));
+    let objects = Vec::from_iter(reading.findings.iter().map(|finding| finding.object.clone()));
     accounts::compare(&mut reading);
-    CatalogDifferences {
-        objects,
-        has_other_accounts: !reading.findings.is_empty(),
-        is_complete: reading.gaps.is_empty(),
-    }
+    let (has_other_accounts, is_complete) = (reading.findings.len() > objects.len(), reading.gaps.is_empty());
+    let details = reading.findings.into_iter().flat_map(|finding| finding.evidence).map(|line| line.text).collect();
+    CatalogDifferences { objects, has_other_accounts, details, is_complete }
 }
 
 /// Returns the servers that answered, each once, although several addresses may lead to it.

@@ -35,9 +35,6 @@ const SKIPPED_ROW_RULE: &str = "row-change-skipped";
 const FOLLOW_UP_ERRORS: [u32; 15] =
     [1007, 1008, 1049, 1050, 1051, 1054, 1060, 1061, 1062, 1091, 1133, 1141, 1146, 1305, 1396];
 
-/// Stands for an account whose definition differs, because its name is not needed.
-const SOME_ACCOUNT: &str = "an account";
-
 /// Limits the candidates, so that a person can look at each.
 const MAX_CANDIDATES: usize = 3;
 
@@ -65,8 +62,8 @@ struct Trace<'a> {
     /// An applier has skipped a row change.
     has_skipped_rows: bool,
     proof: Proof,
-    /// An object in which the catalogs differ although no statement failed.
-    differing_object: Option<String>,
+    /// How the catalogs differ although no statement failed. Empty if they do not.
+    silent_differences: Vec<String>,
     /// The settings that are linked to the error.
     causes: Vec<Difference>,
     /// The other settings that tell the sides apart, most likely first.
@@ -176,7 +173,7 @@ impl<'a> Trace<'a> {
             errors: Vec::new(),
             has_skipped_rows: open.iter().any(|finding| finding.rule == SKIPPED_ROW_RULE),
             proof: Proof::Unknown,
-            differing_object: None,
+            silent_differences: Vec::new(),
             causes: Vec::new(),
             candidates: Vec::new(),
             are_settings_known: false,
@@ -247,7 +244,7 @@ impl<'a> Trace<'a> {
         }
     }
 
-    /// Finds an object that a setting has made differ without any error. Returns `None` if there is none.
+    /// Finds the sides whose catalogs and settings both differ, although no statement failed. Returns `None` if there are none.
     fn find_differing_definition(&mut self, differences: &[Difference], sources: &Sources<'_>) -> Option<()> {
         let members =
             Vec::from_iter(sources.nodes.iter().filter(|node| node.running.is_some_and(|own| own.is_replicating())));
@@ -256,11 +253,12 @@ impl<'a> Trace<'a> {
                 members.iter().partition(|node| difference.wrong_nodes().contains(&node.name));
             let Some((first, second)) = odd.first().zip(others.first()) else { continue };
             let found = differences_between(first.running?, second.running?);
-            let account = found.has_other_accounts.then(|| SOME_ACCOUNT.to_owned());
-            let Some(object) = found.objects.into_iter().next().or(account) else { continue };
+            if found.objects.is_empty() && !found.has_other_accounts {
+                continue;
+            }
             let names = |nodes: &[&NodeSettings<'_>]| Vec::from_iter(nodes.iter().map(|node| node.name.to_owned()));
             (self.failing, self.succeeding) = (names(&odd), names(&others));
-            (self.proof, self.differing_object) = (Proof::Differs, Some(object));
+            (self.proof, self.silent_differences) = (Proof::Differs, found.details);
             return Some(());
         }
         None
@@ -305,13 +303,16 @@ impl<'a> Trace<'a> {
             let others = Vec::from_iter(self.causes.extract_if(.., |cause| !is_named(cause)));
             self.candidates.splice(0..0, others);
         }
-        if self.differing_object.is_some() {
+        if !self.silent_differences.is_empty() {
             self.candidates.retain(may_change_definitions);
         }
         let mut texts = Vec::from_iter(self.errors.iter().map(|(_, message)| message.to_lowercase()));
         texts.extend(self.statement().map(|statement| statement.to_string().to_lowercase()));
+        texts.extend(self.silent_differences.iter().map(|detail| detail.to_lowercase()));
         let shared_words = |name: &str| {
-            name.split('_').filter(|word| word.len() > 3 && texts.iter().any(|text| text.contains(word))).count()
+            name.split('_')
+                .filter(|word| word.len() > 3 && texts.iter().any(|text| text.contains(word.trim_end_matches('s'))))
+                .count()
         };
         self.candidates.sort_by_key(|candidate| (Reverse(shared_words(&candidate.name)), candidate.spec.is_none()));
         self.candidates.truncate(MAX_CANDIDATES);
@@ -327,7 +328,7 @@ impl<'a> Trace<'a> {
     /// Returns the settings that the plan corrects: the causes, or else the candidates if the same statement had different
     /// results on nodes that were equal before.
     fn blamed(&self) -> &[Difference] {
-        let points_to_setting = self.differing_object.is_some()
+        let points_to_setting = !self.silent_differences.is_empty()
             || (self.statement().is_some() && !self.change.as_ref().is_some_and(is_follow_up));
         if self.causes.is_empty() && points_to_setting { &self.candidates } else { &self.causes }
     }

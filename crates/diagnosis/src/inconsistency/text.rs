@@ -14,7 +14,7 @@ use galera_rca_rules::tables::{SettingEffect, settings};
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
-use super::{Proof, SETTING_CHECK, SOME_ACCOUNT, Sources, Trace, is_follow_up, table_of};
+use super::{Proof, SETTING_CHECK, Sources, Trace, is_follow_up, table_of};
 use crate::check::{self, CheckFinding};
 use crate::diagnose::commands::checks::build_checks;
 use crate::diagnose::matching::finding::{Finding, FindingText, ObservedFault};
@@ -73,17 +73,8 @@ pub(super) fn explain<'a>(trace: &Trace<'_>, root: Option<Finding<'a>>, sources:
         remedy(RemedyKind::Prevention, step)
     }));
     let has_origin = trace.change.is_some() || !blamed.is_empty();
-    let origin = has_origin.then(|| InconsistencyOrigin {
-        events,
-        objects: trace
-            .statement()
-            .and_then(|statement| statement.object.clone())
-            .into_iter()
-            .chain(trace.differing_object.clone().filter(|object| object != SOME_ACCOUNT))
-            .collect(),
-        data: data_statement(trace),
-        difference: difference(trace),
-    });
+    let origin =
+        has_origin.then(|| InconsistencyOrigin { events, data: data_statement(trace), difference: difference(trace) });
     let sentences = sentences.iter().map(|sentence| sanitize(sentence)).collect();
     let text =
         TracedText { base: finding.text, sentences, checks, remedies, is_setting_blamed: !blamed.is_empty(), origin };
@@ -191,9 +182,11 @@ fn describe_origin(
     };
     sentences.extend(events.iter().filter(is_new).map(|event| event.sentence(end)));
     let table = trace.vote.as_ref().and_then(table_of);
-    match (&trace.differing_object, table) {
-        (Some(object), _) => sentences.push(format!("The definition of {object} differs.")),
-        (None, Some(table)) if replaces_text => sentences.push(format!("A write to {table} then caused a vote.")),
+    match table {
+        _ if !trace.silent_differences.is_empty() => {
+            sentences.push("The collected definitions or accounts differ.".to_owned())
+        }
+        Some(table) if replaces_text => sentences.push(format!("A write to {table} then caused a vote.")),
         _ if trace.has_skipped_rows && replaces_text => {
             sentences.push("An applier has skipped such a change.".to_owned())
         }

@@ -20,6 +20,11 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
     if document.verdict != Verdict::Failure || document.describes_past() || document.range_end.is_some() || is_down {
         return None;
     }
+    if let Some(survivor) = unseen_survivor_of_two(document) {
+        return Some(format!(
+            "Clients probably cannot write: {survivor} has only one of two votes, and its log is missing."
+        ));
+    }
     // A node can be Synced while its clients are blocked or get errors.
     if document.diagnoses.iter().any(|diagnosis| diagnosis.effect == Some(Effect::ClientsFailing))
         || document.incidents.iter().flat_map(|incident| &incident.blocked_commits).any(|period| period.to.is_none())
@@ -54,4 +59,12 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
         _ => "",
     };
     Some(format!("Clients {can} write on {names}{risk}."))
+}
+
+/// Returns the node of a two-node cluster that is known only from the log of the other one, if that one has died.
+fn unseen_survivor_of_two(document: &Document) -> Option<&str> {
+    let [first, second] = &document.now[..] else { return None };
+    let (dead, survivor) = if first.own_log { (first, second) } else { (second, first) };
+    let has_died = dead.own_log && matches!(dead.state, OperationalState::Killed | OperationalState::Crashed);
+    (has_died && !survivor.own_log && survivor.displayed_state() == OperationalState::Synced).then_some(&survivor.node)
 }

@@ -76,8 +76,12 @@ impl<'a> ClusterModel<'a> {
             let state = node.interval_at(at).map(|interval| interval.state);
             matches!(state, None | Some(OperationalState::Joining | OperationalState::NonPrimary))
         };
+        // A member announces its own departure, so no log of its own is needed to show that.
+        let has_left = |node: &NodeHistory<'_>| {
+            node.interval_at(at).is_some_and(|interval| interval.state == OperationalState::Disconnected)
+        };
         !peers.is_empty()
-            && peers.iter().all(|node| node.log.is_some() && !is_listening(node))
+            && peers.iter().all(|node| (node.log.is_some() || has_left(node)) && !is_listening(node))
             && !self.may_have_running_peer(line)
     }
 

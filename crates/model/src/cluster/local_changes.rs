@@ -79,13 +79,13 @@ impl<'a> ClusterModel<'a> {
     /// Returns the changes of the main cluster in which its nodes still differ, oldest first. A statement that failed on
     /// every node is not among them.
     pub fn local_changes(&self) -> Vec<LocalChange<'a>> {
-        let mut by_subject: BTreeMap<&str, Vec<Sighting<'a>>> = BTreeMap::new();
+        let mut by_subject: BTreeMap<(&str, &str), Vec<Sighting<'a>>> = BTreeMap::new();
         for (id, log) in logs_with_ids(self.logs).filter(|(_, log)| log.cluster == ClusterId::MAIN) {
             for timed in log.event_log.local_changes.iter() {
-                let (Event::StatementSkipped { query: subject, .. } | Event::TablespaceImported { table: subject }) =
-                    &timed.event
-                else {
-                    continue;
+                let subject = match &timed.event {
+                    Event::StatementSkipped { database, query, .. } => (database.as_str(), query.as_str()),
+                    Event::TablespaceImported { table } => ("", table.as_str()),
+                    _ => continue,
                 };
                 let line = Moment::new(self.logs, id, timed.position());
                 let sighting = line.at.map(|at| Sighting { node: log.name(), line, at, event: &timed.event });
@@ -101,11 +101,7 @@ impl<'a> ClusterModel<'a> {
             let has_serving = sightings.iter().any(|sighting| self.was_serving(sighting));
             sightings.retain(|sighting| !has_serving || self.was_serving(sighting));
             sightings.sort_by_key(|sighting| sighting.at);
-            let are_one_change = |earlier: &Sighting<'_>, later: &Sighting<'_>| match later.event {
-                Event::TablespaceImported { .. } => later.at - earlier.at <= SAME_IMPORT_WINDOW,
-                _ => later.at - earlier.at <= SAME_STATEMENT_WINDOW,
-            };
-            changes.extend(sightings.chunk_by(are_one_change).filter_map(|group| self.local_change(group, &ssts)));
+            changes.extend(group_by_execution(sightings).iter().filter_map(|group| self.local_change(group, &ssts)));
         }
         changes.sort_by_key(|change| (change.line.at, change.line.log, change.line.position.line));
         changes
@@ -192,6 +188,24 @@ impl<'a> ClusterModel<'a> {
             && !has_dropped_lines
             && version.is_none_or(|version| version >= ORIGIN_LOGS_ERRORS_SINCE)
     }
+}
+
+/// Groups the sightings of one statement or table, which are in time order, by the execution that they report. Each node
+/// logs an execution once, so its line belongs to the nearest execution that lacks one of that node.
+fn group_by_execution(sightings: Vec<Sighting<'_>>) -> Vec<Vec<Sighting<'_>>> {
+    let mut groups: Vec<Vec<Sighting<'_>>> = Vec::new();
+    for sighting in sightings {
+        let is_import = matches!(sighting.event, Event::TablespaceImported { .. });
+        let window = if is_import { SAME_IMPORT_WINDOW } else { SAME_STATEMENT_WINDOW };
+        let is_open = |group: &&mut Vec<Sighting<'_>>| {
+            sighting.at - group[0].at <= window && group.iter().all(|other| other.node != sighting.node)
+        };
+        match groups.iter_mut().filter(is_open).min_by_key(|group| sighting.at - group[0].at) {
+            Some(group) => group.push(sighting),
+            None => groups.push(vec![sighting]),
+        }
+    }
+    groups
 }
 
 /// Returns whether a node served clients at some time within the second that begins at `at`.

@@ -3,7 +3,9 @@
 use galera_rca_diagnosis::stall::sample::NodeSample;
 use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
+use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::sensitive::{NameKind, secret_kind};
+use galera_rca_model::statement::Statement;
 use galera_rca_node::activity::Activity;
 use galera_rca_node::activity::extract::ActivityRedactor;
 use galera_rca_node::activity::host;
@@ -26,6 +28,25 @@ impl Redactor {
                 self.learn_from_file(text);
             }
         }
+        // A filter that is set on the command line is in no option file.
+        for fact in inputs.node_files.catalogs.iter().flat_map(|(_, catalog)| catalog.of_kind("setting")) {
+            self.learn_from_variable(&fact.name, &fact.value);
+        }
+        // A statement is replaced as a whole, but a diagnosis names its object.
+        for timed in inputs.logs.iter().flat_map(|log| log.event_log.local_changes.iter()) {
+            let object = match &timed.event {
+                Event::StatementSkipped { query, database, .. } => {
+                    Statement::parse(query, database).and_then(|own| own.object)
+                }
+                Event::TablespaceImported { table } => Some(table.to_string()),
+                _ => None,
+            };
+            for (name, kind) in
+                object.iter().flat_map(|object| object.split('.')).zip([NameKind::Schema, NameKind::Table])
+            {
+                self.add_name(kind, name);
+            }
+        }
         for status in &inputs.node_files.statuses {
             self.add_path(&status.input);
             self.learn_from_file(status.text.as_bytes());
@@ -43,20 +64,6 @@ impl Redactor {
     pub fn add_explicit_files(&mut self, inputs: &ScannedInputs, document: &Document) {
         for option in inputs.node_files.configurations.iter().flat_map(|files| &files.configuration.options) {
             self.learn_from_variable(&option.name, option.value.as_deref().unwrap_or_default());
-        }
-        for object in document
-            .diagnoses
-            .iter()
-            .filter_map(|diagnosis| diagnosis.origin.as_ref())
-            .flat_map(|origin| &origin.objects)
-        {
-            for (name, kind) in object.split('.').zip([NameKind::Schema, NameKind::Table]) {
-                self.add_name(kind, name);
-            }
-        }
-        // A filter that is set on the command line is in no option file.
-        for fact in inputs.node_files.catalogs.iter().flat_map(|(_, catalog)| catalog.of_kind("setting")) {
-            self.learn_from_variable(&fact.name, &fact.value);
         }
         let saved = inputs.node_files.state_files.iter().map(|state_file| (&state_file.path, &state_file.node_name));
         for (path, node) in document.inputs.iter().map(|input| (&input.name, &input.node)).chain(saved) {

@@ -240,6 +240,7 @@ end_episode() {
         retry 30 is_whole "$node"
         query "$node" 'SET GLOBAL read_only = OFF'
     done
+    ! can reset_settings || reset_settings
 }
 
 # start_server NODE: starts a server without waiting for it, as a person would.

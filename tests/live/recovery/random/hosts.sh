@@ -65,23 +65,29 @@ workload=$(dirname "${BASH_SOURCE[0]}")/workload.sql
 # change_settings NODE: restarts a node with one setting that matters and three that do not. Consecutive seeds get
 # consecutive settings.
 change_settings() {
-    local matter harmless previous
+    local matter harmless
     # The filter is an option and not a variable, so the server does not list it.
     mapfile -t matter < <(awk -F '\t' '$1 == "differs" { print $2 " = " $3 }' "$screened_settings"; echo 'binlog_ignore_db = second')
     harmless=$(awk -F '\t' -v seed="$seed" 'BEGIN { srand(seed) } $1 == "harmless" { print rand(), $2 " = " $3 }' "$screened_settings" |
         sort | cut -d ' ' -f 2- | grep -v "^${matter[seed % ${#matter[@]}]%% *} " | head -n 3)
-    for previous in $nodes; do
-        [ "$previous" != "$1" ] && has_option "$previous" harmless || continue
-        set_option "$previous" harmless
-        restart_server "$previous"
-        retry 120 is_whole "$previous"
-    done
     echo "${matter[seed % ${#matter[@]}]%% *}" >$lab/setting
     trace "${matter[seed % ${#matter[@]}]}; harmless: ${harmless//$'\n'/, }"
     set_option "$1" setting "${matter[seed % ${#matter[@]}]}"
     set_option "$1" harmless "$harmless"
     restart_server "$1"
     retry 120 is_whole "$1"
+}
+
+# Restarts the nodes that still run with the settings of an earlier episode.
+reset_settings() {
+    local node
+    for node in $nodes; do
+        has_option "$node" harmless || continue
+        set_option "$node" harmless
+        restart_server "$node"
+        retry 120 is_whole "$node"
+    done
+    rm -f $lab/setting
 }
 
 # run_workload FIRST SECOND: runs the workload on two nodes, each in a new database. A node may be voted out meanwhile.
