@@ -149,3 +149,38 @@ fn chart_gives_the_second_primary_component_its_own_color() {
     assert_eq!(Vec::from_iter(has_second), [false, true, false]);
     assert!(page.contains("lost seqno") && page.matches("class=\"picture\"").count() == 1);
 }
+
+#[test]
+fn server_that_does_not_answer_is_not_writable_when_no_peer_could_report_it() {
+    let screen = first_screen("last-member-is-frozen");
+    assert_in_order(&screen, &["db3: unreachable", "Clients cannot write", "FIX"]);
+    assert!(output_of(&["runbook"], "last-member-is-frozen").contains("kill -CONT"));
+}
+
+#[test]
+fn starting_unit_outdates_a_log_that_ends_in_service() {
+    let screen = first_screen("start-after-power-cut-is-not-logged");
+    assert_in_order(&screen, &["The cluster is down", "db4: joining", "Clients cannot write"]);
+    assert!(!screen.contains("may still be running"), "{screen}");
+}
+
+#[test]
+fn fix_starts_a_node_only_after_all_of_its_repairs() {
+    let screen = first_screen("two-typos-and-a-bootstrap-flag");
+    assert_in_order(&screen, &["FIX", "max_conections", "Remove --wsrep-new-cluster", "gcache.sise", "Then start db1"]);
+    assert_eq!(screen.matches("Then start").count(), 1, "{screen}");
+}
+
+#[test]
+fn fix_warns_of_a_stale_flag_beside_a_running_cluster() {
+    let screen = first_screen("typo-on-a-node-marked-safe");
+    assert_in_order(&screen, &["FIX", "gcache.sise", "Do not bootstrap db1", "safe_to_bootstrap: 1"]);
+}
+
+#[test]
+fn difference_without_an_error_names_the_object_and_its_repair() {
+    let screen = first_screen("definitions-differ-without-an-error");
+    assert_in_order(&screen, &["mysql56_temporal_format=OFF", "first.plain", "FIX", "galera-rca compare"]);
+    let plan = output_of(&["runbook"], "definitions-differ-without-an-error");
+    assert!(!plan.contains("deadlock_search_depth_long"), "{plan}");
+}

@@ -282,7 +282,13 @@ fn the_safety_check_enforces_each_rule() {
 
 #[test]
 fn a_masked_unit_is_unmasked_before_the_start() {
-    let unit = Some(UnitState { name: "mariadb".to_owned(), is_active: false, is_enabled: false, is_masked: true });
+    let unit = Some(UnitState {
+        name: "mariadb".to_owned(),
+        is_active: false,
+        is_starting: false,
+        is_enabled: false,
+        is_masked: true,
+    });
     let nodes = vec![node("db1", Condition::Member), Node { unit, ..node("db2", Condition::Down) }];
     let state = ClusterState { nodes, ..ClusterState::default() };
     let steps = plan(&state, &Repairs::none(&state)).expect("a plan").steps;

@@ -8,6 +8,7 @@ use galera_rca_log::parse::version::Series;
 use galera_rca_node::configuration::address::{ClusterAddress, HostAndPort, is_wildcard};
 use galera_rca_node::configuration::table::{OptionKind, OptionTable, tables_for};
 use galera_rca_node::configuration::{Configuration, ProviderOptionSet, ServerSetting, ServerSettings};
+use galera_rca_node::layout::NODE_DIR_SUFFIX;
 
 /// The parsed settings of one node. This is the input of the configuration checks.
 #[derive(Clone, Debug, Default)]
@@ -27,6 +28,24 @@ pub struct NodeConfig {
     pub is_local: bool,
     /// Required files and programs that are missing on the node's host. Empty if the node is not local.
     pub missing_files: BTreeSet<String>,
+}
+
+/// A line of an input file that proves a finding.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CitedFileLine {
+    /// Name of the input file.
+    pub input: String,
+    /// Line number, starting at 1.
+    pub line: u64,
+    pub text: String,
+}
+
+impl CitedFileLine {
+    /// Returns the path that the file has on its node, without the archive and the node directory of a collection.
+    pub(crate) fn path_on_node(&self) -> &str {
+        let start = self.input.find(&format!("{NODE_DIR_SUFFIX}/")).map_or(0, |start| start + NODE_DIR_SUFFIX.len());
+        &self.input[start..]
+    }
 }
 
 /// The format name under which option files appear in the document's list of inputs.

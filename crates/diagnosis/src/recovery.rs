@@ -6,7 +6,7 @@ use galera_rca_plan::fault::{Basis, Check, Fault, Refutation, Remedy, Requiremen
 use galera_rca_plan::state::Node;
 use galera_rca_plan::{ClusterState, FirstFix, NodeRole, Plan, Repairs, first_fix, plan, success_check};
 use galera_rca_rules::schema::{RemedyKind, Risk, Role, RunOn, Severity, StepTarget};
-use galera_rca_rules::tables::procedures;
+use galera_rca_rules::tables::{config_check, procedures};
 
 /// Limits the diagnoses that get a FIX of their own, because each takes time in proportion to the number of nodes.
 const MAX_DIAGNOSES_WITH_FIX: usize = 20;
@@ -109,8 +109,10 @@ pub fn repairs(diagnoses: &[Diagnosis], observed: &ClusterState) -> Repairs {
     for diagnosis in selected {
         let mut fault = to_fault(diagnosis, observed);
         // The fix of a symptom is a guess at its cause, which would only distract from a known one.
-        let is_symptom =
-            diagnosis.role == Some(Role::Symptom) || (diagnosis.source == Source::Status && diagnosis.role.is_none());
+        let is_observed_effect = diagnosis.source == Source::Status
+            && diagnosis.role.is_none()
+            && !config_check(&diagnosis.rule).is_some_and(|check| check.is_root_cause);
+        let is_symptom = diagnosis.role == Some(Role::Symptom) || is_observed_effect;
         if has_cause && is_symptom && diagnosis.rank > 1 {
             fault.remedies.retain(|remedy| {
                 !matches!(remedy.kind, RemedyKind::Fix | RemedyKind::Alternative) || remedy.then.is_some()

@@ -12,7 +12,7 @@ use galera_rca_rules::tables::value::parse_size;
 use galera_rca_rules::tables::{EqualSetting, SettingClass, SettingEffect, settings};
 use galera_rca_text::prose::format_name_list;
 
-use crate::check::finding::CitedFileLine;
+use crate::node_config::CitedFileLine;
 use crate::node_config::NodeConfig;
 
 /// Precedes the name of a plugin library, which is compared like a setting.
@@ -311,6 +311,11 @@ impl Difference {
     /// Returns the nodes whose values must be changed.
     pub(crate) fn wrong_nodes(&self) -> Vec<&str> {
         self.wrong().into_iter().map(|value| value.node.as_str()).collect()
+    }
+
+    /// Returns whether an option file sets one of the wrong values.
+    pub(crate) fn is_in_option_file(&self) -> bool {
+        self.wrong().iter().any(|value| value.file_line.is_some())
     }
 
     /// Returns the lines that show the values, those of the wrong ones first.

@@ -74,10 +74,19 @@ pub fn first_fix(state: &ClusterState, plan: Option<&Plan>, fault: Option<&Fault
             describe_highest_seqno(state).filter(|_| recovers_positions),
             outline_quorum(state, planned),
             warn_of_stale_flag(state, planned),
+            outline_comparison(fault, planned),
         ];
         fix.text.extend(notes.into_iter().flatten().map(|note| format!(" {note}")));
     }
     Some(fix)
+}
+
+/// Says how the nodes become equal again if the plan only removes the cause of their difference.
+fn outline_comparison(fault: Option<&Fault>, planned: &[Step]) -> Option<String> {
+    let has = |action| planned.iter().any(|step| step.action == action);
+    let is_left =
+        fault?.difference.is_some() && has(Action::Fix) && !has(Action::MoveDataAside) && !has(Action::Decide);
+    is_left.then(|| "That does not undo the difference: `galera-rca compare` then prints its repair.".to_owned())
 }
 
 /// Says how service returns if the running members lack quorum, and a node that is down would restore it.
@@ -131,7 +140,7 @@ fn choose_fix(state: &ClusterState, plan: Option<&Plan>, fault: Option<&Fault>) 
     let planned = plan.map_or(&[][..], |plan| &plan.steps);
     if let Some(choice) = planned.last().filter(|step| step.action == Action::Decide && !step.summary.is_empty()) {
         let corrected = outline_corrections(planned, &choice.summary).filter(|_| !state.is_comparison);
-        return corrected.or_else(|| Some(from_plan(choice, planned, fault)));
+        return corrected.or_else(|| Some(with_correction(from_plan(choice, planned, fault), fault)));
     }
     let rebuilt =
         Vec::from_iter(planned.iter().filter(|step| step.action == Action::MoveDataAside).flat_map(|step| &step.nodes));
@@ -166,6 +175,19 @@ fn choose_fix(state: &ClusterState, plan: Option<&Plan>, fault: Option<&Fault>) 
     let repair = plan.filter(|_| is_planned).and_then(|plan| first_repair(state, plan, fault));
     // Without a plan, any advice of the rule is better than none, unless it can lose data.
     repair.or_else(|| own_step(&|remedy| remedy.risk != Risk::DataLoss))
+}
+
+/// Adds the correction of an option file that `fault` needs to the choice between two sets of data, which ends a plan
+/// before its repairs.
+fn with_correction(mut choice: FirstFix, fault: Option<&Fault>) -> FirstFix {
+    let mut remedies = fault.iter().flat_map(|fault| &fault.remedies);
+    let correction = remedies.find(|remedy| remedy.kind == RemedyKind::Fix && !remedy.paste.is_empty());
+    if let Some(remedy) = correction.filter(|remedy| !remedy.nodes.is_empty() && choice.lines.is_empty()) {
+        let text = remedy.then.as_ref().map_or(&remedy.text, |then| &then.fix_text);
+        choice.text = format!("{} Meanwhile, on {}: {text}", choice.text, list(&remedy.nodes));
+        choice.lines.extend(remedy.paste.lines().map(str::to_owned));
+    }
+    choice
 }
 
 /// Describes the corrections of settings among the `planned` steps, followed by the sentence `then`. Returns `None` if
@@ -217,6 +239,11 @@ fn first_repair(state: &ClusterState, plan: &Plan, fault: Option<&Fault>) -> Opt
     {
         fix.text.push_str(" Do not bootstrap it, because the cluster is running.");
     }
+    if step.action == RecoverPosition
+        && let Some(stops) = outline_stops(state, step, &plan.steps)
+    {
+        fix.text = format!("{stops} {}", fix.text);
+    }
     if step.action == Bootstrap {
         fix.text = format!(
             "{} The recovery plan has {} steps.",
@@ -227,19 +254,25 @@ fn first_repair(state: &ClusterState, plan: &Plan, fault: Option<&Fault>) -> Opt
     Some(fix)
 }
 
-/// Describes the bootstrap among the `planned` steps, with the stops that must precede it and the starts that follow.
-fn outline_bootstrap(state: &ClusterState, bootstrap: &Step, planned: &[Step]) -> String {
+/// Names the running servers that the `planned` steps stop before `step`.
+fn outline_stops(state: &ClusterState, step: &Step, planned: &[Step]) -> Option<String> {
     let is_running = |name: &&String| {
         let mut members = state.nodes.iter().chain(&state.arbitrators);
         members.any(|node| node.name == **name && !matches!(node.condition, Condition::Down | Condition::Unreachable))
     };
+    let earlier = planned.iter().take_while(|other| !std::ptr::eq(*other, step));
+    let stopped = earlier.filter(|other| other.action == Action::Stop).flat_map(|other| &other.nodes);
+    let running = Vec::from_iter(stopped.filter(is_running));
+    (!running.is_empty()).then(|| format!("First stop {}.", list(&running)))
+}
+
+/// Describes the bootstrap among the `planned` steps, with the stops that must precede it and the starts that follow.
+fn outline_bootstrap(state: &ClusterState, bootstrap: &Step, planned: &[Step]) -> String {
     let nodes_of = |steps: &[Step], action| {
         Vec::from_iter(steps.iter().filter(|step| step.action == action).flat_map(|step| step.nodes.clone()))
     };
     let place = planned.iter().position(|step| std::ptr::eq(step, bootstrap)).unwrap_or_default();
-    let stopped = nodes_of(&planned[..place], Action::Stop);
-    let running = Vec::from_iter(stopped.iter().filter(is_running));
-    let mut sentences = Vec::from_iter((!running.is_empty()).then(|| format!("First stop {}.", list(&running))));
+    let mut sentences = Vec::from_iter(outline_stops(state, bootstrap, planned));
     sentences.push(describe(bootstrap, false).text);
     let (mut started, rebuilt) = (nodes_of(&planned[place..], Action::Start), nodes_of(planned, Action::MoveDataAside));
     started.retain(|name| !rebuilt.contains(name));
@@ -344,7 +377,9 @@ fn outline_rest(planned: &[Step], fault: Option<&Fault>, shown: &Step) -> Option
     let is_other_repair = |step: &&Step| {
         step.action == Action::Fix && step.text != shown.text && !own_texts.iter().any(|text| step.text.contains(*text))
     };
-    let mut sentences = Vec::from_iter(planned.iter().filter(is_other_repair).map(describe_briefly));
+    // A later step only undoes what the bootstrap needed.
+    let before_bootstrap = planned.iter().take_while(|step| step.action != Action::Bootstrap);
+    let mut sentences = Vec::from_iter(before_bootstrap.filter(is_other_repair).map(describe_briefly));
     sentences.dedup();
     sentences.truncate(MAX_OTHER_REPAIRS);
 
@@ -362,12 +397,12 @@ fn outline_rest(planned: &[Step], fault: Option<&Fault>, shown: &Step) -> Option
         (Some(bootstrap), ..) => Some(format!("bootstrap the cluster from {}", bootstrap.on)),
         (_, Some(_), _) => Some("restore the primary component".to_owned()),
         (.., Some(_)) => Some("find the node to bootstrap".to_owned()),
-        // Every node that is down must be started, including the repaired one.
-        _ if started.is_empty() || shown.nodes.is_empty() => None,
+        // Every node that is down must be started, including the repaired one, and only after all repairs.
+        _ if (started.is_empty() && sentences.is_empty()) || shown.nodes.is_empty() => None,
         _ => {
             let mut starts = planned.iter().filter(|step| step.action == Action::Start).flat_map(|step| &step.nodes);
             started.extend(starts.find(|node| shown.nodes.contains(node) && shown.action == Action::Fix));
-            Some(format!("start {}", list(&started)))
+            (!started.is_empty()).then(|| format!("start {}", list(&started)))
         }
     };
     let rebuild = (!rebuilt.is_empty()).then(|| format!("rebuild {} by SST", list(&rebuilt)));

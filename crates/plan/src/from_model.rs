@@ -217,7 +217,12 @@ impl NodeReader<'_> {
             node.runs = self.model.server_runs(id);
             node.unit = history.live.unit.map(|(unit, _)| unit.clone());
             node.position = self.position(history, log, candidate);
-            node.is_marked_safe = candidate.is_some_and(|candidate| candidate.marked_safe == Some(true));
+            node.is_marked_safe = match candidate {
+                Some(candidate) => candidate.marked_safe == Some(true),
+                None => {
+                    self.model.saved_positions().iter().any(|saved| saved.node == history.name && saved.is_marked_safe)
+                }
+            };
             node.has_partial_log = self.model.begins_after_departure(history)
                 || self
                     .data_history(history)

@@ -1,12 +1,12 @@
 //! The result of a failed configuration check, with builder methods for its evidence, placeholder values and fix.
 
+use crate::node_config::CitedFileLine;
 use std::collections::BTreeMap;
 
 use galera_rca_document::Effect;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_node::configuration::ServerSetting;
 use galera_rca_node::configuration::load::FileLine;
-use galera_rca_node::layout::NODE_DIR_SUFFIX;
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{CaptureType, RemedyKind, Severity};
 use galera_rca_rules::tables::{StartupOutcome, config_check};
@@ -53,24 +53,6 @@ pub struct ProviderOptionChange {
     pub value: Option<String>,
     /// Whether the change can be applied as is. If not, it is an example whose path or size the user must choose.
     pub is_exact: bool,
-}
-
-/// A line of an input file that proves a finding.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CitedFileLine {
-    /// Name of the input file.
-    pub input: String,
-    /// Line number, starting at 1.
-    pub line: u64,
-    pub text: String,
-}
-
-impl CitedFileLine {
-    /// Returns the path that the file has on its node, without the archive and the node directory of a collection.
-    pub(crate) fn path_on_node(&self) -> &str {
-        let start = self.input.find(&format!("{NODE_DIR_SUFFIX}/")).map_or(0, |start| start + NODE_DIR_SUFFIX.len());
-        &self.input[start..]
-    }
 }
 
 impl CheckFinding {

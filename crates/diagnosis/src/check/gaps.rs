@@ -55,12 +55,14 @@ impl CollectionGap {
         self.text.contains(NO_SERVER_PROCESS) || self.text.contains(SERVER_STOPPED)
     }
 
-    /// Returns the observation that the node's server is not running or not listening, if that is why it was not queried.
+    /// Returns the observation that the node's server is not running, listening or answering, if that is why it was not queried.
     pub fn observation(&self) -> Option<LiveObservation> {
         let fact = if self.is_server_stopped() {
             LiveFact::NotRunning
         } else if self.text.strip_prefix(NO_STATUS_PREFIX).is_some_and(|error| error.starts_with(CONNECTION_ERROR)) {
             LiveFact::NotListening
+        } else if self.has_greeting_timed_out() {
+            LiveFact::NotAnswering
         } else {
             return None;
         };
@@ -68,11 +70,14 @@ impl CollectionGap {
         Some(LiveObservation { node: self.node.clone(), fact, citation: Some(citation) })
     }
 
-    /// Returns a finding if the node's server did not greet the client, and its peers have lost it. A server that is
-    /// starting does not greet clients either.
+    fn has_greeting_timed_out(&self) -> bool {
+        self.text.starts_with(NO_STATUS_PREFIX) && self.text.ends_with(GREETING_TIMEOUT)
+    }
+
+    /// Returns a finding if the node's server did not greet the client, and no peer is in contact with it. A server that
+    /// is starting does not greet clients either.
     pub(crate) fn frozen_server(&self, model: &ClusterModel<'_>) -> Option<CheckFinding> {
-        let has_timed_out = self.text.starts_with(NO_STATUS_PREFIX) && self.text.ends_with(GREETING_TIMEOUT);
-        let node = model.nodes().find(|node| has_timed_out && node.name == self.node)?;
+        let node = model.nodes().find(|node| self.has_greeting_timed_out() && node.name == self.node)?;
         let finding = CheckFinding::new("server-frozen", &self.node).with_evidence(&self.input, self.line, &self.text);
         (node.present_state() == Some(OperationalState::Unreachable)).then_some(finding)
     }

@@ -67,6 +67,7 @@ pub fn unit_observation(node: &str, input: &str, text: &str) -> Option<LiveObser
         let unit = UnitState {
             name: value("Id").to_owned(),
             is_active: !matches!(value("ActiveState"), "inactive" | "failed" | ""),
+            is_starting: value("ActiveState") == "activating",
             is_enabled: value("UnitFileState").starts_with("enabled"),
             is_masked: load_state == "masked" || value("UnitFileState").starts_with("masked"),
         };

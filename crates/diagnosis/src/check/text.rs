@@ -9,10 +9,11 @@ use galera_rca_rules::placeholder::{TemplateSegment, parse_template};
 use galera_rca_rules::schema::{self, CaptureType, Role, RunOn, Severity};
 use galera_rca_rules::tables::{ConfigCheck, config_check};
 
-use super::finding::{CheckFinding, CitedFileLine};
+use super::finding::CheckFinding;
 use crate::diagnose::commands::checks::{CommandTarget, Placeholders, TargetNode};
 use crate::diagnose::matching::finding::{Finding, FindingText, ObservedFault, Scope};
 use crate::diagnose::text::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
+use crate::node_config::CitedFileLine;
 use galera_rca_text::fill::{self, PlaceholderLookup};
 
 impl CheckFinding {

@@ -15,7 +15,8 @@ use galera_rca_node::certificate::{Certificate, presented_chain, read_certificat
 use galera_rca_node::configuration::load::FileLine;
 use galera_rca_rules::schema::CaptureType;
 
-use super::finding::{CheckFinding, CitedFileLine};
+use super::finding::CheckFinding;
+use crate::node_config::CitedFileLine;
 
 /// What a donor verifies in the joiner's certificate before it sends an SST.
 #[derive(Clone, Debug, PartialEq, Eq)]

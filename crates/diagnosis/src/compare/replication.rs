@@ -12,7 +12,7 @@ use super::finding::{
     Blame, Citation, Finding, Gap, Node, Reading, check_access, describe_values, object_names, objects,
 };
 use super::sql::{client_command, identifier, qualified};
-use crate::check::finding::CitedFileLine;
+use crate::node_config::CitedFileLine;
 use crate::settings::{self, NodeSettings};
 
 /// Finds the nodes that do not replicate their writes, or are outside the primary component.

@@ -62,8 +62,8 @@ struct Trace<'a> {
     /// An applier has skipped a row change.
     has_skipped_rows: bool,
     proof: Proof,
-    /// How the catalogs differ although no statement failed. Empty if they do not.
-    silent_differences: Vec<String>,
+    /// How the catalogs differ, if they do although no statement failed.
+    silent_differences: Option<CatalogDifferences>,
     /// The settings that are linked to the error.
     causes: Vec<Difference>,
     /// The other settings that tell the sides apart, most likely first.
@@ -173,7 +173,7 @@ impl<'a> Trace<'a> {
             errors: Vec::new(),
             has_skipped_rows: open.iter().any(|finding| finding.rule == SKIPPED_ROW_RULE),
             proof: Proof::Unknown,
-            silent_differences: Vec::new(),
+            silent_differences: None,
             causes: Vec::new(),
             candidates: Vec::new(),
             are_settings_known: false,
@@ -258,7 +258,7 @@ impl<'a> Trace<'a> {
             }
             let names = |nodes: &[&NodeSettings<'_>]| Vec::from_iter(nodes.iter().map(|node| node.name.to_owned()));
             (self.failing, self.succeeding) = (names(&odd), names(&others));
-            (self.proof, self.silent_differences) = (Proof::Differs, found.details);
+            (self.proof, self.silent_differences) = (Proof::Differs, Some(found));
             return Some(());
         }
         None
@@ -303,12 +303,24 @@ impl<'a> Trace<'a> {
             let others = Vec::from_iter(self.causes.extract_if(.., |cause| !is_named(cause)));
             self.candidates.splice(0..0, others);
         }
-        if !self.silent_differences.is_empty() {
+        // Some variables follow another one, as alter_algorithm follows old_alter_table. Only the one in the file can be removed.
+        let entry = |difference: &Difference| difference.spec.map(|spec| &spec.names);
+        let in_files = Vec::from_iter(self.causes.iter().filter(|cause| cause.is_in_option_file()).map(entry));
+        self.causes
+            .retain(|cause| cause.is_in_option_file() || cause.spec.is_none() || !in_files.contains(&entry(cause)));
+        if self.silent_differences.is_some() {
             self.candidates.retain(may_change_definitions);
+            // A setting that is known to change definitions is more likely than one about which nothing is known.
+            let is_known = |candidate: &Difference| candidate.effect() == Some(SettingEffect::Definitions);
+            if self.candidates.iter().any(is_known) {
+                self.candidates.retain(is_known);
+            }
         }
         let mut texts = Vec::from_iter(self.errors.iter().map(|(_, message)| message.to_lowercase()));
         texts.extend(self.statement().map(|statement| statement.to_string().to_lowercase()));
-        texts.extend(self.silent_differences.iter().map(|detail| detail.to_lowercase()));
+        texts.extend(
+            self.silent_differences.iter().flat_map(|found| &found.details).map(|detail| detail.to_lowercase()),
+        );
         let shared_words = |name: &str| {
             name.split('_')
                 .filter(|word| word.len() > 3 && texts.iter().any(|text| text.contains(word.trim_end_matches('s'))))
@@ -328,7 +340,7 @@ impl<'a> Trace<'a> {
     /// Returns the settings that the plan corrects: the causes, or else the candidates if the same statement had different
     /// results on nodes that were equal before.
     fn blamed(&self) -> &[Difference] {
-        let points_to_setting = !self.silent_differences.is_empty()
+        let points_to_setting = self.silent_differences.is_some()
             || (self.statement().is_some() && !self.change.as_ref().is_some_and(is_follow_up));
         if self.causes.is_empty() && points_to_setting { &self.candidates } else { &self.causes }
     }

@@ -182,10 +182,12 @@ fn describe_origin(
     };
     sentences.extend(events.iter().filter(is_new).map(|event| event.sentence(end)));
     let table = trace.vote.as_ref().and_then(table_of);
+    sentences.extend(trace.silent_differences.as_ref().map(|found| match &found.objects[..] {
+        [] => "The collected accounts differ.".to_owned(),
+        [only] => format!("The definition of {only} differs."),
+        [first, others @ ..] => format!("The definitions of {first} and {} more differ.", others.len()),
+    }));
     match table {
-        _ if !trace.silent_differences.is_empty() => {
-            sentences.push("The collected definitions or accounts differ.".to_owned())
-        }
         Some(table) if replaces_text => sentences.push(format!("A write to {table} then caused a vote.")),
         _ if trace.has_skipped_rows && replaces_text => {
             sentences.push("An applier has skipped such a change.".to_owned())

@@ -44,6 +44,8 @@ pub enum LiveFact {
     NotRunning,
     /// Nothing listens on the server's socket. Any server process on the host may belong to another instance.
     NotListening,
+    /// The server's socket accepted a connection, but the server did not greet the client.
+    NotAnswering,
     /// The description of the server's container or pod, taken just before its log was read.
     Container(Box<Container>),
     /// The state of the server's systemd unit. A server can also be started without its unit, so this does not show
@@ -106,6 +108,9 @@ pub struct UnitState {
     pub name: String,
     /// The unit is active, or is being started or stopped.
     pub is_active: bool,
+    /// The unit is being started, so its server has not yet reported that it is ready.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_starting: bool,
     /// The unit starts at boot.
     pub is_enabled: bool,
     /// The unit cannot be started until it is unmasked.
@@ -184,11 +189,15 @@ impl StatusReport {
 impl<'a> ClusterModel<'a> {
     /// Adds observations of hosts and servers. A node that no log mentions becomes a node of the first cluster.
     pub fn observe(&mut self, observations: &'a [LiveObservation]) {
-        // What a closed socket means depends on the state of the unit, so it is applied last.
-        let (closed_sockets, others): (Vec<_>, Vec<_>) =
-            observations.iter().partition(|observation| matches!(observation.fact, LiveFact::NotListening));
-        for observation in others.into_iter().chain(closed_sockets) {
+        // What a failed query means depends on the unit and on the other nodes, so it is applied last.
+        let (failed_queries, others): (Vec<_>, Vec<_>) = observations
+            .iter()
+            .partition(|observation| matches!(observation.fact, LiveFact::NotListening | LiveFact::NotAnswering));
+        for observation in others.into_iter().chain(failed_queries) {
             let name = observation.node.as_str();
+            if matches!(observation.fact, LiveFact::NotAnswering) && self.would_peers_notice(name) {
+                continue;
+            }
             let key = self.nodes.keys().copied().find(|(_, known)| *known == name);
             let key = key.unwrap_or((ClusterId::MAIN, self.display_name(ClusterId::MAIN, name)));
             let mut node = match self.nodes.remove(&key) {
@@ -203,6 +212,11 @@ impl<'a> ClusterModel<'a> {
                 LiveFact::Status(status) => self.observe_status(&mut node, observation, status),
                 LiveFact::NotRunning => self.observe_absence(&mut node, observation),
                 LiveFact::NotListening => self.observe_closed_socket(&mut node),
+                LiveFact::NotAnswering => {
+                    if node.current().is_some_and(|current| current.state.is_available()) {
+                        self.push_live_state(&mut node, OperationalState::Unreachable);
+                    }
+                }
                 LiveFact::Container(container) => {
                     node.live.container = Some(container);
                     if container.is_stopped() {
@@ -270,11 +284,18 @@ impl<'a> ClusterModel<'a> {
         }
     }
 
+    /// Returns whether another member is running, and would have dropped the node `name` if its server were frozen.
+    fn would_peers_notice(&self, name: &str) -> bool {
+        let is_member = |node: &NodeHistory<'_>| node.live.status().is_some_and(|status| status.state.is_available());
+        self.nodes().any(is_member) || self.confirmed_by_peers().iter().any(|(_, confirmed)| *confirmed == name)
+    }
+
     /// Records a start that the log does not show, if the node's unit is active. A server that the log shows in service
-    /// may only use another socket.
+    /// may only use another socket, unless its unit is still starting.
     fn observe_closed_socket(&self, node: &mut NodeHistory<'a>) {
-        let is_unit_active = node.live.unit.is_some_and(|(unit, _)| unit.is_active);
-        if is_unit_active && node.log.is_some() && node.current().is_some_and(|current| current.state.has_ended()) {
+        let Some(((unit, _), logged)) = node.live.unit.zip(node.current().map(|current| current.state)) else { return };
+        let is_new_start = logged.has_ended() || (unit.is_starting && logged.is_available());
+        if unit.is_active && node.log.is_some() && is_new_start {
             self.push_live_state(node, OperationalState::Joining);
         }
     }

@@ -101,7 +101,8 @@ impl<'a> ClusterModel<'a> {
             let has_serving = sightings.iter().any(|sighting| self.was_serving(sighting));
             sightings.retain(|sighting| !has_serving || self.was_serving(sighting));
             sightings.sort_by_key(|sighting| sighting.at);
-            changes.extend(group_by_execution(sightings).iter().filter_map(|group| self.local_change(group, &ssts)));
+            let executions = group_by_execution(sightings, &ssts);
+            changes.extend(executions.iter().filter_map(|group| self.local_change(group, &ssts)));
         }
         changes.sort_by_key(|change| (change.line.at, change.line.log, change.line.position.line));
         changes
@@ -192,13 +193,17 @@ impl<'a> ClusterModel<'a> {
 
 /// Groups the sightings of one statement or table, which are in time order, by the execution that they report. Each node
 /// logs an execution once, so its line belongs to the nearest execution that lacks one of that node.
-fn group_by_execution(sightings: Vec<Sighting<'_>>) -> Vec<Vec<Sighting<'_>>> {
+fn group_by_execution<'a>(sightings: Vec<Sighting<'a>>, ssts: &[Sst<'_>]) -> Vec<Vec<Sighting<'a>>> {
     let mut groups: Vec<Vec<Sighting<'_>>> = Vec::new();
     for sighting in sightings {
         let is_import = matches!(sighting.event, Event::TablespaceImported { .. });
         let window = if is_import { SAME_IMPORT_WINDOW } else { SAME_STATEMENT_WINDOW };
         let is_open = |group: &&mut Vec<Sighting<'_>>| {
-            sighting.at - group[0].at <= window && group.iter().all(|other| other.node != sighting.node)
+            // A node that is still running a statement stalls the cluster, so nobody rebuilds another node meanwhile.
+            let is_between = |sst: &Sst<'_>| sst.line.at.is_some_and(|at| group[0].at < at && at < sighting.at);
+            sighting.at - group[0].at <= window
+                && group.iter().all(|other| other.node != sighting.node)
+                && (is_import || !ssts.iter().any(is_between))
         };
         match groups.iter_mut().filter(is_open).min_by_key(|group| sighting.at - group[0].at) {
             Some(group) => group.push(sighting),

@@ -269,9 +269,13 @@ fn state_from_logs(model: &ClusterModel<'_>, own_logs: &[LogId]) -> NodeEvidence
     let is_silent = own_logs.last().is_some_and(|&id| model.silent_end(id).is_some());
     let waiting =
         last_process.filter(|process| !is_silent && process.is_running() && process.availability.awaits_first_primary);
+    let was_seen_stopped = own_logs.iter().filter_map(|&id| model.node_of_log(id)).any(|own| own.live.is_not_running());
+    if was_seen_stopped {
+        node.stopped.get_or_insert_with(|| "no server was running when the evidence was collected".to_owned());
+    }
     NodeEvidence {
         waiting_since: waiting.and_then(|process| Some(process.started.as_ref()?.time?.utc_or_local())),
-        was_seen_stopped: own_logs.iter().filter_map(|&id| model.node_of_log(id)).any(|own| own.live.is_not_running()),
+        was_seen_stopped,
         may_be_running: node.stopped.is_none(),
         shut_down_cleanly: position.left_cleanly,
         has_failed_start: position.has_failed_start,

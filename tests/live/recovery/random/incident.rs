@@ -259,7 +259,9 @@ impl<'a> Incident<'a> {
         operator.note(&format!("\nThe truth: {truth}"));
         let truth = serde_json::from_str(&truth).map_err(|error| format!("{error}: {truth}"))?;
         let round = Round { evidence: operator.save(&archive)?, options: operator.options.clone(), truth };
-        let is_whole = round.truth.is_whole() && !round.truth.rows_differ;
+        // Definitions can differ without a trace in the evidence. They count once a plan has asked whose data to keep.
+        let awaits_rebuild = round.truth.objects_differ && operator.options.contains("--keep");
+        let is_whole = round.truth.is_whole() && !round.truth.rows_differ && !awaits_rebuild;
         self.episode.rounds.push(round);
         Ok(is_whole)
     }
