@@ -83,3 +83,22 @@ fn an_ignored_error_outlasts_time_and_restarts() {
     let diagnosis = diagnose(&lines, 100_000, "schema-drift-ddl-error");
     assert!(diagnosis.is_object() && diagnosis["in_service_since"].is_null(), "{diagnosis:#}");
 }
+
+/// Returns the state of each node of an incident, as `name=state`.
+fn node_states(name: &str) -> Vec<String> {
+    let document = analyze(&[incident(name)]);
+    let nodes = document["now"].as_array().expect("a list").iter();
+    nodes.map(|node| format!("{}={}", node["node"], node["state"]).replace('"', "")).collect()
+}
+
+#[test]
+fn coordinator_is_not_blamed_for_the_failures_that_it_repeats() {
+    let states = node_states("pacemaker-coordinator-repeats-a-failure");
+    assert!(states.iter().any(|state| state == "db2=synced" || state == "db2=unknown"), "{states:?}");
+}
+
+#[test]
+fn position_recovery_of_the_agent_shows_that_the_server_has_died() {
+    let states = node_states("pacemaker-waits-for-a-lost-host");
+    assert_eq!(states[..2], ["db1=killed", "db2=killed"]);
+}

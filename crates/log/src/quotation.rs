@@ -63,7 +63,7 @@ enum End {
 }
 
 /// The text that precedes each kind of quotation, and where that quotation ends.
-const MARKERS: [(&str, End); 15] = [
+const MARKERS: [(&str, End); 17] = [
     // Our own JSON output, which reaches the journal when `follow` runs as a service.
     ("\"schema\":\"galera-rca/", End::WholeLine),
     // The server passes its own arguments to the SST script (`sql/wsrep_sst.cc`).
@@ -83,6 +83,10 @@ const MARKERS: [(&str, End); 15] = [
     ("Duplicate entry '", End::Last("' for key ")),
     (" for user '", End::First("'@'")),
     (" to db: '", End::Last("' host: '")),
+    // Pacemaker's coordinator repeats the old failures of all nodes at every transition, and each node logs them again as
+    // changes of the cluster's state. The agent's own line is in the log of the node that failed.
+    (") was recorded for ", End::WholeLine),
+    (" @exit-reason=", End::WholeLine),
     // The audit system logs the arguments of each program that it watches.
     ("EXECVE argc=", End::WholeLine),
 ];

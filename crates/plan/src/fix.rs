@@ -358,10 +358,11 @@ fn from_remedy(state: &ClusterState, fault: &Fault, remedy: &Remedy, planned: &[
         step.on.clear();
     }
     let mut fix = describe(&step, has_one_command);
-    let is_own_start =
-        |other: &Step| other.action == Action::Start && other.nodes.iter().any(|node| remedy.nodes.contains(node));
+    let can_rejoin =
+        |node: &Node| remedy.nodes.contains(&node.name) && node.condition == Condition::Down && node.unique.is_none();
+    let has_member = state.nodes.iter().any(|node| node.condition.is_member());
     let is_start_implied = remedy.kind == RemedyKind::Fix && remedy.then.is_none() && !has_later_steps;
-    if is_start_implied && planned.iter().any(is_own_start) {
+    if is_start_implied && has_member && state.nodes.iter().any(can_rejoin) {
         fix.text.push_str(" Then start the node.");
     }
     fix.text.extend(restoration.map(|sentence| format!(" {sentence}")));
@@ -375,7 +376,9 @@ fn outline_rest(planned: &[Step], fault: Option<&Fault>, shown: &Step) -> Option
     let own_texts =
         Vec::from_iter(own_remedies.map(|remedy| remedy.then.as_ref().map_or(&remedy.text, |then| &then.fix_text)));
     let is_other_repair = |step: &&Step| {
-        step.action == Action::Fix && step.text != shown.text && !own_texts.iter().any(|text| step.text.contains(*text))
+        // Other stages have steps that only undo a precaution, such as the suspension of an operator.
+        let is_repair = step.action == Action::Fix && step.stage != RunbookStage::Rejoin;
+        is_repair && step.text != shown.text && !own_texts.iter().any(|text| step.text.contains(*text))
     };
     // A later step only undoes what the bootstrap needed.
     let before_bootstrap = planned.iter().take_while(|step| step.action != Action::Bootstrap);
