@@ -4,6 +4,8 @@
   scripts/bench_follow.py                  latency, memory and CPU, in about ten minutes
   scripts/bench_follow.py LOG [LOG ...]    also catching up with these logs, e.g. a generated one of 200 MB
   scripts/bench_follow.py --samples 50     fewer samples of each latency (default 200)
+  scripts/bench_follow.py --against OLD    only the CPU time of one new line, alternately with another binary;
+                                           needs an idle machine, because `follow` throttles itself by elapsed time
 
 Latency is the time from the server writing the decisive line to the diagnosis appearing on standard output. Each sample
 is a new run on a real incident from samples/. The log initially ends shortly before the decisive line, and the
@@ -39,6 +41,13 @@ MAX_PAUSE_SECONDS = 0.004
 # The benchmark fails if no diagnosis appears within this time.
 TIMEOUT_SECONDS = 20
 IDLE_SECONDS = 20
+# `follow` repeats its analysis once more when a log has been quiet for five seconds.
+IDLE_AFTER_SECONDS = 6
+# The message, the number of lines and the seconds between them. The pauses are too long for `follow` to be throttled.
+UPDATES = {
+    "a harmless line": ("9 [Warning] Aborted connection 9 to db: 'shop' user: 'app' host: 'web1' (Got an error reading communication packets)", 20, 2),
+    "any other line": ("0 [Note] WSREP: Member 1.0 (node2) desyncs itself from group", 3, 10),
+}
 WITHOUT_NOTIFICATIONS = [
     *("unshare", "--user", "--map-root-user", "sh", "-c"),
     *('echo 0 > /proc/sys/user/max_inotify_instances && exec "$@"', "sh"),
@@ -90,11 +99,13 @@ def history(node):
 
 
 @contextlib.contextmanager
-def running_follower(binary, logs, wrapper=()):
+def running_follower(binary, logs, wrapper=(), expects_output=False):
     """Starts `follow`, and yields the process once it has read the existing lines."""
     command = [*wrapper, binary, "follow", "--from", "start", "--format", "ndjson", *logs]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
     try:
+        # On a busy machine, a pause in its CPU time does not show that the first analysis is done.
+        is_readable(process, TIMEOUT_SECONDS * 3 if expects_output else 0)
         used = -1.0
         while cpu_seconds(process) - used > 0.005:
             used = cpu_seconds(process)
@@ -124,6 +135,13 @@ def peak_mib(process):
     return int(re.search(r"VmHWM:\s+(\d+)", pathlib.Path("/proc", str(process.pid), "status").read_text())[1]) / 1024
 
 
+def reported_rules(event):
+    """Returns the rules that an event reports as open."""
+    if event["type"] not in ("opened", "updated"):
+        return []
+    return [event["rule"], *(diagnosis["rule"] for diagnosis in event.get("diagnoses", []))]
+
+
 def measure_latency(binary, logs, before, rule, lines, wrapper):
     """Returns the seconds from writing the last line until its diagnosis is printed."""
     logs[0].write_bytes(before + b"".join(lines[:-LIVE_LINES]))
@@ -137,7 +155,7 @@ def measure_latency(binary, logs, before, rule, lines, wrapper):
             text += os.read(process.stdout.fileno(), 1 << 16)
             now = time.perf_counter()
             *events, text = text.split(b"\n")
-            if any(event.get("rule") == rule and event["type"] != "resolved" for event in map(json.loads, events)):
+            if any(rule in reported_rules(event) for event in map(json.loads, events)):
                 return now - written
     raise SystemExit(f"{rule} was not reported within {TIMEOUT_SECONDS} s")
 
@@ -181,6 +199,30 @@ def measure_idle(binary, logs):
         print(f"idle, three nodes: {1000 * used:.0f} ms of CPU in {IDLE_SECONDS} s, {100 * used / IDLE_SECONDS:.2f} %; peak {peak_mib(process):.1f} MiB")
 
 
+def cpu_per_line(binary, directory, message, count, pause):
+    """Returns the CPU seconds for one of several equal lines, which are appended after a long history."""
+    logs = [directory / f"{node}.log" for node in ("node1", "node2", "node3")]
+    for log in logs:
+        log.write_bytes(history(log.stem))
+    end = datetime.datetime.fromisoformat(logs[0].read_text().splitlines()[-1][:19].replace("  ", " 0"))
+    with running_follower(binary, logs, expects_output=True) as process, open(logs[0], "a", buffering=1) as server:
+        time.sleep(IDLE_AFTER_SECONDS)
+        before = cpu_seconds(process)
+        for number in range(1, count + 1):
+            print(end + datetime.timedelta(seconds=number * pause), message, file=server)
+            time.sleep(pause)
+        time.sleep(IDLE_AFTER_SECONDS)
+        return (cpu_seconds(process) - before) / count
+
+
+def compare_updates(binary, against, runs):
+    for label, update in UPDATES.items():
+        with tempfile.TemporaryDirectory() as name:
+            pairs = [[cpu_per_line(program, pathlib.Path(name), *update) for program in (binary, against)] for _ in range(runs)]
+        new, old = map(statistics.median, zip(*pairs))
+        print(f"{label}: {1000 * new:.1f} ms of CPU against {1000 * old:.1f} ms, ratio {new / old:.2f}", flush=True)
+
+
 def measure_catch_up(binary, log, runs):
     def cpu_seconds_for(*arguments):
         before = sum(os.times()[2:4])
@@ -197,8 +239,12 @@ def main():
     parser.add_argument("--samples", type=int, default=200)
     parser.add_argument("--runs", type=int, default=5)
     parser.add_argument("logs", nargs="*")
+    parser.add_argument("--binary", help="measure this binary instead of a new release build")
+    parser.add_argument("--against", help="a binary of the same profile to compare with")
     options = parser.parse_args()
-    binary = build_release()
+    binary = options.binary or build_release()
+    if options.against:
+        return compare_updates(binary, options.against, options.runs)
     for log in options.logs:
         measure_catch_up(binary, log, options.runs)
     with tempfile.TemporaryDirectory() as name:

@@ -10,7 +10,7 @@ use galera_rca_diagnosis::check::NodeConfig;
 use galera_rca_host::probe::{journal, local_log};
 use galera_rca_input::{STDIN, with_rotated_files};
 use galera_rca_model::log::Log;
-use galera_rca_session::{JOURNAL, Session};
+use galera_rca_session::Session;
 
 use super::terminal::print_message;
 
@@ -26,7 +26,7 @@ pub(crate) fn is_nothing_piped() -> bool {
 /// Finds the local server's log and prints where it is. Returns its files, or an empty list after feeding the journal
 /// to `session`. Returns `None` if there is no log in either place.
 pub(crate) fn find(session: &mut Session<'_>) -> Option<Vec<PathBuf>> {
-    let logs = find_log_files();
+    let logs = announce(local_log::find_error_logs());
     // Even with `log_error` set, systemd and `galera_recovery` report a failed start only in the journal. With several
     // servers on the host, it is not known to which of them the journal belongs.
     let since = session.window().since;
@@ -61,25 +61,28 @@ pub(crate) fn configuration(logs: &[Log]) -> Option<NodeConfig> {
     names.all(|other| other == name).then(|| NodeConfig::new(Some(name), local_log::read_option_files(), None))
 }
 
-/// Returns the default inputs of `follow`: standard input if something is piped, or else the local server's log files
-/// or its journal. Fails if there are none.
+/// Returns the default inputs of `follow`: standard input if something is piped, or else the local server's log files. The
+/// list is empty if the server logs to the journal. Fails if there is no log in either place.
 pub(crate) fn default_follow_inputs() -> Result<Vec<PathBuf>> {
-    let files = if is_nothing_piped() { find_log_files() } else { vec![STDIN.into()] };
-    if files.is_empty() && journal::may_have_server_entries() {
-        print_message("following the server and SST messages in the journal");
-        return Ok(vec![JOURNAL.into()]);
-    }
+    let files = if is_nothing_piped() { announce(local_log::find_error_logs_to_follow()) } else { vec![STDIN.into()] };
     ensure!(
-        !files.is_empty(),
+        !files.is_empty() || journal::may_have_server_entries(),
         "no server error log found on this host; pass the log file or add it to the settings (see 'galera-rca config --help')\n\
          if the server logs to the journal, run: journalctl -fu mariadb -o json | galera-rca follow -"
     );
     Ok(files)
 }
 
-/// Returns the local server's log files, and prints how each was found.
-fn find_log_files() -> Vec<PathBuf> {
-    let announce =
+/// Returns the one of `files` that is the error log of this host's only server, if that server has a journal too.
+pub(crate) fn log_with_journal<'a>(mut files: impl Iterator<Item = &'a PathBuf>) -> Option<&'a PathBuf> {
+    let [log] = &local_log::find_error_logs_to_follow()[..] else { return None };
+    let resolve = |path: &PathBuf| path.canonicalize().unwrap_or_else(|_| path.clone());
+    files.find(|file| resolve(file) == resolve(&log.path)).filter(|_| journal::may_have_server_entries())
+}
+
+/// Prints how each log was found, and returns their paths.
+fn announce(logs: Vec<local_log::LocalErrorLog>) -> Vec<PathBuf> {
+    let print =
         |file: &local_log::LocalErrorLog| print_message(&format!("reading {}: {}", file.path.display(), file.origin));
-    local_log::find_error_logs().into_iter().inspect(announce).map(|file| file.path).collect()
+    logs.into_iter().inspect(print).map(|file| file.path).collect()
 }

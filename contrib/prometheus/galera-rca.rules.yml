@@ -1,30 +1,18 @@
 # Alert rules for the metrics of `galera-rca follow`; see docs/how-to/alerts.md.
 groups:
   # Omit this group if follow runs with --alertmanager, which sends the same alerts with the cause and evidence.
-  - name: galera-rca-diagnoses
+  - name: galera-rca-incidents
     rules:
-      - alert: GaleraDiagnosis
-        # The severity label comes from the diagnosis: warning, error or critical.
-        expr: galera_rca_diagnosis{severity!="info"}
-        annotations:
-          summary: "{{ $labels.node }}: {{ $labels.rule }} (confidence {{ $value | humanizePercentage }})"
-          description: "For the cause and the fix, run: galera-rca explain {{ $labels.rule }}"
-
-  - name: galera-rca-nodes
-    rules:
-      - alert: GaleraNodeNotPrimary
-        expr: galera_rca_node_primary == 0 and galera_rca_node_members > 0
-        for: 1m
+      - alert: GaleraIncident
+        # The labels do not change during an incident, and the range bridges a restart of follow, so it pages once.
+        # Warnings are left to the dashboard.
+        expr: max without (kind) (max_over_time(galera_rca_incident{kind="failure"}[150s]))
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.node }} has lost quorum and is rejecting queries"
-      - alert: GaleraNodeNotSynced
-        # Fires only if the node's own log has reported a state. A state transfer can take longer than 30 minutes.
-        expr: galera_rca_node_synced == 0 and galera_rca_node_seqno
-        for: 30m
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $labels.node }} has not been synced for 30 minutes"
+          summary: >-
+            {{ with printf "galera_rca_incident_info{id=%q}" $labels.id | query }}{{ with first . }}{{ .Labels.effect }}
+            on {{ .Labels.node }}: {{ .Labels.rule }}{{ end }}{{ else }}The incident has ended{{ end }}
+          description: "For the cause and the fix, run galera-rca on the node, or read the output of galera-rca follow."
 
   - name: galera-rca-follower
     rules:

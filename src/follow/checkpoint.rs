@@ -1,4 +1,4 @@
-//! The state file of `follow --state FILE`. It records read positions, alerts and undelivered events as JSON, so that a
+//! The state file of `follow --state FILE`. It records read positions, incidents and undelivered events as JSON, so that a
 //! restart neither repeats nor loses an event.
 
 use std::collections::BTreeMap;
@@ -8,7 +8,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::{Context, Result, bail, ensure};
 use chrono::NaiveDateTime;
-use galera_rca_diagnosis::follow::alerts::AlertTracker;
+use galera_rca_diagnosis::follow::tracker::IncidentTracker;
 use galera_rca_input::tail::Checkpoint;
 use galera_rca_model::state::OperationalState;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -38,14 +38,15 @@ pub(crate) struct FollowState {
     /// The Unix time at which the state file was last written; `None` on the first run.
     #[serde(skip)]
     pub saved_at: Option<Duration>,
-    /// The alerts reported so far.
-    pub alerts: AlertTracker,
+    /// The incidents reported so far. A file of version 0.4 has none, but its positions and its queues are still of use.
+    #[serde(default)]
+    pub incidents: IncidentTracker,
     pub progress: FollowProgress,
     /// Events not yet delivered to the sinks.
     pub outbox: Outbox,
 }
 
-/// What has been reported apart from alerts.
+/// What has been reported apart from incidents.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct FollowProgress {
     /// The last reported state of each node, by node name.
@@ -60,7 +61,7 @@ pub(crate) struct FollowProgress {
 }
 
 /// Reads the node states, skipping those with the names of an earlier version. Such a node has its state reported once
-/// more, whereas rejecting the file would lose the alerts and the undelivered events.
+/// more, whereas rejecting the file would lose the incidents and the undelivered events.
 fn known_states<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<String, OperationalState>, D::Error> {
     let saved = BTreeMap::<String, serde_json::Value>::deserialize(deserializer)?;
     Ok(saved.into_iter().filter_map(|(node, state)| Some((node, serde_json::from_value(state).ok()?))).collect())
@@ -119,7 +120,7 @@ impl FollowState {
             Err(error) if error.is_data() => "was written by another version",
             Err(_) => "is empty or truncated",
         };
-        let warning = format!("{} {reason}; starting over, so earlier alerts may be repeated", path.display());
+        let warning = format!("{} {reason}; starting over, so open incidents may be repeated", path.display());
         Ok((Self::default(), Some(warning)))
     }
 
@@ -127,11 +128,11 @@ impl FollowState {
     pub(crate) fn new(
         logs: Vec<Checkpoint>,
         reached: Vec<Checkpoint>,
-        alerts: AlertTracker,
+        incidents: IncidentTracker,
         progress: FollowProgress,
         outbox: Outbox,
     ) -> Self {
-        Self { schema: SCHEMA.to_owned(), logs, reached, alerts, progress, outbox, ..Self::default() }
+        Self { schema: SCHEMA.to_owned(), logs, reached, incidents, progress, outbox, ..Self::default() }
     }
 
     /// Writes the state atomically. Returns an error message, except for a write failure that was already reported.

@@ -6,8 +6,7 @@ use std::io::{self, IsTerminal, Write};
 
 use anyhow::Result;
 use clap::ValueEnum;
-use galera_rca_diagnosis::follow::alerts::Alert;
-use galera_rca_diagnosis::follow::event::FollowEvent;
+use galera_rca_diagnosis::follow::event::{FollowEvent, IncidentStatus};
 use galera_rca_diagnosis::follow::state::FollowedNode;
 use galera_rca_report::text::TextOptions;
 use galera_rca_report::{follow, json};
@@ -93,17 +92,17 @@ impl EventDispatcher {
     pub(crate) fn update_status(
         &mut self,
         states: &BTreeMap<String, FollowedNode>,
-        open_alerts: &[Alert],
+        open: &[&IncidentStatus],
         lines: u64,
         gaps: u64,
     ) {
         if let Some(board) = &mut self.status_board {
-            board.update(states, open_alerts, self.options);
+            board.update(states, open, self.options);
         }
         if self.metrics.is_enabled() {
             let health =
                 follow::FollowerHealth { lines, gaps, now: chrono::Utc::now().timestamp(), sinks: self.sinks.health() };
-            self.problems.extend(self.metrics.publish(follow::prometheus_metrics(states, open_alerts, &health)));
+            self.problems.extend(self.metrics.publish(follow::prometheus_metrics(states, open, &health)));
         }
     }
 
@@ -141,13 +140,13 @@ impl Default for StatusBoard {
 }
 
 impl StatusBoard {
-    fn update(&mut self, states: &BTreeMap<String, FollowedNode>, open_alerts: &[Alert], options: TextOptions) {
+    fn update(&mut self, states: &BTreeMap<String, FollowedNode>, open: &[&IncidentStatus], options: TextOptions) {
         for (name, state) in states.iter().filter(|(_, state)| state.own_log) {
             let bar = self.nodes.entry(name.clone()).or_insert_with(|| {
                 let style = ProgressStyle::with_template("{msg}").unwrap_or_else(|_| ProgressStyle::default_spinner());
                 self.bars.add(ProgressBar::no_length().with_style(style))
             });
-            bar.set_message(follow::status_line(name, state, open_alerts, options));
+            bar.set_message(follow::status_line(name, state, open, options));
         }
     }
 }

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use galera_rca_diagnosis::follow::event::FollowEvent;
+use galera_rca_diagnosis::follow::event::IncidentStatus;
 use galera_rca_diagnosis::follow::state::FollowedNode;
 use galera_rca_rules::schema::Severity;
 
 /// A condition that ends `follow`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ExitCondition {
-    /// A diagnosis from this rule opens, or becomes the cause of an open alert.
+    /// An open incident has a diagnosis from this rule.
     Rule(String),
-    /// An alert opens or is updated with at least this severity.
+    /// An open incident has at least this severity.
     Severity(Severity),
     /// All followed nodes are synced.
     Synced,
@@ -22,7 +22,6 @@ impl ExitCondition {
     pub(crate) fn parse(text: &str, is_rule: impl Fn(&str) -> bool) -> Option<Self> {
         match text {
             "synced" => Some(Self::Synced),
-            "info" => Some(Self::Severity(Severity::Info)),
             "warning" => Some(Self::Severity(Severity::Warning)),
             "error" => Some(Self::Severity(Severity::Error)),
             "critical" => Some(Self::Severity(Severity::Critical)),
@@ -30,12 +29,11 @@ impl ExitCondition {
         }
     }
 
-    /// Returns whether `event` satisfies a rule or severity condition.
-    pub(crate) fn is_met_by_event(&self, event: &FollowEvent) -> bool {
-        let (FollowEvent::Opened(alert) | FollowEvent::Updated(alert)) = event else { return false };
+    /// Returns whether an open incident satisfies a rule or severity condition.
+    pub(crate) fn is_met_by_incident(&self, incident: &IncidentStatus) -> bool {
         match self {
-            Self::Rule(rule) => alert.rule == *rule,
-            Self::Severity(minimum) => alert.severity >= *minimum,
+            Self::Rule(rule) => incident.rule == *rule || incident.diagnoses.iter().any(|open| open.rule == *rule),
+            Self::Severity(minimum) => incident.severity >= *minimum,
             Self::Synced => false,
         }
     }

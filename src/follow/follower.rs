@@ -1,4 +1,4 @@
-//! The work of one iteration of `follow`: reads new lines, repeats the analysis when it is due, updates the alerts and
+//! The work of one iteration of `follow`: reads new lines, repeats the analysis when it is due, updates the incidents and
 //! emits the changes as events.
 
 use std::collections::BTreeMap;
@@ -7,51 +7,53 @@ use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::Result;
 use chrono::{Local, NaiveDateTime, TimeDelta};
-use galera_rca_diagnosis::follow::alerts::{AlertInput, AlertTimeouts, AlertTracker};
 use galera_rca_diagnosis::follow::event::{
     FollowEvent, FollowSummary, InputNotice, NodeStateChange, SCHEMA, event_time,
 };
-use galera_rca_diagnosis::follow::state::{FollowedNode, FollowedNodes};
+use galera_rca_diagnosis::follow::state::FollowedNode;
+use galera_rca_diagnosis::follow::tracker::{IncidentTracker, TrackerInput};
+use galera_rca_document::InputCoverage;
 use galera_rca_document::outcome::ExitOutcome;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Document, InputCoverage};
 use galera_rca_host::probe::liveness;
 use galera_rca_log::parse::event::Event as LogEvent;
+use galera_rca_model::cluster::live::{LiveFact, LiveObservation};
+use galera_rca_model::log::Log;
 use galera_rca_model::state::OperationalState;
+use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
-use galera_rca_session::{ScannedInputs, Session};
+use galera_rca_session::{FollowAnalysis, ScannedInputs};
 
 use super::checkpoint::{FollowProgress, FollowState};
-use super::dispatcher::{EventDispatcher, FollowFormat};
+use super::dispatcher::EventDispatcher;
 use super::exit_condition::ExitCondition;
-use super::inputs::{FollowedLog, FollowedLogNotice};
+use super::inputs::{FollowedLogNotice, FollowedLogs};
+use super::schedule::{AnalysisSchedule, InputChange};
 use crate::polling::{BackgroundPoller, save_timestamped_snapshots};
 
-/// How often alerts are updated while no lines arrive, because they can resolve by time alone.
+/// How often the incidents are updated while no lines arrive, because they can open and resolve by time alone.
 const UPDATE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Each analysis postpones the next by this multiple of its duration, so that a busy log uses at most about a fifth of
-/// a CPU.
-const THROTTLE_FACTOR: u32 = 5;
-
-/// Up to this much idle time is credited against the throttle. The last lines of a failing server arrive in a rush and
-/// must be analyzed without delay.
-const MAX_IDLE_CREDIT: Duration = Duration::from_secs(1);
+/// Limits how long the first analysis waits for a pipe to pause.
+const MAX_FIRST_READ_TIME: Duration = Duration::from_secs(5);
 
 /// Limits how long events are suppressed while a pipe replays lines that an earlier run already analyzed.
 const MAX_REPLAY_TIME: Duration = Duration::from_secs(30);
 
-/// The followed logs, their latest analysis and the alerts derived from it.
+/// A pipe has delivered its old lines once it has paused for this long.
+const REPLAY_PAUSE: Duration = Duration::from_millis(300);
+
+/// The followed logs, their latest analysis and the incidents derived from it.
 pub(crate) struct LogFollower<'a> {
     table: &'a RuleTable,
-    session: Session<'a>,
-    pub logs: Vec<FollowedLog>,
-    pub alerts: AlertTracker,
+    inputs: FollowedLogs<'a>,
+    incidents: IncidentTracker,
     pub progress: FollowProgress,
     /// Whether an event was emitted since the state was last saved. The next run would repeat it.
     pub has_unsaved_events: bool,
     started: Instant,
-    pub timeouts: AlertTimeouts,
+    /// `--synced-period`.
+    stable_period: TimeDelta,
     pub exit_condition: Option<ExitCondition>,
     /// The ids of the rules whose diagnoses are discarded (`--ignore`).
     pub ignored_rules: Vec<String>,
@@ -59,16 +61,14 @@ pub(crate) struct LogFollower<'a> {
     /// With `--live`: the poller of the running nodes, and the directory in which snapshots are saved.
     pub polling: Option<(BackgroundPoller, PathBuf)>,
     /// The latest analysis, or `None` before the first one.
-    analysis: Option<(Document, ScannedInputs)>,
-    states: FollowedNodes,
+    analysis: Option<(FollowAnalysis, ScannedInputs)>,
+    schedule: AnalysisSchedule,
     log_writers: liveness::LogWriters,
+    /// The nodes whose server process the latest analysis knew to have exited.
+    exited_nodes: Vec<String>,
     clock: LogClock,
-    /// Whether the input has changed since the latest analysis.
-    is_stale: bool,
-    /// The earliest time for the next analysis; see [`THROTTLE_FACTOR`].
-    next_analysis: Instant,
-    /// When the alerts were last updated.
-    last_update: Instant,
+    /// When the incidents were last updated, or `None` before the first time.
+    last_update: Option<Instant>,
     is_exit_condition_met: bool,
     /// Whether this run is ending and the next one will resume from its state. Findings that wait for more lines are
     /// then left to that run.
@@ -87,7 +87,7 @@ struct LogClock {
 
 impl LogClock {
     fn observe(&mut self, timestamp: NaiveDateTime, written_at: Instant) {
-        if self.last.is_none_or(|(last, _)| timestamp > last) {
+        if self.last.is_none_or(|(last, _)| timestamp != last) {
             self.last = Some((timestamp, written_at));
         }
     }
@@ -103,32 +103,29 @@ impl<'a> LogFollower<'a> {
     /// Creates a follower without an exit condition, a poller or saved progress.
     pub(crate) fn new(
         table: &'a RuleTable,
-        session: Session<'a>,
-        logs: Vec<FollowedLog>,
-        alerts: AlertTracker,
-        timeouts: AlertTimeouts,
+        inputs: FollowedLogs<'a>,
+        incidents: IncidentTracker,
+        stable_period: TimeDelta,
         dispatcher: EventDispatcher,
     ) -> Self {
         Self {
             table,
-            session,
-            logs,
-            alerts,
+            inputs,
+            incidents,
             progress: FollowProgress::default(),
             has_unsaved_events: false,
             started: Instant::now(),
-            timeouts,
+            stable_period,
             exit_condition: None,
             ignored_rules: Vec::new(),
             polling: None,
             dispatcher,
             analysis: None,
-            states: FollowedNodes::new(),
+            schedule: AnalysisSchedule::new(Instant::now()),
             log_writers: liveness::LogWriters::default(),
+            exited_nodes: Vec::new(),
             clock: LogClock::default(),
-            is_stale: true,
-            next_analysis: Instant::now(),
-            last_update: Instant::now(),
+            last_update: None,
             is_exit_condition_met: false,
             will_resume: false,
             gap_count: 0,
@@ -140,154 +137,140 @@ impl<'a> LogFollower<'a> {
     /// # Errors
     /// Standard output cannot be written, or the servers cannot be polled.
     pub(crate) fn step(&mut self) -> Result<()> {
-        let now = Instant::now();
         let mut notices = Vec::new();
-        for log in &mut self.logs {
-            self.is_stale |= log.read(&mut self.session, now, &mut notices);
-            self.is_stale |= self.session.set_growing(&log.input, log.is_growing());
-        }
+        let mut change = self.inputs.read(self.schedule.is_stale(), &mut notices);
         self.emit_input_notices(notices)?;
         if let Some((poller, _)) = &self.polling
             && let Some(snapshots) = poller.recv_timeout(Duration::ZERO)?
         {
-            (self.session.node_files.statuses, self.is_stale) = (snapshots, true);
+            (self.inputs.session.node_files.statuses, change) = (snapshots, InputChange::Relevant);
         }
-        if Instant::now() < self.next_analysis || (!self.is_stale && self.last_update.elapsed() < UPDATE_INTERVAL) {
+        let is_update_due = self.last_update.is_none_or(|last| last.elapsed() >= UPDATE_INTERVAL);
+        if let Some((_, scanned)) = self.analysis.as_ref().filter(|_| is_update_due)
+            && self.log_writers.exited_nodes(&scanned.logs) != self.exited_nodes
+        {
+            change = InputChange::Relevant;
+        }
+        self.schedule.record_change(change, Instant::now());
+        if !self.inputs.flush_if_due() || self.is_reading_old_lines() {
             return Ok(());
         }
-        if std::mem::take(&mut self.is_stale) {
+        if self.schedule.due().is_some_and(|due| due <= Instant::now()) {
             self.analyze();
+        } else if self.schedule.is_stale() || !is_update_due {
+            return Ok(());
         }
-        self.update_alerts()
+        if self.is_replaying_known_lines() { Ok(()) } else { self.update_incidents() }
     }
 
-    /// Analyzes everything read so far, and schedules the earliest next analysis.
+    /// Analyzes everything read so far.
     fn analyze(&mut self) {
         let started = Instant::now();
         // Free the previous analysis first, to lower peak memory use.
         self.analysis = None;
-        let mut inputs = self.session.snapshot();
-        inputs.options.ignored_rules.clone_from(&self.ignored_rules);
-        let written_at = self.logs.iter().filter_map(|log| log.last_write).max().unwrap_or(started);
-        if let Some(last) = inputs.logs.iter().filter_map(galera_rca_model::log::Log::end_time).max() {
+        let mut scanned = self.inputs.session.snapshot();
+        scanned.options.ignored_rules.clone_from(&self.ignored_rules);
+        let written_at = self.inputs.logs.iter().filter_map(|log| log.last_write).max().unwrap_or(started);
+        if let Some(last) = scanned.logs.iter().filter_map(Log::end_time).max() {
             self.clock.observe(last, written_at);
         }
-        let (document, states) = inputs.document_and_nodes(self.table);
-        self.states = states;
-        self.analysis = Some((document, inputs));
-        let credit_start = started.checked_sub(MAX_IDLE_CREDIT).unwrap_or(started);
-        self.next_analysis = self.next_analysis.max(credit_start) + started.elapsed() * THROTTLE_FACTOR;
+        self.exited_nodes = self.log_writers.exited_nodes(&scanned.logs);
+        for node in self.exited_nodes.iter().cloned() {
+            scanned.node_files.observations.push(LiveObservation { node, fact: LiveFact::NotRunning, citation: None });
+        }
+        self.analysis = Some((scanned.follow_analysis(self.table, self.incidents.horizon()), scanned));
+        self.schedule.record_analysis(started, started.elapsed());
     }
 
-    /// Updates the alerts and node states from the latest analysis, and sends the resulting events to all consumers.
-    fn update_alerts(&mut self) -> Result<()> {
-        self.last_update = Instant::now();
-        let Some((document, inputs)) = &self.analysis else { return Ok(()) };
-        if self.is_replaying_old_lines() {
-            return Ok(());
-        }
+    /// Updates the incidents and node states from the latest analysis, and sends the resulting events to all consumers.
+    fn update_incidents(&mut self) -> Result<()> {
+        let is_first = self.last_update.replace(Instant::now()).is_none();
+        let Some((FollowAnalysis { document, states, incidents }, scanned)) = &self.analysis else { return Ok(()) };
         self.progress.until = self.read_position().or(self.progress.until);
-        let now = self.clock.now();
-        for name in self.log_writers.exited_nodes(&inputs.logs) {
-            self.states.entry(name).and_modify(|node| node.mark_exited(now));
-        }
-        let table = self.table;
-        let situation = AlertInput {
-            document,
-            logs: &inputs.logs,
-            states: &self.states,
-            now,
-            hold_seconds: &|rule| absence_wait_seconds(table, rule),
-            is_final: self.has_ended() && !self.will_resume,
+        let input = TrackerInput {
+            incidents,
+            inputs: &document.inputs,
+            states,
+            log_end: self.clock.last.map(|(time, _)| time),
+            now: self.clock.now(),
+            stable_period: self.stable_period,
+            // systemd ends `journalctl` when it stops the service, which is not the end of the log.
+            is_final: self.has_ended() && !self.will_resume && !self.inputs.has_journal(),
         };
-        let mut events: Vec<FollowEvent> =
-            node_state_changes(&self.progress.nodes, &self.states, event_time(now)).map(FollowEvent::State).collect();
-        let previous_stalls = self.open_stalls();
-        events.extend(
-            self.alerts
-                .update(&situation, self.timeouts)
-                .iter()
-                .map(|transition| FollowEvent::from_transition(transition, now)),
-        );
-        if self.dispatcher.format == FollowFormat::Text && events.iter().any(|event| event.as_alert().is_some()) {
-            // A plan needs the complete analysis, which takes too long to repeat for every line.
-            let complete = inputs.document(table, inputs.host_env());
-            for event in &mut events {
-                if let FollowEvent::Opened(alert) | FollowEvent::Updated(alert) | FollowEvent::Resolved(alert) = event {
-                    alert.add_details(&complete);
-                }
-            }
-        }
-        if self.open_stalls().iter().any(|stall| !previous_stalls.contains(stall)) {
+        let changes = node_state_changes(&self.progress.nodes, states, event_time(input.now));
+        let mut events = Vec::from_iter(changes.map(FollowEvent::State));
+        events.extend(self.incidents.update(&input));
+        let is_stall = |event: &FollowEvent| {
+            let (FollowEvent::Opened(event) | FollowEvent::Updated(event)) = event else { return false };
+            let mut stalls = document.diagnoses.iter().filter(|diagnosis| diagnosis.stall.is_some());
+            stalls.any(|stall| event.status.diagnoses.iter().any(|open| open.rule == stall.rule))
+        };
+        if events.iter().any(is_stall) {
             events.extend(self.save_snapshots());
         }
-        let sinks = &mut self.dispatcher.sinks;
-        sinks.enqueue(&events, inputs);
-        let missed = self
-            .alerts
-            .open_alerts()
-            .iter()
-            .filter(|alert| sinks.is_any_unaware_of(alert))
-            .filter_map(|alert| alert.replay_opening(document));
-        let missed: Vec<FollowEvent> =
-            missed.map(|transition| FollowEvent::from_transition(&transition, now)).collect();
-        sinks.enqueue(&missed, inputs);
-        if self.states.values().any(|node| node.state != OperationalState::Unknown) {
-            self.progress.nodes = self.states.iter().map(|(name, node)| (name.clone(), node.state)).collect();
+        let (open, sinks) = (self.incidents.open_incidents(), &mut self.dispatcher.sinks);
+        sinks.enqueue(&events, scanned);
+        sinks.enqueue(&self.incidents.replay_openings(&input, |status| sinks.is_any_unaware_of(status)), scanned);
+        if is_first {
+            sinks.withdraw_all_but(&open);
         }
-        let gaps = new_journal_gaps(inputs, &mut self.progress);
+        if states.values().any(|node| node.state != OperationalState::Unknown) {
+            self.progress.nodes = states.iter().map(|(name, node)| (name.clone(), node.state)).collect();
+        }
+        let reported = events.iter().filter_map(FollowEvent::as_incident).filter(|event| event.resolution.is_none());
+        let mut reported = reported.map(|event| &event.status).chain(open.iter().copied());
+        self.is_exit_condition_met |= self.exit_condition.as_ref().is_some_and(|condition| {
+            condition.is_met_by_states(states) || reported.any(|status| condition.is_met_by_incident(status))
+        });
+        let gaps = new_journal_gaps(scanned, &mut self.progress);
+        self.dispatcher.update_status(states, &open, self.inputs.line_count(), self.gap_count + gaps.len() as u64);
         self.emit_input_notices(gaps)?;
-        for event in &events {
-            self.is_exit_condition_met |=
-                self.exit_condition.as_ref().is_some_and(|condition| condition.is_met_by_event(event));
-            self.emit(event)?;
-        }
-        self.is_exit_condition_met |=
-            self.exit_condition.as_ref().is_some_and(|condition| condition.is_met_by_states(&self.states));
-        let lines = self.logs.iter().map(|log| log.lines).sum();
-        self.dispatcher.update_status(&self.states, self.alerts.open_alerts(), lines, self.gap_count);
-        Ok(())
+        events.iter().try_for_each(|event| self.emit(event))
     }
 
-    /// Returns whether a pipe is still replaying lines that an earlier run analyzed. Files are read to their end before
-    /// the first analysis, but a pipe delivers old lines gradually, which would repeat every old event.
-    fn is_replaying_old_lines(&self) -> bool {
+    /// Returns whether a pipe is still delivering the lines that it had at the start. Files are read to their end before
+    /// the first analysis, whereas a part of a pipe's lines would show faults that are long over.
+    fn is_reading_old_lines(&self) -> bool {
+        let has_lines = self.inputs.line_count() > 0 || self.polling.is_some();
+        let is_flowing = |last: Option<Instant>| last.is_some_and(|last| last.elapsed() < REPLAY_PAUSE);
+        self.last_update.is_none()
+            && self.started.elapsed() < MAX_FIRST_READ_TIME
+            && self.inputs.open_pipes().any(|pipe| is_flowing(pipe.last_write) || !has_lines)
+    }
+
+    /// Returns whether a pipe has yet to reach the last line that an earlier run analyzed.
+    fn is_replaying_known_lines(&self) -> bool {
         let is_behind = self.read_position().is_some_and(|position| Some(position) < self.progress.until);
-        is_behind
-            && self.started.elapsed() < MAX_REPLAY_TIME
-            && self.logs.iter().any(|log| log.is_stream() && !log.has_ended)
+        is_behind && self.started.elapsed() < MAX_REPLAY_TIME && self.inputs.open_pipes().next().is_some()
     }
 
     /// Returns the newest timestamp and the total number of lines read.
     fn read_position(&self) -> Option<(NaiveDateTime, u64)> {
-        Some((self.clock.last?.0, self.logs.iter().map(|log| log.lines).sum()))
+        Some((self.clock.last?.0, self.inputs.line_count()))
     }
 
     /// Returns the state from which the next run can resume.
     pub(crate) fn state(&self) -> FollowState {
-        let logs = self.logs.iter().filter_map(|log| log.start_position.clone()).collect();
-        let reached = self.logs.iter().filter_map(|log| log.end_position.clone()).collect();
-        let mut state =
-            FollowState::new(logs, reached, self.alerts.clone(), self.progress.clone(), self.dispatcher.sinks.outbox());
-        let absent = self.logs.iter().filter(|log| !log.is_stream() && log.end_position.is_none());
+        let followed = &self.inputs.logs;
+        let logs = followed.iter().filter_map(|log| log.start_position.clone()).collect();
+        let reached = followed.iter().filter_map(|log| log.end_position.clone()).collect();
+        let mut state = FollowState::new(
+            logs,
+            reached,
+            self.incidents.clone(),
+            self.progress.clone(),
+            self.dispatcher.sinks.outbox(),
+        );
+        let absent = followed.iter().filter(|log| !log.is_stream() && log.end_position.is_none());
         state.absent = absent.map(|log| PathBuf::from(&log.input)).collect();
         state
-    }
-
-    /// Returns the number and rule id of each open stall alert. These alerts come from polling and not from logs.
-    fn open_stalls(&self) -> Vec<(u64, String)> {
-        self.alerts
-            .open_alerts()
-            .iter()
-            .filter(|alert| alert.is_stall)
-            .map(|alert| (alert.number, alert.rule.clone()))
-            .collect()
     }
 
     /// Saves the current status snapshots, because the evidence of a stall is often gone a minute later. Returns a note
     /// with the result, or `None` without `--live`.
     fn save_snapshots(&self) -> Option<FollowEvent> {
-        let text = match save_timestamped_snapshots(&self.polling.as_ref()?.1, &self.session.node_files.statuses) {
+        let text = match save_timestamped_snapshots(&self.polling.as_ref()?.1, &self.inputs.session.node_files.statuses)
+        {
             Ok(directory) => format!("saved snapshots; to analyze them, run: galera-rca stall {}", directory.display()),
             Err(error) => format!("cannot save snapshots: {error:#}"),
         };
@@ -329,8 +312,9 @@ impl<'a> LogFollower<'a> {
 
     /// Returns how long the main loop may sleep if no line arrives.
     pub(crate) fn max_sleep(&self) -> Duration {
-        let until_analysis = self.next_analysis.saturating_duration_since(Instant::now());
-        if self.is_stale { until_analysis.max(Duration::from_millis(1)) } else { UPDATE_INTERVAL }
+        let until_analysis = self.schedule.due().map(|due| due.saturating_duration_since(Instant::now()));
+        let pause = self.inputs.max_sleep().or(self.is_reading_old_lines().then_some(REPLAY_PAUSE / 3));
+        pause.or(until_analysis).unwrap_or(UPDATE_INTERVAL).max(Duration::from_millis(1))
     }
 
     /// Returns whether the `--exit-on` condition has been met.
@@ -340,50 +324,43 @@ impl<'a> LogFollower<'a> {
 
     /// Returns whether all inputs are streams that have ended and no server is being polled.
     pub(crate) fn has_ended(&self) -> bool {
-        self.polling.is_none() && self.logs.iter().all(|log| log.has_ended)
+        self.polling.is_none() && self.inputs.logs.iter().all(|log| log.has_ended)
     }
 
     /// Returns the outcome for the exit status, which is that of `analyze` once the input has ended.
     /// Input counts as unreadable only after all streams have ended, because log lines could still arrive before that.
     pub(crate) fn outcome(&self) -> ExitOutcome {
-        let final_analysis = self.analysis.as_ref().filter(|_| self.has_ended());
-        let coverage = final_analysis
-            .map_or(InputCoverage { has_server_data: true, ..InputCoverage::default() }, |(document, _)| {
-                document.coverage
-            });
-        let final_document = final_analysis.filter(|_| !self.will_resume).map(|(document, _)| document);
-        coverage.outcome(self.alerts.has_failure(final_document))
+        let document = self.analysis.as_ref().filter(|_| self.has_ended()).map(|(analysis, _)| &analysis.document);
+        let coverage =
+            document.map_or(InputCoverage { has_server_data: true, ..InputCoverage::default() }, |last| last.coverage);
+        let has_failure = document.is_some_and(|last| last.worst_severity >= Some(Severity::Error));
+        coverage.outcome(has_failure || self.incidents.has_failure())
     }
 
     /// Analyzes the remaining input and emits the final summary. `is_state_saved` says whether a later run can resume
     /// from a state file.
     pub(crate) fn finish(&mut self, is_state_saved: bool) -> Result<()> {
-        self.will_resume = is_state_saved && !self.has_ended();
+        self.will_resume = is_state_saved && (!self.has_ended() || self.inputs.has_journal());
         let mut notices = Vec::new();
-        for log in &mut self.logs {
-            let is_growing = self.will_resume && log.is_growing();
-            log.finish(&mut self.session, &mut notices);
-            self.session.set_growing(&log.input, is_growing);
-        }
+        self.inputs.finish(self.will_resume, &mut notices);
         self.emit_input_notices(notices)?;
         self.analyze();
-        self.update_alerts()?;
+        if !self.is_replaying_known_lines() {
+            self.update_incidents()?;
+        }
         let problems = self.analysis.iter().flat_map(|(_, inputs)| &inputs.problems);
         for problem in problems.map(|problem| problem.text.clone()).collect::<Vec<_>>() {
             self.emit_note(problem)?;
         }
-        let now = self.analysis.as_mut().map(|(document, inputs)| {
-            inputs.node_files.observations.extend(liveness::probe_servers(&inputs.logs, SystemTime::now()));
-            *document = inputs.document_without_details(self.table);
-            document.now.clone()
-        });
+        let Some((analysis, scanned)) = &mut self.analysis else { return Ok(()) };
+        scanned.node_files.observations.extend(liveness::probe_servers(&scanned.logs, SystemTime::now()));
         let summary = FollowSummary {
             schema: SCHEMA,
             at: event_time(self.clock.now()),
-            nodes: self.states.clone(),
-            now: now.unwrap_or_default(),
-            open: self.alerts.open_alerts().to_vec(),
-            lines: self.logs.iter().map(|log| log.lines).sum(),
+            nodes: analysis.states.clone(),
+            now: scanned.document_without_details(self.table).now,
+            open: self.incidents.open_incidents().into_iter().cloned().collect(),
+            lines: self.inputs.line_count(),
             gaps: self.gap_count,
         };
         self.dispatcher.dispatch(&FollowEvent::Summary(summary))
@@ -409,19 +386,6 @@ fn new_journal_gaps(reading: &ScannedInputs, progress: &mut FollowProgress) -> V
         }
     }
     gaps
-}
-
-/// Returns how many seconds to wait before alerting on a rule that requires the absence of a later line. Returns 0 for
-/// other rules.
-fn absence_wait_seconds(table: &RuleTable, rule: &str) -> i64 {
-    /// Limits the wait, so that an alert is still timely.
-    const MAX_WAIT_SECONDS: i64 = 10;
-    let Some(compiled) = table.rule_by_id(rule) else { return 0 };
-    let absent = compiled
-        .require
-        .iter()
-        .filter(|condition| condition.absent && condition.when != galera_rca_rules::schema::TimeRelation::Before);
-    absent.map(|condition| condition.within.unwrap_or(MAX_WAIT_SECONDS).min(MAX_WAIT_SECONDS)).max().unwrap_or(0)
 }
 
 /// Returns a change for each node whose state differs from `previous`. A change to an unknown state is not reported.

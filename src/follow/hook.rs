@@ -1,4 +1,4 @@
-//! `--on-diagnosis`: runs a program for each event about a diagnosis.
+//! `--on-diagnosis`: runs a program for each event about an incident that pages.
 //!
 //! The program is executed directly, never through a shell. It receives the event as JSON on standard input, and the
 //! event's fields in its environment. Runs happen one at a time on a background thread. The program's whole process
@@ -65,12 +65,12 @@ impl DiagnosisHook {
         Self { events: Some(events), failures, thread: Some(thread), recent_runs: Vec::new(), shutdown_deadline }
     }
 
-    /// Queues an event for the program. Events that are not about a diagnosis are ignored.
+    /// Queues an event for the program. Events that do not page are ignored.
     ///
     /// # Errors
     /// The event was dropped because of the rate limit, a full queue or a terminated thread.
     pub(crate) fn send(&mut self, event: &FollowEvent) -> Result<(), String> {
-        if event.as_alert().is_none() {
+        if !event.pages() {
             return Ok(());
         }
         let now = Instant::now();

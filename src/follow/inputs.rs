@@ -2,12 +2,12 @@
 //! the session.
 
 use std::collections::BTreeMap;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, Result, bail};
 use clap::ValueEnum;
-use galera_rca_host::probe::journal;
 use galera_rca_input::tail::{
     Checkpoint, FileId, GapReason, StartPosition, StreamTail, Tail, TailNotice, TailOutput, TailSink, Waker,
 };
@@ -18,6 +18,10 @@ use galera_rca_report::ticket::gather::needs_normalizing;
 use galera_rca_session::{JOURNAL, Session};
 
 use super::checkpoint::FollowState;
+use super::host_log::HostLog;
+use super::schedule::InputChange;
+use crate::local_log;
+use crate::terminal::print_message;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum FollowFrom {
@@ -32,7 +36,7 @@ pub(crate) enum FollowFrom {
 /// Text that identifies the first line of a server process. Together, the patterns cover all versions.
 const SERVER_START_MARKERS: [&[u8]; 2] = [b"Starting MariaDB ", b") starting as process "];
 
-/// A log counts as growing for this long after its last write. After that, it is idle and not merely lagging behind the
+/// A log counts as growing for this long after its last line that is not harmless. After that, it is idle and not merely lagging behind the
 /// logs of its peers.
 const IDLE_AFTER: Duration = Duration::from_secs(5);
 
@@ -50,6 +54,10 @@ pub(crate) struct FollowedLog {
     /// When the last line was written: initially the file's modification time, and later the time at which new lines
     /// arrived.
     pub last_write: Option<Instant>,
+    /// Like `last_write`, but without harmless lines.
+    pub last_relevant_write: Option<Instant>,
+    /// Whether this is the journal or the error log of a [`HostLog`].
+    is_merged: bool,
     /// Where reading started. `None` for streams and when no position could be determined, as with `--from end`.
     pub start_position: Option<Checkpoint>,
     /// How far the file has been read. `None` for streams.
@@ -66,19 +74,159 @@ enum FollowReader {
     Stream(Option<StreamTail>),
 }
 
-/// Registers all inputs with the session and opens them. Each starts at its checkpoint in `checkpoints`, or else as
-/// `from` specifies.
-///
-/// # Errors
-/// An input is a directory, is given twice, is a file that cannot grow, or is a stream that cannot be read.
-pub(crate) fn open_logs(
+/// Whole lines that were read from an input.
+#[derive(Clone, Copy)]
+pub(crate) struct NewLines<'a> {
+    pub input: &'a str,
+    /// The number of the first line, unless the lines continue the previous ones.
+    pub first_line: Option<u64>,
+    pub bytes: &'a [u8],
+}
+
+impl NewLines<'_> {
+    /// Feeds the lines to the log that is named after their input.
+    pub(crate) fn feed_to(self, session: &mut Session<'_>) {
+        if let Some(line) = self.first_line {
+            session.begin_file(self.input, line);
+        }
+        session.feed(self.input, self.bytes);
+    }
+}
+
+/// All inputs of `follow`, and the session that receives their lines.
+pub(crate) struct FollowedLogs<'a> {
+    pub session: Session<'a>,
+    /// The journal, if it is followed, comes after the error log that was known at the start.
+    pub logs: Vec<FollowedLog>,
+    host: Option<HostLog<'a>>,
+}
+
+impl<'a> FollowedLogs<'a> {
+    /// Opens the inputs where `state` says, or else as `from` specifies. The journal is followed too if one of them is the
+    /// error log of this host, or if `needs_journal` is set.
+    ///
+    /// # Errors
+    /// An input is a directory, is given twice, is a file that cannot grow, or is a stream that cannot be read.
+    pub(crate) fn open(
+        mut session: Session<'a>,
+        (paths, nodes): (&[PathBuf], &[(String, PathBuf)]),
+        needs_journal: bool,
+        from: FollowFrom,
+        state: &FollowState,
+        waker: &Waker,
+    ) -> Result<Self> {
+        let files = paths.iter().chain(nodes.iter().map(|(_, path)| path));
+        let error_log = local_log::log_with_journal(files.clone());
+        register_logs(&mut session, paths, nodes, error_log)?;
+        let (checkpoints, mut logs, mut host) = (resume_positions(state, from), Vec::new(), None);
+        for path in files {
+            let log = FollowedLog::new(path, from, checkpoints.get(path).cloned(), waker)?;
+            logs.push(if Some(path) == error_log { log.merged() } else { log });
+        }
+        if needs_journal || error_log.is_some() {
+            print_message("following the server and SST messages in the journal");
+            let (host_log, journal) = HostLog::open(&mut session, from, state.saved_at, waker)?;
+            logs.push(journal);
+            host = Some(host_log);
+        }
+        Ok(Self { session, logs, host })
+    }
+
+    /// Reads the new lines of all inputs and appends any notices. Returns what has changed. If `is_stale` is set, an
+    /// analysis is due anyway, so the lines are not examined.
+    pub(crate) fn read(&mut self, is_stale: bool, notices: &mut Vec<FollowedLogNotice>) -> InputChange {
+        let (now, mut change) = (Instant::now(), InputChange::None);
+        let Self { session, logs, host } = self;
+        let is_followed = |path: &Path| logs.iter().any(|log| Path::new(&log.input) == path);
+        if let Some(log) = host.as_mut().and_then(|host| host.find_new_file(is_followed)) {
+            notices.push((log.input.clone(), "the server now logs to this file".to_owned(), false));
+            logs.push(log);
+        }
+        let has_error_log = |logs: &[FollowedLog]| logs.iter().any(|log| log.is_merged && log.end_position.is_some());
+        for index in 0..logs.len() {
+            if let Some(host) = host.as_mut().filter(|_| logs[index].input == JOURNAL) {
+                host.complete_history(has_error_log(logs));
+            }
+            let (log, mut own_change) = (&mut logs[index], InputChange::None);
+            let (mut merged, is_first_read) =
+                (host.as_mut().filter(|_| log.is_merged), log.end_position.is_none() && log.lines == 0);
+            log.read(now, notices, &mut |lines| {
+                let is_harmless = own_change < InputChange::Relevant && !is_stale && session.is_harmless(lines.bytes);
+                own_change = if is_harmless { InputChange::Harmless } else { InputChange::Relevant };
+                match &mut merged {
+                    Some(host) => host.push(session, lines),
+                    None => lines.feed_to(session),
+                }
+            });
+            // The lines that a file had when it was opened are as old as the file.
+            if own_change != InputChange::None && (log.is_stream() || !is_first_read || log.last_write.is_none()) {
+                log.last_write = Some(now);
+                log.last_relevant_write =
+                    log.last_relevant_write.max((own_change == InputChange::Relevant).then_some(now));
+            }
+            change = change.max(own_change);
+        }
+        if self.update_growth(FollowedLog::is_growing) { InputChange::Relevant } else { change }
+    }
+
+    /// Tells the session which logs are growing. Returns whether that has changed.
+    fn update_growth(&mut self, is_growing: impl Fn(&FollowedLog) -> bool) -> bool {
+        let is_host_growing = self.logs.iter().any(|log| log.is_merged && is_growing(log));
+        let mut has_changed = self.session.set_growing(JOURNAL, is_host_growing);
+        for log in self.logs.iter().filter(|log| !log.is_merged) {
+            has_changed |= self.session.set_growing(&log.input, is_growing(log));
+        }
+        has_changed
+    }
+
+    /// Merges the lines of this host if that is due. Returns whether the session has all lines that were read.
+    pub(crate) fn flush_if_due(&mut self) -> bool {
+        self.host.as_mut().is_none_or(|host| host.flush_if_due(&mut self.session))
+    }
+
+    /// Returns how long the caller may sleep, or `None` if no line is waiting to be merged.
+    pub(crate) fn max_sleep(&self) -> Option<Duration> {
+        self.host.as_ref()?.max_sleep()
+    }
+
+    /// Reads the remaining input, including unterminated last lines. If `will_resume` is set, a later run continues, so a
+    /// log may still be growing.
+    pub(crate) fn finish(&mut self, will_resume: bool, notices: &mut Vec<FollowedLogNotice>) {
+        let Self { session, logs, host } = self;
+        for log in logs {
+            let mut merged = host.as_mut().filter(|_| log.is_merged);
+            log.finish(notices, &mut |lines| match &mut merged {
+                Some(host) => host.push(session, lines),
+                None => lines.feed_to(session),
+            });
+        }
+        host.iter_mut().for_each(|host| host.flush(session));
+        self.update_growth(|log| will_resume && log.is_growing());
+    }
+
+    /// Returns whether the journal of this host is among the inputs.
+    pub(crate) fn has_journal(&self) -> bool {
+        self.host.is_some()
+    }
+
+    /// Returns the number of lines read from all inputs.
+    pub(crate) fn line_count(&self) -> u64 {
+        self.logs.iter().map(|log| log.lines).sum()
+    }
+
+    /// Iterates over the pipes that have not ended. They deliver their old lines gradually, unlike files and the journal.
+    pub(crate) fn open_pipes(&self) -> impl Iterator<Item = &FollowedLog> {
+        self.logs.iter().filter(|log| log.is_stream() && !log.is_merged && !log.has_ended)
+    }
+}
+
+/// Checks the inputs and registers them with the session, except `merged`, which becomes a part of the [`HostLog`].
+fn register_logs(
     session: &mut Session<'_>,
     paths: &[PathBuf],
     nodes: &[(String, PathBuf)],
-    from: FollowFrom,
-    checkpoints: &BTreeMap<PathBuf, StartPosition>,
-    waker: &Waker,
-) -> Result<Vec<FollowedLog>> {
+    merged: Option<&PathBuf>,
+) -> Result<()> {
     let named = nodes.iter().map(|(node, path)| (path, Some(node.clone())));
     let inputs: Vec<(&PathBuf, Option<String>)> = paths.iter().map(|path| (path, None)).chain(named).collect();
     for (index, (path, _)) in inputs.iter().enumerate() {
@@ -95,12 +243,15 @@ pub(crate) fn open_logs(
     for (path, node) in &inputs {
         let source = path.to_string_lossy();
         let stem = discovered.iter().find(|log| log.files.contains(path)).map(|log| log.short_name.as_str());
+        let is_merged = Some(*path) == merged;
         if let Some(node) = node {
-            session.set_node_name(&source, node);
+            session.set_node_name(if is_merged { JOURNAL } else { &source }, node);
         }
-        session.begin_log(&source, stem.unwrap_or(&path.file_stem().unwrap_or_default().to_string_lossy()));
+        if !is_merged {
+            session.begin_log(&source, stem.unwrap_or(&path.file_stem().unwrap_or_default().to_string_lossy()));
+        }
     }
-    inputs.into_iter().map(|(path, _)| FollowedLog::new(path, from, checkpoints.get(path).cloned(), waker)).collect()
+    Ok(())
 }
 
 /// Rejects an existing file that no server writes to: compressed, UTF-16 or binary. Following it would look like a log
@@ -132,15 +283,9 @@ impl FollowedLog {
         checkpoints: Option<StartPosition>,
         waker: &Waker,
     ) -> Result<Self> {
-        let input = path.display().to_string();
         let mut start_position = None;
         let reader = if path == Path::new(STDIN) {
             FollowReader::Stream(Some(StreamTail::stdin(Some(waker.clone())).context("cannot read standard input")?))
-        } else if path == Path::new(JOURNAL) {
-            // `journalctl` exits by itself when its output is closed.
-            let journalctl = journal::follow().context("cannot start journalctl")?;
-            let output = journalctl.stdout.context("cannot read the output of journalctl")?;
-            FollowReader::Stream(Some(StreamTail::new(output, Some(waker.clone())).context("cannot read the journal")?))
         } else if is_stream(path) {
             let pipe = StreamTail::pipe(path.to_path_buf(), Some(waker.clone()));
             FollowReader::Stream(Some(pipe.with_context(|| format!("cannot read {}", path.display()))?))
@@ -156,16 +301,33 @@ impl FollowedLog {
             }
             FollowReader::File(Some(Box::new(Tail::new(path.to_path_buf(), start))))
         };
-        Ok(Self {
+        Ok(Self { start_position, ..Self::with_reader(path.display().to_string(), reader, modified_at(path)) })
+    }
+
+    /// Follows the output of `journalctl` as a part of the [`HostLog`].
+    pub(super) fn journal(output: impl Read + Send + 'static, waker: &Waker) -> Result<Self> {
+        let stream = StreamTail::new(output, Some(waker.clone())).context("cannot read the journal")?;
+        Ok(Self::with_reader(JOURNAL.to_owned(), FollowReader::Stream(Some(stream)), None).merged())
+    }
+
+    fn with_reader(input: String, reader: FollowReader, last_write: Option<Instant>) -> Self {
+        Self {
             input,
             lines: 0,
             has_ended: false,
-            last_write: modified_at(path),
-            start_position,
+            last_write,
+            last_relevant_write: last_write,
+            is_merged: false,
+            start_position: None,
             end_position: None,
             reader,
             expected_next: None,
-        })
+        }
+    }
+
+    /// Makes the log a part of the [`HostLog`].
+    pub(super) fn merged(self) -> Self {
+        Self { is_merged: true, ..self }
     }
 
     /// Returns whether the input is standard input or a named pipe.
@@ -173,59 +335,53 @@ impl FollowedLog {
         matches!(self.reader, FollowReader::Stream(_))
     }
 
-    /// Feeds all available lines to the session and appends any notices. Returns whether there were new lines.
+    /// Passes all available lines to `deliver` and appends any notices. Returns whether there were new lines.
     pub(crate) fn read(
         &mut self,
-        session: &mut Session<'_>,
         now: Instant,
         notices: &mut Vec<FollowedLogNotice>,
+        deliver: &mut dyn FnMut(NewLines<'_>),
     ) -> bool {
         let lines_before = self.lines;
-        self.forward_output(session, notices, |reader, sink| match reader {
+        self.forward_output(notices, deliver, |reader, sink| match reader {
             FollowReader::File(tail) => tail.iter_mut().for_each(|tail| tail.poll(now, sink)),
             FollowReader::Stream(stream) => stream.iter_mut().for_each(|stream| stream.poll(now, sink)),
         });
         if let FollowReader::File(Some(tail)) = &self.reader {
             self.end_position = tail.checkpoint().or(self.end_position.take());
         }
-        let has_new_lines = self.lines > lines_before;
-        if has_new_lines && lines_before > 0 {
-            self.last_write = Some(now);
-        }
-        has_new_lines
+        self.lines > lines_before
     }
 
-    /// Returns whether the log was written to within [`IDLE_AFTER`].
+    /// Returns whether the log got a line that is not harmless within [`IDLE_AFTER`].
     pub(crate) fn is_growing(&self) -> bool {
-        !self.has_ended && self.last_write.is_some_and(|written| written.elapsed() < IDLE_AFTER)
+        !self.has_ended && self.last_relevant_write.is_some_and(|written| written.elapsed() < IDLE_AFTER)
     }
 
-    /// Feeds the remaining input to the session, including an unterminated last line, and closes the reader.
-    pub(crate) fn finish(&mut self, session: &mut Session<'_>, notices: &mut Vec<FollowedLogNotice>) {
+    /// Passes the remaining input to `deliver`, including an unterminated last line, and closes the reader.
+    fn finish(&mut self, notices: &mut Vec<FollowedLogNotice>, deliver: &mut dyn FnMut(NewLines<'_>)) {
         let now = Instant::now();
-        self.forward_output(session, notices, |reader, sink| match reader {
+        self.forward_output(notices, deliver, |reader, sink| match reader {
             FollowReader::File(tail) => tail.take().into_iter().for_each(|tail| tail.finish(now, sink)),
             FollowReader::Stream(stream) => stream.take().into_iter().for_each(|stream| stream.finish(now, sink)),
         });
     }
 
-    /// Calls `read` and forwards its output: lines to the session and notices to `notices`.
+    /// Calls `read` and forwards its output: lines to `deliver` and notices to `notices`.
     fn forward_output(
         &mut self,
-        session: &mut Session<'_>,
         notices: &mut Vec<FollowedLogNotice>,
+        deliver: &mut dyn FnMut(NewLines<'_>),
         read: impl FnOnce(&mut FollowReader, &mut TailSink<'_>),
     ) {
         let Self { input, lines, has_ended, reader, expected_next, start_position, .. } = self;
         let mut sink = |output| match output {
             TailOutput::Lines(batch) => {
                 let count = memchr::memchr_iter(b'\n', &batch.bytes).count() as u64;
-                if expected_next.replace((batch.file, batch.first_line + count)) != Some((batch.file, batch.first_line))
-                {
-                    session.begin_file(input, batch.first_line);
-                }
+                let expected = expected_next.replace((batch.file, batch.first_line + count));
+                let first_line = (expected != Some((batch.file, batch.first_line))).then_some(batch.first_line);
                 *lines += count;
-                session.feed(input, &batch.bytes);
+                deliver(NewLines { input, first_line, bytes: &batch.bytes });
             }
             TailOutput::Notice(note) => {
                 // The current file is read from its start instead. Record that, or the next run would report the same
@@ -245,7 +401,7 @@ impl FollowedLog {
 /// Returns the position at which each log resumes after a restart. The earlier run's start position is preferred, so
 /// that the whole analysis is repeated. Its end position is used if rotation has removed the start, or if `--from end`
 /// recorded none.
-pub(crate) fn resume_positions(state: &FollowState, from: FollowFrom) -> BTreeMap<PathBuf, StartPosition> {
+fn resume_positions(state: &FollowState, from: FollowFrom) -> BTreeMap<PathBuf, StartPosition> {
     let mut starts = BTreeMap::new();
     let Some(saved_at) = state.saved_at else { return starts };
     for path in &state.absent {

@@ -1,5 +1,5 @@
-//! `galera-rca follow`: analyzes logs while they are written, and emits an event whenever a diagnosis or the state of a
-//! node changes.
+//! `galera-rca follow`: analyzes logs while they are written, and reports each incident once, with its effects and
+//! its end.
 //!
 //! This module sets up the inputs and outputs, and runs the main loop, which handles signals and saves the state.
 
@@ -8,8 +8,10 @@ mod dispatcher;
 mod exit_condition;
 mod follower;
 mod hook;
+mod host_log;
 pub(super) mod inputs;
 mod metrics;
+mod schedule;
 mod sinks;
 
 use std::path::PathBuf;
@@ -24,22 +26,20 @@ use clap::Args;
 use dispatcher::{EventDispatcher, FollowFormat};
 use exit_condition::ExitCondition;
 use follower::LogFollower;
-use galera_rca_diagnosis::follow::alerts::AlertTimeouts;
 use galera_rca_input::is_stream;
 use galera_rca_input::tail::ChangeWatcher;
 use galera_rca_rules::nearest::nearest_few;
-use galera_rca_rules::schema::Severity;
 use galera_rca_scan::scanner::Scanner;
-use galera_rca_session::{JOURNAL, Session, SessionSettings};
+use galera_rca_session::{Session, SessionSettings};
 use hook::DiagnosisHook;
-use inputs::FollowFrom;
+use inputs::{FollowFrom, FollowedLogs};
 use metrics::MetricsPublisher;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use sinks::{SinkArgs, Sinks};
 
 use super::options::{
-    ExportSplitArgs, FormatArgs, IgnoreArgs, RuleDirArgs, SeverityArg, load_custom_stall_rules, load_rule_table,
-    load_stall_rules, parse_named_file,
+    ExportSplitArgs, FormatArgs, IgnoreArgs, RuleDirArgs, load_custom_stall_rules, load_rule_table, load_stall_rules,
+    parse_named_file,
 };
 use super::output::{FileVisibility, PeriodicFile};
 use super::polling::{self, BackgroundPoller, PollingArgs};
@@ -53,7 +53,7 @@ put it in a file and pass @FILE instead of the URL.
 
 Exit status:
   0  No unresolved errors remain, or all nodes are Synced (--exit-on synced)
-  1  An unresolved error remains, or a diagnosis matched --exit-on
+  1  An unresolved error remains, or an incident matched --exit-on
   2  Usage error, or an input could not be read
   3  --timeout expired before the --exit-on condition was met
 
@@ -72,7 +72,7 @@ pub(crate) struct FollowArgs {
     ///
     /// Pass one log per node. A file does not have to exist yet. If you do not specify a log, galera-rca reads
     /// redirected standard input, the logs listed in the settings file or the local server's log, in that order of
-    /// preference.
+    /// preference. The local server's log is read together with its entries in the journal.
     #[arg(value_name = "FILE|-")]
     pub inputs: Vec<PathBuf>,
     /// Where to start reading each log.
@@ -80,8 +80,8 @@ pub(crate) struct FollowArgs {
     pub from: FollowFrom,
     /// Exit when a condition is met: 'synced', a severity or a rule ID.
     ///
-    /// With 'synced', exit when all followed nodes are Synced. With a severity (info, warning, error or critical), exit
-    /// on a diagnosis of that severity or higher. With a rule ID, exit on a diagnosis from that rule.
+    /// With 'synced', exit when all followed nodes are Synced. With a severity (warning, error or critical), exit on an
+    /// incident of that severity or higher. With a rule ID, exit on an incident with a diagnosis from that rule.
     #[arg(long, value_name = "CONDITION")]
     pub exit_on: Option<String>,
     /// Time limit for the whole run.
@@ -91,11 +91,11 @@ pub(crate) struct FollowArgs {
     pub timeout: Option<Duration>,
     /// Save progress in FILE and resume from it.
     ///
-    /// The file records the read positions, the alerts and the undelivered events, so that a restart neither repeats
-    /// nor loses an alert.
+    /// The file records the read positions, the incidents and the undelivered events, so that a restart neither repeats
+    /// nor loses an incident.
     #[arg(long, value_name = "FILE")]
     pub state: Option<PathBuf>,
-    /// Run PROGRAM for each alert event.
+    /// Run PROGRAM when a failure opens, changes or is resolved.
     ///
     /// The program receives the event as JSON on standard input, and its fields as GALERA_RCA_* environment variables.
     /// It is started without a shell or arguments. When it exits, or after 10 seconds, its process group is killed.
@@ -109,14 +109,9 @@ pub(crate) struct FollowArgs {
     /// Serve Prometheus metrics on a loopback address, such as 127.0.0.1:9105.
     #[arg(long, value_name = "ADDRESS:PORT")]
     pub metrics_listen: Option<std::net::SocketAddr>,
-    /// Resolve an alert after its nodes have been Synced for this long.
+    /// Resolve an incident after its nodes have been Synced for this long.
     #[arg(long, alias = "settled", value_name = "DURATION", default_value = "5s", value_parser = parse_duration)]
     pub synced_period: Duration,
-    /// Resolve a warning once it has not recurred for this long.
-    ///
-    /// Applies to alerts below error severity, as long as the affected nodes are still in service.
-    #[arg(long, alias = "quiet", value_name = "DURATION", default_value = "5m", value_parser = parse_duration)]
-    pub quiet_period: Duration,
     /// Read FILE as the log of node NAME (repeatable).
     #[arg(long = "node", value_name = "NAME=FILE", value_parser = parse_named_file, help_heading = help::INPUT)]
     pub nodes: Vec<(String, PathBuf)>,
@@ -124,12 +119,6 @@ pub(crate) struct FollowArgs {
     pub export_split: ExportSplitArgs,
     #[command(flatten)]
     pub rules: RuleDirArgs,
-    /// Hide diagnoses below this severity.
-    ///
-    /// Hidden diagnoses do not raise alerts.
-    #[arg(long, value_enum, value_name = "SEVERITY", default_value_t = SeverityArg::Warning)]
-    #[arg(help_heading = help::FILTER)]
-    pub min_severity: SeverityArg,
     #[command(flatten)]
     pub ignore: IgnoreArgs,
     #[command(flatten)]
@@ -167,41 +156,34 @@ const STATE_SAVE_INTERVAL: Duration = Duration::from_secs(30);
 /// exit status.
 pub(crate) fn run(options: &FollowArgs) -> Result<u8> {
     let mut options = options.clone();
+    let mut needs_journal = false;
     if options.inputs.is_empty() && options.nodes.is_empty() && options.live.is_none() {
         options.inputs = local_log::default_follow_inputs()?;
+        needs_journal = options.inputs.is_empty();
     }
     let scanner = Scanner::new(load_rule_table(&options.rules)?)?;
     options.ignore.validate(&options.rules)?;
     let exit_condition = parse_exit_condition(&options, &scanner)?;
     let _state_lock = options.state.as_deref().map(FollowState::lock).transpose()?;
     let (mut state, state_warning) = options.state.as_deref().map(FollowState::load).transpose()?.unwrap_or_default();
-    let checkpoints = inputs::resume_positions(&state, options.from);
-    if state.saved_at.is_some() {
-        state.alerts.resume_after(state.progress.until.map(|(time, _)| time));
-    }
     let files = options.inputs.iter().chain(options.nodes.iter().map(|(_, path)| path));
-    let watcher =
-        ChangeWatcher::new(files.filter(|path| !is_stream(path) && path.as_os_str() != JOURNAL).cloned().collect());
+    let watcher = ChangeWatcher::new(files.filter(|path| !is_stream(path)).cloned().collect());
     let dispatcher = EventDispatcher::new(
         options.format.selected(),
         terminal::text_options(&options.terminal),
         options.on_diagnosis.clone().map(DiagnosisHook::new),
         MetricsPublisher::new(options.metrics.clone(), options.metrics_listen)?,
-        Sinks::new(&options.sinks, state.outbox, &watcher.waker())?,
+        Sinks::new(&options.sinks, std::mem::take(&mut state.outbox), &watcher.waker())?,
     );
-    let timeouts = AlertTimeouts {
-        stable_period: TimeDelta::from_std(options.synced_period)?,
-        quiet_period: TimeDelta::from_std(options.quiet_period)?,
-        min_severity: Severity::from(options.min_severity),
-    };
     let mut session = Session::with_settings(
         &scanner,
         SessionSettings { decode_options: options.export_split.decode_options(None), ..SessionSettings::default() },
     );
-    let logs =
-        inputs::open_logs(&mut session, &options.inputs, &options.nodes, options.from, &checkpoints, &watcher.waker())?;
     session.node_files.stalls = load_custom_stall_rules(&options.rules)?;
-    let mut follower = LogFollower::new(&scanner.table, session, logs, state.alerts, timeouts, dispatcher);
+    let files = (&options.inputs[..], &options.nodes[..]);
+    let logs = FollowedLogs::open(session, files, needs_journal, options.from, &state, &watcher.waker())?;
+    let stable_period = TimeDelta::from_std(options.synced_period)?;
+    let mut follower = LogFollower::new(&scanner.table, logs, state.incidents, stable_period, dispatcher);
     (follower.exit_condition, follower.progress) = (exit_condition, state.progress);
     follower.ignored_rules.clone_from(&options.ignore.ignored_rules);
     if let Some(nodes) = &options.live {
@@ -295,7 +277,7 @@ fn parse_exit_condition(options: &FollowArgs, scanner: &Scanner) -> Result<Optio
     match ExitCondition::parse(text, |id| ids.contains(&id)) {
         Some(condition) => Ok(Some(condition)),
         None => bail!(
-            "--exit-on: unknown condition '{text}'; expected synced, info, warning, error, critical or a rule ID; \
+            "--exit-on: unknown condition '{text}'; expected synced, warning, error, critical or a rule ID; \
              similar rules: {}",
             nearest_few(text, ids.iter().copied(), 3).join(", ")
         ),

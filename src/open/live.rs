@@ -82,8 +82,8 @@ impl<'a> LiveAnalysis<'a> {
     pub(crate) fn read_new_lines(&mut self) -> Option<String> {
         let (now, mut notices) = (Instant::now(), Vec::new());
         for log in self.files.iter_mut().chain(&mut self.pipes) {
-            if log.read(&mut self.session, now, &mut notices) {
-                (self.is_stale, log.last_write) = (true, Some(now));
+            if log.read(now, &mut notices, &mut |lines| lines.feed_to(&mut self.session)) {
+                (self.is_stale, log.last_relevant_write) = (true, Some(now));
             }
             self.is_stale |= self.session.set_growing(&log.input, log.lines > 0 && log.is_growing());
         }

@@ -34,24 +34,17 @@ impl ClusterFollower {
         Self { follower, _sandbox: sandbox }
     }
 
-    /// Waits for an alert of `rule` on `node` and returns the alert's number.
+    /// Waits for an incident whose root cause is `rule` on `node`, and returns its number.
     fn wait_for_alert(&self, rule: &str, node: &str) -> u64 {
-        let is_alert = |event: &Value| event["type"] != "resolved" && event["rule"] == rule && event["node"] == node;
-        self.follower.wait_for_event(rule, is_alert)["number"].as_u64().expect("a number")
+        let is_cause = |event: &Value| event["pages"] == true && event["rule"] == rule && event["node"] == node;
+        self.follower.wait_for_event(rule, is_cause)["number"].as_u64().expect("a number")
     }
 
-    /// Waits until the alert is resolved, and asserts that the reason is the node's return.
+    /// Waits until the incident is resolved, and asserts that the reason is the node's return.
     fn wait_for_resolution(&self, number: u64, node: &str) {
         let is_resolution = |event: &Value| event["type"] == "resolved" && event["number"] == number;
-        let event = self.follower.wait_for_event("end of the alert", is_resolution);
-        // Some faults are over as soon as the node is in the primary component, even if it is still joining.
-        let reasons = [
-            format!("{node} recovered after "),
-            format!("{node} reconnected to the primary component"),
-            "did not recur at a later start".to_owned(),
-        ];
-        let news = event["news"].as_str().expect("a reason");
-        assert!(reasons.iter().any(|reason| news.starts_with(reason)), "{news}: {event}");
+        let event = self.follower.wait_for_event("end of the incident", is_resolution);
+        assert!(event["resolution"] == "over" && event["effect"] == "none" && event["node"] == node, "{event}");
     }
 
     /// Stops `follow` and asserts that it saw no gaps, that no alert is open, and that all alerts concerned
@@ -60,8 +53,9 @@ impl ClusterFollower {
         let (_, text) = self.follower.stop();
         let events = parse_events(&text);
         let summary = events_of_type(&events, "summary")[0];
-        assert_eq!((&summary["gaps"], &summary["open"]), (&0.into(), &Value::Array(Vec::new())), "{text}");
-        for event in events_of_type(&events, "resolved") {
+        assert_eq!(summary["gaps"], 0, "{text}");
+        assert!(summary["open"].as_array().is_some_and(Vec::is_empty), "{text}");
+        for event in events_of_type(&events, "resolved").into_iter().filter(|event| event["pages"] == true) {
             assert_eq!(event["node"], faulty_node, "{text}");
         }
     }
@@ -154,6 +148,7 @@ fn killed_local_server_is_noticed_without_a_peer() {
     let follower = ClusterFollower::new(&cluster);
     cluster.nodes[0].kill("KILL");
     follower.follower.wait_for_event("killed node", |event| event["node"] == "node1" && event["to"] == "killed");
+    follower.follower.wait_for_event("an incident", |event| event["type"] == "opened" && event["effect"] == "node-out");
     follower.follower.stop();
 }
 

@@ -10,6 +10,7 @@ use std::{env, thread};
 use tempfile::TempDir;
 
 use crate::support::prerequisites::{require_programs, require_root};
+use crate::support::repo_root;
 
 /// Boots the root `$1` with a writable layer in `$2`, in a private mount namespace that ends with the host. Without a
 /// systemd outside, nothing else gives the host a control group of its own.
@@ -118,7 +119,7 @@ impl Drop for Host {
     }
 }
 
-/// Both scenarios share one host, because booting it and starting the server take most of the time.
+/// All scenarios share one host, because booting it and starting the server take most of the time.
 #[test]
 #[ignore = "needs root and systemd-nspawn"]
 fn commands_work_on_a_systemd_host() {
@@ -127,8 +128,10 @@ fn commands_work_on_a_systemd_host() {
     let host = Host::boot();
     host.run(CONFIGURE);
     assert_eq!(host.run("systemctl start mariadb && echo started"), "started");
+    start_the_shipped_unit(&host);
     a_running_server_is_queried(&host);
     a_failed_start_is_found_in_the_journal(&host);
+    the_shipped_unit_has_paged_once(&host);
     no_command_starts_a_stopped_server(&host);
 }
 
@@ -143,6 +146,36 @@ fn a_running_server_is_queried(host: &Host) {
         let report = host.run(&format!("{preparation}; galera-rca --full --width 200"));
         assert!(report.contains("db1: Synced") && report.contains("process is running"), "{report}");
     }
+}
+
+/// Waits until the output of the unit `galera-rca-follow` contains `expected`, and returns it.
+fn wait_for_follower(host: &Host, expected: &str) -> String {
+    let deadline = Instant::now() + Duration::from_secs(60);
+    loop {
+        let output = host.run("journalctl -u galera-rca-follow -o cat");
+        if output.contains(expected) {
+            return output;
+        }
+        assert!(Instant::now() < deadline, "no {expected} in {output}");
+        thread::sleep(Duration::from_millis(300));
+    }
+}
+
+fn start_the_shipped_unit(host: &Host) {
+    let unit = fs::read_to_string(repo_root().join("contrib/galera-rca-follow.service")).expect("a unit");
+    let unit = unit.replace("/usr/bin/galera-rca", "/usr/local/bin/galera-rca");
+    host.run(&format!(
+        "cat >/etc/systemd/system/galera-rca-follow.service <<'END'\n{unit}END\nsystemctl start galera-rca-follow"
+    ));
+    wait_for_follower(host, r#""type":"state""#);
+}
+
+/// The shutdown, the rotation and the failed start are one incident.
+fn the_shipped_unit_has_paged_once(host: &Host) {
+    let output = wait_for_follower(host, "must be writable");
+    let pages = output.lines().filter(|line| line.contains(r#""type":"opened""#) && line.contains(r#""pages":true"#));
+    assert_eq!(pages.count(), 1, "{output}");
+    host.run("systemctl stop galera-rca-follow");
 }
 
 /// `galera_recovery` writes only to the journal, so the log file ends with a clean shutdown.

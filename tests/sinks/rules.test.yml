@@ -3,15 +3,12 @@ rule_files: [../../contrib/prometheus/galera-rca.rules.yml]
 tests:
   - interval: 1m
     input_series:
-      - { series: 'galera_rca_diagnosis{node="db1",rule="node-killed",severity="error"}', values: "_x11 0.9x50" }
-      - { series: 'galera_rca_node_primary{node="db1"}', values: "1x10 0x50" }
-      - { series: 'galera_rca_node_members{node="db1"}', values: "3x10 1x50" }
-      - { series: 'galera_rca_node_synced{node="db1"}', values: "1x10 0x50" }
-      - { series: 'galera_rca_node_seqno{node="db1"}', values: "7x60" }
-      # A log that was just rotated tells nothing, which is no alarm.
-      - { series: 'galera_rca_node_primary{node="quiet"}', values: "0x60" }
-      - { series: 'galera_rca_node_members{node="quiet"}', values: "0x60" }
-      - { series: 'galera_rca_node_synced{node="quiet"}', values: "0x60" }
+      # The follower is restarted in minute 20, and the incident gets worse in minute 30.
+      - { series: 'galera_rca_incident{id="a",kind="failure"}', values: "_x11 1x8 stale 1x40" }
+      - { series: 'galera_rca_incident_info{id="a",effect="node-out",node="db1",rule="node-killed",severity="error"}', values: "_x11 1x18 stale" }
+      - { series: 'galera_rca_incident_info{id="a",effect="cluster-down",node="db2",rule="quorum-lost",severity="critical"}', values: "_x30 1x30" }
+      # A warning does not page.
+      - { series: 'galera_rca_incident{id="b",kind="warning"}', values: "1x60" }
       - { series: 'galera_rca_heartbeat_timestamp_seconds{instance="gone"}', values: "0+60x10 stale" }
       - { series: 'galera_rca_heartbeat_timestamp_seconds{instance="file"}', values: "0+60x10 600x50" }
       - { series: 'galera_rca_heartbeat_timestamp_seconds{instance="well"}', values: "0+60x60" }
@@ -23,18 +20,21 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples:
-          - { labels: '{alertname="GaleraDiagnosis"}', value: 1 }
-          - { labels: '{alertname="GaleraNodeNotPrimary"}', value: 1 }
-          - { labels: '{alertname="GaleraNodeNotSynced"}', value: 1 }
+          - { labels: '{alertname="GaleraIncident"}', value: 1 }
           - { labels: '{alertname="GaleraRcaSilent"}', value: 2 }
           - { labels: '{alertname="GaleraRcaLinesMissing"}', value: 1 }
           - { labels: '{alertname="GaleraRcaSinkDown"}', value: 1 }
           - { labels: '{alertname="GaleraRcaEventsDropped"}', value: 1 }
+      # The alert has fired once, without interruption.
+      - expr: count_over_time(ALERTS{alertname="GaleraIncident"}[59m30s])
+        eval_time: 50m
+        exp_samples:
+          - { labels: '{alertname="GaleraIncident",alertstate="firing",id="a",severity="critical"}', value: 40 }
     alert_rule_test:
-      - alertname: GaleraDiagnosis
+      - alertname: GaleraIncident
         eval_time: 12m
         exp_alerts:
-          - exp_labels: { node: db1, rule: node-killed, severity: error }
+          - exp_labels: { id: a, severity: critical }
             exp_annotations:
-              summary: "db1: node-killed (confidence 90%)"
-              description: "For the cause and the fix, run: galera-rca explain node-killed"
+              summary: "node-out on db1: node-killed"
+              description: "For the cause and the fix, run galera-rca on the node, or read the output of galera-rca follow."

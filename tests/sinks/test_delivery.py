@@ -19,6 +19,9 @@ class Delivery(SinkTestCase):
         super().setUp()
         self.append("node3.log", KILLED_LOG)
 
+    def paging_events(self, kind=""):
+        return sum(f'"type":"{kind}' in line and '"pages":true' in line and '"event_id"' in line for line in self.read("out").splitlines())
+
     def test_signed_events_arrive_once_and_in_order_despite_outage_and_kills(self):
         hook = self.receiver(503)
         follower = self.follow(f"--webhook {hook.url}")
@@ -52,12 +55,12 @@ class Delivery(SinkTestCase):
 
     def test_full_queue_keeps_the_latest_event_of_the_newest_alerts(self):
         hook = self.receiver(503)
-        sink = f"--webhook {hook.url} --queue-size 16 --min-severity error"
+        sink = f"--webhook {hook.url} --queue-size 16"
         follower = self.follow(sink)
         for year in range(1, 9):
-            wait_until(lambda: self.read("out").count('"type":"opened"') >= year)
+            wait_until(lambda: self.paging_events("opened") >= year)
             self.append("node3.log", RECOVERY_LOG.replace("2026-", f"{2025 + year}-"))
-            wait_until(lambda: self.read("out").count('"type":"resolved"') >= year)
+            wait_until(lambda: self.paging_events("resolved") >= year)
             self.append("node3.log", KILLED_LOG.replace("2026-", f"{2026 + year}-"))
         follower.terminate()
         follower.wait()
@@ -66,7 +69,7 @@ class Delivery(SinkTestCase):
         hook.status = 200
         self.follow(sink)
         wait_until(lambda: not self.queue("webhook")["waiting"])
-        self.assertEqual(len(hook.accepted) + self.queue("webhook")["dropped"], self.read("out").count('"event_id"'))
+        self.assertEqual(len(hook.accepted) + self.queue("webhook")["dropped"], self.paging_events())
         self.assertEqual(event_types(hook)[-3:], ["resolved", "resolved", "opened"])
 
     def test_lines_replayed_on_a_pipe_cause_no_duplicate_alerts(self):

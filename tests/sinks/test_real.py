@@ -41,7 +41,8 @@ class Alertmanager(SinkTestCase):
         self.follow(self.sink)
         (alert,) = wait_until(lambda: self.paged("firing"))
         labels = alert["labels"]
-        self.assertEqual((labels["rule"], labels["node"], labels["env"]), ("node-killed", "node3", "prod"))
+        self.assertEqual((labels["alertname"], labels["severity"], labels["env"]), ("GaleraIncident", "critical", "prod"))
+        self.assertEqual([alert["annotations"][name] for name in ("rule", "node", "effect")], ["node-killed", "node3", "node-out"])
         self.assertIn(f'"id":"{labels["id"]}"', self.read("out"))
         self.assertLessEqual({"summary", "description", "proof", "check"}, set(alert["annotations"]))
         self.append("node3.log", RECOVERY_LOG)
@@ -59,17 +60,17 @@ class Alertmanager(SinkTestCase):
         (after,) = wait_until(self.alerts)
         self.assertEqual((after["labels"], after["startsAt"]), (before["labels"], before["startsAt"]))
 
-    def test_revised_alert_replaces_the_previous_one(self):
+    def test_a_better_diagnosis_updates_the_alert_without_a_second_page(self):
         self.serve()
         self.append("node3.log", sample("sst-user-missing/node3.log"))
         self.follow_once(self.sink)
-        before = {alert["labels"]["id"]: alert["labels"]["rule"] for alert in self.alerts()}
+        (before,) = self.alerts()
         self.append("node1.log", sample("sst-user-missing/node1.log"))
         self.follow_once(self.sink + " node1.log")
         (after,) = self.alerts()
-        self.assertEqual(before[after["labels"]["id"]], "sst-backup-incomplete")
-        self.assertEqual(after["labels"]["rule"], "sst-user-login-refused")
-        self.assertIn('"resolution":"withdrawn"', self.read("out"))
+        self.assertEqual((after["fingerprint"], after["startsAt"]), (before["fingerprint"], before["startsAt"]))
+        self.assertEqual([alert["annotations"]["rule"] for alert in (before, after)], ["sst-backup-incomplete", "sst-user-login-refused"])
+        self.assertEqual(len(wait_until(lambda: self.paged("firing"))), 1)
 
 
 class OpenTelemetry(SinkTestCase):
@@ -133,6 +134,6 @@ class Prometheus(SinkTestCase):
         self.append("p.yml", json.dumps({"global": intervals, "scrape_configs": jobs, "rule_files": [self.RULES]}))
         address = free_address()
         self.start("prometheus", f"--config.file=p.yml --storage.tsdb.path=data --web.listen-address={address}")
-        for query in [*queries, 'ALERTS{alertname="GaleraDiagnosis",rule="node-killed",alertstate="firing"}']:
+        for query in [*queries, 'ALERTS{alertname="GaleraIncident",severity="critical",alertstate="firing"}']:
             url = f"http://{address}/api/v1/query?{urlencode({'query': query})}"
             wait_until(lambda: (response := get_json(url)) and response["data"]["result"])

@@ -1,4 +1,4 @@
-//! Tests alert ids, how alerts are opened and resolved, and restarts of `follow` from a saved state. Alert sinks have
+//! Tests the ids of incidents, how incidents are opened and resolved, and restarts of `follow` from a saved state. Alert sinks have
 //! their own tests.
 
 use std::collections::BTreeSet;
@@ -113,7 +113,8 @@ fn an_open_alert_keeps_its_id_when_earlier_lines_arrive() {
     sandbox.write("db1.log", tls_failure_log(&["10:00:00", "10:01:00"]));
     assert!(follow_once(&sandbox, &["db1.log"]).iter().all(|event| event["type"] == "updated" && event["id"] == id));
     let state: Value = serde_json::from_slice(&fs::read(sandbox.path("state")).expect("a state")).expect("JSON");
-    let (alert, current_id) = (&state["alerts"]["open"][0], &diagnosis_ids(&sandbox, &["db1.log"])[0]);
+    let (alert, current_id) =
+        (&state["incidents"]["tracked"][0]["open"]["status"], &diagnosis_ids(&sandbox, &["db1.log"])[0]);
     assert_eq!((&alert["id"], &alert["diagnosis_id"]), (&id, current_id));
     assert_ne!(&id, current_id);
 }
@@ -170,6 +171,31 @@ fn state_file_with_earlier_state_names_keeps_its_alerts() {
     sandbox.write("state", saved.replace(&current, "\"node3\": \"DONOR/DESYNCED\""));
     let reported = follow_once(&sandbox, &["node3.log"]);
     assert_eq!(Vec::from_iter(reported.iter().map(|event| &event["type"])), ["state"], "{reported:#?}");
+}
+
+#[test]
+fn state_file_of_the_previous_version_keeps_its_positions_and_ends_its_alerts() {
+    let sandbox = Sandbox::new();
+    sandbox.write("node3.log", read_sample("opt-unknown-key/node3.log"));
+    let follow = || sandbox.run(&["follow", "--state=state", "--timeout=0", "--otlp=http://127.0.0.1:1", "node3.log"]);
+    let read_state =
+        || serde_json::from_slice::<Value>(&fs::read(sandbox.path("state")).expect("a state")).expect("JSON");
+    follow();
+    let mut state = read_state();
+    state["alerts"] = state.as_object_mut().and_then(|fields| fields.remove("incidents")).expect("incidents");
+    let queue = &mut state["outbox"]["queues"]["otlp"];
+    queue["open"] = serde_json::json!({ "old": queue["waiting"][0] });
+    sandbox.write(
+        "state",
+        format!(
+            r#"{{"schema":{},{}"#,
+            state["schema"].take(),
+            &state.to_string().replace(r#","schema":null"#, "")[1..]
+        ),
+    );
+    assert!(!follow().text().contains("starting over"));
+    let open = read_state()["outbox"]["queues"]["otlp"]["open"].take();
+    assert!(open["old"].is_null() && open.as_object().is_some_and(|open| open.len() == 1), "{open}");
 }
 
 #[test]

@@ -137,7 +137,7 @@ fn since_accepts_a_duration_in_every_spelling() {
 fn former_option_names_still_parse() {
     for line in [
         "redact --into out --map key --uuids",
-        "follow --settled 1 --quiet 60 --limit 2",
+        "follow --settled 1 --limit 2",
         "stall --limit 2",
         "verify --limit 2",
         "check --days 1",

@@ -4,14 +4,15 @@
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
-use chrono::{NaiveDateTime, TimeDelta};
-use galera_rca_diagnosis::follow::alerts::{AlertChange, AlertInput, AlertTimeouts, AlertTracker, AlertTransition};
+use chrono::NaiveDateTime;
+use galera_rca_diagnosis::follow::event::FollowEvent;
+use galera_rca_diagnosis::follow::state::FollowedNodes;
 use galera_rca_report::follow::{FollowerHealth, prometheus_metrics};
-use galera_rca_rules::schema::Severity;
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::Session;
 use proptest::prelude::*;
 
+use crate::support::replay::Replay;
 use crate::support::{read_sample, repo_root};
 
 /// Returns a scanner for the built-in rules, compiled once and shared by all tests.
@@ -80,88 +81,8 @@ fn rotation_does_not_change_diagnoses() {
     assert_eq!(rules(unrotated), rules(rotated));
 }
 
-const ALERT_TIMEOUTS: AlertTimeouts = AlertTimeouts {
-    stable_period: TimeDelta::seconds(1),
-    quiet_period: TimeDelta::seconds(300),
-    min_severity: Severity::Warning,
-};
-
-fn time_at(second: i64) -> NaiveDateTime {
-    NaiveDateTime::default() + TimeDelta::seconds(second)
-}
-
-/// Replays a sample's logs in timestamp order, polling once per simulated second, and returns all alert transitions.
-fn replay_sample(sample_name: &str) -> Vec<AlertTransition> {
-    let mut lines: Vec<(NaiveDateTime, &str, Vec<u8>)> = Vec::new();
-    let mut session = session_following(&[]);
-    for name in ["node1", "node2", "node3"] {
-        let path = repo_root().join("samples").join(sample_name).join(format!("{name}.log"));
-        let Ok(text) = std::fs::read(path) else { continue };
-        let mut now = time_at(0);
-        for line in text.split_inclusive(|byte| *byte == b'\n') {
-            let timestamp =
-                galera_rca_log::parse::line_prefix::parse_line_prefix(line).and_then(|prefix| prefix.timestamp);
-            now = timestamp.map_or(now, |timestamp| timestamp.time).max(now);
-            lines.push((now, name, line.to_vec()));
-        }
-        session.begin_log(name, name);
-    }
-    lines.sort_by_key(|(time, log, _)| (*time, *log));
-    let mut alerts = AlertTracker::default();
-    let mut transitions = Vec::new();
-    let mut last = lines.first().map(|(time, _, _)| *time).expect("lines");
-    for (time, log, line) in lines {
-        while last < time {
-            transitions.extend(poll_alerts(&mut alerts, &mut session, last));
-            last = (last + TimeDelta::seconds(1)).min(time);
-        }
-        session.feed(log, &line);
-    }
-    for second in 0..20 {
-        transitions.extend(poll_alerts(&mut alerts, &mut session, last + TimeDelta::seconds(second)));
-    }
-    transitions
-}
-
-fn poll_alerts(alerts: &mut AlertTracker, session: &mut Session<'_>, now: NaiveDateTime) -> Vec<AlertTransition> {
-    let snapshot = session.snapshot();
-    let (document, states) = snapshot.document_and_nodes(&scanner().table);
-    let (document, logs) = (&document, &snapshot.logs);
-    alerts.update(
-        &AlertInput { document, logs, states: &states, now, hold_seconds: &|_| 0, is_final: false },
-        ALERT_TIMEOUTS,
-    )
-}
-
-fn describe(transitions: &[AlertTransition]) -> Vec<String> {
-    transitions
-        .iter()
-        .map(|transition| {
-            format!(
-                "{:?} #{} {} {} {}",
-                transition.change,
-                transition.alert.number,
-                transition.alert.node,
-                transition.alert.rule,
-                transition.reason
-            )
-        })
-        .collect()
-}
-
-#[test]
-fn killed_node_alert_is_resolved_after_restart() {
-    let transitions = replay_sample("kill9-one-restart");
-    let description = describe(&transitions);
-    let kill_transitions: Vec<&AlertTransition> =
-        transitions.iter().filter(|transition| transition.alert.rule == "node-killed").collect();
-    assert!(
-        kill_transitions
-            .iter()
-            .any(|transition| transition.change == AlertChange::Resolved
-                && transition.reason.contains("recovered after")),
-        "{description:#?}"
-    );
+fn followed_nodes(session: &mut Session<'_>) -> FollowedNodes {
+    session.snapshot().follow_analysis(&scanner().table, NaiveDateTime::MAX).states
 }
 
 #[test]
@@ -175,7 +96,7 @@ fn a_quiet_node_is_down_only_when_its_peers_lose_it() {
         let mut session = session_following(&["node1", "node3"]);
         session.feed("node1", &until("node1", node1_until));
         session.feed("node3", &until("node3", "2026-11-24  8:03:56"));
-        let (_, nodes) = session.snapshot().document_and_nodes(&scanner().table);
+        let nodes = followed_nodes(&mut session);
         let rules: Vec<String> = session.document().diagnoses.into_iter().map(|diagnosis| diagnosis.rule).collect();
         (nodes["node3"].state.to_string(), rules.contains(&"node-died-silently".to_owned()))
     };
@@ -185,26 +106,27 @@ fn a_quiet_node_is_down_only_when_its_peers_lose_it() {
 }
 
 #[test]
-fn alerts_open_and_resolve_in_pairs() {
-    for sample_name in ["kill9-one-restart", "tls-untrusted-ca", "sst-user-missing", "incons-two-node"] {
-        let transitions = replay_sample(sample_name);
-        let mut open: BTreeMap<u64, AlertChange> = BTreeMap::new();
-        for transition in &transitions {
-            let before = open.insert(transition.alert.number, transition.change);
-            let is_valid_order = match transition.change {
-                AlertChange::Opened => before.is_none(),
-                AlertChange::Updated | AlertChange::Resolved => {
-                    matches!(before, Some(AlertChange::Opened | AlertChange::Updated))
-                }
-            };
-            assert!(is_valid_order, "{sample_name}: {:#?}", describe(&transitions));
+fn incidents_open_and_resolve_in_pairs() {
+    for sample in ["kill9-one-restart", "tls-untrusted-ca", "sst-user-missing", "incons-two-node"] {
+        let read = |node| {
+            Some((node, std::fs::read_to_string(repo_root().join(format!("samples/{sample}/{node}.log"))).ok()?))
+        };
+        let texts = Vec::from_iter(["node1", "node2", "node3"].into_iter().filter_map(read));
+        let mut replay =
+            Replay::of(scanner(), &Vec::from_iter(texts.iter().map(|(node, text)| (*node, text.as_str()))));
+        replay.wait(20);
+        let mut is_open = BTreeMap::new();
+        for (_, event) in &replay.events {
+            let Some(incident) = event.as_incident() else { continue };
+            let was_open = is_open.insert(incident.status.number, incident.resolution.is_none());
+            assert_eq!(was_open, (!matches!(event, FollowEvent::Opened(_))).then_some(true), "{}", replay.text());
         }
-        eprintln!("{sample_name}: {:#?}", describe(&transitions));
+        assert!(!is_open.is_empty(), "{sample}");
     }
 }
 
 /// Returns the start of the log of a member of a synced three-node cluster. The UUID of node N is `NNNNNNNN-aaaa`.
-fn synced_member_log(number: usize) -> String {
+pub(crate) fn synced_member_log(number: usize) -> String {
     let id = number.to_string().repeat(8);
     format!(
         "2026-11-24 10:00:00 0 [Note] WSREP: ({id}-aaaa, 'tcp://0.0.0.0:4567') listening at tcp://0.0.0.0:4567\n\
@@ -234,7 +156,7 @@ fn killed_or_frozen_node_is_not_exported_as_synced() {
             [(&*synced_member_log(1), "synced", 1, 3), (&*first_sign, "unknown", 0, 3), (removal, final_state, 0, 0)];
         for (lines, state, synced, members) in steps {
             session.feed("node1", lines.as_bytes());
-            let (_, nodes) = session.snapshot().document_and_nodes(&scanner().table);
+            let nodes = followed_nodes(&mut session);
             let metrics =
                 prometheus_metrics(&nodes, &[], &FollowerHealth { lines: 0, gaps: 0, now: 0, sinks: Vec::new() });
             assert_eq!(nodes["node3"].state.as_str(), state, "{nodes:#?}");

@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
-use chrono::{NaiveDateTime, TimeDelta};
-use galera_rca_diagnosis::follow::alerts::{AlertInput, AlertTimeouts, AlertTracker};
+use chrono::NaiveDateTime;
+use galera_rca_diagnosis::follow::tracker::IncidentTracker;
 use galera_rca_document::Document;
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
 use galera_rca_model::log::Log;
@@ -17,16 +17,10 @@ use galera_rca_session::Session;
 use serde_json::{Value, json};
 
 use super::follow::scanner;
+use crate::support::replay::tracker_input;
 use crate::support::{Sandbox, read_sample, repo_root};
 
 const LINES_PER_CUT: usize = 10;
-
-/// The defaults of `--settled`, `--quiet` and `--min-severity`.
-const DEFAULT_TIMEOUTS: AlertTimeouts = AlertTimeouts {
-    stable_period: TimeDelta::seconds(5),
-    quiet_period: TimeDelta::seconds(300),
-    min_severity: Severity::Warning,
-};
 
 /// Limits the disagreements that a failing test prints.
 const MAX_PRINTED_DISAGREEMENTS: usize = 40;
@@ -39,9 +33,10 @@ fn follow_states(summary: &Value) -> BTreeMap<&str, &str> {
 
 /// Returns the open failures from the `summary` event of `follow`, each as `RULE on NODE`.
 fn follow_failures(summary: &Value) -> BTreeSet<String> {
-    let alerts = summary["open"].as_array().expect("a list of alerts");
-    let failures = alerts.iter().filter(|alert| matches!(text(&alert["severity"]), "error" | "critical"));
-    failures.map(|alert| format!("{} on {}", text(&alert["rule"]), text(&alert["node"]))).collect()
+    let incidents = summary["open"].as_array().expect("a list of incidents");
+    let diagnoses = incidents.iter().flat_map(|incident| incident["diagnoses"].as_array().expect("a list"));
+    let failures = diagnoses.filter(|found| matches!(text(&found["severity"]), "error" | "critical"));
+    failures.map(|found| format!("{} on {}", text(&found["rule"]), text(&found["node"]))).collect()
 }
 
 fn text(value: &Value) -> &str {
@@ -156,24 +151,17 @@ fn read_in_session(logs: &[SampleLog], cut: &Cut) -> Document {
 
 /// Does what `follow` does when new lines have arrived. Returns the `nodes` and `open` fields of the summary that it
 /// would print if its input ended now, and as `has_failure` whether its exit status would report a failure.
-fn poll(session: &mut Session<'_>, alerts: &mut AlertTracker) -> Value {
+fn poll(session: &mut Session<'_>, tracker: &mut IncidentTracker) -> Value {
     let inputs = session.snapshot();
-    let (document, states) = inputs.document_and_nodes(&scanner().table);
-    let now = inputs.logs.iter().filter_map(Log::end_time).max().unwrap_or_default();
-    let mut input = AlertInput {
-        document: &document,
-        logs: &inputs.logs,
-        states: &states,
-        now,
-        hold_seconds: &|_| 0,
-        is_final: false,
-    };
-    alerts.update(&input, DEFAULT_TIMEOUTS);
+    let analysis = inputs.follow_analysis(&scanner().table, tracker.horizon());
+    let log_end = inputs.logs.iter().filter_map(Log::end_time).max();
+    let mut input = tracker_input(&analysis, log_end, log_end.unwrap_or_default());
+    tracker.update(&input);
 
-    let mut final_alerts = alerts.clone();
+    let mut last = tracker.clone();
     input.is_final = true;
-    final_alerts.update(&input, DEFAULT_TIMEOUTS);
-    json!({ "nodes": states, "open": final_alerts.open_alerts(), "has_failure": final_alerts.has_failure(Some(&document)) })
+    last.update(&input);
+    json!({ "nodes": analysis.states, "open": last.open_incidents(), "has_failure": last.has_failure() })
 }
 
 /// The results of many comparisons, so that one run shows all disagreements.
@@ -193,7 +181,7 @@ impl Comparisons {
 
     /// Follows the logs from one cut to the next, and compares the result at each cut with a new analysis.
     fn add_all_cuts(&mut self, logs: &[SampleLog]) {
-        let (mut session, mut alerts) = (new_session(logs), AlertTracker::default());
+        let (mut session, mut tracker) = (new_session(logs), IncidentTracker::default());
         let mut previous = vec![0; logs.len()];
         for cut in cuts(logs) {
             let mut positions = Vec::new();
@@ -205,7 +193,7 @@ impl Comparisons {
                     memchr::memchr_iter(b'\n', &log.bytes[..cut[index]]).count()
                 ));
             }
-            let summary = poll(&mut session, &mut alerts);
+            let summary = poll(&mut session, &mut tracker);
             let document = read_in_session(logs, &cut);
             let mut differences = compare(&summary, &document);
             let followed = document.coverage.outcome(summary["has_failure"] == true);

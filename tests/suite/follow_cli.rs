@@ -38,7 +38,10 @@ fn killed_server_alert_is_resolved_after_restart() {
     let log = sandbox.write("node3.log", before);
     let follower = FollowProcess::start(&sandbox, &["--format", "ndjson", "--synced-period", "1", "node3.log"]);
     follower.wait_for("\"to\":\"synced\"");
-    append(&log, &restart);
+    let (joining, synced) = split_before_last(&restart, "JOINED -> SYNCED");
+    append(&log, &joining);
+    follower.wait_for("\"type\":\"opened\"");
+    append(&log, &synced);
     follower.wait_for("\"type\":\"resolved\"");
     let (_, text) = follower.stop();
     let events = parse_events(&text);
@@ -49,9 +52,42 @@ fn killed_server_alert_is_resolved_after_restart() {
     let resolved = events_of_type(&events, "resolved");
     assert_eq!(resolved.len(), 1, "{text}");
     assert_eq!(resolved[0]["number"], opened[0]["number"]);
-    assert!(resolved[0]["news"].as_str().is_some_and(|news| news.starts_with("node3 recovered after ")), "{text}");
+    assert!(resolved[0]["resolution"] == "over" && resolved[0]["seconds"].as_i64() > Some(0), "{text}");
     assert_eq!(events_of_type(&events, "summary").len(), 1, "a summary is printed at exit");
     assert!(events_of_type(&events, "gap").is_empty());
+}
+
+#[test]
+fn a_failure_that_is_already_over_gets_one_row_and_does_not_open() {
+    let sandbox = Sandbox::new();
+    let (before, restart, _) = killed_node_log_parts();
+    let log = sandbox.write("node3.log", before);
+    let follower = FollowProcess::start(&sandbox, &["--format", "ndjson", "node3.log"]);
+    follower.wait_for("\"to\":\"synced\"");
+    // One rename makes all lines appear at once.
+    fs::rename(sandbox.write("new.log", restart), log).expect("renamed");
+    assert_eq!(follower.wait_for_event("a row", |event| event["type"] == "recovered")["rule"], "node-killed");
+    let (_, text) = follower.stop();
+    assert!(events_of_type(&parse_events(&text), "opened").is_empty(), "{text}");
+}
+
+#[test]
+fn a_warning_reaches_neither_the_program_nor_a_sink() {
+    let sandbox = Sandbox::new();
+    let line = "2026-11-24 10:05:00 2 [Warning] WSREP: Ignoring error 'Duplicate column name 'note'' on query. Default \
+                database: 'shop'. Query: 'ALTER TABLE t ADD note INT', Error_code: 1060\n";
+    let arguments = "follow --format ndjson --state state --on-diagnosis /nowhere/x --otlp http://127.0.0.1:1 -";
+    let text = sandbox.run_with_input(&Vec::from_iter(arguments.split(' ')), line.as_bytes()).text();
+    let events = parse_events(&text);
+    assert_eq!(
+        Vec::from_iter(events_of_type(&events, "opened").iter().map(|event| &event["pages"])),
+        [false],
+        "{text}"
+    );
+    assert!(
+        !text.contains("/nowhere/x")
+            && !fs::read_to_string(sandbox.path("state")).expect("a state").contains("event_id")
+    );
 }
 
 #[test]
@@ -83,10 +119,13 @@ fn a_rotation_between_the_lines_changes_nothing() {
     let log = sandbox.write("node3.log", before);
     let follower = FollowProcess::start(&sandbox, &["--format", "ndjson", "--synced-period", "1", "node3.log"]);
     follower.wait_for("\"to\":\"synced\"");
-    let half = restart.len() / 2;
-    append(&log, &restart[..half]);
+    let (joining, synced) = split_before_last(&restart, "JOINED -> SYNCED");
+    let half = joining.len() / 2;
+    append(&log, &joining[..half]);
     fs::rename(&log, sandbox.path("node3.log.1")).expect("renamed");
-    append(&log, &restart[half..]);
+    append(&log, &joining[half..]);
+    follower.wait_for("\"type\":\"opened\"");
+    append(&log, &synced);
     follower.wait_for("\"type\":\"resolved\"");
     let (_, text) = follower.stop();
     let events = parse_events(&text);
@@ -146,8 +185,7 @@ fn restart_neither_repeats_nor_misses_alerts() {
     let (before, restart, _) = killed_node_log_parts();
     let log = sandbox.write("node3.log", before);
     append(&log, &restart);
-    let (killed, rest) =
-        split_before_last(&fs::read(&log).expect("a file"), "Synchronized with group, ready for connections");
+    let (killed, rest) = split_before_last(&fs::read(&log).expect("a file"), "JOINED -> SYNCED");
     fs::write(&log, &killed).expect("a file");
     let arguments =
         ["follow", "--from", "start", "--format", "ndjson", "--state", "state.json", "--timeout", "2", "node3.log"];
@@ -186,7 +224,7 @@ fn damaged_or_unwritable_state_file_causes_one_note() {
         let run = follow("state.json");
         assert_eq!((run.code, notes(&run, "starting over")), (1, 1), "{}", run.text());
         let saved = fs::read(sandbox.path("state.json")).expect("a state");
-        assert!(serde_json::from_slice::<serde_json::Value>(&saved).is_ok_and(|state| state["alerts"].is_object()));
+        assert!(serde_json::from_slice::<serde_json::Value>(&saved).is_ok_and(|state| state["incidents"].is_object()));
     }
     // A state that cannot be saved, as on a full disk, is reported once, although saving is tried at startup and at
     // exit.
@@ -283,7 +321,8 @@ fn metrics_are_written_and_served() {
     assert_eq!(run.code, 1, "{}", run.stderr);
     let metrics = fs::read_to_string(sandbox.path("m.prom")).expect("a file");
     assert!(metrics.contains("galera_rca_node_synced{node=\"bad\"} 0"), "{metrics}");
-    assert!(metrics.contains("galera_rca_diagnosis{node=\"bad\",rule=\""), "{metrics}");
+    assert!(metrics.contains("\",kind=\"failure\"} 1") && metrics.contains("galera_rca_cluster_down 0"), "{metrics}");
+    assert!(metrics.contains("effect=\"node-out\",node=\"bad\",rule=\"provider-option-unknown\""), "{metrics}");
     let open = sandbox.run(&["follow", "--metrics-listen", "0.0.0.0:9105", "bad.log"]);
     assert_eq!(open.code, 2);
     assert!(open.stderr.contains("127.0.0.1"), "{}", open.stderr);
@@ -330,9 +369,9 @@ fn node_that_never_joined_has_seqno_metric() {
 }
 
 #[test]
-fn single_diagnosis_uses_singular() {
+fn single_incident_uses_singular() {
     let text = Sandbox::new().run_with_input(&["follow", "-"], &read_sample("tls-untrusted-ca/node3.log")).text();
-    assert!(text.contains(" 1 diagnosis open"), "{text}");
+    assert!(text.contains(" 1 incident open"), "{text}");
 }
 
 /// Returns the log of a healthy server, and the lines of its next start, which fails.

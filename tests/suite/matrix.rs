@@ -236,7 +236,6 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("follow", "", "--timeout 600", Unchanged),
     ("follow", "", "--metrics-listen 127.0.0.1:0", Unchanged),
     ("follow", "", "--synced-period 600", Unchanged),
-    ("follow", "", "--quiet-period 10m", Unchanged),
     ("stall", "", "--rules calm", Removes("stall-table-lock")),
     ("stall", "timeless.txt", "--interval 10s", Adds("50% of the time")),
     ("stall", "", "--node tauri=timeless.txt", Adds("tauri")),

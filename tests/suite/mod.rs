@@ -33,6 +33,7 @@ mod field;
 mod follow;
 mod follow_agrees;
 mod follow_cli;
+mod follow_incidents;
 mod formats_agree;
 mod handshake;
 mod hidden;

@@ -14,6 +14,7 @@ pub(crate) mod incidents;
 pub(crate) mod option_files;
 pub(crate) mod pki;
 pub(crate) mod prerequisites;
+pub(crate) mod replay;
 pub(crate) mod seeded;
 pub(crate) mod tmux;
 

@@ -50,6 +50,11 @@ pub fn add_plan(document: &mut Document, observed: &ClusterState) {
     document.plan = plan.map(|plan| Plan { fix, ..plan });
 }
 
+/// Returns the first step of the document's plan that repairs something, whichever fault it is for.
+pub fn next_step(document: &Document, observed: &ClusterState) -> Option<FirstFix> {
+    first_fix(&repairs(&document.diagnoses, observed).state, Some(document.plan.as_ref()?), None)
+}
+
 /// Makes the next check of an open failure one that works in the present state and asks for nothing in the input. If there
 /// is none, the document gets the command that will show that the fix has worked.
 fn choose_check(document: &mut Document, state: &ClusterState) {

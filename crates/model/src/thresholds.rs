@@ -89,8 +89,24 @@ pub const LOG_REQUEST_MARGIN_MINUTES: i64 = 5;
 /// Time window for matching lines across nodes when a rule does not specify one.
 pub const DEFAULT_WINDOW_SECONDS: i64 = 120;
 
-/// Diagnoses of the same category that started within this time are treated as the same problem.
-pub const RELATED_DIAGNOSIS_WINDOW: TimeDelta = TimeDelta::seconds(120);
+/// `follow` reports a warning once it has lasted this long. It is the default `evs.suspect_timeout`, within which a lost
+/// connection is either restored or followed by a new view.
+pub const TRANSIENT_WARNING: TimeDelta = TimeDelta::seconds(5);
+
+/// `follow` waits at most this long for a line that could refute a diagnosis, so that its report is still timely.
+pub const MAX_ABSENCE_WAIT: TimeDelta = TimeDelta::seconds(10);
+
+/// `follow` reports a new next step once it has applied for this long, which is longer than a server takes to exit.
+pub const NEXT_STEP_DELAY: TimeDelta = TimeDelta::seconds(3);
+
+/// A backup, a schema change or a batch job may block commits for this long before `follow` reports it.
+pub const MAX_ROUTINE_STALL: TimeDelta = TimeDelta::seconds(30);
+
+/// A node may be shut down or paused on purpose for this long before `follow` warns. It leaves time for a reboot.
+pub const MAX_PLANNED_OPERATION: TimeDelta = TimeDelta::minutes(5);
+
+/// After this time, both status snapshots of `follow --live` are newer than a line. It is three default intervals.
+pub const MAX_STATUS_AGE: TimeDelta = TimeDelta::seconds(15);
 
 /// A gap of more than this many seconds between two hits starts a new burst.
 pub const MAX_BURST_GAP_SECONDS: i64 = 300;

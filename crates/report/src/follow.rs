@@ -5,153 +5,167 @@ use std::fmt::Write as _;
 use std::io::{self, Write};
 
 use anstyle::{AnsiColor, Style};
-use galera_rca_diagnosis::follow::alerts::{Alert, Resolution};
-use galera_rca_diagnosis::follow::event::{AlertEvent, FollowEvent, FollowSummary};
+use galera_rca_diagnosis::follow::event::{
+    Change, FollowEvent, FollowSummary, Impact, IncidentDetails, IncidentEvent, IncidentStatus, Resolution,
+};
 use galera_rca_diagnosis::follow::state::FollowedNode;
-use galera_rca_document::ConfidenceLevel;
 use galera_rca_document::headline::VerdictLabel;
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_model::state::OperationalState;
-use galera_rca_rules::schema::Severity;
+use textwrap::core::display_width;
 
 use super::html::labels::count_with_noun;
 use super::incidents::wording;
-use super::labels::{describe_unnamed_peer, severity_name};
-use super::text::{TextOptions, TextWriter, severity_style, wrap};
+use super::labels::{describe_location, describe_unnamed_peer, severity_name};
+use super::text::{LABEL_WIDTH, TextOptions, TextWriter, severity_style};
 
-/// Writes one event as terminal text.
+/// The note for a failure whose end the server does not log.
+const UNLOGGED_END: &str = "The end of this cannot be seen in the log. The incident is closed when its lines stop.";
+
+/// Writes one event as terminal text. An incident gets a block when it opens, gets worse or has another next step.
+/// Everything else is one line, which is never wrapped, so that it can be searched for.
 ///
 /// # Errors
 /// Returns an error if writing to `out` fails.
 pub fn write(out: &mut dyn Write, event: &FollowEvent, options: TextOptions) -> io::Result<()> {
     let mut page = TextWriter { out, options };
+    let (plain, green) = (Style::new(), AnsiColor::Green.on_default().bold());
     match event {
-        FollowEvent::Opened(alert) => page.write_alert_opened(alert),
-        FollowEvent::Updated(alert) => page.write_alert_updated(alert),
-        FollowEvent::Resolved(alert) => {
-            let style = AnsiColor::Green.on_default().bold();
-            let prefix = if alert.resolution == Some(Resolution::Withdrawn) { "withdrawn, " } else { "" };
-            page.write_headline(
-                style,
-                &alert_heading(alert.at, "RESOLVED", alert),
-                &format!("{}: {prefix}{}", alert.title, alert.news),
-            )?;
-            alert.closed_incident.iter().try_for_each(|incident| page.write_field("INCIDENT", &wording::row(incident)))
+        FollowEvent::Opened(event) => page.write_incident(event, label_of(&event.status), &event.details.impact),
+        FollowEvent::Updated(event) => match event.change {
+            Some(Change::Worse) => page.write_incident(event, label_of(&event.status), &event.news),
+            Some(Change::NextStep) => {
+                let label = format!("UPDATED  #{}", event.status.number);
+                page.write_event_line(event.at, severity_style(event.status.severity), &label, &event.news)?;
+                page.write_next_step(event)
+            }
+            _ => page.write_event_line(event.at, plain, &format!("#{}", event.status.number), &event.news),
+        },
+        FollowEvent::Resolved(event) => {
+            let (label, summary) = match event.resolution {
+                Some(Resolution::Withdrawn) => ("WITHDRAWN", String::new()),
+                Some(Resolution::Unobserved) => ("CLOSED", String::new()),
+                _ => ("RESOLVED", summarize_end(&event.details)),
+            };
+            let text = format!("{summary}{}. {}", event.status.title, event.news);
+            page.write_event_line(event.at, green, &format!("{label}  #{}", event.status.number), text.trim_end())
+        }
+        FollowEvent::Event(notice) => {
+            page.write_event_line(notice.at, plain, &format!("#{}", notice.incident.unwrap_or_default()), &notice.text)
+        }
+        FollowEvent::Planned(notice) => page.write_event_line(notice.at, plain, "PLANNED", &notice.text),
+        FollowEvent::Recovered(past) => {
+            let text = format!("{}{}.", summarize_end(&past.details), past.title);
+            page.write_event_line(past.at, green, VerdictLabel::Recovered.as_str(), &text)
         }
         FollowEvent::Gap(notice) => {
             let style = AnsiColor::Yellow.on_default().bold();
-            page.write_headline(
-                style,
-                &format!("{}  GAP", notice.at.format_time()),
-                &format!("{}: {}", notice.input, notice.text),
-            )
+            page.write_event_line(notice.at, style, "GAP", &format!("{}: {}", notice.input, notice.text))
         }
-        FollowEvent::Note(notice) => page.write_timed_line(notice.at, &format!("{}: {}", notice.input, notice.text)),
+        FollowEvent::Note(notice) => {
+            page.write_event_line(notice.at, plain, &format!("{}:", notice.input), &notice.text)
+        }
         FollowEvent::Summary(summary) => page.write_follow_summary(summary),
-        FollowEvent::State(change) => {
-            let seqno = change.seqno.map_or_else(String::new, |seqno| format!(", seqno {seqno}"));
-            let members = if change.members > 0 { format!(", {} members", change.members) } else { String::new() };
-            let text = format!("{}: {} -> {}{seqno}{members}", change.node, change.from, change.to);
-            page.write_timed_line(change.at, &text)
-        }
+        // The events of an incident tell the changes that matter, and a terminal shows the present states.
+        FollowEvent::State(_) => Ok(()),
     }
 }
 
 impl TextWriter<'_> {
-    /// Writes wrapped text with the time of day in the left margin.
-    fn write_timed_line(&mut self, at: ReportTimestamp, text: &str) -> io::Result<()> {
-        const INDENT: usize = 10;
-        for (index, line) in wrap(text, self.options.width.saturating_sub(INDENT)).iter().enumerate() {
-            writeln!(self.out, "{:INDENT$}{line}", if index == 0 { at.format_time() } else { String::new() })?;
-        }
-        Ok(())
+    fn write_event_line(&mut self, at: ReportTimestamp, style: Style, label: &str, text: &str) -> io::Result<()> {
+        let heading = self.paint(style, &format!("{}  {label}", at.format_time()));
+        writeln!(self.out, "{heading}  {}", printable(text.as_bytes()))
     }
 
     fn write_follow_summary(&mut self, summary: &FollowSummary) -> io::Result<()> {
         let gaps = if summary.gaps == 0 { "no gaps".to_owned() } else { count_with_noun(summary.gaps as usize, "gap") };
-        let (lines, open) = (count_with_noun(summary.lines as usize, "line"), summary.open.len());
-        let text = format!("{lines} read, {gaps}, {open} {} open", if open == 1 { "diagnosis" } else { "diagnoses" });
-        self.write_headline(Style::new().bold(), &format!("{}  END", summary.at.format_time()), &text)?;
+        let (lines, open) =
+            (count_with_noun(summary.lines as usize, "line"), count_with_noun(summary.open.len(), "incident"));
+        self.write_event_line(summary.at, Style::new().bold(), "END", &format!("{lines} read, {gaps}, {open} open"))?;
         let mut nodes = summary.now.clone();
         nodes.retain(|node| node.own_log || node.state != OperationalState::Unknown);
         self.write_field("STATUS", &super::summary::summarize_nodes(&nodes, Some(summary.at)))?;
-        for alert in &summary.open {
-            let text = format!("#{} {}: {}", alert.number, alert.node, alert.title);
-            self.write_headline(severity_style(alert.severity), alert_label(alert.severity), &text)?;
+        for status in &summary.open {
+            let text = format!("#{} {}", status.number, status.title);
+            self.write_headline(severity_style(status.severity), label_of(status), &text)?;
         }
         Ok(())
     }
 
-    fn write_alert_opened(&mut self, alert: &AlertEvent) -> io::Result<()> {
-        self.write_headline(
-            severity_style(alert.severity),
-            &alert_heading(alert.at, alert_label(alert.severity), alert),
-            &alert.title,
-        )?;
-        self.write_alert_details(alert)
+    /// Writes the block of an incident: `headline`, and then the cause, CHECK and FIX under the labels of the first screen.
+    fn write_incident(&mut self, event: &IncidentEvent, label: &str, headline: &str) -> io::Result<()> {
+        let IncidentEvent { status, details, .. } = event;
+        // A warning has no effect of its own, so its title takes that place.
+        let has_effect = status.pages && !headline.is_empty();
+        let (headline, cause) = if has_effect { (headline, &status.title) } else { (&*status.title, &status.cause) };
+        let label = format!("{label}  #{}", status.number);
+        self.write_event_line(event.at, severity_style(status.severity), &label, headline)?;
+        let place = details.evidence.first().map(|line| format!(" ({}:{})", line.input, line.line));
+        self.write_field("CAUSE", &format!("{cause}{}", place.unwrap_or_default()))?;
+        if !status.node_known {
+            self.write_field("NODE", &describe_unnamed_peer(&status.node.to_string()))?;
+        }
+        self.write_next_step(event)?;
+        self.write_field("NOTE", if details.is_end_unlogged { UNLOGGED_END } else { "" })
     }
 
-    fn write_alert_updated(&mut self, alert: &AlertEvent) -> io::Result<()> {
-        self.write_headline(severity_style(alert.severity), &alert_heading(alert.at, "UPDATED", alert), &alert.title)?;
-        self.write_alert_details(alert)
-    }
-
-    /// Writes the parts of the first screen that describe an alert, under the same labels.
-    fn write_alert_details(&mut self, alert: &AlertEvent) -> io::Result<()> {
-        self.write_field(
-            "",
-            &format!("{}, {} confidence", alert.rule, ConfidenceLevel::from_confidence(alert.confidence)),
-        )?;
-        self.write_field("CHANGE", &alert.news)?;
-        self.write_field("CAUSE", &alert.cause)?;
-        if !alert.node_known {
-            self.write_field("NODE", &describe_unnamed_peer(&alert.node.to_string()))?;
-        }
-        if let Some(line) = alert.evidence.first() {
-            self.write_field("EVIDENCE", &format!("{}:{}", line.input, line.line))?;
-            self.write_evidence_message(line)?;
-        }
-        if let Some(check) = alert.verify.iter().find(|check| check.safe) {
-            self.write_field("CHECK", &format!("On {}:", check.on))?;
-            self.write_verbatim("", &check.run)?;
+    /// Writes CHECK, unless it is already on the screen, and FIX.
+    fn write_next_step(&mut self, event: &IncidentEvent) -> io::Result<()> {
+        let (details, is_new) = (&event.details, !event.is_check_known);
+        if let Some(check) = details.check.as_ref().filter(|_| is_new) {
+            self.write_command("CHECK", &format!("On {}:", describe_location(&check.on)), &check.run)?;
             self.write_field("", &check.missing_values_note())?;
             self.write_verbatim("", &check.lookup_command)?;
-            self.write_field("", &format!("{} {}", check.confirmation(), check.refutation()))?;
+        } else if let Some(check) = details.success_check.as_ref().filter(|_| is_new) {
+            self.write_command("CHECK", &super::summary::introduce_success_check(check), &check.run)?;
         }
-        if let Some(fix) = &alert.fix {
+        if let Some(fix) = &details.fix {
             self.write_field("FIX", &super::screen::describe_fix(fix))?;
             self.write_verbatim("", &fix.lines.join("\n"))?;
         }
         Ok(())
     }
+
+    /// Writes a command after its lead-in, on the same line if both fit.
+    fn write_command(&mut self, label: &str, lead_in: &str, command: &str) -> io::Result<()> {
+        if LABEL_WIDTH + display_width(lead_in) + display_width(command) < self.options.width {
+            let command = self.paint(AnsiColor::Cyan.on_default(), command);
+            return self.write_labeled_line(label, &format!("{} {command}", printable(lead_in.as_bytes())));
+        }
+        self.write_field(label, lead_in)?;
+        self.write_verbatim("", command)
+    }
 }
 
-/// Returns the word with which `analyze` reports an open diagnosis of this severity.
-fn alert_label(severity: Severity) -> &'static str {
-    let label = match severity {
-        Severity::Critical | Severity::Error => VerdictLabel::Failure,
-        Severity::Warning => VerdictLabel::Warning,
-        Severity::Info => VerdictLabel::Info,
-    };
-    label.as_str()
+/// Returns the word with which `analyze` reports an open incident.
+fn label_of(status: &IncidentStatus) -> &'static str {
+    if status.pages { VerdictLabel::Failure } else { VerdictLabel::Warning }.as_str()
 }
 
-fn alert_heading(at: ReportTimestamp, label: &str, alert: &AlertEvent) -> String {
-    format!("{}  {label}  #{}", at.format_time(), alert.number)
+/// Summarizes an incident that is over, as in `Lasted 42s, no node in service for 30s, data: none lost. `. Returns an empty
+/// string if its lines are gone.
+fn summarize_end(details: &IncidentDetails) -> String {
+    let Some(data) = details.data else { return String::new() };
+    let mut parts =
+        vec![format!("Lasted {}", details.seconds.map_or_else(|| "an unknown time".to_owned(), wording::seconds))];
+    parts.extend(details.down_seconds.map(|seconds| format!("no node in service for {}", wording::seconds(seconds))));
+    parts.extend(details.split_brain.then(|| "split brain".to_owned()));
+    format!("{}, data: {}. ", parts.join(", "), wording::data_answer(data))
 }
 
-/// Formats one line with a node's state, seqno, cluster size and open alerts. The line is truncated to the terminal
+/// Formats one line with a node's state, seqno, cluster size and open incidents. The line is truncated to the terminal
 /// width and colored by the node's health.
-pub fn status_line(name: &str, state: &FollowedNode, alerts: &[Alert], options: TextOptions) -> String {
+pub fn status_line(name: &str, state: &FollowedNode, incidents: &[&IncidentStatus], options: TextOptions) -> String {
     let seqno = state.seqno.map_or_else(String::new, |seqno| format!("  seqno {seqno}"));
     let members = if state.own_log && state.members > 0 {
         format!("  {} members{}", state.members, if state.primary { "" } else { ", non-Primary" })
     } else {
         String::new()
     };
-    let open: Vec<String> =
-        alerts.iter().filter(|alert| alert.node.contains(name)).map(|alert| format!("#{}", alert.number)).collect();
+    let is_affected =
+        |status: &&&IncidentStatus| status.node.contains(name) || status.nodes_out.iter().any(|out| out == name);
+    let open = Vec::from_iter(incidents.iter().filter(is_affected).map(|status| format!("#{}", status.number)));
     let open = if open.is_empty() { String::new() } else { format!("  open: {}", open.join(" ")) };
     let line = printable(format!("{name}  {}{seqno}{members}{open}", state.state).as_bytes());
     let line: String = line.chars().take(options.width).collect();
@@ -185,10 +199,10 @@ pub struct FollowerHealth<'a> {
     pub sinks: Vec<SinkHealth<'a>>,
 }
 
-/// Formats the node states, open alerts and follower counters in the Prometheus text exposition format.
+/// Formats the node states, open incidents and follower counters in the Prometheus text exposition format.
 pub fn prometheus_metrics(
     states: &BTreeMap<String, FollowedNode>,
-    alerts: &[Alert],
+    incidents: &[&IncidentStatus],
     health: &FollowerHealth<'_>,
 ) -> String {
     let FollowerHealth { lines, gaps, now, sinks } = health;
@@ -226,8 +240,23 @@ pub fn prometheus_metrics(
     let undefined_seqno = |node: &FollowedNode| (node.own_log && node.state != OperationalState::Unknown).then_some(-1);
     let seqno = node_rows(&|node| node.seqno.or(undefined_seqno(node)).map(|seqno| seqno.to_string()));
     write_family("galera_rca_node_seqno", "gauge", "The node's seqno at its last state change.", &seqno);
-    let open: Vec<_> = alerts.iter().map(|alert| (alert_labels(alert), format!("{:.2}", alert.confidence))).collect();
-    write_family("galera_rca_diagnosis", "gauge", "Confidence of each open diagnosis.", &open);
+    let incident_rows = |labels: fn(&IncidentStatus) -> String| {
+        Vec::from_iter(incidents.iter().map(|status| (labels(status), "1".to_owned())))
+    };
+    write_family("galera_rca_incident", "gauge", "1 for each open incident.", &incident_rows(identity_labels));
+    write_family(
+        "galera_rca_incident_info",
+        "gauge",
+        "The present effect and root cause of each open incident.",
+        &incident_rows(info_labels),
+    );
+    let is_down = incidents.iter().any(|status| status.effect == Impact::ClusterDown);
+    write_family(
+        "galera_rca_cluster_down",
+        "gauge",
+        "1 while an open incident shows that no node serves clients, otherwise 0.",
+        &[(String::new(), u8::from(is_down).to_string())],
+    );
     write_family(
         "galera_rca_lines_total",
         "counter",
@@ -273,13 +302,15 @@ pub fn prometheus_metrics(
     out
 }
 
-fn alert_labels(alert: &Alert) -> String {
-    let severity = severity_name(alert.severity);
-    format!(
-        "{{node=\"{}\",rule=\"{}\",severity=\"{severity}\"}}",
-        escape_label(&alert.node.to_string()),
-        escape_label(&alert.rule)
-    )
+/// Returns the labels that stay the same while an incident pages, so that an alerting rule fires once.
+fn identity_labels(status: &IncidentStatus) -> String {
+    format!("{{id=\"{}\",kind=\"{}\"}}", escape_label(&status.id), if status.pages { "failure" } else { "warning" })
+}
+
+fn info_labels(status: &IncidentStatus) -> String {
+    let [id, node, rule] = [&status.id, &status.node.to_string(), &status.rule].map(|text| escape_label(text));
+    let (effect, severity) = (status.effect, severity_name(status.severity));
+    format!("{{id=\"{id}\",effect=\"{effect}\",node=\"{node}\",rule=\"{rule}\",severity=\"{severity}\"}}")
 }
 
 /// Escapes hidden characters, backslashes and quotes in a Prometheus label value.

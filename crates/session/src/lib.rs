@@ -22,6 +22,7 @@
 
 mod discovered;
 mod feed;
+mod live_merge;
 mod log_stream;
 mod merge;
 pub mod rule_tests;
@@ -38,16 +39,21 @@ use std::sync::Arc;
 pub use discovered::{DiscoveredFiles, read_option_files};
 use galera_rca_diagnosis::check::node_files::NodeFiles;
 use galera_rca_document::Document;
-use galera_rca_log::decode::DecodeOptions;
+use galera_rca_log::decode::{BLOCK_BYTES, DecodeOptions, decode_to_text};
 use galera_rca_log::index::BlockStore;
+use galera_rca_log::parse::event::Event;
+use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
 use galera_rca_model::collect::{Collector, TimeWindow};
 use galera_rca_model::event_log::{self, EventLimits};
 use galera_rca_model::log::Log;
 use galera_rca_model::recent::MAX_LOGS;
 use galera_rca_node::kind::{InputKind, SNIFF_BYTES, detect_kind};
+use galera_rca_rules::schema::{Role, Severity};
+use galera_rca_scan::block::HitLine;
 use galera_rca_scan::scanner::Scanner;
+pub use live_merge::LiveMerger;
 use log_stream::LogStream;
-pub use scanned_inputs::{ScannedInputs, SessionProblem};
+pub use scanned_inputs::{FollowAnalysis, ScannedInputs, SessionProblem};
 use text_files::TextFiles;
 use window::ReadPlan;
 
@@ -139,6 +145,28 @@ impl<'a> Session<'a> {
         } else {
             self.texts.add(source, rest);
         }
+    }
+
+    /// Returns whether whole lines of a log can change an analysis only by showing that time has passed. Such lines are
+    /// unknown notes and warnings, benign messages, and the failed or abandoned logins of clients.
+    pub fn is_harmless(&self, lines: &[u8]) -> bool {
+        if lines.len() > BLOCK_BYTES {
+            return false;
+        }
+        let text = decode_to_text(lines, self.settings.decode_options.year);
+        // A line without a prefix may continue a record that matters, or belong to an export that cannot be read in part.
+        if text.is_empty() || text.split_inclusive(|byte| *byte == b'\n').any(|line| parse_line_prefix(line).is_none())
+        {
+            return false;
+        }
+        let (table, scanned) = (&self.scanner.table, self.scanner.scan_text(text));
+        let is_note = |signature: &u32| {
+            let rule = table.rule(table.signatures[*signature as usize].match_id).map(|compiled| &compiled.rule);
+            rule.is_some_and(|rule| rule.severity == Severity::Info && rule.role == Role::Cause && rule.ends.is_none())
+        };
+        let is_harmless = |hit: &HitLine| hit.level != Some(Level::Error) && hit.signatures.iter().all(is_note);
+        scanned.events.iter().all(|event| matches!(event, Event::LoginAbandoned { .. }))
+            && scanned.hits.iter().all(is_harmless)
     }
 
     /// Returns the time range to analyze.

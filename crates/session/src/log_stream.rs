@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use galera_rca_log::decode::{BLOCK_BYTES, DecodeOptions, LogDecoder};
+use galera_rca_log::decode::{BLOCK_BYTES, Block, DecodeOptions, LogDecoder};
 use galera_rca_log::format::SourceServer;
 use galera_rca_model::collect::{Collector, extract_captures};
 use galera_rca_model::log::{Log, LogFileStats};
@@ -64,6 +64,18 @@ impl<'a> LogStream<'a> {
             (self.servers[0].log.files.len(), LogFileStats { path: self.source.clone(), ..LogFileStats::default() });
         self.logs().for_each(|log| log.files.push(file.clone()));
         self.open = Some(Box::new(OpenFile { number, decoder: LogDecoder::new(&self.options, line), bytes: 0 }));
+    }
+
+    /// Adds a file whose lines are merged with those of other files, and returns its index.
+    pub(crate) fn add_merged_file(&mut self, path: &str) -> usize {
+        let file = LogFileStats { path: path.to_owned(), is_optional: true, ..LogFileStats::default() };
+        self.logs().for_each(|log| log.files.push(file.clone()));
+        self.servers[0].log.files.len() - 1
+    }
+
+    /// Scans and collects a decoded block of the file with index `file`.
+    pub(crate) fn scan_block(&mut self, file: usize, block: Block) {
+        self.collect_block(file, &mut self.scanner.scan(block, &mut ScanScratch::default()));
     }
 
     /// Prepares a log that was read from whole files for appended data, which will be cited under the path of its

@@ -223,6 +223,11 @@ pub(crate) struct LogMerger<'a> {
     last_server_time: Option<Timestamp>,
     /// The second of the latest start line in the server's own files.
     started: Option<NaiveDateTime>,
+    /// The sources that have been read to their end, if [`Self::append`] may continue them.
+    exhausted: Option<Vec<MergeSourceReader<'a>>>,
+    /// Whether the iterator pauses at the end of the server's lines, because earlier ones than those of the other sources
+    /// may follow.
+    pub waits_for_server: bool,
 }
 
 impl<'a> LogMerger<'a> {
@@ -232,7 +237,38 @@ impl<'a> LogMerger<'a> {
             sources.into_iter().partition(|source| source.origin != SourceOrigin::Server);
         let (scratch, open, second, emitted_counts, last_server_time) = Default::default();
         let waiting = system.into_iter().chain(server).collect();
-        Self { log, scanner, scratch, waiting, open, second, emitted_counts, last_server_time, started: None }
+        let (started, exhausted, waits_for_server) = Default::default();
+        Self {
+            log,
+            scanner,
+            scratch,
+            waiting,
+            open,
+            second,
+            emitted_counts,
+            last_server_time,
+            started,
+            exhausted,
+            waits_for_server,
+        }
+    }
+
+    /// Creates a merger without sources, whose iterator can be resumed after [`Self::append`].
+    pub(crate) fn resumable(scanner: &'a Scanner) -> Self {
+        Self { exhausted: Some(Vec::new()), ..Self::new(0, Vec::new(), scanner) }
+    }
+
+    /// Adds steps to the end of the only source with this origin.
+    pub(crate) fn append(&mut self, origin: SourceOrigin, steps: Vec<ReadStep>) {
+        if steps.is_empty() {
+            return;
+        }
+        self.open
+            .extend(self.exhausted.iter_mut().flat_map(|known| known.extract_if(.., |source| source.origin == origin)));
+        match self.open.iter_mut().find(|source| source.origin == origin) {
+            Some(source) => source.steps = Box::new(Vec::from_iter(source.steps.by_ref().chain(steps)).into_iter()),
+            None => self.open.push(MergeSourceReader::new(steps.into_iter(), origin)),
+        }
     }
 
     /// Reads until every open source has a current line. Returns early with any step that must be passed through
@@ -244,7 +280,12 @@ impl<'a> LogMerger<'a> {
             let index = self.open.iter().position(|source| source.current_line().is_empty())?;
             let source = &mut self.open[index];
             match source.steps.next() {
-                None => drop(self.open.remove(index)),
+                None => {
+                    let source = self.open.remove(index);
+                    if let Some(exhausted) = &mut self.exhausted {
+                        exhausted.push(source);
+                    }
+                }
                 Some(ReadStep::Block { file, block, .. }) if block.server_index() == 0 => {
                     source.is_new_file |= file != source.file;
                     (source.file, source.block, source.offset, source.line_index) = (file, block, 0, 0);
@@ -327,7 +368,7 @@ impl<'a> LogMerger<'a> {
         // server itself as a finished recovery run.
         if is_system_log
             && source.current_line().starts_with(b"WSREP: Recovered position")
-            && self.started.is_some_and(|started| Some(started) == source.second)
+            && source.second.is_some_and(|second| Some(second) <= self.started)
         {
             return false;
         }
@@ -401,6 +442,9 @@ impl Iterator for LogMerger<'_> {
         loop {
             if let Some(step) = self.refill() {
                 return Some(step);
+            }
+            if self.waits_for_server && self.open.iter().all(|source| source.origin != SourceOrigin::Server) {
+                return None;
             }
             if self.open.iter().all(|source| source.keeps_record.is_none()) {
                 self.adopt_container_time_zone();

@@ -6,13 +6,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use chrono::NaiveDateTime;
 use galera_rca_diagnosis::check::NodeConfig;
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles};
+use galera_rca_diagnosis::follow::observed::{ObservedIncident, observe};
 use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
 use galera_rca_diagnosis::pipeline::{self, AnalysisInputs, AnalysisOptions, Detail, NodeEvidence, ReadSummary};
-use galera_rca_diagnosis::recovery::add_plan;
+use galera_rca_diagnosis::recovery::{add_plan, next_step};
 use galera_rca_document::printable::printable;
-use galera_rca_document::{Document, InputSummary, Verdict};
+use galera_rca_document::{Diagnosis, Document, InputSummary, Verdict};
 use galera_rca_input::rotation_number;
 use galera_rca_log::block::file_line_number;
 use galera_rca_model::cluster::ClusterModel;
@@ -35,6 +37,7 @@ use galera_rca_plan::bootstrap::evidence::{self, FileId, NodeStateFile, gather_e
 use galera_rca_plan::bootstrap::excluded::excluded_nodes;
 use galera_rca_plan::from_model::Sources;
 use galera_rca_plan::{ClusterState, OperatorChoices};
+use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
 
 use super::discovered::{DiscoveredFiles, DiscoveredFilesEnv};
@@ -65,6 +68,15 @@ impl SessionProblem {
             is_unusable_input: false,
         }
     }
+}
+
+/// What `follow` knows after one analysis.
+#[derive(Debug)]
+pub struct FollowAnalysis {
+    pub document: Document,
+    pub states: FollowedNodes,
+    /// The recent incidents, oldest first.
+    pub incidents: Vec<ObservedIncident>,
 }
 
 /// The results of reading all inputs. It does not borrow the scanner, so the scanner's memory can be freed before the
@@ -201,9 +213,20 @@ impl ScannedInputs {
         self.analyze(table, &self.texts, Detail::Brief, |_, _| ()).0
     }
 
-    /// Builds the document like [`Self::document_without_details`], and the node states that `follow` reports.
-    pub fn document_and_nodes(&self, table: &RuleTable) -> (Document, FollowedNodes) {
-        self.analyze(table, &self.texts, Detail::Brief, followed_nodes)
+    /// Runs the analysis of `follow`, which leaves out the incidents that ended before the cluster time `since`.
+    pub fn follow_analysis(&self, table: &RuleTable, since: NaiveDateTime) -> FollowAnalysis {
+        let query = |document: &mut Document, model: &ClusterModel<'_>, configurations: &[NodeConfig]| {
+            let is_open = |diagnosis: &Diagnosis| diagnosis.severity >= Severity::Warning && !diagnosis.is_resolved();
+            let mut step = None;
+            if document.incidents.iter().any(|incident| incident.is_open) || document.diagnoses.iter().any(is_open) {
+                let state = self.cluster_state(model, configurations);
+                add_plan(document, &state);
+                step = next_step(document, &state);
+            }
+            (followed_nodes(document, model), observe(table, model, document, step.as_ref()))
+        };
+        let (document, (states, incidents)) = self.run_pipeline(table, &self.texts, Detail::Recent(since), query);
+        FollowAnalysis { document, states, incidents }
     }
 
     /// Builds the model from all evidence, and runs the pipeline. Returns the document, and what `query` derives from
@@ -214,6 +237,22 @@ impl ScannedInputs {
         env: &dyn HostEnv,
         detail: Detail,
         query: impl FnOnce(&Document, &ClusterModel<'_>) -> T,
+    ) -> (Document, T) {
+        self.run_pipeline(table, env, detail, |document, model, configurations| {
+            if detail == Detail::Full {
+                add_plan(document, &self.cluster_state(model, configurations));
+            }
+            query(document, model)
+        })
+    }
+
+    /// Builds the document without its plan, and passes it to `finish` with the model and the option files of the nodes.
+    fn run_pipeline<T>(
+        &self,
+        table: &RuleTable,
+        env: &dyn HostEnv,
+        detail: Detail,
+        finish: impl FnOnce(&mut Document, &ClusterModel<'_>, &[NodeConfig]) -> T,
     ) -> (Document, T) {
         let env = DiscoveredFilesEnv { discovered: &self.discovered, fallback: env };
         let saved_positions = self.saved_positions();
@@ -241,10 +280,7 @@ impl ScannedInputs {
         if !document.describes_past() {
             document.bootstrap = self.bootstrap_advice(&model, document.verdict);
         }
-        if detail == Detail::Full {
-            add_plan(&mut document, &self.cluster_state(&model, &configurations));
-        }
-        let result = query(&document, &model);
+        let result = finish(&mut document, &model, &configurations);
         (document, result)
     }
 

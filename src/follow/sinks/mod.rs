@@ -1,6 +1,6 @@
-//! Delivers events to Alertmanager, webhooks and OTLP receivers.
+//! Delivers the events of the incidents that page to Alertmanager, webhooks and OTLP receivers.
 //!
-//! Delivery uses a transactional outbox: events are queued, saved in the same file as the alerts that they describe,
+//! Delivery uses a transactional outbox: events are queued, saved in the same file as the incidents that they describe,
 //! and only then sent. No event is lost if the program is killed. Only an event that was in flight is sent again, with
 //! the same id.
 
@@ -14,8 +14,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use chrono::Utc;
-use galera_rca_diagnosis::follow::alerts::Alert;
-use galera_rca_diagnosis::follow::event::FollowEvent;
+use galera_rca_diagnosis::follow::event::{FollowEvent, IncidentStatus};
 use galera_rca_input::tail::Waker;
 use galera_rca_report::follow::SinkHealth;
 use galera_rca_report::redact::Redactor;
@@ -78,15 +77,24 @@ impl Sinks {
         self.sinks.is_empty()
     }
 
-    /// Returns whether some sink has not been sent this open alert, because the sink was added after the alert opened.
-    pub(crate) fn is_any_unaware_of(&self, alert: &Alert) -> bool {
-        self.sinks.iter().any(|sink| !sink.queue.open.contains_key(&alert.id))
+    /// Returns whether some sink has not been sent this open incident, because the sink was added after it opened.
+    pub(crate) fn is_any_unaware_of(&self, incident: &IncidentStatus) -> bool {
+        incident.pages && self.sinks.iter().any(|sink| !sink.queue.open.contains_key(&incident.id))
     }
 
-    /// Redacts the events that concern alerts and queues them for every sink. The secrets to replace are collected from
-    /// `inputs`. A sink does not receive the opening of an alert twice.
+    /// Ends the alerts in the saved queues that belong to none of the `open` incidents. Version 0.4 sent one alert for each
+    /// diagnosis, and those would otherwise be sent to Alertmanager forever.
+    pub(crate) fn withdraw_all_but(&mut self, open: &[&IncidentStatus]) {
+        let is_kept = |id: &str| open.iter().any(|incident| incident.id == id);
+        for sink in &mut self.sinks {
+            self.has_changed |= sink.queue.withdraw_unless(is_kept, Utc::now().timestamp_millis());
+        }
+    }
+
+    /// Redacts the events that page and queues them for every sink. The secrets to replace are collected from `inputs`. A
+    /// sink does not receive the opening of an incident twice.
     pub(crate) fn enqueue(&mut self, events: &[FollowEvent], inputs: &ScannedInputs) {
-        if self.is_empty() || events.iter().all(|event| event.as_alert().is_none()) {
+        if self.is_empty() || !events.iter().any(FollowEvent::pages) {
             return;
         }
         let mut redactor = match self.redaction {
@@ -95,10 +103,9 @@ impl Sinks {
             SinkRedaction::All => Some(Redactor::from_logs(&inputs.logs, false)),
         };
         redactor.iter_mut().for_each(|redactor| redactor.add_discovered_files(inputs));
-        for (event, alert) in events.iter().filter_map(|event| Some((event, event.as_alert()?))) {
+        for event in events.iter().filter(|event| event.pages()) {
             let fields = sanitize_event(event, redactor.as_mut());
-            let is_already_open =
-                |sink: &Sink| matches!(event, FollowEvent::Opened(_)) && sink.queue.open.contains_key(&alert.id);
+            let is_already_open = |sink: &Sink| matches!(event, FollowEvent::Opened(opened) if sink.queue.open.contains_key(&opened.status.id));
             for sink in self.sinks.iter_mut().filter(|sink| !is_already_open(sink)) {
                 sink.queue.push(fields.clone(), Utc::now().timestamp_millis());
                 sink.trim_queue(self.max_queue_bytes);

@@ -8,7 +8,6 @@ use anyhow::{Context, Result, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use clap::{Args, ValueEnum};
-use galera_rca_report::sink::message::ROUTING_FIELDS;
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 use ureq::http::{HeaderMap, HeaderName, HeaderValue, Uri};
@@ -179,17 +178,15 @@ fn read_small_file(file: &Path) -> Result<String> {
     Ok(text.trim_end().to_owned())
 }
 
-/// Parses `--label NAME=VALUE`. Rejects the label names that identify an alert. `cluster` is allowed, because one
-/// value for all alerts still keeps them distinct.
+/// Parses `--label NAME=VALUE`. Rejects the label that identifies an alert. The others are allowed, because one value for
+/// all alerts still keeps them distinct.
 fn parse_label(text: &str) -> Result<(String, String), String> {
     let is_valid_name = |name: &str| {
         name.starts_with(|c: char| c.is_ascii_alphabetic())
             && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
     };
     match text.split_once('=') {
-        Some((name, _)) if name != "cluster" && ROUTING_FIELDS.contains(&name) => {
-            Err(format!("the label '{name}' is reserved; use a different name"))
-        }
+        Some(("id", _)) => Err("the label 'id' is reserved; use a different name".to_owned()),
         Some((name, value)) if is_valid_name(name) && !value.is_empty() => Ok((name.to_owned(), value.to_owned())),
         _ => Err("expected NAME=VALUE, such as env=prod; the name may contain letters, digits and _".to_owned()),
     }

@@ -3,109 +3,224 @@
 use std::collections::BTreeMap;
 
 use chrono::NaiveDateTime;
-use galera_rca_document::id::short_hash;
-use galera_rca_document::incident::Incident;
+use galera_rca_document::data::DataAnswer;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{DiagnosisCheck, Document, Evidence, RemedyStep};
+use galera_rca_document::{DiagnosisCheck, Evidence, RemedyStep};
+use galera_rca_log::keyword_enum;
 use galera_rca_model::state::OperationalState;
-use galera_rca_plan::FirstFix;
+use galera_rca_plan::{FirstFix, SuccessCheck};
 use galera_rca_rules::schema::Severity;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::alerts::{Alert, AlertChange, AlertTransition, Resolution};
 use super::state::FollowedNode;
 
 /// The identifier and version of the event format.
 pub const SCHEMA: &str = "galera-rca/follow/1";
 
-/// Limits the evidence lines in an event, to keep notifications short.
-const MAX_EVENT_EVIDENCE_LINES: usize = 6;
-
-/// An event emitted by `follow`. Later versions may add fields but never remove them.
+/// An event emitted by `follow`. Later versions may add fields and types but never remove them.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 #[serde(tag = "type", rename_all = "lowercase")]
 pub enum FollowEvent {
-    /// A new diagnosis opened an alert.
-    Opened(Box<AlertEvent>),
-    /// The cause, severity or confidence of an open alert changed.
-    Updated(Box<AlertEvent>),
-    /// The fault is over, or the diagnosis was withdrawn.
-    Resolved(Box<AlertEvent>),
+    /// An incident has begun.
+    Opened(Box<IncidentEvent>),
+    /// The effect, the cause or the next step of an open incident has changed.
+    Updated(Box<IncidentEvent>),
+    /// The incident is over, or was withdrawn.
+    Resolved(Box<IncidentEvent>),
+    /// The chain of an open incident has a new event.
+    Event(IncidentNotice),
+    /// A node was shut down or paused on purpose.
+    Planned(IncidentNotice),
+    /// New lines show a failure that is already over.
+    Recovered(Box<PastIncident>),
     /// Lines may be missing because they could not be read or were written while the log was not being followed.
     Gap(InputNotice),
     /// A log was rotated, truncated, removed or created, without any loss of lines.
     Note(InputNotice),
     /// The state of a node changed.
     State(NodeStateChange),
-    /// The state of all nodes and alerts at the end of the run.
+    /// The state of all nodes and incidents at the end of the run.
     Summary(FollowSummary),
 }
 
-/// The content of an event about an alert.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
-pub struct AlertEvent {
-    pub schema: &'static str,
-    /// The time of the event by the cluster's clock.
-    pub at: ReportTimestamp,
-    /// The alert's number, which stays the same from `opened` to `resolved`.
+keyword_enum! {
+    /// What an incident does to the cluster at present, from the mildest effect to the worst.
+    pub enum Impact {
+        /// Every node that the logs show is in service.
+        None,
+        /// Clients or peers are getting errors, although no node is known to be out of service.
+        ClientsFailing,
+        /// A node does not serve clients.
+        NodeOut,
+        /// Nodes are in service, but their commits wait.
+        CommitsBlocked,
+        /// The data of the nodes differs, or is about to be lost.
+        DataAtRisk,
+        /// Two primary components accept writes.
+        SplitBrain,
+        /// No node serves clients.
+        ClusterDown,
+    }
+}
+
+keyword_enum! {
+    /// What an `updated` event reports.
+    pub enum Change {
+        /// The effect is worse than before, or a warning has become a failure.
+        Worse,
+        /// The effect has changed without getting worse, as when service is restored.
+        Effect,
+        /// The root cause has changed, or another fault was found.
+        Cause,
+        /// FIX has changed.
+        NextStep,
+    }
+}
+
+keyword_enum! {
+    /// Why an incident was resolved.
+    pub enum Resolution {
+        /// The incident was real and has ended.
+        Over,
+        /// Later lines refuted the incident or showed it to be a part of another one.
+        Withdrawn,
+        /// Its lines have stopped, and no line would show whether it has ended.
+        Unobserved,
+    }
+}
+
+/// The state of an incident. The fields from `diagnosis_id` to `count` describe its root cause so far.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct IncidentStatus {
+    /// The incident's number, which starts at 1 and stays the same from `opened` to `resolved`.
     pub number: u64,
-    /// The id of the diagnosis that opened the alert, which stays the same from `opened` to `resolved`.
+    /// The id of the diagnosis that opened the incident, which stays the same from `opened` to `resolved`.
     pub id: String,
-    /// The `id` that `analyze` would give the diagnosis for the lines read so far. It differs from the alert's id once
-    /// earlier lines or the cause of a symptom have been read.
-    pub diagnosis_id: String,
-    /// Identifies this event. A retried delivery has the same value.
-    pub event_id: String,
-    /// Why the alert was resolved. Present only in `resolved` events.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub resolution: Option<Resolution>,
-    /// The alert's previous rule. Present only in an `updated` event that changes the diagnosis.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub revises: Option<String>,
+    /// True if the incident is or was a failure. Only then do the sinks and `--on-diagnosis` receive it.
+    pub pages: bool,
+    /// The highest severity so far. It is `warning` unless the incident pages.
+    pub severity: Severity,
+    pub effect: Impact,
+    /// The nodes that are out of service.
+    pub nodes_out: Vec<String>,
     /// The cluster's name. If a log export labels the cluster, the name is preceded by that label and `/`.
     pub cluster: Option<String>,
+    /// The title that `galera-rca incidents` gives the incident.
+    pub title: String,
+    /// The start of the incident.
+    pub from: Option<ReportTimestamp>,
+    /// The `id` that `analyze` would give the root cause. Empty if there is no diagnosis, as after a clean shutdown.
+    pub diagnosis_id: String,
+    /// Empty if there is no diagnosis.
     pub rule: String,
     #[schemars(with = "String")]
     pub node: NodeNames,
     /// False if `node` only observed the fault of a peer that the logs do not identify.
     pub node_known: bool,
-    pub title: String,
     pub category: String,
-    pub severity: Severity,
     /// Confidence from 0 to 1.
     pub confidence: f64,
     pub cause: String,
-    /// What changed or how the alert ended. Empty for a newly opened alert.
-    pub news: String,
     pub first_seen: Option<ReportTimestamp>,
     pub last_seen: Option<ReportTimestamp>,
     pub count: u64,
+    /// The diagnoses of the incident that are not resolved, by rank.
+    pub diagnoses: Vec<OpenDiagnosis>,
+}
+
+/// A diagnosis that is not resolved, with the severity that `analyze` gives it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct OpenDiagnosis {
+    pub rule: String,
+    #[schemars(with = "String")]
+    pub node: NodeNames,
+    pub severity: Severity,
+}
+
+/// What only the lines of an incident can tell. It is empty if they are gone.
+#[derive(Clone, Debug, Default, Serialize, JsonSchema)]
+pub struct IncidentDetails {
+    /// Sentences that describe the effect. Empty if there is none.
+    pub impact: String,
+    /// The first evidence lines, the checks and the remedies of the root cause.
     pub evidence: Vec<Evidence>,
     pub verify: Vec<DiagnosisCheck>,
     pub remedy: Vec<RemedyStep>,
-    /// What the first screen shows as FIX. Only text output has it; see [`AlertEvent::add_details`].
-    #[serde(skip)]
+    /// The command to run first, which text output shows as CHECK.
+    pub check: Option<DiagnosisCheck>,
+    /// The command that will show that the fix has worked. Present only if no check of the cause is left to run.
+    pub success_check: Option<SuccessCheck>,
+    /// The next step, which text output shows as FIX.
     pub fix: Option<FirstFix>,
-    /// The incident that has ended with this alert. Only text output has it.
-    #[serde(skip)]
-    pub closed_incident: Option<Incident>,
+    /// True if the server logs nothing when the failure ends.
+    pub is_end_unlogged: bool,
+    /// The duration so far, as far as the logs show it.
+    pub seconds: Option<i64>,
+    /// For how long no node served clients. Null if that did not happen.
+    pub down_seconds: Option<i64>,
+    /// True if two primary components ran at the same time.
+    pub split_brain: bool,
+    /// Whether transactions were lost.
+    pub data: Option<DataAnswer>,
 }
 
-impl AlertEvent {
-    /// Adds what only a complete `document` knows: the first step of the plan or, once the root cause of an incident is
-    /// resolved, that incident.
-    pub fn add_details(&mut self, document: &Document) {
-        let Some(diagnosis) = document.diagnoses.iter().find(|found| found.id == self.diagnosis_id) else { return };
-        if self.resolution.is_none() {
-            self.fix.clone_from(&diagnosis.fix);
-        } else {
-            let is_closed = |incident: &&Incident| !incident.is_open && incident.root == Some(diagnosis.rank);
-            self.closed_incident = document.incident_of(diagnosis).filter(is_closed).cloned();
-        }
-    }
+/// The content of an event that opens, updates or resolves an incident.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct IncidentEvent {
+    pub schema: &'static str,
+    /// The time of the event by the cluster's clock.
+    pub at: ReportTimestamp,
+    /// Identifies this event. A retried delivery has the same value.
+    pub event_id: String,
+    #[serde(flatten)]
+    pub status: IncidentStatus,
+    /// Present only in `updated` events.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub change: Option<Change>,
+    /// Present only in `resolved` events.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub resolution: Option<Resolution>,
+    /// The rule of the previous root cause. Present only in an `updated` event that changes it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub revises: Option<String>,
+    /// What changed, or a remark on how the incident ended. Empty for a newly opened incident.
+    pub news: String,
+    /// True if an earlier block of text output has shown the same CHECK. Not serialized.
+    #[serde(skip)]
+    pub is_check_known: bool,
+    #[serde(flatten)]
+    pub details: IncidentDetails,
+}
+
+/// One line about something that happened to nodes.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct IncidentNotice {
+    pub schema: &'static str,
+    /// When it happened, by the cluster's clock.
+    pub at: ReportTimestamp,
+    /// The number of the open incident that it belongs to.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub incident: Option<u64>,
+    pub nodes: Vec<String>,
+    pub text: String,
+}
+
+/// A failure that was over before it could be opened. It does not page.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct PastIncident {
+    pub schema: &'static str,
+    pub at: ReportTimestamp,
+    /// The start of the incident.
+    pub from: Option<ReportTimestamp>,
+    pub title: String,
+    pub rule: String,
+    #[schemars(with = "String")]
+    pub node: NodeNames,
+    #[serde(flatten)]
+    pub details: IncidentDetails,
 }
 
 /// A message about an input log.
@@ -138,7 +253,8 @@ pub struct FollowSummary {
     pub nodes: BTreeMap<String, FollowedNode>,
     /// The last known state of each node, as `analyze` reports it.
     pub now: Vec<NodeStatus>,
-    pub open: Vec<Alert>,
+    /// The open incidents, ordered by number.
+    pub open: Vec<IncidentStatus>,
     /// Number of lines read.
     pub lines: u64,
     /// Number of `gap` events.
@@ -151,52 +267,16 @@ pub fn event_time(at: NaiveDateTime) -> ReportTimestamp {
 }
 
 impl FollowEvent {
-    /// Builds the event that reports an alert transition at the time `at`.
-    pub fn from_transition(transition: &AlertTransition, at: NaiveDateTime) -> Self {
-        let alert = &transition.alert;
-        let diagnosis = transition.diagnosis.as_deref();
-        let payload = Box::new(AlertEvent {
-            schema: SCHEMA,
-            at: event_time(at),
-            number: alert.number,
-            id: alert.id.clone(),
-            diagnosis_id: alert.diagnosis_id.clone(),
-            event_id: short_hash(&[&alert.id, &format!("{} {} {:?}", alert.number, alert.updates, transition.change)]),
-            resolution: transition.resolution,
-            revises: transition.previous_rule.clone(),
-            cluster: alert.cluster.clone(),
-            rule: alert.rule.clone(),
-            node: alert.node.clone(),
-            node_known: diagnosis.is_none_or(|diagnosis| diagnosis.node_known),
-            title: alert.title.clone(),
-            category: alert.category.clone(),
-            severity: alert.severity,
-            confidence: alert.confidence,
-            cause: alert.cause.clone(),
-            news: transition.reason.clone(),
-            first_seen: alert.first_seen,
-            last_seen: alert.last_seen,
-            count: alert.count,
-            evidence: diagnosis
-                .map(|diagnosis| diagnosis.evidence.iter().take(MAX_EVENT_EVIDENCE_LINES).cloned().collect())
-                .unwrap_or_default(),
-            verify: diagnosis.map(|diagnosis| diagnosis.verify.clone()).unwrap_or_default(),
-            remedy: diagnosis.map(|diagnosis| diagnosis.remedy.clone()).unwrap_or_default(),
-            fix: None,
-            closed_incident: None,
-        });
-        match transition.change {
-            AlertChange::Opened => Self::Opened(payload),
-            AlertChange::Updated => Self::Updated(payload),
-            AlertChange::Resolved => Self::Resolved(payload),
+    /// Returns the content of an event that opens, updates or resolves an incident.
+    pub fn as_incident(&self) -> Option<&IncidentEvent> {
+        match self {
+            Self::Opened(event) | Self::Updated(event) | Self::Resolved(event) => Some(event),
+            _ => None,
         }
     }
 
-    /// Returns the alert data, or `None` if the event is not about an alert.
-    pub fn as_alert(&self) -> Option<&AlertEvent> {
-        match self {
-            Self::Opened(event) | Self::Updated(event) | Self::Resolved(event) => Some(event),
-            Self::Gap(_) | Self::Note(_) | Self::State(_) | Self::Summary(_) => None,
-        }
+    /// Returns whether the event is about an incident that pages, so that the sinks and `--on-diagnosis` receive it.
+    pub fn pages(&self) -> bool {
+        self.as_incident().is_some_and(|event| event.status.pages)
     }
 }

@@ -1,9 +1,10 @@
-//! Turns the analysis of growing logs into alerts. It takes successive documents and produces alert transitions and
-//! events.
+//! Turns successive analyses of growing logs into the events of `follow`.
 //!
-//! It does no IO and reads no clock. The diagnoses come from the same `Session` as in a single run
-//! over all lines read so far; this module decides only when to report them.
+//! The incidents, their chains and their fixes are those of `analyze`. [`observed`] says what each incident does to the
+//! cluster at present, and [`tracker`] decides what the user has not been told yet. Nothing here does IO or reads a
+//! clock.
 
-pub mod alerts;
 pub mod event;
+pub mod observed;
 pub mod state;
+pub mod tracker;

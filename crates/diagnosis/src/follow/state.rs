@@ -50,13 +50,6 @@ impl FollowedNode {
     pub fn is_working(&self) -> bool {
         self.is_synced() || self.state == OperationalState::Running
     }
-
-    /// Records that the node's server process no longer exists at `now`. Does nothing if the log accounts for that.
-    pub fn mark_exited(&mut self, now: NaiveDateTime) {
-        if !self.state.has_ended() && self.state != OperationalState::Stopping {
-            *self = Self { since: Some(now), seqno: self.seqno, ..Self::new(OperationalState::Killed, self.own_log) };
-        }
-    }
 }
 
 /// Returns the state of every node in `document`, which must be the analysis of `model`.
@@ -89,6 +82,8 @@ fn describe_node(
         Some(last_state) if has_observer && !model.is_suspected(history) => last_state,
         // Otherwise every line of a log that shows no state would cause two state changes.
         None if status.alive == Some(Liveness::GrowingLog) && history.current().is_none() => OperationalState::Unknown,
+        // `follow` has seen the process run, and then disappear without a line.
+        None if status.state == OperationalState::Down && history.live.is_not_running() => OperationalState::Killed,
         _ => status.state,
     };
     let interval = history.current().filter(|interval| interval.state == state);

@@ -13,8 +13,8 @@ use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::{INCIDENT_GAP, SAME_EVENT_WINDOW};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 
-use super::ReadSummary;
 use super::fold::Fault;
+use super::{Detail, ReadSummary};
 use crate::diagnose::matching::finding::Finding;
 use galera_rca_text::printable::sanitize;
 
@@ -25,6 +25,7 @@ pub(super) struct ClusterEffects<'a> {
     pub read: ReadSummary,
     /// The user asks whether the configuration is right, so an error in it is a failure even on a serving node.
     pub is_configuration_check: bool,
+    pub detail: Detail,
     /// All nodes, by their escaped name.
     nodes: BTreeMap<String, &'a NodeHistory<'a>>,
     /// The members whose absence is a failure, by their escaped name.
@@ -58,7 +59,17 @@ impl<'a> ClusterEffects<'a> {
         let is_failing = |last: &&NodeHistory<'_>| failing.contains_key(&sanitize(last.name));
         let last_of_down_cluster =
             model.last_node_of_down_cluster(ClusterId::MAIN).filter(is_failing).filter(|_| has_peers);
-        Self { model, incidents, read, is_configuration_check: false, nodes, failing, last_of_down_cluster, without }
+        Self {
+            model,
+            incidents,
+            read,
+            is_configuration_check: false,
+            detail: Detail::Full,
+            nodes,
+            failing,
+            last_of_down_cluster,
+            without,
+        }
     }
 
     /// Sets the effect of each open fault, and adjusts its severity to match.

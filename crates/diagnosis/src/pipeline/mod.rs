@@ -85,9 +85,12 @@ pub enum Detail {
     /// Everything.
     #[default]
     Full,
-    /// Only the state transfers of the cluster history, and no answers to checks, highlights or report on the data. These
-    /// take most of the time, and affect neither the verdict nor the ranking.
+    /// No history, chains, answers to checks, highlights or report on the data. These take most of the time, and affect
+    /// neither the verdict nor the ranking.
     Brief,
+    /// As `Brief`, but the recent incidents are complete, and the others are left out with their diagnoses. An incident is
+    /// recent if it is open, or has a line after this cluster time or in the last eleven minutes of the logs.
+    Recent(NaiveDateTime),
 }
 
 /// What an analysis takes besides the model and the rules.
@@ -226,6 +229,7 @@ fn analyze_nodes(
 
     let mut effects = ClusterEffects::new(model, incidents, inputs.read, &options.without);
     effects.is_configuration_check = nodes.files.options.forecasts_startup;
+    effects.detail = inputs.detail;
     let mut document = decide_and_write(document, findings, &effects, options);
 
     let mut missing = coverage::missing_log_evidence(model, &document);

@@ -1,7 +1,8 @@
 //! Derives the verdict from the faults, and writes them into the document as ranked diagnoses and incidents.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use chrono::NaiveDateTime;
 use galera_rca_document::data::{DataAnswer, DataReport};
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
@@ -10,6 +11,7 @@ use galera_rca_document::{
 };
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::IncidentId;
+use galera_rca_model::thresholds::INCIDENT_GAP;
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
 
@@ -26,7 +28,6 @@ use crate::diagnose::commands::runnable::make_commands_runnable;
 use crate::diagnose::matching::finding::Finding;
 use crate::diagnose::text::highlight::highlight_matches;
 use crate::diagnose::text::history::build_history;
-use crate::diagnose::text::history::transfer::collect_transfers;
 use crate::diagnose::text::node_state::node_states_at;
 
 /// Completes `document`, which describes the inputs and the nodes.
@@ -54,6 +55,13 @@ pub(super) fn write(
     }
     set_verdict(&mut document, &faults, effects);
     document.hidden = faults.extract_if(.., |fault| Some(fault.root.severity) < options.min_severity).count();
+    if let Detail::Recent(since) = effects.detail {
+        keep_recent(
+            &mut listed,
+            &mut faults,
+            effects.model.end_time().map_or(since, |end| since.min(end - INCIDENT_GAP)),
+        );
+    }
 
     let ranked = rank(faults, effects.incidents);
     let mut reasons = Vec::new();
@@ -109,18 +117,13 @@ pub(super) fn write_details(
     inputs: &AnalysisInputs<'_>,
 ) {
     make_commands_runnable(document, inputs.configurations);
-    if inputs.detail == Detail::Brief {
-        document.history.transfers = collect_transfers(model);
-        return;
+    match inputs.detail {
+        Detail::Brief => return,
+        Detail::Recent(_) => return write_recent_details(document, table, model),
+        Detail::Full => {}
     }
     document.history = build_history(model);
-    document.data = data_report(model, &mut document.incidents);
-    add_differing_data(document);
-    for incident in &mut document.incidents {
-        incident.blocked_commits = incidents::blocked_commits(table, model, incident, &document.diagnoses);
-    }
-    document.service = service(model, document);
-    incidents::add_chains(model, &mut document.incidents, &document.diagnoses);
+    complete_incidents(document, table, model);
     match document.incidents.first().filter(|_| document.selected_incident.is_some()) {
         Some(selected) if selected.is_open => document.history.restrict(selected.from, None),
         Some(selected) => {
@@ -155,6 +158,43 @@ fn add_differing_data(document: &mut Document) {
             report.statements.insert(0, statement);
         }
     }
+}
+
+/// Adds the answer about the data, the blocked commits and the chain to each incident.
+fn complete_incidents(document: &mut Document, table: &RuleTable, model: &ClusterModel<'_>) {
+    document.data = data_report(model, &mut document.incidents);
+    add_differing_data(document);
+    for incident in &mut document.incidents {
+        incident.blocked_commits = incidents::blocked_commits(table, model, incident, &document.diagnoses);
+    }
+    document.service = service(model, document);
+    incidents::add_chains(model, &mut document.incidents, &document.diagnoses);
+}
+
+/// Writes the details of [`Detail::Recent`].
+fn write_recent_details(document: &mut Document, table: &RuleTable, model: &ClusterModel<'_>) {
+    if !document.incidents.is_empty() {
+        complete_incidents(document, table, model);
+    }
+    let open_count = document.diagnoses.iter().take_while(|diagnosis| !diagnosis.is_resolved()).count();
+    let open = &mut document.diagnoses[..open_count];
+    open.iter_mut().for_each(|diagnosis| diagnosis.alternatives.clear());
+    answer_checks(open, model.logs());
+}
+
+/// Removes the incidents that were over by the cluster time `since`, and their faults.
+fn keep_recent(listed: &mut Vec<ListedIncident<'_>>, faults: &mut Vec<Fault<'_>>, since: NaiveDateTime) {
+    let is_recent = |fault: &Fault<'_>| fault.root.observed.latest.is_none_or(|(_, last)| last >= since);
+    let recurring = BTreeSet::from_iter(
+        faults.iter().filter(|fault| is_recent(fault)).filter_map(|fault| fault.root.scope.incident),
+    );
+    // An open incident would take the events of the later ones if those were left out.
+    let is_needed = |incident: &ListedIncident<'_>| {
+        incident.is_open || incident.to >= Some(since) || recurring.contains(&incident.id)
+    };
+    listed.drain(..listed.iter().position(is_needed).unwrap_or(listed.len()));
+    let kept = BTreeSet::from_iter(listed.iter().map(|incident| incident.id));
+    faults.retain(|fault| fault.root.scope.incident.is_none_or(|id| kept.contains(&id)) || fault.effect.is_some());
 }
 
 /// Adds `others` to `inputs`, which are sorted by name and stay sorted. An input that is already listed receives only

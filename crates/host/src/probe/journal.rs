@@ -18,7 +18,7 @@ pub(crate) const SERVER_UNITS: [&str; 4] = ["mariadb.service", "mysql.service", 
 const SST_IDENTIFIERS: [&str; 5] =
     ["-wsrep-sst-joiner", "-wsrep-sst-donor", "-innobackupex-backup", "-innobackupex-apply", "-innobackupex-move"];
 
-/// The output format for past entries.
+/// The output format. Its times are local, like those of the server.
 const TEXT_FORMAT: &str = "--output=short-iso-precise";
 
 /// Limits a query that has no start time. This many entries cover months.
@@ -38,14 +38,21 @@ pub fn read(since: Option<NaiveDateTime>) -> io::Result<Vec<u8>> {
     Ok(text)
 }
 
-/// Starts a `journalctl` that prints the recent entries and then each new one as JSON. The caller reads its standard
-/// output.
+/// Returns the recent entries, and starts a `journalctl` that prints each later one. The caller reads its standard output.
 ///
 /// # Errors
-/// Fails if no trusted `journalctl` is found or it cannot be started.
-pub fn follow() -> io::Result<Child> {
+/// Fails if no trusted `journalctl` is found, or if it cannot be started or read.
+pub fn follow() -> io::Result<(Vec<u8>, Child)> {
     // Without `--merge`, following is limited to the current boot.
-    spawn(&["--merge", "-f", "-o", "json", "--all", "-n", "10000"])
+    let spawn_with = |options: &[&str]| spawn(&[&["--merge", "--all", TEXT_FORMAT], options].concat());
+    let mut recent = spawn_with(&["--show-cursor", "--lines=10000"])?.wait_with_output()?.stdout;
+    let last_line = recent.trim_ascii_end().iter().rposition(|byte| *byte == b'\n').map_or(0, |newline| newline + 1);
+    let start = match recent[last_line..].strip_prefix(b"-- cursor: ") {
+        Some(cursor) => format!("--after-cursor={}", String::from_utf8_lossy(cursor).trim()),
+        None => return Ok((Vec::new(), spawn_with(&["--follow", "--no-tail"])?)),
+    };
+    recent.truncate(last_line);
+    Ok((recent, spawn_with(&["--follow", "--no-tail", &start])?))
 }
 
 /// Returns whether the journal has server entries, or may get them because this systemd host has a server's option files.

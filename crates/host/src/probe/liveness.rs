@@ -6,7 +6,6 @@ use std::os::unix::fs::MetadataExt;
 use std::slice::from_ref;
 use std::time::{Duration, SystemTime};
 
-use galera_rca_diagnosis::diagnose::text::history::node_name;
 use galera_rca_input::with_rotated_files;
 use galera_rca_model::cluster::live::{LiveFact, LiveObservation, ProcessProbe};
 use galera_rca_model::cluster::server_logs;
@@ -63,13 +62,15 @@ struct LogWriter {
 }
 
 impl LogWriters {
-    /// Returns the nodes whose latest server process was seen on this host and has exited since. The process list is read
-    /// only once for each server start.
+    /// Returns the nodes whose latest server process was seen on this host and has exited since, without logging why. The
+    /// process list is read only once for each server start.
     pub fn exited_nodes(&mut self, logs: &[Log]) -> Vec<String> {
         let mut servers = None;
         let mut exited = Vec::new();
-        for log in server_logs(logs).filter(|log| log.last_process().is_some()) {
-            let (name, run_count) = (node_name(log), log.dropped_processes + log.processes.len());
+        for log in
+            server_logs(logs).filter(|log| log.last_process().is_some_and(|last| !last.has_ended() && !last.stopping))
+        {
+            let (name, run_count) = (log.name().to_owned(), log.dropped_processes + log.processes.len());
             if self.by_node.get(&name).is_none_or(|writer| writer.run_count != run_count) {
                 let servers = servers.get_or_insert_with(process::trusted_servers);
                 let pid = servers.iter().find(|server| is_writer_of(server, log)).map(|server| server.pid);

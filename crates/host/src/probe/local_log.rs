@@ -21,6 +21,14 @@ pub struct LocalErrorLog {
 /// Returns the error logs of the running servers, or else the configured one. The result is empty if the server logs to
 /// the journal.
 pub fn find_error_logs() -> Vec<LocalErrorLog> {
+    let mut logs = find_error_logs_to_follow();
+    // Keep a path that cannot be checked, so that the permission error is reported when it is read.
+    logs.retain(|log| log.path.try_exists().unwrap_or(true));
+    logs
+}
+
+/// Works like [`find_error_logs`], but also returns a configured file that the server has yet to create.
+pub fn find_error_logs_to_follow() -> Vec<LocalErrorLog> {
     let log_of_process = |server: process::ProcessInfo| {
         // The server redirects its standard error to its error log.
         let path = fs::read_link(format!("/proc/{}/fd/2", server.pid)).ok().filter(|path| path.is_file())?;
@@ -30,9 +38,7 @@ pub fn find_error_logs() -> Vec<LocalErrorLog> {
     if !running.is_empty() {
         return running;
     }
-    let configured_log = configured_error_log(&read_option_files(), &host_name());
-    // Keep a path that cannot be checked, so that the permission error is reported when it is read.
-    Vec::from_iter(configured_log.filter(|log| log.path.try_exists().unwrap_or(true)))
+    Vec::from_iter(configured_error_log(&read_option_files(), &host_name()))
 }
 
 /// Reads the default option files of this host. Files that are missing or unreadable are left out.

@@ -11,7 +11,8 @@ use chrono::NaiveDateTime;
 
 use super::{ClusterModel, NodeHistory, NodeKey, Outage};
 use crate::ids::ClusterId;
-use crate::thresholds::{CLOCK_SKEW, EARLY_SYMPTOM, INCIDENT_GAP};
+use crate::membership::{MembershipChange, MembershipRecord};
+use crate::thresholds::{CLOCK_SKEW, EARLY_SYMPTOM, INCIDENT_GAP, SAME_EVENT_WINDOW};
 
 /// Identifies an incident among the [`Incidents`] of one model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -57,7 +58,8 @@ impl<'a> ClusterModel<'a> {
             let later = outages[position + 1..].iter().take_while(|(other, ..)| other.cluster == node.cluster);
             let next_start = later.filter_map(|(.., other)| other.start.at).find(|start| *start >= split_at);
             let incident = &mut result.incidents[id.0];
-            incident.accepts_until = incident.accepts_until.max(next_start);
+            // Until a side is given up, the split itself must not become an incident of its own.
+            incident.accepts_until = incident.accepts_until.max(next_start.or(Some(split_at + SAME_EVENT_WINDOW)));
         }
         result
     }
@@ -67,8 +69,6 @@ impl<'a> ClusterModel<'a> {
     fn return_to_separate_component(&self, node: &NodeHistory<'_>, outage: &Outage) -> Option<NaiveDateTime> {
         let end = outage.end.filter(|_| outage.end_process.is_some())?;
         let (at, log) = (end.at?, &self.logs[end.log]);
-        let mut earlier_views = log.membership.views().rev();
-        let (_, view) = earlier_views.find(|(record, _)| log.cluster_time(record.position.time) <= Some(at))?;
         let is_available_at = |other: &NodeHistory<'_>, time: NaiveDateTime| {
             other.interval_at(time).is_some_and(|interval| interval.state.is_available())
         };
@@ -78,6 +78,13 @@ impl<'a> ClusterModel<'a> {
                 serving_count += 1;
             }
         }
+        let records = &log.membership.records;
+        let is_earlier = |record: &MembershipRecord| log.cluster_time(record.position.time) <= Some(at);
+        let end = if node.has_sorted_outages { records.partition_point(is_earlier) } else { records.len() };
+        let view = records.range(0..end).rev().find_map(|record| match &record.change {
+            MembershipChange::View(view) if is_earlier(record) => Some(view),
+            _ => None,
+        })?;
         (view.is_primary && view.members.len() < serving_count).then_some(at)
     }
 }

@@ -99,6 +99,8 @@ pub struct ClusterModel<'a> {
     present_states: OnceCell<Vec<Option<present::PresentState>>>,
     /// The result of [`Self::coverage`]. New evidence clears it too.
     coverage: OnceCell<Vec<coverage::Coverage>>,
+    /// The result of [`Self::cluster_outages`] for each cluster whose evidence can show them. New evidence clears it too.
+    cluster_outages: OnceCell<BTreeMap<ClusterId, Vec<ClusterOutage>>>,
 }
 
 /// A period in which no node of a cluster served clients.
@@ -147,6 +149,7 @@ impl<'a> ClusterModel<'a> {
             data_histories: OnceCell::new(),
             present_states: OnceCell::new(),
             coverage: OnceCell::new(),
+            cluster_outages: OnceCell::new(),
         };
         let mut own_intervals = BTreeMap::new();
         for (key @ (cluster, name), own_logs) in logs_by_node(logs) {
@@ -177,6 +180,7 @@ impl<'a> ClusterModel<'a> {
         model.recoveries.values_mut().for_each(|times| times.sort());
         // An empty file says nothing, unless it stands for a node that the other logs show.
         model.nodes.retain(|_, node| !node.intervals.is_empty() || node.log.is_some_and(|log| has_lines(&logs[log])));
+        model.forget_answers();
         model
     }
 
@@ -318,12 +322,25 @@ impl<'a> ClusterModel<'a> {
     /// Returns the latest period in which every data node of the cluster was out of service after one had served.
     /// Returns `None` if there is none, if the state of a node at that time is unknown, or if a clock was set back.
     pub fn last_cluster_outage(&self, cluster: ClusterId) -> Option<ClusterOutage> {
-        self.cluster_outages(cluster).pop().filter(|outage| !outage.may_end_earlier)
+        self.cluster_outages(cluster).last().copied().filter(|outage| !outage.may_end_earlier)
     }
 
     /// Returns whether the evidence can show an outage of the whole cluster: every member has a history, and no clock
     /// was set back.
     pub fn shows_cluster_outages(&self, cluster: ClusterId) -> bool {
+        self.outages_by_cluster().contains_key(&cluster)
+    }
+
+    fn outages_by_cluster(&self) -> &BTreeMap<ClusterId, Vec<ClusterOutage>> {
+        self.cluster_outages.get_or_init(|| {
+            let mut clusters = Vec::from_iter(self.nodes().map(|node| node.cluster));
+            clusters.dedup();
+            clusters.retain(|cluster| self.has_all_histories(*cluster));
+            clusters.into_iter().map(|cluster| (cluster, self.find_cluster_outages(cluster))).collect()
+        })
+    }
+
+    fn has_all_histories(&self, cluster: ClusterId) -> bool {
         let logs = self.data_nodes_of(cluster).filter_map(|node| self.log_of(node));
         let largest_view = logs.filter_map(|log| self.largest_view_of_nodes(log)).max();
         // Without a history for every member, an unnamed one may have kept serving.
@@ -345,11 +362,12 @@ impl<'a> ClusterModel<'a> {
 
     /// Returns the periods in which every data node of the cluster is known to have been out of service after one had
     /// served, oldest first.
-    pub fn cluster_outages(&self, cluster: ClusterId) -> Vec<ClusterOutage> {
+    pub fn cluster_outages(&self, cluster: ClusterId) -> &[ClusterOutage] {
+        self.outages_by_cluster().get(&cluster).map_or(&[], Vec::as_slice)
+    }
+
+    fn find_cluster_outages(&self, cluster: ClusterId) -> Vec<ClusterOutage> {
         let mut found: Vec<ClusterOutage> = Vec::new();
-        if !self.shows_cluster_outages(cluster) {
-            return found;
-        }
         let nodes: Vec<_> = self.data_nodes_of(cluster).collect();
         let mut starts: Vec<&Outage> = nodes.iter().flat_map(|node| &node.outages).collect();
         starts.retain(|outage| outage.not_before.is_some());
@@ -409,6 +427,7 @@ impl<'a> ClusterModel<'a> {
         self.data_histories.take();
         self.present_states.take();
         self.coverage.take();
+        self.cluster_outages.take();
     }
 
     /// Returns whether a node of the cluster returned to service after `from` and before `to`.

@@ -71,6 +71,8 @@ pub struct NodeHistory<'a> {
     pub intervals: Vec<StateInterval>,
     /// The outages in chronological order.
     pub outages: Vec<Outage>,
+    /// The outages end at known times that never go backward, so they can be searched by bisection.
+    pub(super) has_sorted_outages: bool,
     /// When the node entered a primary component, whether or not it then became Synced.
     pub primary_entries: Vec<Moment>,
     /// When the node received a full SST.
@@ -89,6 +91,7 @@ impl<'a> NodeHistory<'a> {
             is_arbitrator: false,
             intervals,
             outages,
+            has_sorted_outages: false,
             primary_entries,
             ssts,
             live: LiveEvidence::default(),
@@ -125,7 +128,9 @@ impl<'a> NodeHistory<'a> {
 
     /// Iterates over the outages that had not ended at `moment`, including all later ones.
     pub fn outages_from(&self, moment: Moment) -> impl Iterator<Item = &Outage> {
-        self.outages.iter().skip_while(move |outage| outage.end.is_some_and(|end| !moment.may_precede(end)))
+        let earliest = moment.at.filter(|_| self.has_sorted_outages).map(|at| at - CLOCK_SKEW);
+        let first = self.outages.partition_point(|outage| outage.end.is_some_and(|end| end.at < earliest));
+        self.outages[first..].iter().skip_while(move |outage| outage.end.is_some_and(|end| !moment.may_precede(end)))
     }
 
     /// Returns the outage that a line belongs to: the one in progress, or a failure that follows within `impact_window`.
@@ -178,6 +183,8 @@ impl<'a> NodeHistory<'a> {
                 end.at = Some(start - EvsTimeouts::DEFAULT.inactive);
             }
         }
+        let ends = || self.outages.iter().filter_map(|outage| Some(outage.end?.at));
+        self.has_sorted_outages = ends().all(|end| end.is_some()) && ends().is_sorted();
     }
 
     /// Returns the states during an outage of this node, followed by the one with which it ended.

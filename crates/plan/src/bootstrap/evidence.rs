@@ -334,9 +334,8 @@ fn share_a_file(log: &Log, other: &Log, inputs: &BootstrapInputs<'_>) -> bool {
 
 /// Returns whether both logs contain the same line, timestamp included, in which a server prints its own UUID.
 fn share_identity_line(log: &Log, other: &Log) -> bool {
-    log.identity
-        .own_ids()
-        .any(|own_id| other.identity.own_ids().any(|fact| own_id.first_line.text == fact.first_line.text))
+    let lines = BTreeSet::from_iter(log.identity.own_ids().map(|fact| &fact.first_line.text));
+    other.identity.own_ids().any(|fact| lines.contains(&fact.first_line.text))
 }
 
 /// Removes sources that are, or may be, copies of another node's source, so that a copy does not count as a second

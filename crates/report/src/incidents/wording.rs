@@ -112,7 +112,12 @@ pub(crate) fn impact(incident: &Incident) -> String {
 
 /// Says in a few words whether transactions were lost.
 pub(crate) fn data(incident: &Incident) -> &'static str {
-    match incident.data_answer() {
+    data_answer(incident.data_answer())
+}
+
+/// Works like [`data`] for the answer alone.
+pub(crate) fn data_answer(answer: DataAnswer) -> &'static str {
+    match answer {
         DataAnswer::AboutToBeLost => "at risk",
         DataAnswer::MayDiffer => "may differ",
         DataAnswer::Lost => "lost",
@@ -281,6 +286,7 @@ pub(crate) fn describe_impact(incident: &Incident) -> String {
     if sentences.is_empty() { "No node left service.".to_owned() } else { sentences.join(" ") }
 }
 
-fn seconds(count: i64) -> String {
+/// Formats a number of seconds, as in `1min 2s`.
+pub(crate) fn seconds(count: i64) -> String {
     format_duration(count.saturating_mul(1000))
 }

@@ -53,6 +53,8 @@ const FIXED_FIELDS: &[&str] = &[
     "undecided",
     "resolution",
     "revises",
+    "change",
+    "effect",
 ];
 
 /// Fields that hold log lines or parts of them.

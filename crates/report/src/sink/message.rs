@@ -19,17 +19,18 @@ pub type AlertLabels = BTreeMap<String, String>;
 /// timestamps have no time zone.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SinkMessage {
-    /// The id of the alert.
+    /// The id of the incident.
     pub alert: String,
     pub event_id: String,
     /// The event as JSON text, which takes far less memory than a parsed tree.
     pub event: String,
     /// When the event was queued.
     pub at: i64,
-    /// When the alert was opened.
+    /// When the incident was opened.
     pub since: i64,
-    /// The alert's previous [`routing_labels`], if this event changed them.
-    pub was: Option<AlertLabels>,
+    /// The [`identity_labels`] of the first event. They never change, because a receiver would page again.
+    #[serde(default)]
+    pub labels: AlertLabels,
 }
 
 impl SinkMessage {
@@ -44,10 +45,6 @@ impl SinkMessage {
 pub fn sanitize_event(event: &FollowEvent, redactor: Option<&mut Redactor>) -> Value {
     let mut fields = serde_json::to_value(event).unwrap_or_default();
     if let Some(redactor) = redactor {
-        // The `news` field quotes the previous title, which may contain secrets that the redactor no longer knows.
-        if let Some(rule) = event.as_alert().and_then(|alert| alert.revises.as_ref()) {
-            fields["news"] = format!("replaces the less specific {rule}").into();
-        }
         fields = redactor.redact_value(fields);
     }
     escape_and_truncate(&mut fields);
@@ -74,24 +71,37 @@ pub(crate) fn string_at<'a>(fields: &'a Value, pointer: &str) -> &'a str {
     fields.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
 }
 
-/// The event fields by which receivers identify and route an alert.
-pub const ROUTING_FIELDS: [&str; 6] = ["id", "cluster", "node", "rule", "category", "severity"];
+/// Returns the labels by which receivers identify and route the alert of an incident. The severity is that of a page, and
+/// not that of the incident, which can rise.
+pub(crate) fn identity_labels(fields: &Value) -> AlertLabels {
+    let labels =
+        [("id", string_at(fields, "/id")), ("cluster", string_at(fields, "/cluster")), ("severity", "critical")];
+    let known = labels.into_iter().filter(|(_, value)| !value.is_empty());
+    known.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+}
 
-/// Returns those of the [`ROUTING_FIELDS`] that the event has.
-pub(crate) fn routing_labels(fields: &Value) -> AlertLabels {
-    ROUTING_FIELDS.iter().filter_map(|name| Some(((*name).to_owned(), fields[name].as_str()?.to_owned()))).collect()
+/// Returns the effect of an incident, followed by its title.
+pub(crate) fn summary(fields: &Value) -> String {
+    match (string_at(fields, "/impact"), string_at(fields, "/title")) {
+        ("", title) => title.to_owned(),
+        (impact, title) => format!("{impact} Cause: {title}"),
+    }
 }
 
 /// Returns the details that an on-call engineer needs, as flat pairs of name and value. Empty values are omitted.
 pub(crate) fn detail_fields(fields: &Value) -> impl Iterator<Item = (&'static str, &str)> {
-    const POINTERS: [(&str, &str); 11] = [
+    const POINTERS: [(&str, &str); 15] = [
+        ("effect", "/effect"),
+        ("impact", "/impact"),
+        ("node", "/node"),
+        ("rule", "/rule"),
+        ("category", "/category"),
         ("description", "/cause"),
         ("proof", "/evidence/0/text"),
-        ("check", "/verify/0/run"),
-        ("check_on", "/verify/0/on"),
-        ("remedy", "/remedy/0/step"),
-        ("remedy_risk", "/remedy/0/risk"),
-        ("remedy_paste", "/remedy/0/paste"),
+        ("check", "/check/run"),
+        ("check_on", "/check/on"),
+        ("fix", "/fix/text"),
+        ("fix_risk", "/fix/risk"),
         ("first_seen", "/first_seen"),
         ("diagnosis_id", "/diagnosis_id"),
         ("news", "/news"),

@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::message::{AlertLabels, SinkMessage, detail_fields, routing_labels, string_at};
+use super::message::{AlertLabels, SinkMessage, detail_fields, string_at, summary};
 
 const NAME: &str = "galera-rca";
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -31,7 +31,10 @@ fn log_record(message: &SinkMessage) -> Value {
         namespaced("type", kind),
         json!({ "key": "galera_rca.confidence", "value": { "doubleValue": fields["confidence"] } }),
     ];
-    attributes.extend(routing_labels(&fields).iter().map(|(name, value)| namespaced(name, value)));
+    attributes.extend(
+        message.labels.iter().filter(|(name, _)| *name != "severity").map(|(name, value)| namespaced(name, value)),
+    );
+    attributes.push(namespaced("severity", string_at(&fields, "/severity")));
     attributes.extend(detail_fields(&fields).map(|(name, value)| namespaced(name, value)));
     let nanoseconds = format!("{}000000", message.at);
     json!({
@@ -40,7 +43,7 @@ fn log_record(message: &SinkMessage) -> Value {
         "eventName": format!("galera_rca.alert.{kind}"),
         "severityNumber": severity_number(severity),
         "severityText": severity,
-        "body": { "stringValue": fields["title"] },
+        "body": { "stringValue": summary(&fields) },
         "attributes": attributes,
     })
 }

@@ -2,10 +2,32 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use galera_rca_document::id::short_hash;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use super::message::{SinkMessage, routing_labels, string_at};
+use super::message::{SinkMessage, identity_labels, string_at};
+
+/// The fields that a `resolved` event takes from the end of the incident. They quote no log line.
+const RESOLUTION_FIELDS: [&str; 17] = [
+    "type",
+    "event_id",
+    "diagnosis_id",
+    "at",
+    "news",
+    "resolution",
+    "from",
+    "first_seen",
+    "last_seen",
+    "count",
+    "effect",
+    "impact",
+    "nodes_out",
+    "seconds",
+    "down_seconds",
+    "split_brain",
+    "data",
+];
 
 /// The outbound queue of one sink.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -37,14 +59,25 @@ impl SinkQueue {
             event: fields.to_string(),
             at: now,
             since: previous.as_ref().map_or(now, |previous| previous.since),
-            was: previous
-                .map(|previous| routing_labels(&previous.fields()))
-                .filter(|labels| *labels != routing_labels(&fields)),
+            labels: previous.map_or_else(|| identity_labels(&fields), |previous| previous.labels),
         };
         if !is_resolved {
-            self.open.insert(alert, SinkMessage { was: None, ..message.clone() });
+            self.open.insert(alert, message.clone());
         }
         self.waiting.push_back(message);
+    }
+
+    /// Queues a withdrawal for each open alert whose id `is_kept` rejects. Returns whether there was one.
+    pub fn withdraw_unless(&mut self, is_kept: impl Fn(&str) -> bool, now: i64) -> bool {
+        let ids = Vec::from_iter(self.open.keys().filter(|id| !is_kept(id)).cloned());
+        for id in &ids {
+            let event_id = short_hash(&[id, "withdrawn"]);
+            self.push(
+                json!({ "type": "resolved", "id": id, "event_id": event_id, "resolution": "withdrawn", "news": "" }),
+                now,
+            );
+        }
+        !ids.is_empty()
     }
 
     /// Discards events until the queue holds at most `max_bytes`. Events that a later one for the same alert supersedes
@@ -66,9 +99,11 @@ impl SinkQueue {
 /// secrets in them could no longer be recognized and redacted.
 fn resolution_event(last: Value, resolution: &Value) -> Value {
     let mut fields = if let Value::Object(fields) = last { fields } else { Default::default() };
-    fields.remove("revises");
-    for name in ["type", "event_id", "diagnosis_id", "at", "news", "resolution", "first_seen", "last_seen", "count"] {
-        fields.insert(name.to_owned(), resolution[name].clone());
+    fields.retain(|name, _| !["revises", "change"].contains(&name.as_str()));
+    for (name, value) in resolution.as_object().into_iter().flatten() {
+        if RESOLUTION_FIELDS.contains(&name.as_str()) {
+            fields.insert(name.clone(), value.clone());
+        }
     }
     fields.into()
 }

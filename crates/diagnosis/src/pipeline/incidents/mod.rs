@@ -143,7 +143,8 @@ impl ListedIncident<'_> {
         diagnoses: &[&Diagnosis],
         cluster_outages: &[ClusterOutage],
     ) -> Incident {
-        let root = diagnoses.first();
+        // An open warning ranks above a failure that is over, but does not explain it.
+        let root = diagnoses.iter().find(|found| found.severity >= Severity::Error).or(diagnoses.first());
         let mut outages = Vec::new();
         for (node, outage) in &self.outages {
             let (from, to) = (outage.start.at, outage.end.and_then(|end| end.at));

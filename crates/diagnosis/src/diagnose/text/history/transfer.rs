@@ -21,7 +21,7 @@ const MAX_TRANSFERS: usize = 300;
 const MAX_STEPS_PER_TRANSFER: usize = 40;
 
 /// Returns the most recent state transfers in the order of their requests.
-pub(crate) fn collect_transfers(model: &ClusterModel<'_>) -> Vec<Transfer> {
+pub(super) fn collect_transfers(model: &ClusterModel<'_>) -> Vec<Transfer> {
     let all_transfers = model.transfers();
     let first = all_transfers.len().saturating_sub(MAX_TRANSFERS);
     let mut transfers: Vec<Transfer> =

@@ -1,0 +1,566 @@
+//! Describes each incident of one analysis as it is at present: its effect, its cause so far, and the next step.
+
+use chrono::{NaiveDateTime, TimeDelta};
+use galera_rca_document::id::cluster_key;
+use galera_rca_document::incident::{Incident, IncidentKind, KeyEvent, NodeOutage};
+use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_document::{Diagnosis, Document, Effect, Source};
+use galera_rca_model::cluster::{Basis, ClusterModel, NodeHistory};
+use galera_rca_model::ids::ClusterId;
+use galera_rca_model::state::OperationalState;
+use galera_rca_model::thresholds::{
+    INCIDENT_GAP, MAX_ABSENCE_WAIT, MAX_ROUTINE_STALL, NEXT_STEP_DELAY, QUIET_PERIOD, TRANSIENT_WARNING,
+};
+use galera_rca_plan::FirstFix;
+use galera_rca_rules::schema::{ResolvedBy, Severity, TimeRelation};
+use galera_rca_rules::table::RuleTable;
+use galera_rca_text::printable::sanitize;
+use galera_rca_text::prose::format_name_list;
+use serde::{Deserialize, Serialize};
+
+use super::event::{Impact, IncidentDetails, IncidentStatus, OpenDiagnosis};
+
+/// Limits the evidence lines in an event, to keep notifications short.
+const MAX_EVIDENCE_LINES: usize = 6;
+
+/// The tag of the rules about a replicated statement that failed and was skipped.
+const SKIPPED_STATEMENT_TAG: &str = "ignored-error";
+
+/// The stalls that a backup, a schema change or a batch job causes for as long as it runs.
+const ROUTINE_STALLS: [&str; 7] = [
+    "stall-schema-change",
+    "stall-huge-transaction",
+    "stall-rsu",
+    "stall-backup-stage",
+    "stall-global-read-lock",
+    "stall-node-paused",
+    "stall-commits-wait",
+];
+
+/// The key that all failures without a log line share, because their rule changes from one poll to the next.
+const LIVE_FAILURE_KEY: &str = "live failure";
+
+/// How much attention an incident needs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Level {
+    /// Every node is back, and every fault is resolved.
+    #[default]
+    Over,
+    /// A node is out of service or paused, and nothing is failing.
+    Planned,
+    Warning,
+    Failure,
+}
+
+/// What identifies an incident in a later analysis, in which its start, its nodes and its cause can all differ.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Identity {
+    pub from: Option<NaiveDateTime>,
+    /// The node and the start of each outage.
+    pub outages: Vec<(String, Option<NaiveDateTime>)>,
+    /// The rule and the node of each diagnosis.
+    pub diagnoses: Vec<String>,
+    /// The input and the time of a line of the evidence. `None` if the incident does not come from a log.
+    pub proof: Option<(String, ReportTimestamp)>,
+}
+
+/// A cause that the user should hear of once.
+#[derive(Clone, Debug)]
+pub(super) struct Cause {
+    pub key: String,
+    pub title: String,
+    pub is_root: bool,
+    /// It is only a warning, which is no news during a failure.
+    pub is_warning: bool,
+    /// Until this cluster time, a later line can still refute the cause.
+    pub doubtful_until: Option<NaiveDateTime>,
+}
+
+/// One incident at the end of the lines read so far.
+#[derive(Clone, Debug)]
+pub struct ObservedIncident {
+    pub level: Level,
+    /// The highest level that the incident has had.
+    pub worst_level: Level,
+    /// The status without a number and an id, which only the tracker knows.
+    pub status: IncidentStatus,
+    pub details: IncidentDetails,
+    pub(super) identity: Identity,
+    pub(super) outages: Vec<NodeOutage>,
+    pub(super) events: Vec<KeyEvent>,
+    /// The root cause first, and then the other open failures.
+    pub(super) causes: Vec<Cause>,
+    /// The sentence for a planned operation. Empty if a node is only on its way back.
+    pub(super) operation: String,
+    /// The nodes that serve clients.
+    pub(super) serving: Vec<String>,
+    /// One of them has a log that is followed.
+    pub(super) has_observer: bool,
+    /// The end of the incident, or its latest change, in cluster time.
+    pub(super) to: Option<NaiveDateTime>,
+    /// The cluster time of the latest line of a fault or of a failing node.
+    pub(super) last_fault: Option<NaiveDateTime>,
+    /// How long the incident must last to be reported, because the next lines may show it to be harmless.
+    pub(super) wait: TimeDelta,
+    /// The time without a new line after which the incident is closed, because no line would show its end.
+    pub(super) expiry: Option<TimeDelta>,
+    /// Only its peers have lost a node, whose own log is still growing and may be about to say more.
+    pub(super) is_unconfirmed: bool,
+    /// A node that is out of service is starting or receiving a state transfer.
+    pub(super) is_recovering: bool,
+    /// A node is out of service that has failed, or that was shut down with the whole cluster or a side of it. Any other
+    /// node was shut down for a reason of its own, and the end of the incident does not depend on it.
+    pub(super) awaits_return: bool,
+    /// A followed node is shut down or paused, which lasts until somebody acts.
+    pub(super) awaits_operator: bool,
+    /// The status of the servers shows commits, although the last line says that they are blocked.
+    pub(super) is_committing: bool,
+}
+
+/// Describes the incidents of `document`, which must be the analysis of `model`. `next_step` is the first step of the
+/// recovery plan, whatever the faults are.
+pub fn observe(
+    table: &RuleTable,
+    model: &ClusterModel<'_>,
+    document: &Document,
+    next_step: Option<&FirstFix>,
+) -> Vec<ObservedIncident> {
+    let observer = Observer { table, model, document, next_step };
+    // The findings of `--live` belong to no incident of the logs.
+    let mut live = Vec::from_iter(document.diagnoses.iter().filter(|found| {
+        let is_open = found.severity >= Severity::Warning && !found.is_resolved();
+        is_open && document.incident_of(found).is_none() && !observer.is_about_planned_outage(found)
+    }));
+    let mut live_failures = Vec::from_iter(live.extract_if(.., |found| found.effect.is_some()));
+    let mut observed = Vec::new();
+    for incident in document.incidents.iter().rev() {
+        let mut own = Vec::from_iter(incident.diagnoses.iter().filter_map(|rank| document.diagnosis_with_rank(*rank)));
+        own.retain(|found| !observer.is_about_planned_outage(found));
+        if own.iter().any(|found| found.effect.is_some()) {
+            own.append(&mut live_failures);
+        }
+        observed.push(observer.describe(Some(incident), own));
+    }
+    observed.reverse();
+    if !live_failures.is_empty() {
+        observed.push(observer.describe(None, live_failures));
+    }
+    observed.extend(live.into_iter().map(|warning| observer.describe(None, vec![warning])));
+    observed
+}
+
+struct Observer<'a> {
+    table: &'a RuleTable,
+    model: &'a ClusterModel<'a>,
+    document: &'a Document,
+    next_step: Option<&'a FirstFix>,
+}
+
+impl<'a> Observer<'a> {
+    /// Describes an incident with its `diagnoses`. Without an incident, they come from the status of running servers.
+    fn describe(&self, incident: Option<&Incident>, mut diagnoses: Vec<&'a Diagnosis>) -> ObservedIncident {
+        diagnoses.sort_by_key(|found| found.rank);
+        let open = Vec::from_iter(diagnoses.iter().copied().filter(|found| !found.is_resolved()));
+        let lead = open.iter().copied().min_by_key(|found| std::cmp::Reverse(self.level_of(found)));
+        let root = incident.and_then(|incident| self.document.root_cause_of(incident));
+        let root = root.or(lead).or(diagnoses.first().copied());
+        let out = incident.map(|incident| self.nodes_out(incident)).unwrap_or_default();
+        let impact = self.impact(incident, &open, &out);
+        let level = match lead.map(|lead| self.level_of(lead)) {
+            _ if impact == Impact::SplitBrain => Level::Failure,
+            Some(level) => level,
+            None if incident.is_some_and(|incident| incident.is_open) => Level::Planned,
+            None => Level::Over,
+        };
+        let state_of = |node: &&NodeHistory<'_>| node.present_state().unwrap_or(OperationalState::Unknown);
+        let has_left = |node: &&NodeHistory<'_>| state_of(node) != OperationalState::Joining;
+        let has_failed =
+            |node: &&NodeHistory<'_>| has_left(node) || node.open_outage().is_some_and(|outage| outage.has_failure);
+        let is_paused = |found: &&Diagnosis| self.resolved_by(found) == Some(ResolvedBy::Resume);
+        let wait = match lead {
+            _ if impact >= Impact::SplitBrain || (level == Level::Failure && out.iter().any(has_failed)) => None,
+            // Such an error often precedes the exit of its server by a second.
+            Some(lead) if impact == Impact::ClientsFailing => Some(self.wait_for(lead).max(NEXT_STEP_DELAY)),
+            lead => lead.map(|lead| self.wait_for(lead)),
+        };
+        let names = Vec::from_iter(out.iter().map(|node| sanitize(node.name)));
+        let status = self.status(incident, root, &open, impact, names);
+        let details = self.details(incident, root, lead, &status, level);
+        let outages = incident.map(|incident| incident.outages.clone()).unwrap_or_default();
+        let is_planned = |node: &&NodeHistory<'_>| node.open_outage().is_some_and(|outage| outage.is_planned);
+        let is_shared = details.down_seconds.is_some() || details.split_brain;
+        let operation = match lead {
+            Some(lead) => lead.title.clone(),
+            None if impact == Impact::NodeOut && out.iter().all(is_planned) => {
+                format!("Planned shutdown of {}", name_list(&status.nodes_out))
+            }
+            None if impact == Impact::ClusterDown => format!("{} All nodes were shut down.", details.impact),
+            None => String::new(),
+        };
+        ObservedIncident {
+            level,
+            worst_level: level.max(self.past_level(incident, &diagnoses)),
+            identity: identity(incident, &diagnoses, &outages),
+            events: incident.map(|incident| incident.events.clone()).unwrap_or_default(),
+            causes: self.causes(&status, root, &open),
+            operation,
+            serving: self.serving(incident).map(|node| sanitize(node.name)).collect(),
+            has_observer: self.serving(incident).any(|node| node.log.is_some()),
+            to: incident.and_then(|incident| instant(incident.to)),
+            last_fault: self.last_fault(incident, &diagnoses),
+            wait: wait.unwrap_or_default(),
+            expiry: self.expiry(level, &open, &out),
+            is_unconfirmed: out.iter().any(|node| self.is_lost_while_logging(node)),
+            is_recovering: !out.iter().all(has_left),
+            awaits_return: out
+                .iter()
+                .any(|node| is_shared || node.open_outage().is_some_and(|outage| outage.has_failure)),
+            awaits_operator: open.iter().any(is_paused) || out.iter().any(|node| node.log.is_some() && has_left(node)),
+            is_committing: impact == Impact::CommitsBlocked && open.iter().all(|found| self.is_committing(found)),
+            outages,
+            status,
+            details,
+        }
+    }
+
+    /// Returns the level of a diagnosis while it is open.
+    fn level_of(&self, diagnosis: &Diagnosis) -> Level {
+        if diagnosis.severity >= Severity::Error && !self.is_unconfirmed_skip(diagnosis) {
+            Level::Failure
+        } else if self.resolved_by(diagnosis) == Some(ResolvedBy::Resume) {
+            Level::Planned
+        } else {
+            Level::Warning
+        }
+    }
+
+    /// Returns the level that an incident had at its worst.
+    fn past_level(&self, incident: Option<&Incident>, diagnoses: &[&Diagnosis]) -> Level {
+        let diagnosed = diagnoses.iter().map(|found| self.level_of(found)).max().unwrap_or(Level::Planned);
+        let has_failed = incident.is_some_and(|incident| {
+            let has_lost_node = incident.kind == IncidentKind::Failure && !incident.outages.is_empty();
+            has_lost_node || (!incident.cluster_outages.is_empty() && self.has_peers(incident.cluster))
+        });
+        if has_failed { Level::Failure } else { diagnosed }
+    }
+
+    /// Returns whether a diagnosis is about a skipped statement, and no other log can show that it failed everywhere.
+    fn is_unconfirmed_skip(&self, diagnosis: &Diagnosis) -> bool {
+        let mut rules = [&diagnosis.rule].into_iter().chain(diagnosis.explains.iter().map(|symptom| &symptom.rule));
+        let is_skip = |id: &String| {
+            self.table
+                .rule_by_id(id)
+                .is_some_and(|known| known.rule.tags.iter().any(|tag| tag == SKIPPED_STATEMENT_TAG))
+        };
+        let mut followed = self.model.nodes().filter(|node| node.log.is_some());
+        let is_alone = followed.next().is_some_and(|node| node.open_outage().is_none()) && followed.next().is_none();
+        is_alone && rules.any(is_skip)
+    }
+
+    /// Returns whether a diagnosis only says that a poll has missed nodes which were shut down on purpose.
+    fn is_about_planned_outage(&self, diagnosis: &Diagnosis) -> bool {
+        let is_planned = |name: &str| {
+            let outage = self.model.node(ClusterId::MAIN, name).and_then(NodeHistory::open_outage);
+            outage.is_some_and(|outage| outage.is_planned && !outage.has_failure)
+        };
+        is_live(diagnosis) && diagnosis.nodes().next().is_some() && diagnosis.nodes().all(is_planned)
+    }
+
+    fn resolved_by(&self, diagnosis: &Diagnosis) -> Option<ResolvedBy> {
+        Some(self.table.rule_by_id(&diagnosis.rule)?.rule.resolved_by.unwrap_or_default())
+    }
+
+    fn has_peers(&self, cluster: ClusterId) -> bool {
+        self.model.nodes_of(cluster).nth(1).is_some()
+    }
+
+    fn serving(&self, incident: Option<&Incident>) -> impl Iterator<Item = &'a NodeHistory<'a>> + use<'a> {
+        let cluster = incident.map_or(ClusterId::MAIN, |incident| incident.cluster);
+        self.model.nodes_of(cluster).filter(|node| node.is_serving() && !node.is_arbitrator)
+    }
+
+    /// Returns the nodes that are still out of service. A node that is out itself cannot tell what its peers do.
+    fn nodes_out(&self, incident: &Incident) -> Vec<&'a NodeHistory<'a>> {
+        let has_observer = self.serving(Some(incident)).any(|node| node.log.is_some());
+        let is_out = |node: &&NodeHistory<'_>| {
+            let name = sanitize(node.name);
+            (node.log.is_some() || has_observer)
+                && incident.outages.iter().any(|outage| outage.to.is_none() && outage.node == name)
+                && node.open_outage().is_some()
+        };
+        self.model.nodes_of(incident.cluster).filter(is_out).collect()
+    }
+
+    fn is_lost_while_logging(&self, node: &NodeHistory<'_>) -> bool {
+        node.current().is_some_and(|current| current.basis == Basis::PeerLog && current.state.has_failed())
+            && self.model.log_of(node).is_some_and(|log| log.is_growing)
+    }
+
+    fn is_committing(&self, diagnosis: &Diagnosis) -> bool {
+        let status = |name| self.model.node(ClusterId::MAIN, name)?.live.status();
+        !is_live(diagnosis) && diagnosis.nodes().all(|name| status(name).is_some_and(|status| status.is_committing))
+    }
+
+    fn impact(&self, incident: Option<&Incident>, open: &[&Diagnosis], out: &[&NodeHistory<'_>]) -> Impact {
+        use OperationalState::{Blocking, Stalled, Waiting};
+        let failures = open.iter().filter(|found| self.level_of(found) == Level::Failure);
+        let effect = failures.filter_map(|found| found.effect).max();
+        let is_down = incident.is_some_and(|incident| {
+            incident.cluster_outages.iter().any(|outage| outage.to.is_none()) && self.has_peers(incident.cluster)
+        });
+        let is_split = incident.is_some_and(|incident| {
+            let mut histories = self.model.data_histories().iter();
+            incident.split_brain
+                && incident.is_open
+                && histories.any(|(cluster, history)| *cluster == incident.cluster && !history.sides.is_empty())
+        });
+        let is_blocked =
+            incident.iter().flat_map(|incident| &incident.blocked_commits).any(|period| period.to.is_none())
+                || (open.iter().any(|found| found.stall.is_some())
+                    && self.document.now.iter().any(|node| matches!(node.state, Blocking | Stalled | Waiting)));
+        match effect {
+            _ if is_down => Impact::ClusterDown,
+            _ if is_split => Impact::SplitBrain,
+            Some(Effect::DataAtRisk) => Impact::DataAtRisk,
+            Some(_) if is_blocked => Impact::CommitsBlocked,
+            _ if !out.is_empty() => Impact::NodeOut,
+            Some(_) => Impact::ClientsFailing,
+            None => Impact::None,
+        }
+    }
+
+    /// Returns how long a diagnosis that has taken no node out of service must last to be reported.
+    fn wait_for(&self, diagnosis: &Diagnosis) -> TimeDelta {
+        let is_failure = self.level_of(diagnosis) == Level::Failure;
+        let is_routine = ROUTINE_STALLS.iter().any(|prefix| diagnosis.rule.starts_with(prefix));
+        if is_live(diagnosis) && (is_routine || !is_failure) {
+            MAX_ROUTINE_STALL
+        } else if is_failure {
+            self.absence_wait(diagnosis)
+        } else {
+            self.absence_wait(diagnosis).max(TRANSIENT_WARNING)
+        }
+    }
+
+    /// Returns the time in which a line can still appear whose absence the rule requires.
+    fn absence_wait(&self, diagnosis: &Diagnosis) -> TimeDelta {
+        let mut wait = TimeDelta::zero();
+        for condition in self.table.rule_by_id(&diagnosis.rule).into_iter().flat_map(|known| &known.require) {
+            if condition.absent && condition.when != TimeRelation::Before {
+                wait = wait.max(condition.within.and_then(TimeDelta::try_seconds).unwrap_or(MAX_ABSENCE_WAIT));
+            }
+        }
+        wait.min(MAX_ABSENCE_WAIT)
+    }
+
+    fn expiry(&self, level: Level, open: &[&Diagnosis], out: &[&NodeHistory<'_>]) -> Option<TimeDelta> {
+        let failures = || open.iter().filter(|found| self.level_of(found) == Level::Failure);
+        match level {
+            _ if open.iter().any(|found| is_live(found)) => None,
+            Level::Over => None,
+            Level::Planned => Some(QUIET_PERIOD),
+            Level::Warning => Some(INCIDENT_GAP),
+            Level::Failure if failures().next().is_none() => None,
+            Level::Failure if failures().all(|found| self.ends_silently(found)) => Some(INCIDENT_GAP),
+            // A member without a log that stays away for so long has probably been removed.
+            Level::Failure => {
+                let is_about_absence = failures().all(|found| found.effect == Some(Effect::MemberOut));
+                (is_about_absence && !out.is_empty() && out.iter().all(|node| node.log.is_none()))
+                    .then_some(QUIET_PERIOD)
+            }
+        }
+    }
+
+    /// Returns whether a failure of a serving node can end without a restart, a transfer or any other logged step.
+    fn ends_silently(&self, diagnosis: &Diagnosis) -> bool {
+        use ResolvedBy::{Reconnect, Rejoin, Setting, Time};
+        let is_out = |name| self.model.node(ClusterId::MAIN, name).is_some_and(|node| node.open_outage().is_some());
+        diagnosis.effect == Some(Effect::ClientsFailing)
+            && !diagnosis.nodes().any(is_out)
+            && matches!(self.resolved_by(diagnosis), Some(Rejoin | Reconnect | Setting | Time))
+    }
+
+    fn last_fault(&self, incident: Option<&Incident>, diagnoses: &[&Diagnosis]) -> Option<NaiveDateTime> {
+        let mut latest = None;
+        for diagnosis in diagnoses.iter().filter(|found| !is_live(found)) {
+            // The period of a resolved fault ends with its resolution, and not with a line of its own.
+            latest =
+                latest.max(diagnosis.latest.map(|(first, last)| if diagnosis.is_resolved() { first } else { last }));
+        }
+        let Some(incident) = incident else { return latest };
+        for outage in &incident.outages {
+            let known = self.model.node(incident.cluster, &outage.node).and_then(|node| node.outages.get(outage.index));
+            latest = latest.max(instant(outage.from).filter(|_| known.is_none_or(|known| !known.is_planned)));
+        }
+        latest.max(incident.cluster_outages.last().map(|outage| outage.from.instant()))
+    }
+
+    fn causes(&self, status: &IncidentStatus, root: Option<&Diagnosis>, open: &[&Diagnosis]) -> Vec<Cause> {
+        let cause_of = |found: &Diagnosis, is_root| Cause {
+            key: key_of(found),
+            title: found.title.clone(),
+            is_root,
+            is_warning: found.severity < Severity::Error,
+            doubtful_until: found.latest.map(|(first, _)| first + self.absence_wait(found)),
+        };
+        let mut causes = Vec::new();
+        match root {
+            Some(root) if root.title == status.title => causes.push(cause_of(root, true)),
+            // The chain has found what a person did, which says more than any diagnosis.
+            _ if !status.cause.is_empty() => {
+                let (key, title) = (status.title.clone(), status.title.clone());
+                causes.push(Cause { key, title, is_root: true, is_warning: false, doubtful_until: None });
+            }
+            _ => {}
+        }
+        for found in open.iter().filter(|found| root.is_none_or(|root| root.rank != found.rank)) {
+            if found.effect.is_some() && !found.is_symptom() && found.source != Source::Model {
+                causes.push(cause_of(found, false));
+            }
+        }
+        causes
+    }
+
+    fn status(
+        &self,
+        incident: Option<&Incident>,
+        root: Option<&Diagnosis>,
+        open: &[&Diagnosis],
+        effect: Impact,
+        nodes_out: Vec<String>,
+    ) -> IncidentStatus {
+        let failures = open.iter().filter(|found| self.level_of(found) == Level::Failure);
+        let worst =
+            failures.map(|found| found.severity).max().or(root.map(|root| root.severity).filter(|_| open.is_empty()));
+        let cluster = cluster_key(self.document.cluster.label.as_deref(), self.document.cluster.name.as_deref());
+        let listed = |found: &&Diagnosis| OpenDiagnosis {
+            rule: found.rule.clone(),
+            node: found.node.clone(),
+            severity: found.severity,
+        };
+        let text = |field: fn(&Diagnosis) -> &String| root.map(field).cloned().unwrap_or_default();
+        let incident_nodes = || incident.iter().flat_map(|incident| incident.nodes.clone()).collect();
+        IncidentStatus {
+            number: 0,
+            id: String::new(),
+            pages: false,
+            severity: if effect >= Impact::SplitBrain {
+                Severity::Critical
+            } else {
+                worst.unwrap_or(Severity::Warning)
+            },
+            effect,
+            nodes_out,
+            cluster: root.and_then(|root| root.cluster.clone()).or(Some(cluster)).filter(|name| !name.is_empty()),
+            title: incident.map_or_else(|| text(|root| &root.title), |incident| incident.title.clone()),
+            cause: incident.and_then(|incident| incident.cause.clone()).unwrap_or_else(|| text(|root| &root.cause)),
+            diagnosis_id: text(|root| &root.id),
+            rule: text(|root| &root.rule),
+            category: text(|root| &root.category),
+            node: root.map_or_else(incident_nodes, |root| root.node.clone()),
+            node_known: root.is_none_or(|root| root.node_known),
+            confidence: root.map_or(1.0, |root| root.confidence),
+            first_seen: root.and_then(|root| root.first_seen),
+            from: incident.and_then(|incident| incident.from).or(root.and_then(|root| root.first_seen)),
+            last_seen: root.and_then(|root| root.last_seen),
+            count: root.map_or(0, |root| root.count),
+            diagnoses: open.iter().map(listed).collect(),
+        }
+    }
+
+    fn details(
+        &self,
+        incident: Option<&Incident>,
+        root: Option<&Diagnosis>,
+        lead: Option<&Diagnosis>,
+        status: &IncidentStatus,
+        level: Level,
+    ) -> IncidentDetails {
+        let is_headline = lead.is_some_and(|lead| self.document.headline.diagnosis == Some(lead.rank));
+        let check = if is_headline { self.document.next_check() } else { lead.and_then(Diagnosis::next_check) };
+        let fix = match lead {
+            Some(lead) if level == Level::Failure || status.effect != Impact::ClusterDown => lead.fix.as_ref(),
+            _ => self.next_step.filter(|_| status.effect >= Impact::NodeOut),
+        };
+        let outages = incident.map_or(&[][..], |incident| &incident.cluster_outages);
+        IncidentDetails {
+            impact: self.describe_impact(incident, status),
+            evidence: root.iter().flat_map(|root| &root.evidence).take(MAX_EVIDENCE_LINES).cloned().collect(),
+            verify: root.map(|root| root.verify.clone()).unwrap_or_default(),
+            remedy: root.map(|root| root.remedy.clone()).unwrap_or_default(),
+            check: check.cloned(),
+            success_check: self.document.success_check.clone().filter(|_| is_headline),
+            fix: fix.cloned(),
+            is_end_unlogged: level == Level::Failure && lead.is_some_and(|lead| self.ends_silently(lead)),
+            seconds: incident.and_then(|incident| incident.seconds),
+            down_seconds: outages.iter().map(|outage| outage.seconds).reduce(i64::saturating_add),
+            split_brain: incident.is_some_and(|incident| incident.split_brain),
+            data: incident.map(Incident::data_answer),
+        }
+    }
+
+    /// Says what clients feel, as far as the followed logs can show it.
+    fn describe_impact(&self, incident: Option<&Incident>, status: &IncidentStatus) -> String {
+        let nodes = || self.model.nodes_of(incident.map_or(ClusterId::MAIN, |incident| incident.cluster));
+        let followed = Vec::from_iter(nodes().filter(|node| node.log.is_some()).map(|node| sanitize(node.name)));
+        let is_complete = nodes().all(|node| node.log.is_some() || node.is_arbitrator);
+        let has_observer = self.serving(incident).any(|node| node.log.is_some());
+        let out = describe_nodes_out(&status.nodes_out);
+        let sentences = match status.effect {
+            Impact::ClusterDown if is_complete => vec!["The cluster is down: no node serves clients.".to_owned()],
+            Impact::ClusterDown => vec![format!("The cluster is down, as far as {} can see.", name_list(&followed))],
+            Impact::SplitBrain => vec!["Split brain: two primary components accept writes.".to_owned()],
+            Impact::DataAtRisk => vec!["Data is at risk.".to_owned(), out],
+            Impact::CommitsBlocked => vec!["Commits are blocked.".to_owned(), out],
+            Impact::NodeOut if has_observer => vec![out, self.document.service.clone().unwrap_or_default()],
+            Impact::NodeOut if is_complete && followed.len() > 1 => vec![out],
+            Impact::NodeOut => vec![out, "No followed log shows the other nodes now.".to_owned()],
+            Impact::ClientsFailing => vec!["Clients or peers are getting errors.".to_owned()],
+            Impact::None => Vec::new(),
+        };
+        sentences.join(" ").trim_end().to_owned()
+    }
+}
+
+/// Returns a sentence such as `db1 and db2 are out of service.`, or an empty string if there are no nodes.
+pub(super) fn describe_nodes_out(nodes: &[String]) -> String {
+    match nodes {
+        [] => String::new(),
+        [only] => format!("{only} is out of service."),
+        _ => format!("{} are out of service.", name_list(nodes)),
+    }
+}
+
+pub(super) fn name_list(names: &[String]) -> String {
+    format_name_list(&Vec::from_iter(names.iter().map(String::as_str)))
+}
+
+fn identity(incident: Option<&Incident>, diagnoses: &[&Diagnosis], outages: &[NodeOutage]) -> Identity {
+    let key = |found: &&Diagnosis| match found.effect {
+        Some(_) if is_live(found) => LIVE_FAILURE_KEY.to_owned(),
+        _ => key_of(found),
+    };
+    let lines = diagnoses.iter().filter(|found| !is_live(found)).flat_map(|found| &found.evidence);
+    let lines = lines.map(|line| (&line.input, line.time));
+    let events = incident.iter().flat_map(|incident| &incident.events).map(|event| (&event.input, event.at));
+    Identity {
+        from: incident.and_then(|incident| instant(incident.from)),
+        outages: outages.iter().map(|outage| (outage.node.clone(), instant(outage.from))).collect(),
+        diagnoses: diagnoses.iter().map(key).collect(),
+        proof: lines.chain(events).find_map(|(input, time)| Some((input.clone(), time?))),
+    }
+}
+
+fn key_of(diagnosis: &Diagnosis) -> String {
+    format!("{} {}", diagnosis.rule, diagnosis.node)
+}
+
+/// Returns whether a diagnosis comes from a poll of the running servers.
+fn is_live(diagnosis: &Diagnosis) -> bool {
+    !matches!(diagnosis.source, Source::Log | Source::Model)
+}
+
+pub(super) fn instant(time: Option<ReportTimestamp>) -> Option<NaiveDateTime> {
+    time.map(ReportTimestamp::instant)
+}

@@ -1,0 +1,277 @@
+//! Remembers what the user has been told about one open incident, and reports the rest.
+
+use chrono::{NaiveDateTime, TimeDelta};
+use galera_rca_document::id::short_hash;
+use galera_rca_document::incident::{EventKind, KeyEvent};
+use galera_rca_model::thresholds::{MAX_RETRY_TIME, NEXT_STEP_DELAY};
+use galera_rca_rules::schema::Severity;
+use serde::{Deserialize, Serialize};
+
+use super::super::event::{
+    Change, FollowEvent, Impact, IncidentDetails, IncidentEvent, IncidentNotice, IncidentStatus, Resolution, SCHEMA,
+    event_time,
+};
+use super::super::observed::{Level, ObservedIncident, describe_nodes_out, instant, name_list};
+use super::TrackerInput;
+
+/// Limits the events and the causes that are remembered. It is far more than one chain holds.
+const MAX_REMEMBERED: usize = 200;
+
+/// A chain gives the events of several nodes within this time the time of the first.
+const MAX_EVENT_SHIFT: TimeDelta = TimeDelta::seconds(5);
+
+/// An incident between its `opened` and its `resolved` event.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct OpenIncident {
+    pub status: IncidentStatus,
+    /// The number of `updated` events so far.
+    updates: u64,
+    worst_effect: Impact,
+    /// The node, kind and time of each event of the chain that has been reported.
+    events: Vec<(String, EventKind, Option<NaiveDateTime>)>,
+    /// The keys of the causes that have been reported.
+    causes: Vec<String>,
+    /// Whether a followed node served clients at the latest update.
+    had_observer: bool,
+    /// The first sentence of the latest FIX that was reported, and the number of causes that were known at that time.
+    next_step: (String, usize),
+    /// The command of the latest CHECK that was reported.
+    check: String,
+    /// The first sentence of a different FIX, and since when it has applied.
+    pending_step: Option<(String, NaiveDateTime)>,
+}
+
+impl OpenIncident {
+    /// Opens an incident at `level`. Its events so far count as reported, because its cause sums them up.
+    pub(super) fn new(observed: &ObservedIncident, level: Level, number: u64, id: String) -> Self {
+        let status = IncidentStatus { number, id, severity: Severity::Warning, ..observed.status.clone() };
+        let (updates, events, causes, next_step, check, pending_step) = Default::default();
+        let (worst_effect, had_observer) = (status.effect, observed.has_observer);
+        let mut open =
+            Self { status, updates, worst_effect, events, causes, had_observer, next_step, check, pending_step };
+        open.refresh(observed, level);
+        open.record_block(observed);
+        for event in &observed.events {
+            open.record_event(event);
+        }
+        open
+    }
+
+    /// Returns the `opened` event.
+    pub(super) fn opening(&self, observed: &ObservedIncident, now: NaiveDateTime) -> FollowEvent {
+        FollowEvent::Opened(self.event("opened", Some(observed), String::new(), now))
+    }
+
+    /// Returns the `resolved` event. `observed` is `None` if the analysis no longer shows the incident.
+    pub(super) fn resolve(
+        mut self,
+        observed: Option<&ObservedIncident>,
+        resolution: Resolution,
+        news: String,
+        now: NaiveDateTime,
+    ) -> FollowEvent {
+        if observed.is_none() {
+            (self.status.effect, self.status.nodes_out, self.status.diagnoses) = (Impact::None, Vec::new(), Vec::new());
+        }
+        let mut event = self.event("resolved", observed, news, now);
+        event.resolution = Some(resolution);
+        FollowEvent::Resolved(event)
+    }
+
+    /// Adds what has changed to `events`. `is_active` is false if the incident only waits to be resolved.
+    pub(super) fn update(
+        &mut self,
+        observed: &ObservedIncident,
+        level: Level,
+        is_active: bool,
+        input: &TrackerInput<'_>,
+        events: &mut Vec<FollowEvent>,
+    ) {
+        let before = self.status.clone();
+        self.refresh(observed, level);
+        let effect = self.status.effect;
+        let has_changed = self.status.pages && effect != before.effect;
+        // With the last followed node, the user loses sight of the cluster.
+        let is_last_out = std::mem::replace(&mut self.had_observer, observed.has_observer) && !observed.has_observer;
+        let is_worse = (self.status.pages && is_last_out && effect == Impact::NodeOut)
+            || self.status.pages != before.pages
+            || (has_changed && (effect > self.worst_effect || effect >= Impact::SplitBrain));
+        self.worst_effect = self.worst_effect.max(effect);
+        if is_worse {
+            self.record_block(observed);
+        }
+        for event in &observed.events {
+            events.extend(self.report_event(event, input.now));
+        }
+        let mut changes = Vec::new();
+        let restoration = || format!("Service is restored on {}.", name_list(&observed.serving));
+        if has_changed && before.effect == Impact::ClusterDown && !observed.serving.is_empty() {
+            let rest = if is_worse { String::new() } else { describe_effect(observed) };
+            changes.push((Change::Effect, format!("{} {rest}", restoration()).trim_end().to_owned()));
+        } else if has_changed && !is_worse {
+            let end = if before.effect == Impact::SplitBrain { "The split brain has ended. " } else { "" };
+            changes.push((Change::Effect, format!("{end}{}", describe_effect(observed))));
+        }
+        if is_worse {
+            changes.push((Change::Worse, observed.details.impact.clone()));
+        }
+        for cause in observed.causes.iter().filter(|cause| is_active && !(cause.is_warning && self.status.pages)) {
+            let is_certain = input.is_final || cause.doubtful_until <= Some(input.now);
+            if is_certain && remember(&mut self.causes, cause.key.clone()) {
+                changes.push((
+                    Change::Cause,
+                    format!("{}: {}", if cause.is_root { "Cause" } else { "Also" }, cause.title),
+                ));
+            }
+        }
+        let check_before = self.check.clone();
+        // The advice on a warning or on an unrelated shutdown can wait until a failure is over.
+        let is_advice =
+            self.status.pages && level < Level::Failure && !(level == Level::Planned && observed.awaits_return);
+        if is_active && !is_advice && self.has_new_step(observed, input) {
+            self.record_step(observed);
+            changes.push((Change::NextStep, "The next step has changed.".to_owned()));
+        }
+        for (change, news) in changes {
+            self.updates += 1;
+            let mut event = self.event("updated", Some(observed), news, input.now);
+            (event.change, event.is_check_known) =
+                (Some(change), change == Change::NextStep && self.check == check_before);
+            event.revises = (before.rule != self.status.rule && !before.rule.is_empty()).then(|| before.rule.clone());
+            events.push(FollowEvent::Updated(event));
+        }
+    }
+
+    /// Takes the present status. An incident that has paged stays a failure, and its severity never falls.
+    fn refresh(&mut self, observed: &ObservedIncident, level: Level) {
+        let pages = self.status.pages || level == Level::Failure;
+        let severity = if pages { observed.status.severity.max(Severity::Error) } else { Severity::Warning };
+        self.status = IncidentStatus {
+            number: self.status.number,
+            id: std::mem::take(&mut self.status.id),
+            pages,
+            severity: severity.max(self.status.severity),
+            ..observed.status.clone()
+        };
+    }
+
+    /// Records that the root cause, CHECK and FIX are being reported.
+    fn record_block(&mut self, observed: &ObservedIncident) {
+        if let Some(root) = observed.causes.iter().find(|cause| cause.is_root) {
+            remember(&mut self.causes, root.key.clone());
+        }
+        self.record_step(observed);
+    }
+
+    /// Records that CHECK and FIX are being reported.
+    fn record_step(&mut self, observed: &ObservedIncident) {
+        let IncidentDetails { check, success_check, .. } = &observed.details;
+        let command = check.as_ref().map(|check| &check.run).or(success_check.as_ref().map(|check| &check.run));
+        self.check = command.cloned().unwrap_or_default();
+        let step = first_step(observed).unwrap_or_default().to_owned();
+        (self.next_step, self.pending_step) = ((step, self.causes.len()), None);
+    }
+
+    /// Returns whether another FIX has applied for long enough to be reported. The plan changes with every state of a
+    /// starting node, and a start that fails again leads back to the step that is already on the screen.
+    fn has_new_step(&mut self, observed: &ObservedIncident, input: &TrackerInput<'_>) -> bool {
+        let (shown, cause_count) = &self.next_step;
+        let Some(step) = first_step(observed).filter(|step| step != shown) else {
+            self.pending_step = None;
+            return false;
+        };
+        let since = self
+            .pending_step
+            .take()
+            .filter(|(text, _)| text == step)
+            .map_or(input.now, |(_, since)| since.min(input.now));
+        self.pending_step = Some((step.to_owned(), since));
+        let is_retry = observed.is_recovering && *cause_count == self.causes.len();
+        input.has_lasted(since, if is_retry { MAX_RETRY_TIME } else { NEXT_STEP_DELAY })
+    }
+
+    /// Returns the line for an event of the chain, unless it has been reported or says nothing new.
+    fn report_event(&mut self, event: &KeyEvent, now: NaiveDateTime) -> Option<FollowEvent> {
+        // The chain counts the attempts of a restart loop under the first one, so their starts are left out too.
+        let has_failed =
+            |node: &String| self.events.iter().any(|(name, kind, _)| name == node && *kind == EventKind::FailedStart);
+        let is_retry = event.kind == EventKind::Start && event.nodes.iter().all(has_failed);
+        // A fault is reported as a cause.
+        if !self.record_event(event) || is_retry || event.kind == EventKind::Fault {
+            return None;
+        }
+        let at = event_time(instant(event.until.filter(|_| event.count == 1).or(event.at)).unwrap_or(now));
+        let (incident, nodes) = (Some(self.status.number), event.nodes.clone());
+        Some(FollowEvent::Event(IncidentNotice {
+            schema: SCHEMA,
+            at,
+            incident,
+            nodes,
+            text: event.description.clone(),
+        }))
+    }
+
+    /// Records an event, and returns whether it is new for one of its nodes. Later lines can move an event by a few
+    /// seconds, and can show that an unreachable node has died.
+    fn record_event(&mut self, event: &KeyEvent) -> bool {
+        let kind = if event.kind == EventKind::Kill { EventKind::Unreachable } else { event.kind };
+        let (at, mut is_new) = (instant(event.at), false);
+        for node in &event.nodes {
+            let is_known = self.events.iter().any(|(name, known, time)| {
+                name == node
+                    && *known == kind
+                    && time.zip(at).is_none_or(|(old, new)| (new - old).abs() <= MAX_EVENT_SHIFT)
+            });
+            is_new |= !is_known && remember(&mut self.events, (node.clone(), kind, at));
+        }
+        is_new
+    }
+
+    fn event(
+        &self,
+        kind: &str,
+        observed: Option<&ObservedIncident>,
+        news: String,
+        now: NaiveDateTime,
+    ) -> Box<IncidentEvent> {
+        let IncidentStatus { id, number, .. } = &self.status;
+        Box::new(IncidentEvent {
+            schema: SCHEMA,
+            at: event_time(now),
+            event_id: short_hash(&[id, &format!("{number} {} {kind}", self.updates)]),
+            status: self.status.clone(),
+            change: None,
+            resolution: None,
+            revises: None,
+            news,
+            is_check_known: false,
+            details: observed.map(|observed| observed.details.clone()).unwrap_or_default(),
+        })
+    }
+}
+
+/// Returns the first sentence of FIX. The others outline the rest of the plan.
+fn first_step(observed: &ObservedIncident) -> Option<&str> {
+    observed.details.fix.as_ref()?.text.trim_end_matches('.').split(". ").next()
+}
+
+/// Describes an effect that is no worse than an earlier one.
+fn describe_effect(observed: &ObservedIncident) -> String {
+    match observed.status.effect {
+        Impact::None => "All nodes are in service.".to_owned(),
+        Impact::NodeOut => describe_nodes_out(&observed.status.nodes_out),
+        _ => observed.details.impact.clone(),
+    }
+}
+
+/// Appends an item to a bounded list, and returns whether it is new.
+fn remember<T: PartialEq>(list: &mut Vec<T>, item: T) -> bool {
+    if list.contains(&item) {
+        return false;
+    }
+    if list.len() >= MAX_REMEMBERED {
+        list.remove(0);
+    }
+    list.push(item);
+    true
+}

@@ -1,0 +1,272 @@
+//! Tests what `follow` reports and when, on a simulated clock.
+
+use std::collections::BTreeMap;
+
+use chrono::{NaiveDateTime, TimeDelta};
+use galera_rca_diagnosis::follow::event::{FollowEvent, Impact, Resolution};
+use galera_rca_session::{JOURNAL, LiveMerger, Session};
+
+use super::follow::{scanner, synced_member_log};
+use crate::support::chaos::{Checkpoint, Recording, TrueState};
+use crate::support::replay::{Replay, time_of};
+use crate::support::{assert_snapshot, read_sample, repo_root};
+
+const NODES: [&str; 3] = ["node1", "node2", "node3"];
+
+/// Replays the logs of `nodes` in a sample, without the shutdown of the whole cluster that ends every recording.
+fn replay_sample(sample: &str, nodes: &[&str]) -> Replay {
+    let read = |node: &str| String::from_utf8(read_sample(&format!("{sample}/{node}.log"))).expect("UTF-8");
+    let last_shutdown =
+        |node: &str| read(node).lines().rfind(|line| line.contains("Normal shutdown")).and_then(time_of);
+    let end = NODES.into_iter().filter_map(last_shutdown).min();
+    let before_end = |node: &&str| -> String {
+        read(node).split_inclusive('\n').take_while(|line| time_of(line).is_none_or(|time| Some(time) < end)).collect()
+    };
+    let texts = Vec::from_iter(nodes.iter().map(before_end));
+    let mut replay =
+        Replay::of(scanner(), &Vec::from_iter(nodes.iter().copied().zip(texts.iter().map(String::as_str))));
+    replay.wait(10);
+    replay
+}
+
+/// Replays the log of a synced member of three, followed by `lines`, which begin with their time of day.
+fn replay_member(lines: &[&str]) -> Replay {
+    let later: String = lines.iter().map(|line| format!("2026-11-24 {line}\n")).collect();
+    Replay::of(scanner(), &[("node1", &(synced_member_log(1) + &later))])
+}
+
+fn resolutions(replay: &Replay) -> Vec<Resolution> {
+    replay.events.iter().filter_map(|(_, event)| event.as_incident()?.resolution).collect()
+}
+
+#[test]
+fn a_kill_is_one_block_some_lines_and_one_row() {
+    let replay = replay_sample("kill9-one-restart", &NODES);
+    assert_eq!((replay.page_count(), resolutions(&replay)), (1, vec![Resolution::Over]), "{}", replay.text());
+    assert_snapshot("follow_kill", &replay.text());
+}
+
+#[test]
+fn a_rolling_restart_gets_one_line_for_each_node() {
+    for nodes in [&NODES[..], &NODES[..1], &NODES[1..2], &NODES[2..]] {
+        let replay = replay_sample("healthy/ctl-rolling-restart", nodes);
+        let text = replay.text();
+        assert!(text.lines().all(|line| line.contains("PLANNED")) && (1..=3).contains(&text.lines().count()), "{text}");
+    }
+}
+
+#[test]
+fn a_chaotic_hour_has_its_outages_announced_and_each_incident_resolved_once() {
+    let recording = Recording::load(&repo_root().join("tests/incidents/random/chaos"));
+    let logs = Vec::from_iter(recording.logs.iter().map(|(node, log)| (node.as_str(), log.as_str())));
+    let mut replay = Replay::of(scanner(), &logs);
+    replay.wait(10);
+    let text = replay.text();
+    assert!(text.lines().count() <= 25 * recording.episode_starts.len(), "{text}");
+
+    let mut is_open = BTreeMap::new();
+    for (_, event) in &replay.events {
+        let Some(incident) = event.as_incident() else { continue };
+        let was_open = is_open.insert(incident.status.number, incident.resolution.is_none());
+        assert_eq!(was_open, (!matches!(event, FollowEvent::Opened(_))).then_some(true), "{text}");
+    }
+    assert!(replay.page_count() < recording.episode_starts.len() + 2, "{text}");
+
+    let is_down_at = |time: NaiveDateTime| {
+        let earlier = replay.events.iter().filter(|(at, _)| *at <= time).filter_map(|(_, event)| event.as_incident());
+        let effects = BTreeMap::from_iter(earlier.map(|event| (event.status.number, event.status.effect)));
+        effects.values().any(|effect| *effect == Impact::ClusterDown)
+    };
+    let last_line_at = |checkpoint: &Checkpoint| {
+        let lines = recording.logs.iter().flat_map(|(node, log)| log.lines().take(checkpoint.log_lengths[node]));
+        lines.filter_map(time_of).max().expect("a line")
+    };
+    for checkpoint in &recording.checkpoints {
+        let (time, states) = (last_line_at(checkpoint), || checkpoint.states.values());
+        // The next fault can follow in the same second.
+        let verdicts = [-1, 0, 1, 5].map(|seconds| is_down_at(time + TimeDelta::seconds(seconds)));
+        if states().any(|state| *state == TrueState::Synced) {
+            assert!(verdicts[..2].contains(&false), "a node serves at {time}: {text}");
+        } else if states().all(|state| *state != TrueState::Killed) {
+            assert!(verdicts.contains(&true), "no node serves at {time}: {text}");
+        }
+    }
+}
+
+#[test]
+fn a_node_without_quorum_does_not_speak_for_the_others() {
+    let replay = replay_member(&[
+        "10:05:00 0 [Note] WSREP: view(view_id(NON_PRIM,11111111-aaaa,4) memb {\n\t11111111-aaaa,0\n} joined {\n} left {\n} \
+         partitioned {\n\t22222222-aaaa,0\n\t33333333-aaaa,0\n})",
+        "10:05:00 0 [Note] WSREP: Shifting SYNCED -> OPEN (TO: 7)",
+    ]);
+    let text = replay.text();
+    assert!(text.starts_with("10:05:00  FAILURE  #1  node1 is out of service. No followed log shows"), "{text}");
+    assert!(!text.contains("cluster is down"), "{text}");
+}
+
+#[test]
+fn a_backup_lock_is_a_warning_only_if_it_lasts() {
+    let pause = "10:05:00 9 [Note] WSREP: Desyncing and pausing the provider";
+    let resume = |time: &str| format!("{time} 9 [Note] WSREP: Provider resumed.");
+    for (end, labels) in [("10:05:01", ""), ("10:05:40", "PLANNED"), ("10:15:00", "PLANNED WARNING RESOLVED")] {
+        let mut replay = replay_member(&[pause, &resume(end)]);
+        replay.wait(10);
+        let text = replay.text();
+        let headings =
+            text.lines().filter(|line| line.starts_with("10:")).filter_map(|line| line.split_whitespace().nth(1));
+        assert_eq!((Vec::from_iter(headings).join(" "), replay.page_count()), (labels.to_owned(), 0), "{text}");
+    }
+}
+
+#[test]
+fn a_node_that_stays_shut_down_is_a_warning() {
+    let mut replay = replay_member(&[
+        "10:05:00 0 [Note] /usr/sbin/mariadbd (initiated by: unknown): Normal shutdown",
+        "10:05:01 0 [Note] /usr/sbin/mariadbd: Shutdown complete",
+    ]);
+    replay.wait(290);
+    assert_eq!(replay.text(), "10:05:00  PLANNED  Planned shutdown of node1\n");
+    replay.wait(20);
+    assert!(replay.text().contains("WARNING  #1") && replay.page_count() == 0, "{}", replay.text());
+}
+
+#[test]
+fn a_removed_node_does_not_keep_a_later_failure_open() {
+    let view = |number: u32, members: &str, left: &str, lost: &str| {
+        format!(
+            "0 [Note] WSREP: view(view_id(PRIM,11111111-aaaa,{number}) memb {{\n{members}}} joined {{\n}} left {{\n{left}}} partitioned {{\n{lost}}})"
+        )
+    };
+    let id = |number: usize| format!("\t{}-aaaa,0\n", number.to_string().repeat(8));
+    let later = |lines: &[String]| String::from_iter(lines.iter().map(|line| format!("2026-11-24 {line}\n")));
+    let stop = ["(initiated by: unknown): Normal shutdown", "Shutdown complete"]
+        .map(|text| format!("10:05:00 0 [Note] mariadbd: {text}"));
+    let survivor = [format!("10:05:00 {}", view(4, &(id(1) + &id(2)), &id(3), ""))];
+    let crash = [
+        "10:06:00 0 [ERROR] mariadbd got signal 11 ;".to_owned(),
+        "10:06:10 0 [Note] Starting MariaDB 10.11.19-MariaDB source revision 0 as process 9".to_owned(),
+        "10:06:12 0 [Note] WSREP: Shifting JOINED -> SYNCED (TO: 9)".to_owned(),
+    ];
+    let logs = [
+        synced_member_log(1) + &later(&survivor),
+        synced_member_log(2) + &later(&survivor) + &later(&crash),
+        synced_member_log(3) + &later(&stop),
+    ];
+    let mut replay = Replay::of(scanner(), &Vec::from_iter(NODES.into_iter().zip(logs.iter().map(String::as_str))));
+    replay.wait(10);
+    assert_eq!((replay.page_count(), resolutions(&replay)), (1, vec![Resolution::Over]), "{}", replay.text());
+}
+
+#[test]
+fn a_skipped_statement_in_one_log_does_not_page() {
+    for query in ["ALTER TABLE t ADD note INT", "INSERT INTO t VALUES (1)"] {
+        let error = format!("'Some error' on query. Default database: 'shop'. Query: '{query}', Error_code: 1060");
+        let mut replay = replay_member(&[&format!("10:05:00 2 [Warning] WSREP: Ignoring error {error}")]);
+        assert_eq!(replay.text(), "", "a warning waits");
+        replay.wait(15);
+        assert!(replay.text().contains("WARNING  #1") && replay.page_count() == 0, "{}", replay.text());
+    }
+}
+
+const DISK_FULL: &str = "9 [Warning] mariadbd: Disk is full writing '/srv/binlog/bin.000004' (Errcode: 28 \"No space left on device\"). \
+                Waiting for someone to free space... (Expect up to 60 secs delay for server to continue after freeing disk space)";
+
+#[test]
+fn a_full_disk_is_resolved_when_its_server_commits_again() {
+    let snapshot = |uptime: u32, seqno: u32| {
+        format!(
+            "Variable_name\tValue\nUptime\t{uptime}\nwsrep_cluster_size\t3\nwsrep_cluster_status\tPrimary\n\
+             wsrep_last_committed\t{seqno}\nwsrep_local_state_comment\tSynced\nwsrep_ready\tON\n"
+        )
+    };
+    let mut replay = replay_member(&[&format!("10:05:00 {DISK_FULL}")]);
+    replay.poll("node1", snapshot(300, 50) + &snapshot(305, 50));
+    replay.wait(60);
+    assert_eq!((replay.page_count(), resolutions(&replay)), (1, Vec::new()), "{}", replay.text());
+    replay.poll("node1", snapshot(360, 50) + &snapshot(365, 90));
+    replay.wait(60);
+    assert_eq!((replay.page_count(), resolutions(&replay)), (1, vec![Resolution::Over]), "{}", replay.text());
+}
+
+#[test]
+fn a_full_disk_is_closed_when_its_lines_stop_and_opens_again_with_the_next() {
+    let mut replay = replay_member(&[&format!("10:05:00 {DISK_FULL}"), &format!("10:15:00 {DISK_FULL}")]);
+    replay.wait(600);
+    let text = replay.text();
+    assert!(
+        text.contains("Commits are blocked.") && text.contains("cannot be seen") && resolutions(&replay).is_empty(),
+        "{text}"
+    );
+    replay.wait(600);
+    assert_eq!((replay.page_count(), resolutions(&replay)), (1, vec![Resolution::Unobserved]), "{}", replay.text());
+    replay.append(&[("node1", &format!("2026-11-24 11:00:00 {DISK_FULL}\n"))]);
+    replay.wait(10);
+    assert_eq!(replay.page_count(), 2, "{}", replay.text());
+}
+
+#[test]
+fn only_lines_that_no_incident_depends_on_are_harmless() {
+    let session = Session::new(scanner());
+    let aborted = "[Warning] Aborted connection 9 to db: 'unconnected' user: 'unauthenticated' host: 'lb1'";
+    for (message, is_harmless) in [
+        (&*format!("{aborted} (Got an error reading communication packets)"), true),
+        (&format!("{aborted} (This connection closed normally without authentication)"), true),
+        ("[Warning] Access denied for user 'app'@'10.0.0.9' (using password: YES)", true),
+        ("[Note] A message that no rule knows", true),
+        (&format!("{aborted} (Out of memory.)"), false),
+        ("[ERROR] A message that no rule knows", false),
+        ("[Note] WSREP: Shifting SYNCED -> OPEN (TO: 7)", false),
+        ("[Note] A record\n\tand its second line", false),
+    ] {
+        let line = format!("2026-11-24 10:00:00 9 {message}\n");
+        assert_eq!(session.is_harmless(line.as_bytes()), is_harmless, "{message}");
+        if !message.contains('\n') {
+            let entry = format!("2026-11-24T10:00:00.000001+01:00 db1 mariadbd[7]: {line}");
+            assert_eq!(session.is_harmless(entry.as_bytes()), is_harmless, "{entry}");
+        }
+    }
+}
+
+/// What the journal has when `galera_recovery` fails (MariaDB 11.8.9 on Debian 13). The error log gets no line.
+const FAILED_RECOVERY: [&str; 8] = [
+    "systemd[1]: Starting mariadb.service - MariaDB 11.8.9 database server...",
+    "mariadbd[7706]: WSREP: Failed to start mysqld for wsrep recovery: '2026-11-24 10:06:00 0 [Warning] Could not increase \
+     number of max_open_files to more than 20000 (request: 32184)",
+    "mariadbd[7706]: 2026-11-24 10:06:00 0 [Note] Starting MariaDB 11.8.9-MariaDB-0+deb13u1 from Debian-log source revision \
+     bf9193a939f515e95dd8def1a5468088c91cede6 server_uid Xm05BJyuVD1wmklHPIS as process 7700",
+    "mariadbd[7706]: 2026-11-24 10:06:00 0 [ERROR] InnoDB: redo log file './ib_logfile0' exists. Creating system tablespace \
+     with existing redo log file is not recommended. Please delete redo log file before creating new system tablespace.",
+    "mariadbd[7706]: 2026-11-24 10:06:00 0 [ERROR] Unknown/unsupported storage engine: InnoDB",
+    "mariadbd[7706]: 2026-11-24 10:06:00 0 [ERROR] Aborting'",
+    "systemd[1]: mariadb.service: Main process exited, code=exited, status=1/FAILURE",
+    "systemd[1]: mariadb.service: Failed with result 'exit-code'.",
+];
+
+#[test]
+fn the_error_log_and_the_journal_are_one_log_without_duplicates() {
+    let entry = |time: &str, text: &str| format!("2026-11-24T{time}.000001+01:00 node1 {text}\n");
+    let shutdown = "2026-11-24 10:05:00 0 [Note] /usr/sbin/mariadbd (initiated by: unknown): Normal shutdown\n\
+                    2026-11-24 10:05:00 0 [Note] /usr/sbin/mariadbd: Shutdown complete\n";
+    let copy: String = shutdown.lines().map(|line| entry("10:05:00", &format!("mariadbd[7]: {line}"))).collect();
+    for flushes_each_line in [false, true] {
+        let mut session = Session::new(scanner());
+        let mut merger = LiveMerger::new(&mut session, "localhost");
+        merger.push_error_log(&mut session, "error.log", Some(1), (synced_member_log(1) + shutdown).as_bytes());
+        for text in [copy.clone()].into_iter().chain(FAILED_RECOVERY.map(|line| entry("10:06:00", line))) {
+            if flushes_each_line {
+                merger.flush(&mut session);
+            }
+            merger.push_journal(text.as_bytes());
+        }
+        merger.flush(&mut session);
+        let inputs = session.snapshot();
+        let analysis = inputs.follow_analysis(&scanner().table, NaiveDateTime::MAX);
+        let [incident] = &analysis.incidents[..] else { panic!("{:#?}", analysis.incidents) };
+        assert_eq!((incident.status.effect, &*incident.details.evidence[0].input), (Impact::NodeOut, JOURNAL));
+        assert!(incident.details.evidence[0].text.contains("Creating system tablespace"), "{incident:#?}");
+        let lines =
+            inputs.logs[0].recent.lines().filter(|(.., text)| text.trim_ascii_end().ends_with(b"Shutdown complete"));
+        assert_eq!((inputs.logs.len(), lines.count()), (1, 1));
+    }
+}
