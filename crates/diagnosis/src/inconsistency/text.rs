@@ -247,8 +247,8 @@ fn compare_command(suspects: &[&str], sources: &Sources<'_>) -> Vec<DiagnosisChe
         return Vec::new();
     }
     let verify = Verify {
-        // An option can be spelled with hyphens.
-        run: format!("my_print_defaults --mysqld | grep -iE '{}'", suspects.join("|").replace('_', ".")),
+        // An option can be spelled with hyphens. With dots instead, redaction would take the pattern for a host name.
+        run: format!("my_print_defaults --mysqld | grep -iE '{}'", suspects.join("|").replace('_', "[-_]")),
         on: RunOn::Every,
         class: CommandClass::default(),
         confirms: "a node prints a line that the others do not".to_owned(),
