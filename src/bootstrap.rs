@@ -7,6 +7,7 @@ use std::os::unix::fs::MetadataExt;
 
 use anyhow::{Result, bail};
 use clap::Args;
+use galera_rca_diagnosis::recovery;
 use galera_rca_host::probe::file;
 use galera_rca_model::event_log;
 use galera_rca_node::kind::{InputKind, detect_kind};
@@ -84,7 +85,12 @@ pub(crate) fn analyze(options: &BootstrapArgs) -> Result<(Analysis, BootstrapDec
     let (mut analysis, decision) = options.logs.clone().into_analysis_args().analyze_and_query(
         event_log::TIMELINE_LIMITS,
         feed_state_files,
-        |scanned, _, model| scanned.bootstrap(model, options.size.map(usize::from), &options.without, file_id),
+        |scanned, document, model| {
+            let mut decision = scanned.bootstrap(model, options.size.map(usize::from), &options.without, file_id);
+            let repairs = recovery::repairs(&document.diagnoses, &scanned.cluster_state(model, &[]));
+            decision.refuse_damaged_node(&recovery::damaged_nodes(&repairs));
+            decision
+        },
     )?;
     // State files say nothing about cluster health, but they are sufficient input for choosing a node.
     analysis.document.coverage.has_server_data |= !analysis.scanned.node_files.state_files.is_empty();

@@ -7,6 +7,7 @@ use anyhow::{Context, Result, bail};
 use clap::{Args, ValueEnum};
 use galera_rca_document::Verdict;
 use galera_rca_plan::OperatorChoices;
+use galera_rca_plan::host::usable_directory;
 use galera_rca_report::{json, runbook};
 use galera_rca_rules::tables::procedures;
 
@@ -44,6 +45,12 @@ pub(crate) struct RunbookArgs {
     /// Number of nodes in the cluster, if the logs do not show it.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..))]
     pub size: Option<u8>,
+    /// Directory in which the steps save data, if there is no room next to the data directory.
+    ///
+    /// The path is on each node, or for containers and pods on the machine that runs the commands. It is ignored on a
+    /// node whose SST would delete it.
+    #[arg(long, value_name = "DIR", value_parser = parse_save_directory)]
+    pub save_to: Option<String>,
     #[command(flatten)]
     pub format: FormatArgs<RunbookFormat>,
     #[command(flatten)]
@@ -59,8 +66,13 @@ impl RunbookArgs {
             keep: self.keep.clone(),
             without: self.analysis.without.clone(),
             size: self.size.map(usize::from),
+            save_to: self.save_to.clone(),
         }
     }
+}
+
+fn parse_save_directory(path: &str) -> Result<String, &'static str> {
+    usable_directory(path).ok_or("use an absolute path other than /, without hidden directories or '..'")
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

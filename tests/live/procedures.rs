@@ -195,11 +195,19 @@ fn diverged_nodes_are_compared_before_either_is_discarded() {
     let answer = run_bootstrap(&cluster, directory.path(), &files);
     assert!(answer["bootstrap"].is_null() && answer["sides"].as_array().map(Vec::len) == Some(2), "{answer:#}");
     let compare = answer["compare"].as_array().expect("a list");
-    for (step, node) in compare.iter().zip(&cluster.nodes) {
-        run_printed_commands(node, directory.path(), &step_commands(step));
+    for step in compare.iter().filter(|step| step["action"] != "compare") {
+        for node in cluster
+            .nodes
+            .iter()
+            .filter(|node| step["nodes"].as_array().is_some_and(|names| names.contains(&node.name.as_str().into())))
+        {
+            run_printed_commands(node, directory.path(), &step_commands(step));
+        }
     }
-    let rows = |node: &str| {
-        let dump = fs::read_to_string(directory.path().join(format!("{node}-data.sql"))).expect("a dump");
+    let rows = |name: &str| {
+        let node = cluster.nodes.iter().find(|node| node.name == name).expect("a node");
+        let file = format!("{}.copy/{name}-dump.sql", node.data_dir().display());
+        let dump = fs::read_to_string(&file).unwrap_or_else(|error| panic!("{file}: {error}\n{answer:#}"));
         dump.lines().filter(|line| line.starts_with("INSERT INTO `orders`")).map(str::to_owned).collect::<Vec<_>>()
     };
     let row = |id: u8| format!("INSERT INTO `orders` VALUES ({id});");

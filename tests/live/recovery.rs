@@ -13,6 +13,7 @@
 mod lab;
 mod operator;
 mod random;
+mod restore;
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -62,14 +63,14 @@ fn run_scenarios(site: Site, scenarios: &[Scenario], clusters: usize) -> Vec<Lab
 }
 
 /// Runs the scenarios that the environment selects, by default on `clusters` clusters.
-fn run_selected_scenarios(site: Site, clusters: usize) {
+fn run_selected_scenarios(site: Site, clusters: usize) -> Vec<Lab> {
     let clusters =
         env::var("GALERA_RCA_CLUSTERS").map_or(clusters, |count| count.parse().expect("a number of clusters"));
     let selection = env::var("GALERA_RCA_SCENARIOS").ok();
     let is_selected = |name: &str| selection.as_ref().is_none_or(|names| names.split(',').any(|wanted| wanted == name));
     let scenarios: Vec<Scenario> =
         site.scenarios().into_iter().filter(|scenario| is_selected(&scenario.name)).collect();
-    run_scenarios(site, &scenarios, clusters);
+    run_scenarios(site, &scenarios, clusters)
 }
 
 /// Runs the scenarios that are marked for CI, and returns their cluster.
@@ -119,6 +120,13 @@ fn long_running_all_scenarios_on_debian_12() {
 #[ignore = "needs root and systemd-nspawn, and takes half an hour"]
 fn long_running_all_scenarios_on_debian_13() {
     run_selected_scenarios(Site::Hosts("trixie"), CLUSTERS);
+}
+
+#[test]
+#[ignore = "needs root, systemd-nspawn and 8 GB of memory, and takes a quarter of an hour"]
+fn long_running_plans_and_restores_with_large_data() {
+    let lab = run_selected_scenarios(Site::LargeHosts, 1).pop();
+    restore::both_restores_lose_no_write(&lab.unwrap_or_else(|| Lab::create(Site::LargeHosts)));
 }
 
 #[test]

@@ -362,6 +362,7 @@ fn a_stateful_set_without_pods_is_collected_from_its_claims() {
         "name": "mariadb", "image": "mariadb:11.8", "args": ["--wsrep_new_cluster"], "env": [{"value": "hunter22"}],
         "readinessProbe": {"tcpSocket": {"port": 4567}},
         "livenessProbe": {"exec": {"command": ["clustercheck", "monitor", "hunter23"]}},
+        "volumeMounts": [{"name": "data", "mountPath": "/var/lib/mysql"}],
     });
     let spec = json!({
         "replicas": 0, "template": {"spec": {"containers": [server]}},
@@ -375,7 +376,11 @@ fn a_stateful_set_without_pods_is_collected_from_its_claims() {
     {
         sandbox.write(kind, json!({"items": items}).to_string());
     }
-    write_stub(&sandbox, "kubectl", r#"[ "$3" = get ] || touch changed; cat "$4""#);
+    write_stub(
+        &sandbox,
+        "kubectl",
+        r#"[ "$3" = config ] && exec echo zaphod; [ "$3" = get ] || touch changed; cat "$4""#,
+    );
     let ran = run(&sandbox, "collect -n prod -o all.tar.gz --json");
     let document = ran.json();
     assert_eq!((ran.code, failures(&document)), (1, vec!["stateful-set-scaled-down"]), "{}", ran.stderr);
@@ -385,6 +390,8 @@ fn a_stateful_set_without_pods_is_collected_from_its_claims() {
     );
     CollectedArchive::open(&sandbox.path("all.tar.gz")).assert_no_secrets(&["hunter2"]);
     assert!(!sandbox.path("changed").exists());
+    assert!(run(&sandbox, "runbook all.tar.gz").text().contains("statefulset db -n prod --context zaphod"));
+    assert!(!run(&sandbox, "runbook --redact all.tar.gz").text().contains("zaphod"));
 }
 
 #[test]

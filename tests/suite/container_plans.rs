@@ -54,8 +54,11 @@ fn commands_are_valid_and_belong_to_one_platform() {
 #[test]
 fn recovered_positions_of_containers_reach_the_next_plan() {
     let steps = runbook("all-containers-killed", &[]).steps;
-    let recovery = ["--env=TZ=", "--volumes-from alldead-db1-1", "--wsrep-recover", "> db1-recovered.log"];
-    assert_in_order(&steps, &[&recovery[..], &["collect --compose", "--node db1=db1-recovered.log"]].concat());
+    let recovery = ["--env=TZ=", "--wsrep-recover", "--volumes-from alldead-db1-1", "> db1-recovered.log"];
+    assert_in_order(
+        &steps,
+        &[&recovery[..], &["collect --containers alldead-db1-1", "--node db1=db1-recovered.log"]].concat(),
+    );
 }
 
 #[test]
@@ -88,7 +91,7 @@ fn option_files_cannot_rule_out_an_option_in_the_command() {
 
 #[test]
 fn a_leftover_bootstrap_flag_is_removed_before_the_container_is_recreated() {
-    let order = ["--wsrep-new-cluster", "compose up", "docker start"];
+    let order = ["--wsrep-new-cluster", " up --no-start", "docker start"];
     assert_in_order(&runbook("bootstrap-flag-and-a-kill", &[]).steps, &order);
     assert_in_order(&runbook("bootstrap-flag-and-a-new-volume", &["--keep", "db2"]).steps, &order);
     assert_in_order(&runbook("bootstrap-flag-and-a-new-volume", &[]).steps, &order[..1]);
@@ -96,7 +99,7 @@ fn a_leftover_bootstrap_flag_is_removed_before_the_container_is_recreated() {
 
 #[test]
 fn a_corrected_definition_takes_effect() {
-    assert_in_order(&runbook("exited-container-shown-as-running", &[]).steps, &["Correct the name", "compose up"]);
+    assert_in_order(&runbook("exited-container-shown-as-running", &[]).steps, &["Correct the name", " up --no-start"]);
     for case in ["crash-loop-called-running", "memory-limit-in-the-template", "image-does-not-exist"] {
         assert_in_order(&runbook(case, &[]).steps, &["kubectl delete pod mariadb-2 -n"]);
     }
@@ -132,8 +135,8 @@ fn a_stateful_set_is_bootstrapped_from_its_most_advanced_volume() {
         r#""replicas":0"#,
         "safe_to_bootstrap: 1",
         "OnDelete",
-        r#""start":1},"replicas":1"#,
         "--wsrep-start-position=73bb6d8b-014b-11f2-811e-261e3431ca37:297",
+        r#""start":1},"replicas":1"#,
         "kubectl replace",
         r#""start":0},"replicas":3"#,
         "kubectl delete pod mariadb-1 -n shop\n",
@@ -237,28 +240,47 @@ fn servers_under_pacemaker_are_started_only_in_maintenance_mode() {
 #[test]
 fn data_is_deleted_and_called_saved_only_after_a_real_backup() {
     let steps = runbook("two-containers-share-a-volume", &[]).steps;
-    let step = steps.iter().find(|step| step.action == Action::MoveDataAside).expect("a backup step");
-    let check = &step.postcondition.as_ref().expect("a check").run;
+    let step = |action| steps.iter().find(|step| step.action == action).expect("a step");
+    let (copy, delete) = (step(Action::CopyData).run.join("\n"), step(Action::MoveDataAside).run.join("\n"));
+    let check = &step(Action::VerifyCopy).postcondition.as_ref().expect("a check").run;
     let sandbox = Sandbox::new();
-    // This function stands in for Docker: it runs the command that follows the image.
+    // This function stands in for Docker: it archives the volume, or runs the command that follows the image.
     let docker = r#"docker() {
+        [ "$1" != cp ] || { tar -C volume -cf - .; return; }
         [ "$1" = run ] || { echo image; return; }
         while [ "$1" != --entrypoint= ]; do shift; done
         shift 2; "$@"
     }"#;
     let run = |command: &str| {
-        let command = command.replace("<container>", "db3").replace("/var/lib/mysql", "volume");
+        let command = command.replace("<datadir>", "volume").replace("/var/lib/mysql", "volume");
         let script = format!("{docker}\n{command}");
         let output = Command::new("sh").args(["-c", &script]).current_dir(sandbox.path("")).output().expect("sh");
         String::from_utf8_lossy(&output.stdout).into_owned()
     };
     sandbox.write("volume/mysql/db.MAD", "old rows");
-    run(&step.run.join("\n"));
+    assert_eq!(run(check), "", "there is no archive yet");
+    run(&copy);
     assert_eq!(run(check), "saved\n");
+    assert_eq!(run("find . -name '*.tar' ! -perm 600"), "");
     sandbox.write("volume/mysql/db.MAD", "rows that no archive has");
-    assert_eq!(run(check), "", "an earlier archive does not hide a failed backup");
-    // The operator's current directory is on the volume. GNU tar would sometimes notice that by itself.
-    let backup = step.run.join("\n").replace("/var/lib/mysql", ".");
-    run(&format!("cd volume; tar() {{ command tar \"$@\" || true; }}\n{backup}"));
-    assert!(sandbox.path("volume/mysql/db.MAD").exists());
+    run(&copy);
+    assert!(!run(check).ends_with("saved\n"), "an earlier archive is not replaced, and does not hide a failed copy");
+    sandbox.write("volume/shop/far.isl", "/elsewhere/far.ibd");
+    assert!(!run(&format!("rm ./*.tar; {copy}; {check}")).ends_with("saved\n"), "the archive lacks a tablespace");
+    run(&delete);
+    assert!(!sandbox.path("volume/mysql").exists());
+}
+
+#[test]
+fn commands_select_the_context_and_the_project_that_were_collected() {
+    let platform =
+        Platform { context: Some("site-b".to_owned()), namespace: Some("prod".to_owned()), ..Platform::default() };
+    for conditions in [[Condition::Down; 3], [Condition::Member, Condition::Member, Condition::Detached]] {
+        let text = transcript(&plan_for_pods(conditions, &platform));
+        for command in text.split("kubectl ").skip(1) {
+            assert!(command.lines().next().is_some_and(|line| line.contains(" --context site-b")), "{command}");
+        }
+    }
+    let text = transcript(&runbook("exited-container-shown-as-running", &[]).steps);
+    assert!(text.contains("compose.project.config_files") && text.contains(r#"compose -p "$project""#), "{text}");
 }

@@ -172,6 +172,7 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("analyze", "--redact --format json {}", "--redact-uuids", Removes("-11f1-")),
     ("runbook", "--format text", "--list", Adds("rotate-ca")),
     ("runbook", "", "--format markdown", Adds("# Runbook")),
+    ("runbook", "--keep node3 {}", "--save-to /srv/spare", Adds("/srv/spare/node1-saved")),
     ("runbook", "", "--size 3", DiffersOnlyIn(" --size 3")),
     // A plan needs all lines, so `runbook` and `report` read them for it.
     ("runbook", "", "--since 2026-12-01", Adds("do not apply to a recovery plan")),

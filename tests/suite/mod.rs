@@ -55,6 +55,7 @@ mod page;
 mod plan;
 mod plan_partial_evidence;
 mod plan_safety;
+mod plan_saving;
 mod properties;
 mod quorum;
 mod quotations;

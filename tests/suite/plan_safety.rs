@@ -58,8 +58,11 @@ fn a_standalone_node_is_saved_and_the_members_are_left_alone() {
 fn a_stale_bootstrap_saves_both_sides_and_ends_with_the_choice() {
     let case = "stale-node-was-bootstrapped";
     let steps = runbook(case, &[]);
-    assert_eq!(outline(&steps), ["StopWrites db1", "Dump db1", "CopyData db2", "Decide"]);
-    assert!(steps.iter().any(|step| step.run == ["diff db1-data.sql db2-data.sql"]), "{steps:#?}");
+    assert_eq!(outline(&steps), ["StopWrites db1", "Dump db1", "CopyData db2", "Dump db2", "Decide"]);
+    assert!(
+        steps.iter().any(|step| step.run == ["diff mysql.db1-dump-20261226-171309.sql db2-dump.sql"]),
+        "{steps:#?}"
+    );
     assert!(ends_by_offering(&steps, "--keep db1") && ends_by_offering(&steps, "--keep db2"));
     assert!(fix(case).contains("Do not start or restart db2"), "{}", fix(case));
 
@@ -106,10 +109,7 @@ fn the_repair_does_not_depend_on_the_dump_of_a_corrupt_table() {
 fn the_dump_of_a_pod_saves_something() {
     let steps = runbook("dump-step-does-not-dump", &[]);
     let dump = steps.iter().find(|step| step.action == Action::Dump).and_then(|step| step.run.last()).expect("a dump");
-    assert!(
-        dump.starts_with("kubectl exec mariadb-2") && dump.contains("mariadb-dump") && dump.contains(" > "),
-        "{dump}"
-    );
+    assert!(dump.contains("kubectl exec mariadb-2") && dump.contains("mariadb-dump") && dump.contains(" > "), "{dump}");
 }
 
 #[test]
@@ -208,7 +208,8 @@ fn the_directory_of_the_state_file_is_not_taken_for_the_data() {
     let steps = parse(&sandbox.run(&["runbook", "--json", "--keep", "node1", "."]).stdout);
     let step = steps.iter().find(|step| step.action == Action::MoveDataAside).expect("a move");
     let [data, state_file] = &step.run[..] else { panic!("{step:#?}") };
-    assert!(data.ends_with(" /srv/tables") && state_file.ends_with(" /srv/galera/grastate.dat"), "{step:#?}");
+    assert!(data.contains("find /srv/tables/ "), "{step:#?}");
+    assert!(state_file.contains("find /srv/galera/ -maxdepth 1 -type f -name 'g*state.dat'"), "{step:#?}");
 }
 
 fn node(name: &str, condition: Condition) -> Node {

@@ -27,6 +27,12 @@ pub fn add_plan(document: &mut Document, observed: &ClusterState) {
     }
     let repairs = repairs(&document.diagnoses, observed);
     let plan = plan(observed, &repairs);
+    let damaged = damaged_nodes(&repairs);
+    if let Some(advice) = &mut document.bootstrap
+        && let Some(name) = advice.node.take_if(|name| damaged.contains(name))
+    {
+        advice.reasons = vec![format!("{name} is the most advanced node, but its files are damaged")];
+    }
     let fix_for = |diagnosis: &Diagnosis| {
         if diagnosis.is_resolved() {
             return Some(prevention_fix(diagnosis));
@@ -126,6 +132,11 @@ pub fn repairs(diagnoses: &[Diagnosis], observed: &ClusterState) -> Repairs {
         faults.push(fault);
     }
     Repairs::new(observed, faults)
+}
+
+/// Returns the names of the nodes whose files are corrupt or missing, so that none of them can be bootstrapped.
+pub fn damaged_nodes(repairs: &Repairs) -> Vec<String> {
+    repairs.state.nodes.iter().filter(|node| node.is_damaged()).map(|node| node.name.clone()).collect()
 }
 
 /// Returns the unresolved diagnoses of at least the given severity, without those that another one covers.

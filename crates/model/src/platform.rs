@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use crate::facts::LogFact;
 use crate::log::{Log, LogFileStats};
 use galera_rca_log::format::LogFormat;
-use galera_rca_node::container::{Container, Engine, MountSource, OperatorKind, Runtime};
+use galera_rca_node::container::{ComposeService, Container, Engine, MountSource, OperatorKind, Runtime};
 use galera_rca_node::layout;
 use galera_rca_node::pod::SERVER_CONTAINERS;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
@@ -98,6 +98,7 @@ pub fn platform_of_container<'a>(
             manager: inferred.manager.filter(|manager| *manager == Manager::BitnamiImage),
             is_podman: engine.engine == Engine::Podman,
             compose_service: engine.compose.as_ref().and_then(|compose| safe(&compose.service)),
+            compose_options: engine.compose.as_ref().and_then(compose_options),
             is_outside_compose: is_described && engine.compose.is_none(),
             ..common
         },
@@ -119,6 +120,8 @@ pub fn platform_of_container<'a>(
                 }),
                 resource: pod.operator.as_ref().and_then(|operator| safe(&operator.resource)),
                 namespace: safe(&pod.namespace),
+                context: pod.context.as_deref().map(|context| plain_argument(context, "{context}")),
+                kubeconfig: pod.kubeconfig.as_deref().map(|path| plain_argument(path, "{kubeconfig}")),
                 container: safe(&pod.container),
                 claims: is_described.then_some(claims),
                 updates_on_delete: set.is_some_and(|set| set.updates_on_delete),
@@ -127,6 +130,29 @@ pub fn platform_of_container<'a>(
             }
         }
     }
+}
+
+/// Returns the options that select the project and the files of a Compose service. Returns `None` if its files are
+/// unknown, or if a value would need quotes.
+fn compose_options(compose: &ComposeService) -> Option<String> {
+    let first_directory = compose.files.first()?.rsplit_once('/').map(|(directory, _)| directory);
+    let mut options = vec![("-p", &compose.project)];
+    options.extend(compose.files.iter().map(|file| ("-f", file)));
+    let other_directory = compose.working_dir.as_ref().filter(|directory| Some(directory.as_str()) != first_directory);
+    options.extend(other_directory.map(|directory| ("--project-directory", directory)));
+    let words = Vec::from_iter(options.iter().map(|(option, value)| format!("{option} {value}")));
+    options.iter().all(|(_, value)| is_plain_argument(value)).then(|| words.join(" "))
+}
+
+/// Returns `value`, or `placeholder` if the value would need quotes.
+fn plain_argument(value: &str, placeholder: &str) -> String {
+    if is_plain_argument(value) { value } else { placeholder }.to_owned()
+}
+
+/// Returns whether a path or the name of a context is one shell word without quotes, and is not an option.
+fn is_plain_argument(value: &str) -> bool {
+    let is_plain = value.chars().all(|c| c.is_ascii_alphanumeric() || "._-/:@".contains(c));
+    is_plain && value.starts_with(|c: char| c != '-')
 }
 
 fn chosen_platform(log: &Log, choice: PlatformChoice) -> Platform {

@@ -28,3 +28,4 @@ pub mod pod;
 mod rows;
 pub mod state_file;
 pub mod status;
+pub mod storage;

@@ -396,6 +396,16 @@ fn outline_rest(planned: &[Step], fault: Option<&Fault>, shown: &Step) -> Option
     let has = |action| planned.iter().find(|step| step.action == action);
     let (rebuilt, mut started) = (nodes_of(Action::MoveDataAside), nodes_of(Action::Start));
     started.retain(|node| !rebuilt.contains(node));
+    let bootstrap_index = planned.iter().position(|step| step.action == Action::Bootstrap);
+    let is_shown =
+        |step: &Step| step.action == shown.action && step.nodes.iter().any(|node| shown.nodes.contains(node));
+    let follows_bootstrap = shown.action == Action::Fix
+        && bootstrap_index
+            .is_some_and(|index| !planned[..index].iter().any(is_shown) && planned[index..].iter().any(is_shown));
+    if let Some(bootstrap) = has(Action::Bootstrap).filter(|_| follows_bootstrap) {
+        sentences.push(format!("Bootstrap {} before that{SEE_RUNBOOK}.", bootstrap.on));
+        return Some(sentences.join(" "));
+    }
     let service = match (has(Action::Bootstrap), has(Action::ForcePrimary), has(Action::RecoverPosition)) {
         (Some(bootstrap), ..) => Some(format!("bootstrap the cluster from {}", bootstrap.on)),
         (_, Some(_), _) => Some("restore the primary component".to_owned()),

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chrono::NaiveDateTime;
 use galera_rca_log::parse::vocabulary::TransferOutcome;
 use galera_rca_model::cluster::history::{DataHistory, Reason};
 use galera_rca_model::cluster::present::PresentState;
@@ -16,12 +17,15 @@ use galera_rca_model::log::Log;
 use galera_rca_model::platform::{detect_platform, platform_of_container};
 use galera_rca_model::state::OperationalState;
 use galera_rca_node::configuration::ServerSettings;
+use galera_rca_node::container::DEFAULT_DATADIRS;
+use galera_rca_node::state_file::NIL_STATE_UUID;
+use galera_rca_node::storage::Storage;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::timestamp::ReportTimestamp;
 
 use crate::bootstrap::BootstrapCandidate;
 use crate::bootstrap::decision::BootstrapDecision;
-use crate::host::Host;
+use crate::host::{Host, ServerOptions};
 use crate::state::{
     ClusterState, Condition, EvidenceGap, LastService, LastTransfer, Node, OperatorChoices, Origin, Position, Side,
     UniqueData,
@@ -54,6 +58,7 @@ impl ClusterState {
         }
         state.add_platforms(model);
         state.add_nodes(model, sources, &unique);
+        state.parted_at = parting_time(model, &unique);
 
         state.add_gaps(model, sources);
         if let Some(decision) = sources.decision {
@@ -205,6 +210,9 @@ impl NodeReader<'_> {
             is_host_unreachable: self.sources.unreachable_hosts.contains(&history.name),
             ..Node::default()
         };
+        (node.storage, node.transfer) = (storage_of(history), self.model.transfer_sizes(history));
+        let mut saved = self.model.saved_positions().iter().filter(|saved| saved.node == history.name);
+        node.has_nil_state_uuid = saved.any(|saved| &*saved.gtid.uuid == NIL_STATE_UUID);
         let mut live_state = None;
         if let Some(id) = history.log {
             let log = &self.model.logs()[id];
@@ -213,7 +221,9 @@ impl NodeReader<'_> {
             let candidate = candidates.iter().find(|candidate| candidate.name == node.name);
             live_state = observed_state(history);
             node.is_observed = live_state.is_some();
-            node.host = Some(Host::from_log(log, settings.map(|(_, settings)| *settings)));
+            let options =
+                ServerOptions { settings: settings.map(|(_, settings)| *settings), container: history.live.container };
+            node.host = Some(Host::from_log(log, options, node.storage.datadir.as_deref()));
             node.runs = self.model.server_runs(id);
             node.unit = history.live.unit.map(|(unit, _)| unit.clone());
             node.position = self.position(history, log, candidate);
@@ -292,6 +302,37 @@ impl NodeReader<'_> {
     fn is_donating(&self, donor: &str) -> bool {
         self.transfers.iter().rfind(|transfer| transfer.donor == Some(donor)).is_some_and(|last| !is_complete(last))
     }
+}
+
+/// Returns the sizes on a node. If it was not measured, the mounts of its container may still show its data directory.
+fn storage_of(node: &NodeHistory<'_>) -> Storage {
+    let mut storage = node.storage().cloned().unwrap_or_default();
+    if let Some(container) = node.live.container.filter(|_| storage.datadir.is_none()) {
+        let is_mounted = |directory: &&str| container.data_mount(Some(directory)).is_some();
+        let datadir = container.option("datadir").or_else(|| DEFAULT_DATADIRS.into_iter().find(is_mounted));
+        storage.datadir = datadir.map(str::to_owned);
+    }
+    storage
+}
+
+/// Returns when the outages began during which the nodes with `unique` data parted from the others.
+fn parting_time(model: &ClusterModel<'_>, unique: &BTreeMap<String, UniqueData>) -> Option<NaiveDateTime> {
+    // After a restore, or with data of unknown origin, the difference is older than any outage.
+    let is_older = |data: &UniqueData| {
+        matches!(data.origin, Origin::History { reason: Reason::OtherUuid | Reason::UnexplainedPosition, .. })
+    };
+    if unique.values().any(is_older) {
+        return None;
+    }
+    let diverged = model.nodes().filter(|node| unique.contains_key(&sanitize(node.name)));
+    let mut since = diverged.map(|node| node.outages.last()?.start.at).min()??;
+    // A stale node that was bootstrapped had left before the nodes that are ahead of it.
+    for outage in model.nodes().filter(|node| !node.is_arbitrator).flat_map(|node| node.outages.last()) {
+        if outage.end.is_none_or(|end| end.at >= Some(since)) {
+            since = since.min(outage.not_before.filter(|_| !outage.is_planned).or(outage.start.at)?);
+        }
+    }
+    Some(since)
 }
 
 fn is_complete(transfer: &StateTransfer<'_>) -> bool {

@@ -25,21 +25,24 @@ pub mod fault;
 mod fix;
 pub mod from_model;
 pub mod host;
+mod placeholders;
 mod planner;
 mod repairs;
 pub mod safety;
 mod shell;
+mod sizes;
 pub mod state;
 mod steps;
 
 pub use fix::{FirstFix, SuccessCheck, first_fix, success_check};
 use galera_rca_rules::schema::Risk;
-use galera_rca_rules::tables::RunbookStage;
+use galera_rca_rules::tables::{Placeholder, RunbookStage};
 use galera_rca_text::timestamp::ReportTimestamp;
 pub use planner::{plan, unchecked_plan};
 pub use repairs::Repairs;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+pub use sizes::describe_progress;
 pub use state::{ClusterState, OperatorChoices};
 
 /// The transient systemd unit in which a plan recovers a node's position, so that the result is in the journal.
@@ -62,8 +65,14 @@ pub struct Plan {
     /// Says which platform the commands assume, if only the logs suggest it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub assumption: Option<String>,
+    /// Says where the commands are run, if that is not on the nodes that the steps name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub workplace: Option<String>,
     /// The missing evidence that keeps the plan from reaching a repaired cluster. Empty if the plan is complete.
     pub obstacles: Vec<String>,
+    /// The values that a person must insert into the commands.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub placeholders: Vec<Placeholder>,
     /// The steps, in the order in which they must be done.
     pub steps: Vec<Step>,
     /// Advice for after the recovery.
@@ -89,7 +98,7 @@ pub struct Step {
     /// The state that the preceding steps have established, and that this step requires.
     pub precondition: Precondition,
     pub text: String,
-    /// The commands to run on each of `nodes`, in order. Empty if a person must carry out `text`.
+    /// The commands to run on each of `nodes`, in order and in one shell. Empty if a person must carry out `text`.
     pub run: Vec<String>,
     /// Suggested text for an option file, or a suggested command, to review before use.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -100,19 +109,29 @@ pub struct Step {
     /// A test of `check` that a program can run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub postcondition: Option<Postcondition>,
-    /// The alternatives to this step.
+    /// The alternatives to this step. Their steps have no branches.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub branches: Vec<Branch>,
     /// The step in a form that can be read without the other steps. Empty if `text` can. Not serialized.
     #[serde(skip)]
     pub summary: String,
+    /// Whether its commands need a temporary pod on the volume of its node. Not serialized.
+    #[serde(skip)]
+    pub needs_open_volume: bool,
+    /// Whether it removes a setting that makes every start of its nodes a bootstrap. Not serialized.
+    #[serde(skip)]
+    pub removes_bootstrap_setting: bool,
 }
 
 impl Step {
     /// Returns the words that precede `check`. The check of a cause describes the fault, which nobody should wait for.
     pub fn check_lead_in(&self) -> &'static str {
-        let confirms_cause = self.stage == RunbookStage::Confirm && self.action == Action::Inspect;
-        if confirms_cause && self.postcondition.is_none() { "The cause is confirmed if" } else { "Continue when" }
+        match self.action {
+            Action::Inspect if self.postcondition.is_none() && self.role != NodeRole::Member => {
+                "The cause is confirmed if"
+            }
+            _ => "Continue when",
+        }
     }
 
     /// Iterates over the branches that are specific to this step.
@@ -141,8 +160,16 @@ pub struct Branch {
     /// True for the branch that all steps take on failure unless they have their own.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_default: bool,
-    /// The steps of the branch. Unless the last one is `collect`, the plan then continues after the branching step.
+    /// The steps of the branch. Unless the last one is `collect`, the plan then continues after the branching step. If
+    /// one of them fails, the default branch is taken.
     pub steps: Vec<Step>,
+    /// How many steps after the branching step are left out if the branch is taken.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub skips: usize,
+}
+
+fn is_zero(count: &usize) -> bool {
+    *count == 0
 }
 
 /// What a step does.
@@ -153,12 +180,18 @@ pub enum Action {
     Protect,
     /// Makes a server read-only.
     StopWrites,
-    /// Saves the data of a running server to a file.
+    /// Writes the rows of a running server, or of a copy of its data, to a file.
     Dump,
-    /// Copies the data directory of a stopped server, and dumps the copy.
+    /// Copies the files of a stopped server.
     CopyData,
-    /// Shows how two dumps differ.
+    /// Compares such a copy with the original.
+    VerifyCopy,
+    /// Shows how two sets of data differ.
     Compare,
+    /// Starts a temporary pod on the volume of a stopped server.
+    OpenVolume,
+    /// Deletes that pod.
+    CloseVolume,
     /// Examines a node without changing it.
     Inspect,
     /// Leaves a decision about data to a person.
@@ -167,7 +200,8 @@ pub enum Action {
     Fix,
     ReloadTls,
     Stop,
-    /// Moves the contents of the data directory to a backup directory, which forces an SST.
+    /// Empties the data directory, which forces an SST. The files are renamed or, with the precondition
+    /// `data-expendable`, deleted.
     MoveDataAside,
     /// Logs the position of a stopped server's data.
     RecoverPosition,
@@ -191,8 +225,8 @@ pub enum Action {
 impl Action {
     /// Returns whether the action changes a server, its files or its configuration.
     pub fn is_change(self) -> bool {
-        use Action::{Collect, Compare, Decide, Inspect, Protect, Verify, Wait};
-        !matches!(self, Protect | Compare | Inspect | Decide | Wait | Verify | Collect)
+        use Action::{Collect, Compare, Decide, Inspect, Protect, Verify, VerifyCopy, Wait};
+        !matches!(self, Protect | Compare | Inspect | Decide | Wait | Verify | VerifyCopy | Collect)
     }
 }
 
@@ -228,6 +262,8 @@ pub enum Precondition {
     NodeRunning,
     /// The server does not run on the step's nodes.
     NodeStopped,
+    /// The server does not run on the step's nodes, and a verified copy or the cluster has all of their data.
+    DataExpendable,
     /// No server runs on any node.
     AllStopped,
     PrimaryComponent,

@@ -1,16 +1,17 @@
 //! Decides which steps a cluster needs, and in which order.
 
 mod platform;
+mod saving;
 
 use galera_rca_model::cluster::history::Reason;
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_text::prose::capitalized;
 
-use super::fault::{Check, Fault, Remedy, Requirement};
+use super::fault::{Basis, Check, Fault, Remedy, Requirement};
 use super::state::{ClusterState, Condition, LastTransfer, Node, Origin, Position, Side, Suspicion, UniqueData};
 use super::steps::{Steps, list};
-use super::{Action, NodeRole, Plan, Repairs, Step, safety};
+use super::{Action, NodeRole, Plan, Repairs, Step, placeholders, safety};
 use galera_rca_text::quote::node_argument;
 
 /// Returns the shortest safe plan for the cluster, or `None` if there is nothing to repair.
@@ -27,6 +28,7 @@ pub fn plan(observed: &ClusterState, repairs: &Repairs) -> Option<Plan> {
     }
     let collect = steps.collect();
     plan.steps.iter_mut().for_each(|step| step.add_default_branch(&collect));
+    plan.placeholders = placeholders::find(&plan.steps, &steps.cluster_shell());
     Some(plan)
 }
 
@@ -51,11 +53,26 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
         obstacles: Vec::new(),
     };
     planner.isolate();
-    planner.save_running_nodes();
-    planner.confirm();
+    planner.dump_nodes();
+    // Service comes first, so whatever its return does not need waits until the cluster runs again.
+    let first = planner.node_that_restores_service();
+    let (urgent, later): (Vec<&Fault>, Vec<&Fault>) = faults.iter().partition(|fault| match &first {
+        Some(node) => planner.is_needed_to_bootstrap(fault, node),
+        None => !planner.can_wait_for_quorum(fault),
+    });
+    let is_urgent = |node: &Node| first.as_ref().is_none_or(|first| first.name == node.name);
+    planner.check_primary_component();
+    planner.confirm(&urgent);
     planner.prepare_containers();
-    planner.fix();
-    if planner.restore_primary_component() && planner.rejoin() {
+    planner.fix(&urgent, is_urgent);
+    let has_primary_component = planner.restore_primary_component();
+    if has_primary_component && (first.is_some() || !later.is_empty()) {
+        let start = planner.planned.len();
+        planner.confirm(&later);
+        planner.fix(&later, |node| !is_urgent(node));
+        planner.planned[start..].iter_mut().for_each(|step| step.stage = RunbookStage::Rejoin);
+    }
+    if has_primary_component && planner.rejoin() {
         planner.start_arbitrators();
         planner.apply_pending_changes();
         planner.allow_rollouts();
@@ -75,8 +92,10 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
         fix: None,
         evidence_end: state.evidence_end,
         assumption: planner.steps.platform().assumption(),
+        workplace: planner.steps.describe_workplace(),
         obstacles: planner.obstacles,
-        steps: planner.planned,
+        placeholders: Vec::new(),
+        steps: planner.steps.with_open_volumes(planner.planned),
         prevention: prevention.clone(),
     })
 }
@@ -358,27 +377,37 @@ impl Planner<'_> {
         self.planned.iter().any(|step| step.action == action && step.nodes.contains(&node.name))
     }
 
-    /// Saves each side of a choice, or else dumps the running nodes whose data the plan replaces.
-    fn save_running_nodes(&mut self) {
-        let steps = self.steps;
-        if self.situation == Situation::Undecided {
-            for node in self.sides_to_save() {
-                if node.condition != Condition::Down && !node.condition.accepts_connections() {
-                    self.push(steps.stop(&node, RunbookStage::Isolate, ", so that its files can be copied"));
-                }
-                if node.condition == Condition::Down && !steps.platform().is_host() {
-                    self.ensure_stopped(&node, RunbookStage::Isolate);
-                }
-                self.push(steps.save_for_comparison(&node));
-            }
-            return;
-        }
-        let running = self.select(|node| node.unique.is_some() && node.condition.accepts_connections());
-        for (index, node) in running.iter().enumerate() {
-            if !running[..index].iter().any(|earlier| earlier.runs_with(node)) {
-                self.push(steps.dump(node));
-            }
-        }
+    /// Returns the node that the plan bootstraps, if the repairs of other nodes can wait until then. The pods of a
+    /// StatefulSet share their definition, so their repairs cannot.
+    fn node_that_restores_service(&self) -> Option<Node> {
+        let name = self.state.choices.keep.as_ref().or(self.state.bootstrap.as_ref());
+        let can_wait =
+            self.situation == Situation::Stopped && !self.steps.has_stateful_set() && !self.is_left_to_manager();
+        self.nodes.iter().find(|node| can_wait && Some(&node.name) == name && is_trusted(node)).cloned()
+    }
+
+    /// Returns whether the plan restores the quorum, and a fault asks only for an investigation.
+    fn can_wait_for_quorum(&self, fault: &Fault) -> bool {
+        let has_kind = |kind| fault.remedies.iter().any(|remedy| remedy.kind == kind);
+        matches!(self.situation, Situation::QuorumLost | Situation::Recovering)
+            && !self.is_left_to_manager()
+            && has_kind(RemedyKind::Investigate)
+            && ![RemedyKind::Fix, RemedyKind::Alternative, RemedyKind::Bootstrap].into_iter().any(has_kind)
+    }
+
+    /// Returns whether a fault may keep `first` from starting, or keep another node's position from being checked.
+    fn is_needed_to_bootstrap(&self, fault: &Fault, first: &Node) -> bool {
+        let runs_server = |name: &String| {
+            let repeats_recovery =
+                |node: &Node| matches!(node.position, Position::Recovered(_)) && !node.runs.ends_with_recovery;
+            *name == first.name || self.nodes.iter().any(|node| node.name == *name && repeats_recovery(node))
+        };
+        let is_on_first = fault.nodes.is_empty() || fault.nodes.contains(&first.name);
+        let mut fixes = fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Fix && !remedy.is_online);
+        fixes.any(|fix| if fix.nodes.is_empty() { is_on_first } else { fix.nodes.iter().any(runs_server) })
+            || (is_on_first && first.runs.failed_starts > 0)
+            // Its checks show that the cluster is down.
+            || fault.basis == Basis::Effect
     }
 
     /// Returns one node for each set of data that a person may choose: one that runs, or else the most advanced one.
@@ -397,16 +426,7 @@ impl Planner<'_> {
         sides
     }
 
-    /// Returns the sides that can be saved without stopping a node whose data is not in doubt.
-    fn sides_to_save(&self) -> Vec<Node> {
-        let mut sides = self.sides();
-        sides.retain(|node| {
-            node.unique.is_some() || node.condition == Condition::Down || node.condition.accepts_connections()
-        });
-        sides
-    }
-
-    fn confirm(&mut self) {
+    fn check_primary_component(&mut self) {
         let steps = self.steps;
         if self.situation == Situation::PresumedRunning && self.nodes.iter().any(must_rejoin) {
             let candidates = [Condition::PresumedMember, Condition::Unknown, Condition::Unreachable];
@@ -417,8 +437,12 @@ impl Planner<'_> {
             };
             self.push(steps.check_primary(candidates.iter().find_map(with_condition)));
         }
+    }
+
+    fn confirm(&mut self, faults: &[&Fault]) {
+        let steps = self.steps;
         let mut investigated: Vec<&String> = Vec::new();
-        for fault in self.faults {
+        for fault in faults {
             // The plan itself compares the positions or the data, which is all that the checks of such a fault ask for.
             let has_kind = |kind| fault.remedies.iter().any(|remedy| remedy.kind == kind);
             let is_settled_by_plan = match self.situation {
@@ -437,8 +461,15 @@ impl Planner<'_> {
             for remedy in fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Investigate) {
                 // Several faults of one node tend to ask for the same examination in other words.
                 let is_repeated = !remedy.nodes.is_empty() && remedy.nodes.iter().all(|node| earlier.contains(&node));
+                // The model has read the vote already, and the plan is based on its result.
+                let has_lost_vote = |name: &String| {
+                    self.nodes
+                        .iter()
+                        .any(|node| node.name == *name && matches!(node.reason(), Some(Reason::LostVote { .. })))
+                };
+                let is_settled = fault.is_inconsistency && !remedy.is_online && remedy.nodes.iter().any(has_lost_vote);
                 // Without a member there is nowhere to run an online step, and the plan does not wait for its result.
-                if is_repeated || (remedy.is_online && !self.has_primary_component()) {
+                if is_repeated || is_settled || (remedy.is_online && !self.has_primary_component()) {
                     continue;
                 }
                 investigated.extend(&remedy.nodes);
@@ -468,8 +499,10 @@ impl Planner<'_> {
         check.nodes.iter().filter(works_on).map(|node| Steps::confirm(other_title, check, Some(node))).collect()
     }
 
-    fn fix(&mut self) {
+    /// Repairs `faults`, and removes what keeps the selected nodes from joining.
+    fn fix(&mut self, faults: &[&Fault], is_selected: impl Fn(&Node) -> bool) {
         let (state, steps) = (self.state, self.steps);
+        self.remove_bootstrap_settings(&is_selected);
         // A repair could bring the two sides together, and the server would then make the choice.
         if self.situation == Situation::Undecided && !state.is_comparison {
             // The correction of a setting starts no server, and is needed whichever data is kept.
@@ -478,7 +511,7 @@ impl Planner<'_> {
             }
             return;
         }
-        for fault in self.faults {
+        for fault in faults {
             let fixes = self.fixes_of(fault);
             let changed: Vec<String> = fixes.iter().flat_map(|fix| fix.nodes.clone()).collect();
             for fix in fixes {
@@ -501,7 +534,7 @@ impl Planner<'_> {
             }
         }
         self.reset_desync().into_iter().for_each(|step| self.push_fix(step));
-        for node in self.select(Node::is_masked) {
+        for node in self.select(|node| node.is_masked() && is_selected(node)) {
             self.push_fix(steps.unmask(&node));
         }
     }
@@ -609,10 +642,12 @@ impl Planner<'_> {
         if contested.is_empty() {
             return self.ask_for_source("No member has data that is known to be right.");
         }
-        let obstacle = format!("Only you can decide whether to keep the data on {}.", list(&contested));
+        let compare = self.compare_sides();
+        let mut obstacle = format!("Only you can decide whether to keep the data on {}.", list(&contested));
+        if !compare.is_empty() {
+            obstacle.push_str(" If you already know, as after a restore, skip the steps that dump and compare data.");
+        }
         self.obstacles.push(obstacle);
-        // A comparison has already shown the differences.
-        let compare = self.steps.compare_dumps(&self.sides_to_save()).filter(|_| !self.state.is_comparison);
         let sides = self.sides();
         let mut choice = self.steps.choose_data(&sides);
         let complete =
@@ -631,6 +666,18 @@ impl Planner<'_> {
         self.obstacles.push(obstacle.to_owned());
         self.push(self.steps.choose_source(self.most_advanced_stopped_node().as_ref()));
         false
+    }
+
+    /// Ends the plan because the files of every node are damaged. Always returns false.
+    fn ask_for_backup(&mut self) -> bool {
+        self.obstacles.push("The files of every node are damaged or missing.".to_owned());
+        self.push(self.steps.restore_cluster());
+        false
+    }
+
+    fn has_no_usable_data(&self) -> bool {
+        let is_unusable = |node: &Node| node.is_damaged() && !node.condition.accepts_connections();
+        !self.state.may_lack_nodes && !self.nodes.is_empty() && self.nodes.iter().all(is_unusable)
     }
 
     /// Returns the node with the highest position among those whose data and position are not in doubt.
@@ -691,7 +738,7 @@ impl Planner<'_> {
             for node in if fallback.is_empty() { &self.nodes[..] } else { &[] } {
                 let is_starting = is_recovering
                     || missing.iter().any(|other| other.name == node.name && other.condition != Condition::Detached);
-                let stop = if is_starting { Steps::stop_starting } else { Steps::stop };
+                let stop = if is_starting { Steps::stop_or_kill } else { Steps::stop };
                 append(&mut fallback, stop(steps, node, RunbookStage::Rejoin, reason));
             }
             fallback.push(steps.collect());
@@ -706,7 +753,7 @@ impl Planner<'_> {
         }
         self.push(wait);
         for node in absent {
-            self.push(steps.wait(node, WAIT_FOR_JOIN));
+            self.push(steps.wait_for_join(node).joining(2));
         }
         true
     }
@@ -719,6 +766,9 @@ impl Planner<'_> {
             self.obstacles.push("The data of the pods is not on volume claims.".to_owned());
             self.push(Steps::protect_ephemeral_data());
             return false;
+        }
+        if self.has_no_usable_data() {
+            return self.ask_for_backup();
         }
         let running = self.select(|node| node.condition != Condition::Down);
         // Somebody may have restored the cluster since the evidence was gathered.
@@ -747,6 +797,10 @@ impl Planner<'_> {
         }
         for node in &state.nodes {
             steps.check_position(node).into_iter().for_each(|step| self.push(step));
+        }
+        let is_proven = state.bootstrap.as_ref() == Some(&chosen.name);
+        if chosen.has_nil_state_uuid && is_proven && matches!(chosen.position, Position::Recovered(_)) {
+            self.push(steps.restore_state_uuid(&chosen));
         }
         // A server without that file may be bootstrapped as it is.
         if !chosen.is_marked_safe && !chosen.lacks_state_file {
@@ -818,42 +872,42 @@ impl Planner<'_> {
         }
         self.remove_sst_pid_files();
         let untrusted = self.select(|node| !is_trusted(node));
-        if steps.has_stateful_set() {
-            // A StatefulSet creates its pods in its own order, so all volumes must be ready before the first start.
-            self.move_data_aside(&untrusted);
-            self.start_pods();
-        } else {
+        // A StatefulSet creates its pods in its own order, so all volumes must be ready before the first start.
+        if !steps.has_stateful_set() {
             self.rejoin_trusted_nodes();
-            self.move_data_aside(&untrusted);
+        }
+        let untrusted = [untrusted, self.excluded_pods()].concat();
+        if !self.clear_data(&untrusted) {
+            return false;
+        }
+        if steps.has_stateful_set() {
+            self.start_pods();
         }
         for node in self.select(|node| !is_trusted(node)) {
-            self.push(steps.start(&node, Some(&self.known_donors())));
+            self.push_join(steps.start(&node, Some(&self.known_donors())));
         }
         for node in untrusted.iter().filter(|node| node.unique.is_some()) {
-            self.push(steps.merge(node));
+            // The name of a dump depends on the state in which it was taken.
+            let observed = state.nodes.iter().find(|observed| observed.name == node.name);
+            let dumped = Node { condition: observed.map_or(node.condition, |own| own.condition), ..node.clone() };
+            self.push(steps.merge(&dumped, self.has_planned(Action::Dump, node)));
         }
         true
+    }
+
+    /// Appends a step after which its node must be in one cluster with all members so far.
+    fn push_join(&mut self, step: Step) {
+        let is_other_member = |node: &Node| node.condition == Condition::Member && !step.nodes.contains(&node.name);
+        let others = self.nodes.iter().filter(|node| is_other_member(node) && is_trusted(node)).count();
+        // A node that is already starting may be the only one.
+        let size = if step.action == Action::Wait { others + 1 } else { others.max(1) + 1 };
+        self.push(step.joining(size));
     }
 
     /// Returns the donors, or none if a node in an unknown state may be one too.
     fn known_donors(&self) -> Vec<String> {
         let has_unknown_nodes = self.nodes.iter().any(|node| node.condition == Condition::Unknown);
         if has_unknown_nodes { Vec::new() } else { self.donors() }
-    }
-
-    /// Saves and empties the data directories of stopped nodes, and then makes the fixes that had to wait for that.
-    fn move_data_aside(&mut self, nodes: &[Node]) {
-        let steps = self.steps;
-        for node in nodes {
-            self.ensure_stopped(node, RunbookStage::Rejoin);
-        }
-        for node in nodes {
-            steps.check_space(node, RunbookStage::Rejoin).into_iter().for_each(|step| self.push(step));
-        }
-        nodes.iter().for_each(|node| self.push(steps.move_data_aside(node)));
-        for fix in std::mem::take(&mut self.fixes_after_saving) {
-            self.push(fix);
-        }
     }
 
     fn rejoin_trusted_nodes(&mut self) {
@@ -872,7 +926,10 @@ impl Planner<'_> {
     fn rejoin_in_order(&mut self, joiners: &[Node]) {
         let steps = self.steps;
         if joiners.iter().any(|node| node.needs.is_failing_to_start && node.last_transfer != LastTransfer::Complete) {
-            for member in self.select(|node| node.condition == Condition::Member && is_trusted(node)) {
+            let was_running = |node: &Node| !self.has_planned(Action::Bootstrap, node);
+            for member in
+                self.select(|node| node.condition == Condition::Member && is_trusted(node) && was_running(node))
+            {
                 // `push` would treat the wait as a rejoin, and forget that the member needs a restart.
                 append(&mut self.planned, steps.wait_for_donor(&member));
             }
@@ -880,15 +937,15 @@ impl Planner<'_> {
         for node in joiners {
             let keeps_data = node.condition == Condition::Down && is_trusted(node) && !node.may_need_rebuild();
             if let Some(start) = steps.start_at_position(node).filter(|_| keeps_data) {
-                start.into_iter().for_each(|step| self.push(step));
+                start.into_iter().for_each(|step| self.push_join(step));
                 continue;
             }
             let step = match node.condition {
                 _ if !is_trusted(node) => steps.start(node, Some(&self.known_donors())),
                 Condition::Joining if node.needs.restart => steps
-                    .wait(node, WAIT_FOR_JOIN)
+                    .wait_for_join(node)
                     .or_else("If the server has exited, or its transfer has failed:", vec![steps.restart(node)]),
-                Condition::Joining => steps.wait(node, WAIT_FOR_JOIN),
+                Condition::Joining => steps.wait_for_join(node),
                 Condition::NonPrimary if !node.needs.restart => steps
                     .wait(node, "Wait for the node to reconnect to the primary component.")
                     .or_else("If it is still non-Primary after a minute:", vec![steps.restart(node)]),
@@ -901,7 +958,7 @@ impl Planner<'_> {
                 }
                 _ => steps.start(node, None),
             };
-            self.push(step);
+            self.push_join(step);
         }
     }
 
@@ -911,8 +968,8 @@ impl Planner<'_> {
         let mut donors = self.donors();
         donors.retain(|donor| *donor != node.name);
         let mut rebuild = vec![steps.stop(node, RunbookStage::Rejoin, "")];
-        rebuild.extend(steps.check_space(node, RunbookStage::Rejoin));
-        rebuild.extend([steps.move_data_aside(node), steps.start(node, Some(&donors))]);
+        rebuild.extend(steps.clear_data(node, false));
+        rebuild.push(steps.start(node, Some(&donors)));
         rebuild
     }
 
@@ -934,7 +991,7 @@ impl Planner<'_> {
             if has_other_member {
                 self.remove_bootstrap_flag(&node, RunbookStage::Rejoin);
             }
-            self.push(if has_other_member { steps.restart(&node) } else { Steps::restart_later(&node) });
+            self.push_join(if has_other_member { steps.restart(&node) } else { Steps::restart_later(&node) });
         }
     }
 
@@ -949,9 +1006,17 @@ impl Planner<'_> {
         }
         let Some(mut last) = checks.pop() else { return };
         // A member is restarted only while another one keeps the primary component alive.
+        let joins_at_start = |node: &Node| {
+            let shell = steps.shell(&node.name);
+            !shell.may_have_bootstrap_flag() && shell.bootstrap_settings().is_empty()
+        };
         if self.donors().len() > 1 {
-            let members =
-                self.select(|node| node.needs.restart && !node.needs.has_pending_change && node.condition.is_member());
+            let members = self.select(|node| {
+                node.needs.restart
+                    && !node.needs.has_pending_change
+                    && node.condition.is_member()
+                    && joins_at_start(node)
+            });
             if !members.is_empty() {
                 let text = format!(
                     "If the problem persists on {}, or a changed option needs a restart:",
@@ -969,7 +1034,9 @@ impl Planner<'_> {
         let mut decision = None;
         if state.choices.keep.is_some() {
             let is_left = |node: &Node| node.may_need_rebuild() && doubtful_names.contains(&node.name);
-            for node in self.select(|node| is_left(node) && !self.has_planned(Action::MoveDataAside, node)) {
+            for node in self
+                .select(|node| is_left(node) && joins_at_start(node) && !self.has_planned(Action::MoveDataAside, node))
+            {
                 last =
                     last.unless(format!("If the problem persists on {}, rebuild it:", node.name), self.rebuild(&node));
             }
@@ -980,15 +1047,29 @@ impl Planner<'_> {
         } else if !doubtful.is_empty() {
             last = last.unless(format!("If the fix does not help, an SST does. {option}"), Vec::new());
         }
-        self.planned.extend(checks);
-        self.planned.push(last);
+        let size =
+            self.nodes.iter().chain(&self.arbitrators).filter(|node| node.condition == Condition::Member).count();
+        let has_rebuild = self.planned.iter().any(|step| step.action == Action::MoveDataAside);
+        let may_still_differ = |fault: &Fault| fault.is_inconsistency && fault.difference.is_none();
+        if !has_rebuild && !state.is_comparison && self.faults.iter().any(may_still_differ) {
+            last = last.unless(RESOLVE_DIFFERENCES, Vec::new());
+        }
+        let is_size_known = size > 1 && size == self.nodes.len() + self.arbitrators.len();
+        for mut step in checks.into_iter().chain([last]).map(|check| check.joining(size)) {
+            if !is_size_known {
+                "every node reports Primary, Synced and the full cluster size".clone_into(&mut step.check);
+            }
+            self.planned.push(step);
+        }
         let mut differences = self.faults.iter().filter_map(|fault| fault.difference.as_ref());
         self.planned.extend(differences.next().map(Steps::compare_nodes));
         self.planned.extend(decision);
     }
 }
 
-const WAIT_FOR_JOIN: &str = "Wait for the node to join. Do not interrupt its state transfer.";
+const RESOLVE_DIFFERENCES: &str = "Synced does not prove that the data is equal. If `galera-rca compare` reports \
+                                   differences, repeat it with `--runbook --keep NODE` for the node that is right. It \
+                                   then prints the steps that repair the others.";
 
 const REBUILD_IF_START_FAILS: &str = "If the start fails with the same error, rebuild the node:";
 

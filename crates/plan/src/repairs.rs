@@ -36,6 +36,9 @@ impl Repairs {
                 node.condition = Condition::Unknown;
             }
             node.needs.is_failing_to_start = is_failing_to_start(node, is_at_fault, &failures);
+            if node.has_sst_filled_volume() && (node.condition == Condition::Down || node.needs.is_failing_to_start) {
+                node.needs.data = Suspicion::Damaged;
+            }
         }
         // Warnings must not distract from an outage, but they are worth a plan of their own.
         let is_intact = |node: &Node| node.condition.is_member() || node.condition == Condition::Unknown;
@@ -186,6 +189,9 @@ fn is_failing_to_start(node: &Node, is_at_fault: bool, failures: &[Fault]) -> bo
             let may_restart = failed_starts == 1 || node.unit.as_ref().is_some_and(|unit| unit.is_active);
             failed_starts >= 2 || (may_restart && node.is_observed && is_at_fault)
         }
+        Condition::Joining if node.is_volume_too_small() => true,
+        // Whatever has failed before, a stop would discard what has arrived.
+        Condition::Joining if node.transfer.is_some_and(|sizes| sizes.is_making_progress()) => false,
         // What took the node out of service before its first transfer says nothing about the second.
         Condition::Joining if let LastTransfer::Retry { first_requested_at } = node.last_transfer => {
             causes.any(|fault| fault.last_seen >= first_requested_at)

@@ -2,20 +2,22 @@
 //! cannot cost data.
 //!
 //! The check plays the steps and their branches through. It reads only what the model says about each node, the gaps in
-//! the evidence and the operator's choices, and it knows nothing about rules or faults. It enforces four rules:
+//! the evidence and the operator's choices, and it knows nothing about rules or faults. It enforces five rules:
 //!
 //! 1. Every start can end in an SST, so a node that may have writes that the cluster lacks starts only after its data
-//!    has been moved aside. A repair can reconnect such a node too, so it is stopped first.
+//!    has been moved aside, or copied, verified and deleted. This includes an excluded pod that scaling creates. A repair can reconnect such a node too, so it is stopped first.
 //! 2. The members of the main primary component keep their data and their quorum, unless `--keep` decides otherwise. A
 //!    plan has one source of the right data.
 //! 3. Where two sets of data compete, nothing is started or replaced until a person has chosen one.
 //! 4. A step that changes something needs current evidence from one cluster.
+//! 5. A node whose command or option files make every start a bootstrap starts only after that setting is removed.
 
 use galera_rca_rules::schema::Risk;
 
+use super::shell::Shell;
 use super::state::{ClusterState, Condition, EvidenceGap, Node};
 use super::steps::list;
-use super::{Action, Precondition, Step};
+use super::{Action, NodeRole, Precondition, Step};
 
 /// The first step of a plan that is not safe.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,7 +33,9 @@ pub struct Violation {
 /// # Errors
 /// Returns the first step that breaks one of the rules.
 pub fn check(state: &ClusterState, steps: &[Step]) -> Result<(), Violation> {
-    let mut cluster = Simulation::new(state);
+    let excluded = |name: &String| Node { name: name.clone(), condition: Condition::Down, ..Node::default() };
+    let excluded_pods = Vec::from_iter(state.excluded_pods().map(excluded));
+    let mut cluster = Simulation::new(state, &excluded_pods);
     for (index, step) in steps.iter().enumerate() {
         cluster.play(step).map_err(|missing| Violation { index, missing })?;
     }
@@ -47,6 +51,35 @@ struct SimulatedNode<'a> {
     has_unique_writes: bool,
     /// The operator has chosen its data.
     is_kept: bool,
+    /// The operator has given it up.
+    is_excluded: bool,
+    copy: DataCopy,
+    /// Its next start forms a new cluster.
+    has_bootstrap_setting: bool,
+}
+
+/// What the steps so far have done to keep the data of a node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum DataCopy {
+    None,
+    Unverified,
+    Verified,
+}
+
+impl<'a> SimulatedNode<'a> {
+    fn new(node: &'a Node, state: &ClusterState) -> Self {
+        let shell = Shell::for_node(&node.name, state);
+        let has_flag = shell.may_have_bootstrap_flag() && shell.host.platform.has_bootstrap_flag == Some(true);
+        Self {
+            node,
+            condition: node.condition,
+            has_unique_writes: true,
+            is_kept: state.kept_node().is_some_and(|kept| kept.name == node.name),
+            is_excluded: state.choices.without.contains(&node.name),
+            copy: DataCopy::None,
+            has_bootstrap_setting: has_flag || !shell.bootstrap_settings().is_empty(),
+        }
+    }
 }
 
 #[derive(Clone)]
@@ -54,10 +87,12 @@ struct Simulation<'a> {
     state: &'a ClusterState,
     nodes: Vec<SimulatedNode<'a>>,
     has_bootstrapped: bool,
+    /// How many of the next steps a branch may leave out.
+    optional_steps: usize,
 }
 
 impl<'a> Simulation<'a> {
-    fn new(state: &'a ClusterState) -> Self {
+    fn new(state: &'a ClusterState, excluded_pods: &'a [Node]) -> Self {
         let kept = state.kept_node();
         let mut nodes = Vec::new();
         for node in &state.nodes {
@@ -66,10 +101,10 @@ impl<'a> Simulation<'a> {
                 Some(kept) if kept.unique.is_some() => !kept.runs_with(node),
                 _ => node.unique.is_some(),
             };
-            let is_kept = kept.is_some_and(|kept| kept.name == node.name);
-            nodes.push(SimulatedNode { node, condition: node.condition, has_unique_writes, is_kept });
+            nodes.push(SimulatedNode { has_unique_writes, ..SimulatedNode::new(node, state) });
         }
-        Self { state, nodes, has_bootstrapped: false }
+        nodes.extend(excluded_pods.iter().map(|pod| SimulatedNode::new(pod, state)));
+        Self { state, nodes, has_bootstrapped: false, optional_steps: 0 }
     }
 
     fn play(&mut self, step: &Step) -> Result<(), String> {
@@ -84,6 +119,11 @@ impl<'a> Simulation<'a> {
                 "{name} may have writes that the cluster lacks, and could rejoin before they are saved."
             ));
         }
+        // Scaling creates every pod, whichever ones the step names.
+        let scales_up = step.action == Action::Start && step.role == NodeRole::Operator;
+        if let Some(pod) = self.nodes.iter().find(|node| scales_up && node.is_excluded && node.has_unique_writes) {
+            return Err(format!("Scaling up would start {}, and its data has not been saved.", pod.node.name));
+        }
         // A branch is taken instead of the step, or because the step has had no effect.
         for branch in &step.branches {
             let mut alternative = self.clone();
@@ -95,6 +135,8 @@ impl<'a> Simulation<'a> {
                 self.apply(step, index);
             }
         }
+        let skips = step.branches.iter().map(|branch| branch.skips).max().unwrap_or_default();
+        self.optional_steps = self.optional_steps.saturating_sub(1).max(skips);
         Ok(())
     }
 
@@ -112,6 +154,15 @@ impl<'a> Simulation<'a> {
         let may_replace_data = starts || (action == Action::Fix && step.risk == Risk::DataLoss);
         if target.has_unique_writes && (may_replace_data || creates_primary) {
             return Err(format!("{name} may have writes that the cluster lacks, and its data has not been saved."));
+        }
+        let deletes_data = step.precondition == Precondition::DataExpendable;
+        if deletes_data && target.has_unique_writes && target.copy != DataCopy::Verified {
+            return Err(format!(
+                "{name} may have writes that the cluster lacks, and there is no verified copy of them."
+            ));
+        }
+        if starts && target.has_bootstrap_setting {
+            return Err(format!("A start of {name} would form a new cluster, because it has a bootstrap setting."));
         }
         if action == Action::MoveDataAside && (target.is_kept || target.condition != Condition::Down) {
             return Err(format!("The data of {name} cannot be moved aside, because it is in use."));
@@ -168,9 +219,10 @@ impl<'a> Simulation<'a> {
         let may_have_state = |node: &SimulatedNode<'_>| {
             !matches!(node.condition, Condition::Down | Condition::Joining | Condition::Detached)
         };
-        let has_position = |node: &SimulatedNode<'_>| node.node.starts_with_position(node.condition);
+        let has_position =
+            |node: &SimulatedNode<'_>| node.is_excluded || node.node.starts_with_position(node.condition);
         // The log of a single node does not show whether the others are running.
-        self.nodes.len() > 1
+        self.state.nodes.len() > 1
             && self.nodes.iter().any(|node| node.node.is_waiting())
             && !self.nodes.iter().any(may_have_state)
             && !self.nodes.iter().all(has_position)
@@ -193,8 +245,18 @@ impl<'a> Simulation<'a> {
                 other.has_unique_writes |= other_index != index && !is_behind;
             }
         }
-        let node = &mut self.nodes[index];
+        if step.removes_bootstrap_setting {
+            // The pods of a StatefulSet share their template and their option files.
+            let name = &self.nodes[index].node.name;
+            let is_shared = Shell::for_node(name, self.state).host.platform.stateful_set().is_some();
+            for (other_index, other) in self.nodes.iter_mut().enumerate() {
+                other.has_bootstrap_setting &= other_index != index && !is_shared;
+            }
+        }
+        let (node, is_certain) = (&mut self.nodes[index], self.optional_steps == 0);
         match step.action {
+            Action::CopyData if is_certain && node.condition == Condition::Down => node.copy = DataCopy::Unverified,
+            Action::VerifyCopy if is_certain && node.copy != DataCopy::None => node.copy = DataCopy::Verified,
             Action::Stop => node.condition = Condition::Down,
             Action::MoveDataAside => node.has_unique_writes = false,
             Action::Start if step.postcondition.is_none() => node.condition = Condition::Joining,

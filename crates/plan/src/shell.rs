@@ -7,15 +7,16 @@ use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::platform::is_stateful_set_pod;
 use galera_rca_node::container::DEFAULT_DATADIRS;
 use galera_rca_node::state_file::NIL_STATE_UUID;
+use galera_rca_node::storage::Storage;
 use galera_rca_rules::command::platform::Supervisor;
 use galera_rca_rules::schema::CaptureType;
-use galera_rca_rules::tables::platform::Operation;
+use galera_rca_rules::tables::platform::{Manager, Operation};
 use galera_rca_text::fill::{CommandValues, FilledCommand, fill_with};
 use galera_rca_text::quote::shell_word;
 use galera_rca_text::sudo::with_sudo;
 
 use crate::Postcondition;
-use crate::host::Host;
+use crate::host::{BootstrapSetting, Host, usable_directory};
 use crate::state::ClusterState;
 
 const STATUS_QUERY: &str =
@@ -30,6 +31,10 @@ pub(crate) struct Shell {
     pub position: Option<Gtid>,
     /// Whether its last start was a bootstrap, or was refused as one.
     pub has_tried_bootstrap: bool,
+    /// The sizes of its data directory.
+    pub storage: Storage,
+    /// The position of the node in the cluster, starting at 1, or 0 if it has none.
+    pub number: usize,
 }
 
 impl Shell {
@@ -40,8 +45,13 @@ impl Shell {
             let model = state.nodes.iter().find_map(|node| node.host.as_ref());
             let platform = state.platforms.get(name).cloned();
             let platform = platform.or_else(|| Some(model?.platform.without_target())).unwrap_or_default();
-            Host { platform, may_have_provider_plugin: true, ..Host::default() }
+            // The pods of a StatefulSet have the same paths.
+            let sibling = model.filter(|_| platform.supervisor == Supervisor::Kubernetes).cloned().unwrap_or_default();
+            let collected = || usable_directory(own?.storage.datadir.as_deref()?);
+            let (datadir, outside_files) = (sibling.datadir.or_else(collected), sibling.outside_files);
+            Host { platform, datadir, outside_files, may_have_provider_plugin: true, ..Host::default() }
         });
+        let storage = own.map(|node| &node.storage).filter(|storage| storage.datadir == host.datadir);
         host.platform.is_arbitrator |= state.arbitrators.iter().any(|node| node.name == name);
         if host.platform.supervisor == Supervisor::Kubernetes && is_stateful_set_pod(name) {
             host.platform.target.get_or_insert_with(|| name.to_owned());
@@ -51,6 +61,8 @@ impl Shell {
             host,
             position: own.and_then(|node| node.position.at_stop().cloned()),
             has_tried_bootstrap: own.is_some_and(|node| node.runs.has_tried_bootstrap),
+            storage: storage.cloned().unwrap_or_default(),
+            number: state.nodes.iter().position(|node| node.name == name).map_or(0, |index| index + 1),
         }
     }
 
@@ -61,8 +73,7 @@ impl Shell {
 
     /// Returns the commands for an operation that writes the file [`Self::file_name`] with this `suffix`.
     pub(crate) fn commands_to_file(&self, operation: Operation, suffix: &str) -> Vec<String> {
-        let values = CommandValues::from([("file".to_owned(), (self.file_name(suffix), CaptureType::Path))]);
-        self.commands_with(operation, "", values)
+        self.commands_with(operation, "", paths([("file", &self.file_name(suffix))]))
     }
 
     /// Returns the commands for an operation. `arguments` is a template without untrusted text, whose placeholders
@@ -119,13 +130,22 @@ impl Shell {
         format!("{name}-{suffix}").trim_start_matches('-').to_owned()
     }
 
+    /// Returns a name like [`Self::file_name`] that no other node has, even if their names differ only in the characters
+    /// that are replaced.
+    pub(crate) fn unique_file_name(&self, suffix: &str) -> String {
+        let is_plain = self.file_name("") == format!("{}-", self.name);
+        if is_plain { self.file_name(suffix) } else { self.file_name(&format!("{}-{suffix}", self.number)) }
+    }
+
     /// Inserts `values` and what is known about the node. An unknown data directory is asked from the server on a host,
     /// and is the default one in a container.
     fn fill(&self, template: &str, mut values: CommandValues) -> FilledCommand {
-        let mut template = template.replace("{archive}", &self.file_name("saved"));
+        let mut template = template.to_owned();
         // This is the server's own value for an unknown position.
         let position = self.position.as_ref().map_or_else(|| format!("{NIL_STATE_UUID}:-1"), Gtid::to_string);
         values.insert("position".to_owned(), (position, CaptureType::Host));
+        values
+            .extend(self.position.as_ref().map(|gtid| ("uuid".to_owned(), (gtid.uuid.to_string(), CaptureType::Uuid))));
         values.extend(self.host.provider.clone().map(|path| ("provider".to_owned(), (path, CaptureType::Path))));
         match self.host.state_dir.as_ref().or(self.host.datadir.as_ref()) {
             Some(directory) => {
@@ -159,6 +179,13 @@ impl Shell {
         !self.is_host() && platform.manager.is_none() && platform.has_bootstrap_flag.unwrap_or(self.has_tried_bootstrap)
     }
 
+    /// Returns the settings that make every start by a person a bootstrap. The managers of containers write the options
+    /// again at each start.
+    pub(crate) fn bootstrap_settings(&self) -> &[BootstrapSetting] {
+        let is_rewritten = self.host.platform.manager.is_some_and(|manager| manager != Manager::Pacemaker);
+        if is_rewritten { &[] } else { &self.host.bootstrap_settings }
+    }
+
     pub(crate) fn is_synced(&self) -> Postcondition {
         let expected_words = vec!["Primary".to_owned(), "Synced".to_owned()];
         Postcondition { run: self.sql(STATUS_QUERY), expected_words, forbidden_words: Vec::new() }
@@ -173,12 +200,11 @@ impl Shell {
             forbidden_words: running_states.map(str::to_owned).into(),
         })
     }
+}
 
-    /// Returns the postcondition that `operation` prints `word`, if the platform has that operation.
-    pub(crate) fn prints(&self, operation: Operation, word: &str) -> Option<Postcondition> {
-        let run = self.commands(operation).pop()?;
-        Some(Postcondition { run, expected_words: vec![word.to_owned()], forbidden_words: Vec::new() })
-    }
+/// Returns the values for placeholders that stand for paths.
+pub(crate) fn paths<const N: usize>(entries: [(&str, &str); N]) -> CommandValues {
+    entries.into_iter().map(|(name, path)| (name.to_owned(), (path.to_owned(), CaptureType::Path))).collect()
 }
 
 /// What a dump contains, and how it is made consistent.

@@ -7,10 +7,14 @@ use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::history::{Reason, SideId};
 use galera_rca_model::cluster::live::UnitState;
 use galera_rca_model::cluster::runs::{LastRun, ServerRuns};
+use galera_rca_model::cluster::sizes::TransferSizes;
+use galera_rca_model::platform::is_stateful_set_pod;
+use galera_rca_node::storage::Storage;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_text::timestamp::ReportTimestamp;
 
 use crate::host::Host;
+use crate::shell::Shell;
 
 /// Everything that a plan knows about the cluster. All node names are escaped.
 #[derive(Clone, Debug, Default)]
@@ -31,6 +35,8 @@ pub struct ClusterState {
     pub has_unseen_members: bool,
     /// The latest time that the evidence covers.
     pub evidence_end: Option<ReportTimestamp>,
+    /// A cluster time before any node wrote data that the others lack, if the logs show one.
+    pub parted_at: Option<NaiveDateTime>,
     /// The reasons why the evidence is not current, or not from one cluster.
     pub gaps: Vec<EvidenceGap>,
     pub choices: OperatorChoices,
@@ -47,6 +53,8 @@ pub struct OperatorChoices {
     pub without: Vec<String>,
     /// The number of nodes in the cluster, if the logs do not show it.
     pub size: Option<usize>,
+    /// The directory in which data is saved. It must have passed [`crate::host::usable_directory`].
+    pub save_to: Option<String>,
 }
 
 /// A reason why the evidence does not show the present state of one cluster, so that a plan must not change anything.
@@ -80,6 +88,12 @@ pub struct Node {
     pub is_marked_safe: bool,
     /// Whether `collect` has found no `grastate.dat` on the stopped node.
     pub lacks_state_file: bool,
+    /// Whether `grastate.dat` has the all-zero UUID.
+    pub has_nil_state_uuid: bool,
+    /// Its data directory according to `collect`, and the sizes there.
+    pub storage: Storage,
+    /// The sizes of its SST, if one is running or has failed.
+    pub transfer: Option<TransferSizes>,
     /// Whether its name comes only from the name of an input, and is probably not that of a host.
     pub has_placeholder_name: bool,
     pub last_service: LastService,
@@ -279,6 +293,19 @@ impl ClusterState {
         self.nodes.iter().find(|node| Some(&node.name) == self.choices.keep.as_ref())
     }
 
+    /// Iterates over the nodes that the operator gave up, but that the StatefulSet creates again when it is scaled up.
+    pub(crate) fn excluded_pods(&self) -> impl Iterator<Item = &String> {
+        let is_in_set = |name: &&String| {
+            let set = name.rsplit_once('-').filter(|_| is_stateful_set_pod(name)).map(|(set, _)| set);
+            let is_sibling = |node: &Node| {
+                let platform = Shell::for_node(&node.name, self).host.platform;
+                platform.stateful_set().is_some_and(|(own, _)| Some(own) == set)
+            };
+            self.nodes.iter().any(is_sibling)
+        };
+        self.choices.without.iter().filter(is_in_set)
+    }
+
     /// Returns a sentence that says why the nodes must not join a primary component that the evidence does not show, if
     /// there is a reason.
     pub(crate) fn describe_unseen_cluster_risk(&self) -> Option<String> {
@@ -323,6 +350,35 @@ impl Node {
     /// Returns whether a fault says that its files are corrupt.
     pub fn is_damaged(&self) -> bool {
         self.needs.data == Suspicion::Damaged
+    }
+
+    /// Returns whether its data is known to be part of the cluster's, so that it need not be saved.
+    pub(crate) fn is_expendable(&self) -> bool {
+        self.unique.is_none() && self.is_data_in_cluster
+    }
+
+    /// Returns whether its file system is smaller than the data that it must receive.
+    pub(crate) fn is_volume_too_small(&self) -> bool {
+        self.transfer.is_some_and(|sizes| sizes.insufficient_capacity.is_some())
+    }
+
+    /// Returns whether an SST has filled its volume. The next start then leaves empty files, with which every later one
+    /// fails.
+    pub(crate) fn has_sst_filled_volume(&self) -> bool {
+        let has_no_state = self.lacks_state_file || self.has_nil_state_uuid;
+        self.transfer.is_some() && has_no_state && (self.is_volume_too_small() || self.storage.is_volume_full())
+    }
+
+    /// Returns whether its data directory has nothing but the beginning of an SST that did not fit.
+    pub(crate) fn has_only_partial_sst(&self) -> bool {
+        self.unique.is_none() && self.has_sst_filled_volume() && self.is_volume_too_small()
+    }
+
+    /// Returns whether its rows may differ from those of other nodes in a way that no recent transaction explains.
+    pub(crate) fn has_unlogged_difference(&self) -> bool {
+        let is_suspected =
+            self.unique.as_ref().is_some_and(|own| matches!(own.origin, Origin::Fault | Origin::Comparison));
+        is_suspected || matches!(self.reason(), Some(Reason::LostVote { .. } | Reason::NoPosition))
     }
 
     /// Returns whether a fault suggests an SST in case its fix does not help.

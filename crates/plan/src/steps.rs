@@ -1,27 +1,29 @@
 //! Builds the individual steps of a plan, with their wording. The planner decides which are needed, and in which order.
 
 mod platform;
+mod saving;
 
 use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::history::Reason;
 use galera_rca_model::cluster::runs::LastRun;
 use galera_rca_model::log::UNNAMED_NODE;
-use galera_rca_rules::schema::{CaptureType, Risk};
+use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::Operation;
 
 use super::fault::{Check, DataDifference, Refutation, Remedy};
-use super::shell::DumpScope;
 use super::state::{ClusterState, Condition, EvidenceGap, Node, Origin, Position};
 use super::{Action, Branch, NodeRole, Postcondition, Precondition, Step};
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
-use crate::shell::Shell;
+use crate::host::{BootstrapSetting, BootstrapSettingKind};
+use crate::shell::{Shell, paths};
+use crate::sizes::describe_progress;
 use galera_rca_text::fill::CommandValues;
 use galera_rca_text::prose::format_name_list;
 use galera_rca_text::quote::node_argument;
 
-/// The end of the name of the file into which a node is dumped for a comparison.
-const DUMP_SUFFIX: &str = "data.sql";
+/// The end of the name of the file that receives the output of a recovery in a container, for a check of its position.
+const POSITION_SUFFIX: &str = "position.log";
 
 /// Formats node names as in `db1, db2 and db3`.
 pub(crate) fn list<S: AsRef<str>>(names: &[S]) -> String {
@@ -45,6 +47,8 @@ impl Step {
             postcondition: None,
             branches: Vec::new(),
             summary: String::new(),
+            needs_open_volume: false,
+            removes_bootstrap_setting: false,
         }
     }
 
@@ -73,7 +77,32 @@ impl Step {
 
     /// Adds the commands of an operation, and what a person must know about it on the node's platform.
     fn performing(self, shell: &Shell, operation: Operation, risk: Risk) -> Self {
-        self.with_note(shell, operation).running(shell.commands(operation), risk)
+        self.running(None, risk).then(shell, operation, CommandValues::new())
+    }
+
+    /// Appends the commands of an operation like [`Self::performing`], with these values.
+    fn then(mut self, shell: &Shell, operation: Operation, values: CommandValues) -> Self {
+        self.run.extend(shell.commands_with(operation, "", values));
+        self.needs_open_volume |= shell.host.platform.needs_open_volume(operation);
+        self.with_note(shell, operation)
+    }
+
+    /// Requires that an operation prints `word`. Its last command is the postcondition, and the others prepare that.
+    fn printing(
+        mut self,
+        shell: &Shell,
+        operation: Operation,
+        arguments: &str,
+        values: CommandValues,
+        word: &str,
+    ) -> Self {
+        let mut commands = shell.commands_with(operation, arguments, values);
+        let Some(run) = commands.pop() else { return self };
+        self.run.extend(commands);
+        self.needs_open_volume |= shell.host.platform.needs_open_volume(operation);
+        self.postcondition =
+            Some(Postcondition { run, expected_words: vec![word.to_owned()], forbidden_words: Vec::new() });
+        Self { check: format!("this prints '{word}'"), ..self }
     }
 
     fn with_note(self, shell: &Shell, operation: Operation) -> Self {
@@ -93,26 +122,60 @@ impl Step {
         Self { check: "the status is Primary and Synced".to_owned(), postcondition: Some(shell.is_synced()), ..self }
     }
 
-    /// Adds the steps to follow if this one fails.
-    pub(crate) fn or_else(mut self, text: impl Into<String>, steps: Vec<Step>) -> Self {
-        self.branches.push(Branch { text: text.into(), on_failure: true, is_default: false, steps });
+    /// Also requires a cluster of at least `size` members after each join in this step and its branches. A node that has
+    /// formed a cluster of its own is Primary and Synced too.
+    pub(crate) fn joining(mut self, size: usize) -> Self {
+        for branch in &mut self.branches {
+            branch.steps = std::mem::take(&mut branch.steps).into_iter().map(|step| step.joining(size)).collect();
+        }
+        let is_join = matches!(self.action, Action::Start | Action::Restart | Action::Wait | Action::Verify);
+        if let Some(postcondition) = self.postcondition.as_mut().filter(|_| is_join && size > 1) {
+            postcondition.forbidden_words = (1..size).map(|smaller| smaller.to_string()).collect();
+            self.check = format!("{}, with a cluster size of {size} or more", self.check);
+        }
         self
+    }
+
+    /// Adds the steps to follow if this one fails.
+    pub(crate) fn or_else(self, text: impl Into<String>, steps: Vec<Step>) -> Self {
+        self.or_skip(text, steps, 0)
+    }
+
+    /// Adds the steps to follow instead of the next `skips` steps if this one fails.
+    fn or_skip(self, text: impl Into<String>, steps: Vec<Step>, skips: usize) -> Self {
+        self.with_branch(Branch { text: text.into(), on_failure: true, is_default: false, steps, skips })
     }
 
     /// Adds an alternative that a person may choose.
-    pub(crate) fn unless(mut self, text: impl Into<String>, steps: Vec<Step>) -> Self {
-        self.branches.push(Branch { text: text.into(), on_failure: false, is_default: false, steps });
+    pub(crate) fn unless(self, text: impl Into<String>, steps: Vec<Step>) -> Self {
+        self.with_branch(Branch { text: text.into(), on_failure: false, is_default: false, steps, skips: 0 })
+    }
+
+    /// Adds a branch. There is only one level of them, so its steps keep just the advice of their own branches, and take
+    /// the default branch on failure.
+    fn with_branch(mut self, mut branch: Branch) -> Self {
+        for step in &mut branch.steps {
+            for inner in std::mem::take(&mut step.branches) {
+                if inner.steps.iter().all(|step| step.action == Action::Collect) {
+                    step.text = format!("{} {}.", step.text, inner.text.trim_end_matches([':', '.']));
+                }
+            }
+        }
+        self.branches.push(branch);
         self
     }
 
-    /// Gives this step and those of its branches the default outcome for a failure, unless they have their own.
+    /// Gives this step the default outcome for a failure, unless it has its own.
     pub(crate) fn add_default_branch(&mut self, collect: &Self) {
-        self.branches.iter_mut().flat_map(|branch| &mut branch.steps).for_each(|step| step.add_default_branch(collect));
-        let can_fail = self.action != Action::Collect && (!self.run.is_empty() || self.postcondition.is_some());
-        if can_fail && !self.branches.iter().any(|branch| branch.on_failure) {
+        let can_fail =
+            |step: &Self| step.action != Action::Collect && (!step.run.is_empty() || step.postcondition.is_some());
+        let mut branch_steps = self.branches.iter().flat_map(|branch| &branch.steps);
+        let needs_outcome = can_fail(self) && !self.branches.iter().any(|branch| branch.on_failure);
+        // Reports refer to the default branch wherever a branch ends with the same collection.
+        if needs_outcome || branch_steps.any(|step| can_fail(step) || step.action == Action::Collect) {
             let text = "If a step fails and has no instructions for that case, do not continue:".to_owned();
             let steps = vec![Self { stage: self.stage, ..collect.clone() }];
-            self.branches.push(Branch { text, on_failure: true, is_default: true, steps });
+            self.branches.push(Branch { text, on_failure: true, is_default: true, steps, skips: 0 });
         }
     }
 
@@ -241,74 +304,6 @@ impl<'a> Steps<'a> {
         step.running([command], Risk::Low).requiring(Precondition::NodeRunning)
     }
 
-    /// Dumps a running node whose data directory is moved aside later. The dump is easier to read than that directory,
-    /// but it fails on a corrupt table.
-    pub(crate) fn dump(self, node: &Node) -> Step {
-        let is_outvoted = node.reason() == Some(Reason::LostVote { is_disputed: false });
-        let table = node.unique.as_ref().and_then(|unique| unique.table.as_deref()).filter(|_| is_outvoted);
-        let (arguments, values) = DumpScope { table, is_serving: node.is_serving() }.arguments();
-        let commands = self.shell(&node.name).commands_with(Operation::Dump, &arguments, values);
-        let objects = table.unwrap_or("all databases");
-        let text = format!("Dump {objects}, because this node may have the only copy of some rows.");
-        let outcome = "If the dump fails, continue. A later step saves the whole data directory.";
-        self.dump_step(node, text, commands).or_else(outcome, Vec::new())
-    }
-
-    /// Saves one side of a choice into a file, without changing its data.
-    pub(crate) fn save_for_comparison(self, node: &Node) -> Step {
-        let shell = self.shell(&node.name);
-        let (arguments, mut values) = DumpScope { table: None, is_serving: node.is_serving() }.arguments();
-        values.insert("file".to_owned(), (shell.file_name(DUMP_SUFFIX), CaptureType::Path));
-        let outcome = "If this fails, continue. The next plan backs up each data directory before replacing it.";
-        if node.condition.accepts_connections() {
-            let commands = shell.commands_with(Operation::DumpToFile, &arguments, values);
-            let text = "Dump all databases, so that this node's data is saved and can be compared.".to_owned();
-            return self.dump_step(node, text, commands).or_else(outcome, Vec::new());
-        }
-        let text = match shell.supports(Operation::DumpCopy) {
-            true => {
-                "Copy the data directory and take a dump from the copy, so that this node's data is saved and can be \
-                 compared."
-            }
-            false => "Copy the data directory, to save this node's version.",
-        };
-        let text = format!("{text}{}", describe_other_directories(&shell));
-        let mut commands = shell.commands(Operation::CopyData);
-        // A server on the copy would open the original files in the other directories.
-        if shell.host.other_directories.is_empty() {
-            commands.extend(shell.commands_with(Operation::DumpCopy, &arguments, values));
-        }
-        let step = Step::new(Isolate, Action::CopyData, text).on_node(role_of(node), node);
-        let step = step.with_note(&shell, Operation::CopyData).running(commands, Risk::Low);
-        step.requiring(Precondition::NodeStopped).or_else(outcome, Vec::new())
-    }
-
-    fn dump_step(self, node: &Node, text: String, commands: Vec<String>) -> Step {
-        // A node outside the primary component refuses queries while replication is on.
-        let allow_queries =
-            (!node.is_serving()).then(|| self.shell(&node.name).sql("SET GLOBAL read_only=ON, GLOBAL wsrep_on=OFF"));
-        let role = if node.unique.is_some() { role_of(node) } else { NodeRole::Member };
-        let step = Step::new(Isolate, Action::Dump, text).on_node(role, node);
-        step.running(allow_queries.into_iter().chain(commands), Risk::Low).requiring(Precondition::NodeRunning)
-    }
-
-    /// Shows how the dumps of [`Self::save_for_comparison`] differ. Returns `None` for fewer than two nodes.
-    pub(crate) fn compare_dumps(self, nodes: &[Node]) -> Option<Step> {
-        let has_dump =
-            |node: &&Node| node.condition.accepts_connections() || self.shell(&node.name).supports(Operation::DumpCopy);
-        let files: Vec<String> =
-            nodes.iter().filter(has_dump).map(|node| self.shell(&node.name).file_name(DUMP_SUFFIX)).collect();
-        let (first, others) = files.split_first().filter(|(_, others)| !others.is_empty())?;
-        let text = "Copy the dumps to one host, and find the rows that exist on only one side. Ignore the \
-                    mysql.wsrep_* tables, which always differ.";
-        let commands = others.iter().map(|other| format!("diff {first} {other}"));
-        let step = Step::new(Rejoin, Action::Compare, text).running(commands, Risk::None);
-        Some(step.or_else(
-            "If a dump is missing, base the decision on the nodes' positions and on which nodes received writes.",
-            Vec::new(),
-        ))
-    }
-
     pub(crate) fn stop(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {
         let shell = self.shell(&node.name);
         let step = Step::new(stage, Action::Stop, format!("Stop the server{reason}.")).on_node(role_of(node), node);
@@ -331,6 +326,45 @@ impl<'a> Steps<'a> {
         let text = "Kill the server. It has accepted no writes since it started, so no data is lost.".to_owned();
         let kill = Step { text, run: shell.commands(Operation::Kill), branches: Vec::new(), ..stop.clone() };
         Step { run, ..stop }.or_else("If the command times out and the server never finished starting:", vec![kill])
+    }
+
+    /// Stops a server that may be starting like [`Self::stop_starting`], in one step that can be part of a branch.
+    pub(crate) fn stop_or_kill(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {
+        let (shell, mut stop) = (self.shell(&node.name), self.stop_starting(node, stage, reason));
+        if let Some(kill) = shell.commands(Operation::Kill).pop().filter(|_| shell.supports(Operation::StopWithTimeout))
+        {
+            stop.run = vec![format!("{} || {kill}", stop.run.concat())];
+            stop.text.push_str(" A server that is still starting can ignore the stop, and is then killed.");
+        }
+        stop
+    }
+
+    /// Removes a setting with which the next start of `node` would form a new cluster.
+    pub(crate) fn remove_bootstrap_setting(self, node: &Node, setting: &BootstrapSetting, stage: RunbookStage) -> Step {
+        let (shell, place) = (self.shell(&node.name), setting.file.as_deref().unwrap_or("the container's command"));
+        let names = Vec::from_iter(self.state.nodes.iter().map(|node| node.name.as_str()));
+        let change = match setting.kind {
+            BootstrapSettingKind::NewCluster => format!("Remove wsrep_new_cluster from {place}"),
+            BootstrapSettingKind::EmptyAddress => {
+                format!("List the addresses of {} after gcomm:// in wsrep_cluster_address, in {place}", list(&names))
+            }
+        };
+        let step =
+            Step::new(stage, Action::Fix, format!("{change}, because a start would otherwise form a new cluster."));
+        let mut step = Step { removes_bootstrap_setting: true, ..step.on_node(NodeRole::Faulty, node) };
+        if shell.host.platform.is_bootstrap_file(place) {
+            return step.performing(&shell, Operation::EndBootstrap, Risk::Low);
+        }
+        if let Some(run) = shell.commands(Operation::PrintBootstrapSettings).pop() {
+            let (word, check) = match setting.kind {
+                BootstrapSettingKind::NewCluster => ("TRUE", "wsrep-new-cluster is FALSE"),
+                BootstrapSettingKind::EmptyAddress => ("gcomm://", "wsrep-cluster-address lists the nodes"),
+            };
+            step.postcondition =
+                Some(Postcondition { run, expected_words: Vec::new(), forbidden_words: vec![word.to_owned()] });
+            check.clone_into(&mut step.check);
+        }
+        Step { risk: Risk::Low, ..step }
     }
 
     pub(crate) fn stop_arbitrator(self, node: &Node) -> Step {
@@ -423,11 +457,11 @@ impl<'a> Steps<'a> {
             }
             _ => return None,
         };
-        let run = shell.commands_with(operation, &arguments, CommandValues::new()).pop()?;
-        let postcondition = Some(Postcondition { run, expected_words: vec![word], forbidden_words: Vec::new() });
         let text = "Check that the position of the data has not moved since the evidence ended.";
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
-        Some(Step { check, postcondition, ..step }.requiring(Precondition::NodeStopped))
+        let step =
+            step.printing(&shell, operation, &arguments, paths([("file", &shell.file_name(POSITION_SUFFIX))]), &word);
+        step.postcondition.is_some().then(|| Step { check, ..step }.requiring(Precondition::NodeStopped))
     }
 
     /// Replaces a remedy that overwrites the data of a node which the evidence does not identify. Only a plan for that
@@ -542,8 +576,8 @@ impl<'a> Steps<'a> {
     /// Ends a plan with the choice between the data of `sides`, which has one node for each set of data.
     pub(crate) fn choose_data(self, sides: &[Node]) -> Step {
         let text = format!(
-            "Decide which data to keep, and run `{}` again with the matching option. The next plan backs up the \
-             divergent data and then overwrites it with an SST.",
+            "Decide which data to keep, and run `{}` again with the matching option. The next plan saves the other \
+             data before an SST replaces it.",
             self.command()
         );
         let mut step = Step::new(Rejoin, Action::Decide, text);
@@ -656,17 +690,35 @@ impl<'a> Steps<'a> {
 
     /// Ends a plan that cannot continue, because no node has data that is known to be usable.
     pub(crate) fn choose_source(self, best: Option<&Node>) -> Step {
-        let text = "Do not bootstrap or restart any node yet. Run `galera-rca bootstrap` to see the positions of the \
-                    stopped nodes and what information is still missing. Then run `galera-rca runbook` again with \
-                    `--keep NODE` for the node with the correct data, or with `--without NODE` for a node that is \
-                    lost or damaged. If no node has usable data, restore a backup.";
-        let step = Step::new(Rejoin, Action::Decide, text);
-        let Some(Node { name, .. }) = best else { return step };
-        let argument = node_argument(name);
-        step.unless(
-            format!("With `--keep {argument}`, the plan bootstraps {name}, which has the highest known position."),
+        let text = "Decide which node has the right data. Do not bootstrap or restart any node until then. `galera-rca \
+                    bootstrap` shows the positions of the stopped nodes, and what is missing.";
+        let mut step = Step::new(Rejoin, Action::Decide, text);
+        let mut keep = "If one node has the right data, run `galera-rca runbook` again with `--keep NODE`.".to_owned();
+        if let Some(Node { name, .. }) = best {
+            let argument = node_argument(name);
+            keep = format!(
+                "With `--keep {argument}`, the plan bootstraps {name}, which has the highest known position. {keep}"
+            );
+        }
+        step = step.unless(keep, Vec::new());
+        step.unless("If a node is lost or damaged, exclude it with `--without NODE`.", Vec::new()).unless(
+            "If no node has usable data, restore a backup with `galera-rca runbook restore-cluster`.",
             Vec::new(),
         )
+    }
+
+    /// Ends a plan with the procedure for a cluster in which the files of every node are damaged.
+    pub(crate) fn restore_cluster(self) -> Step {
+        let text = "Restore the cluster from a backup, because no node has usable data. Do not start or bootstrap any \
+                    node, and delete nothing. The procedure saves what is left, restores one node with mariadb-backup \
+                    --copy-back, bootstraps it, replays the binary logs, and lets the others join. This command prints it:";
+        let step = Step::new(Rejoin, Action::Decide, text);
+        let step = Step { paste: "galera-rca runbook restore-cluster".to_owned(), ..step };
+        let summary = "No node has usable data, so do not bootstrap any. Unless you can put the files of one node back, \
+                       restore a backup with galera-rca runbook restore-cluster.";
+        let repaired =
+            "If you have repaired the files of one node instead, run `galera-rca runbook` again with `--keep NODE`.";
+        step.summarized(summary).unless(repaired, Vec::new())
     }
 
     /// Ends a plan because the data of `node` is older than its log, which no further recovery changes.
@@ -727,10 +779,11 @@ impl<'a> Steps<'a> {
     pub(crate) fn recover_position(self, node: &Node) -> Step {
         let shell = self.shell(&node.name);
         let step = Step::new(Rejoin, Action::RecoverPosition, "Recover the position of the data.");
-        let step = step.on_node(NodeRole::Joiner, node).with_note(&shell, Operation::RecoverPosition);
+        let file = paths([("file", &shell.file_name(RECOVERY_FILE_SUFFIX))]);
+        let step = step.on_node(NodeRole::Joiner, node).running(None, Risk::Low);
         let outcome = "If recovery fails because the data is corrupt, add `--without NODE` to the next `galera-rca \
                        runbook` command.";
-        step.running(shell.commands_to_file(Operation::RecoverPosition, RECOVERY_FILE_SUFFIX), Risk::Low)
+        step.then(&shell, Operation::RecoverPosition, file)
             .summarized("Recover the node's last committed position, to find out which node to bootstrap.")
             .requiring(Precondition::NodeStopped)
             .or_else(outcome, Vec::new())
@@ -790,7 +843,9 @@ impl<'a> Steps<'a> {
         // The logs that show the size of the cluster are deleted with their pods.
         let loses_size = !recovered.is_empty() && self.has_stateful_set() && !self.state.may_lack_nodes;
         let size = choices.size.or(loses_size.then(|| known.len() + self.state.arbitrators.len()));
-        let options: String = keep.chain(without).chain(size.map(|size| format!(" --size {size}"))).collect();
+        let save_to = choices.save_to.iter().map(|directory| format!(" --save-to {}", node_argument(directory)));
+        let options: String =
+            keep.chain(without).chain(size.map(|size| format!(" --size {size}"))).chain(save_to).collect();
         let mut files = String::new();
         for node in recovered {
             let (name, file) = (node_argument(&node.name), self.shell(&node.name).file_name(RECOVERY_FILE_SUFFIX));
@@ -833,6 +888,14 @@ impl<'a> Steps<'a> {
         step.performing(&self.shell(&node.name), Operation::MarkSafe, Risk::Low).requiring(Precondition::AllStopped)
     }
 
+    /// Writes the recovered UUID into a state file that has lost it. A bootstrap would otherwise begin a new history, and
+    /// every other node would need an SST.
+    pub(crate) fn restore_state_uuid(self, node: &Node) -> Step {
+        let text = "Write the recovered UUID into grastate.dat, so that the other nodes can join without an SST.";
+        let step = Step::new(Rejoin, Action::MarkSafe, text).on_node(NodeRole::MostAdvanced, node);
+        step.performing(&self.shell(&node.name), Operation::SetStateUuid, Risk::Low).requiring(Precondition::AllStopped)
+    }
+
     pub(crate) fn bootstrap(self, node: &Node) -> Step {
         let shell = self.shell(&node.name);
         let is_kept = self.state.choices.keep.is_some();
@@ -867,67 +930,22 @@ impl<'a> Steps<'a> {
         Step::new(Rejoin, Action::Wait, text).on_node(NodeRole::Joiner, node).until_synced(&self.shell(&node.name))
     }
 
+    /// Waits for a node that is starting, and says how far its SST is.
+    pub(crate) fn wait_for_join(self, node: &Node) -> Step {
+        let progress =
+            node.transfer.as_ref().and_then(describe_progress).filter(|_| node.condition == Condition::Joining);
+        let text = "Wait for the node to join. Do not interrupt its state transfer.";
+        let Some(progress) = progress else { return self.wait(node, text) };
+        let step = self.wait(node, &format!("{text} {progress} To see how far it is, run `galera-rca collect` again."));
+        step.summarized(format!("{text} {progress}"))
+    }
+
     /// Waits until a member is no longer the donor of an aborted transfer. Its script does not notice that the joiner was
     /// stopped, and would send its backup into the next transfer.
     pub(crate) fn wait_for_donor(self, member: &Node) -> Step {
-        let text = "If an SST from a failed start is still running, wait for it to end, so that it does not \
-                    interfere with the next one.";
+        let text = "Wait until the donor has ended the failed SST, so that it does not interfere with the next one.";
         let step = Step::new(Rejoin, Action::Wait, text).on_node(NodeRole::Member, member);
         step.until_synced(&self.shell(&member.name))
-    }
-
-    /// Checks that the data directory can be saved. Returns `None` if the platform has no command for that.
-    pub(crate) fn check_space(self, node: &Node, stage: RunbookStage) -> Option<Step> {
-        let postcondition = Some(self.shell(&node.name).prints(Operation::CheckSpace, "enough")?);
-        let text = "Check that the disk has space for a second copy of the data directory.";
-        let step = Step::new(stage, Action::Inspect, text).on_node(role_of(node), node);
-        let step = Step { check: "the command prints 'enough'".to_owned(), postcondition, ..step };
-        let outcome = if node.unique.is_none() && node.is_data_in_cluster {
-            "If there is not enough space, delete the files instead of moving them, because the cluster has all of \
-             their data. Alternatively, add space:"
-        } else {
-            "If there is not enough space, free up or add space first, and do not start the server until its data \
-             has been backed up:"
-        };
-        Some(step.or_else(outcome, vec![Step { stage, ..self.collect() }]))
-    }
-
-    pub(crate) fn move_data_aside(self, node: &Node) -> Step {
-        let shell = self.shell(&node.name);
-        let warning = match node.unique {
-            Some(_) => format!(
-                "Keep that backup. This node may have rows that no other node has: {}.",
-                describe_divergence(node)
-            ),
-            None => "Keep that backup until the cluster is verified.".to_owned(),
-        };
-        let backup = if shell.is_host() { "a backup directory" } else { "a backup" };
-        let text = format!(
-            "Move the contents of the data directory to {backup}, to force an SST. {warning} Put back any TLS \
-             or key files afterward.{}",
-            describe_other_directories(&shell)
-        );
-        let step = Step::new(Rejoin, Action::MoveDataAside, text).on_node(role_of(node), node);
-        let mut step = step.performing(&shell, Operation::MoveDataAside, Risk::DataLoss);
-        // With its old state file, the server would claim the position of the data that it no longer has.
-        if shell.host.state_dir.is_some()
-            && shell.host.state_dir != shell.host.datadir
-            && (shell.is_host() || shell.host.datadir.is_some())
-        {
-            step.run.extend(shell.commands(Operation::RemoveStateFile));
-        }
-        if node.unique.is_some() {
-            step.postcondition = shell.prints(Operation::CheckSavedData, "saved");
-            let check =
-                if step.postcondition.is_some() { "the command prints 'saved'" } else { "the backup has all files" };
-            check.clone_into(&mut step.check);
-            step = step.or_else(
-                "If this step fails, do not start the server, because its data has not been backed up:",
-                vec![self.collect()],
-            );
-        }
-        let summary = "Stop the server, save its data directory, and let it rejoin with an SST.";
-        step.summarized(summary).requiring(Precondition::NodeStopped)
     }
 
     /// Starts a node. `donors` are the members from which it receives an SST, if it is known to need one.
@@ -941,7 +959,11 @@ impl<'a> Steps<'a> {
         if let Some(warning) = describe_unknown_data(node).filter(|_| donors.is_none()) {
             step = Step { text: format!("{action} {warning}"), ..step.summarized(action) };
         }
-        let step = step.on_node(role_of(node), node).performing(&shell, Operation::Start, Risk::Restart);
+        let mut step = step.on_node(role_of(node), node).performing(&shell, Operation::Start, Risk::Restart);
+        if donors.is_some() && shell.is_host() && self.save_target(node).has_large_data() {
+            let text = "If a recent backup is faster to restore than an SST, follow `galera-rca runbook restore-node` instead.";
+            step = step.unless(text, Vec::new());
+        }
         offer_to_give_up(step.requiring(Precondition::PrimaryComponent).until_synced(&shell), node)
     }
 
@@ -956,16 +978,9 @@ impl<'a> Steps<'a> {
         step.requiring(Precondition::PrimaryComponent).until_synced(&shell)
     }
 
-    pub(crate) fn merge(self, node: &Node) -> Step {
-        let text = "Compare the saved data with the cluster. If the cluster is missing rows that you need, restore \
-                    them by running the corresponding SQL statements on one node.";
-        let step = Step::new(Rejoin, Action::Merge, text).on_node(role_of(node), node);
-        step.running(None, Risk::Low).requiring(Precondition::PrimaryComponent)
-    }
-
     pub(crate) fn verify(self, node: &Node) -> Step {
         let step = Step::new(Verify, Action::Verify, "Verify the cluster.").on_node(NodeRole::Every, node);
-        let check = "every node reports Primary, Synced and the full cluster size".to_owned();
+        let check = "every node is Primary and Synced".to_owned();
         Step { check, ..step.until_synced(&self.shell(&node.name)) }
     }
 }
@@ -993,13 +1008,6 @@ fn describe_unknown_data(node: &Node) -> Option<&'static str> {
         "Its log is incomplete. If the server has run without Galera or in another primary component, or if the cluster \
          was bootstrapped without it, save its data first.",
     )
-}
-
-fn describe_other_directories(shell: &Shell) -> String {
-    match &shell.host.other_directories[..] {
-        [] => String::new(),
-        directories => format!(" Do the same with the InnoDB and Aria files in {}.", list(directories)),
-    }
 }
 
 fn describe_sst(donors: Option<&[String]>) -> String {

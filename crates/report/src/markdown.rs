@@ -49,6 +49,13 @@ pub(super) fn write_blocks(out: &mut dyn Write, blocks: &[Block<'_>]) -> io::Res
             Block::Field(label, items) => writeln!(out, "{}\n", format_field(label, items))?,
             Block::Table(table) => write_table(out, table)?,
             Block::Diff(lines) => writeln!(out, "{}\n", code_block(&lines.join("\n")))?,
+            Block::Outline(lines) => {
+                writeln!(out, "**Outline**\n")?;
+                for (number, line) in (1..).zip(lines) {
+                    writeln!(out, "{number}. {}", escape_untrusted(line))?;
+                }
+                writeln!(out)?;
+            }
             Block::Steps(list) => write_steps(out, list)?,
         }
     }
@@ -112,7 +119,7 @@ fn write_steps(out: &mut dyn Write, list: &StepList<'_>) -> io::Result<()> {
         writeln!(out)?;
     }
     let Some(branch) = &list.on_failure else { return Ok(()) };
-    writeln!(out, "{}\n", escape_untrusted(branch.text))?;
+    writeln!(out, "{}\n", escape_untrusted(&branch.text))?;
     branch.steps.iter().try_for_each(|step| write_step(out, "- ", step))?;
     writeln!(out)
 }
@@ -125,11 +132,11 @@ fn write_step(out: &mut dyn Write, marker: &str, step: &ListedStep<'_>) -> io::R
     write_code(out, &margin, &step.run.join("\n"))?;
     write_code(out, &margin, step.paste)?;
     if let Some(check) = &step.check {
-        writeln!(out, "{margin}- {} {}.", check.lead_in, escape_untrusted(check.condition))?;
+        writeln!(out, "{margin}- {} {}.", check.lead_in, escape_untrusted(&check.condition))?;
         write_code(out, &format!("{margin}  "), check.run.unwrap_or_default())?;
     }
     for branch in &step.branches {
-        writeln!(out, "{margin}- {}", escape_untrusted(branch.text))?;
+        writeln!(out, "{margin}- {}", escape_untrusted(&branch.text))?;
         for step in &branch.steps {
             write_step(out, &format!("{margin}  - "), step)?;
         }

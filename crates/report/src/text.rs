@@ -150,8 +150,8 @@ impl SectionWriter<'_> {
                 self.page.write_verdict(verdict_style(*label), label.as_str(), text)
             }
             Block::Field(label, items) => {
-                let starts_paragraph = if kind.is_runbook() { "PREVENT" } else { "STATUS" };
-                if label == starts_paragraph {
+                let starts_paragraph: &[&str] = if kind.is_runbook() { &["VALUES", "PREVENT"] } else { &["STATUS"] };
+                if starts_paragraph.contains(&label.as_str()) {
                     self.page.write_blank_line()?;
                 }
                 // A label that is wider than the label column has a line of its own.
@@ -172,6 +172,7 @@ impl SectionWriter<'_> {
                 };
                 writeln!(self.page.out, "{}", self.page.paint(style, line))
             }),
+            Block::Outline(lines) => self.page.write_outline(lines),
             Block::Steps(list) if matches!(kind, SectionKind::Procedure) => {
                 self.page.write_steps("STEPS", list, RiskWarnings::All)
             }
@@ -351,6 +352,21 @@ impl TextWriter<'_> {
         self.write_headline(AnsiColor::Green.on_default().bold(), "RUNBOOK", &printable(title.as_bytes()))
     }
 
+    /// Writes each line of an outline on one row, and shortens it if necessary.
+    fn write_outline(&mut self, lines: &[String]) -> io::Result<()> {
+        self.write_blank_line()?;
+        let (mut label, width) = ("OUTLINE", self.options.width.saturating_sub(LABEL_WIDTH + 2));
+        for (number, line) in (1..).zip(lines) {
+            let rows = wrap(&format!("{number}. {line}"), width);
+            let ellipsis = if rows.len() > 1 { " …" } else { "" };
+            self.write_labeled_line(
+                std::mem::take(&mut label),
+                &format!("{}{ellipsis}", rows.first().map_or("", |row| row)),
+            )?;
+        }
+        Ok(())
+    }
+
     /// Writes numbered steps under `label`, and then what to do if one of them fails.
     pub(super) fn write_steps(&mut self, label: &str, list: &StepList<'_>, risks: RiskWarnings) -> io::Result<()> {
         for (index, step) in list.steps.iter().enumerate() {
@@ -359,7 +375,7 @@ impl TextWriter<'_> {
         }
         let Some(branch) = &list.on_failure else { return Ok(()) };
         self.write_blank_line()?;
-        self.write_field("FAILED", branch.text)?;
+        self.write_field("FAILED", &branch.text)?;
         branch.steps.iter().try_for_each(|step| self.write_step("", "- ", step, risks))
     }
 

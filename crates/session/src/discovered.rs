@@ -19,6 +19,7 @@ use galera_rca_node::catalog::{Catalog, MAX_CATALOG_BYTES};
 use galera_rca_node::container;
 use galera_rca_node::layout::{CLOCK_FILE, DISK_FILE, FileKind, NOT_COLLECTED_FILE, UNIT_FILE, parse_node_dir_name};
 use galera_rca_node::pod::is_description;
+use galera_rca_node::storage::Storage;
 
 use super::text_files::TextFiles;
 
@@ -99,7 +100,9 @@ impl DiscoveredFiles {
                 let failures = String::from_utf8_lossy(self.texts.content(&format!("{directory}{NOT_COLLECTED_FILE}")));
                 let may_have_state_file =
                     failures.contains(STATE_FILE) || nodes.keys().any(|path| path.ends_with(STATE_FILE));
-                node_files.observations.push(collection_observation(node, &text(), &disk, !may_have_state_file));
+                let is_container = nodes.keys().any(|path| is_description(self.texts.content(path)));
+                let storage = if is_container { Storage::parse(&disk).of_container() } else { Storage::parse(&disk) };
+                node_files.observations.push(collection_observation(node, &text(), storage, !may_have_state_file));
             } else if is_description(content) {
                 descriptions.push((source.as_str(), text().into_owned()));
             }

@@ -135,7 +135,16 @@ check_cluster() {
 # Applies the rows of the newest dump on a host to the cluster, as a person would after reviewing them.
 apply_saved_rows() {
     # shellcheck disable=SC2016
-    on "$1" 'sed -n "s/^INSERT INTO .orders./INSERT IGNORE INTO orders/p" "$(ls -t /root/*.sql /home/admin/*.sql 2>/dev/null | head -n 1)" | mariadb shop'
+    on "$1" 'sed -n "s/^INSERT INTO .orders./INSERT IGNORE INTO orders/p" "$(ls -t /var/lib/*.sql /var/lib/mysql.copy-*/*.sql 2>/dev/null | head -n 1)" | mariadb shop'
+}
+
+# Prints the checksums of the InnoDB and Aria files and of the tables in a directory.
+checksums() { (cd "$1" && find . -type f \( -name 'ib*[0-9]' -o -name 'aria_log*' -o -name '*.ibd' \) -exec sha256sum {} + | sort); }
+
+# newest_save HOST: prints the directory of the latest save on a host, and fails if others than root can read it.
+newest_save() {
+    local saves=("$lab/$1"/root/var/lib/mysql.saved-*)
+    [ "$(stat -c %a:%u "${saves[-1]}")" = 700:0 ] && echo "${saves[-1]}"
 }
 
 # create_common_layer ROOT PROGRAM: adds the administrator, the host names and the program under test.
@@ -161,9 +170,11 @@ create_common_layer() {
 # create_host ROOT HOST. The data directory is a small file system of its own, so that it can fill up.
 create_host() {
     local host=$2 directory=$lab/$2
-    mkdir -p "$directory"/{upper,work,root,data}
+    mkdir "$directory"
+    [ -z "${root_size:-}" ] || mount -t tmpfs -o "size=$root_size" tmpfs "$directory"
+    mkdir "$directory"/{upper,work,root,data}
     mount -t overlay overlay -o "lowerdir=$lab/common/upper:$1,upperdir=$directory/upper,workdir=$directory/work" "$directory/root"
-    mount -t tmpfs -o size=400m tmpfs "$directory/data"
+    mount -t tmpfs -o "size=${data_size:-400m}" tmpfs "$directory/data"
     echo "$host" >"$directory/root/etc/hostname"
     ip netns add "$host"
     ip link add "$host" type veth peer name eth0 netns "$host"
@@ -196,6 +207,8 @@ END
 # The random incidents replace these functions, to vary the hosts and to add an arbitrator.
 prepare_host() { :; }
 complete_cluster() { :; }
+# The lab with large data replaces this one too.
+load_data() { :; }
 
 # create_cluster ROOT PROGRAM CGROUP: boots all hosts and starts the cluster.
 create_cluster() {
@@ -215,6 +228,7 @@ create_cluster() {
     sql db1 "CREATE USER sst@localhost IDENTIFIED BY 'right';
         GRANT RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR, SLAVE MONITOR ON *.* TO sst@localhost;
         CREATE DATABASE shop; CREATE TABLE shop.orders (id BIGINT PRIMARY KEY, version INT)"
+    load_data
     for host in ${nodes#db1}; do on "$host" 'systemctl start mariadb'; done
     complete_cluster
     check_cluster

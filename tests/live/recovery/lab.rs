@@ -16,21 +16,25 @@ use crate::support::repo_root;
 pub(super) enum Site {
     /// Hosts with this Debian release.
     Hosts(&'static str),
+    /// Hosts with Debian 13, more than 1 GB of data and a small root file system.
+    LargeHosts,
     /// `compose` or `kubernetes`.
     Containers(&'static str),
 }
 
 impl Site {
     pub(super) fn name(self) -> &'static str {
-        let (Self::Hosts(name) | Self::Containers(name)) = self;
-        name
+        match self {
+            Self::Hosts(name) | Self::Containers(name) => name,
+            Self::LargeHosts => "large",
+        }
     }
 
     /// Returns the path of the file with the site's shell functions. Its scenarios are next to it.
     fn library(self) -> PathBuf {
         repo_root().join("tests/live/recovery").join(match self {
             Self::Hosts(_) => "hosts.sh".to_owned(),
-            Self::Containers(platform) => format!("{platform}/lab.sh"),
+            Self::LargeHosts | Self::Containers(_) => format!("{}/lab.sh", self.name()),
         })
     }
 
@@ -56,6 +60,7 @@ impl Site {
                 assert!(root.join("ready").exists(), "run `scripts/systemd-root {release}` first");
                 (root.to_string_lossy().into_owned(), String::new())
             }
+            Self::LargeHosts => Self::Hosts("trixie").prepare(),
             Self::Containers(platform) => {
                 let tools = install("scripts/container-tools", platform);
                 (install("scripts/systemd-root", "bookworm"), tools)

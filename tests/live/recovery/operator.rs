@@ -36,6 +36,11 @@ pub(super) struct Scenario {
     provide: Vec<Provision>,
     /// The option, such as `--keep db2`, with which a person answers a plan that ends with a decision.
     answer: Option<String>,
+    /// The directory with which a person answers a plan that asks where to save data.
+    save_to: Option<String>,
+    /// A script that must succeed after the repair.
+    #[serde(default)]
+    verify: String,
     /// The hosts that never return.
     #[serde(default)]
     lost: Vec<String>,
@@ -122,7 +127,12 @@ impl<'a> Operator<'a> {
                 continue;
             }
             let lost: Vec<&str> = self.scenario.lost.iter().map(String::as_str).collect();
-            return self.lab.run("for lost; do nodes=${nodes/$lost}; done; check_cluster", &lost).map(drop);
+            self.lab.run("for lost; do nodes=${nodes/$lost}; done; check_cluster", &lost)?;
+            return self
+                .lab
+                .run(&self.scenario.verify, &[])
+                .map(drop)
+                .map_err(|output| format!("`verify` failed: {output}"));
         }
         Err("the plans keep asking for evidence".to_owned())
     }
@@ -130,6 +140,12 @@ impl<'a> Operator<'a> {
     /// Answers the decision with which a plan ends. The plan must offer the answer, and must not ask twice.
     fn answer(&mut self, decision: &Step) -> Result<(), String> {
         let scenario: &'a Scenario = self.scenario;
+        let asks_for_directory = decision.branches.iter().any(|branch| branch.text.contains("--save-to"));
+        if let Some(directory) = scenario.save_to.as_ref().filter(|_| asks_for_directory) {
+            self.options = format!("{} --save-to {directory}", self.options);
+            self.note(&format!("answered with {}", self.options));
+            return Ok(());
+        }
         let answer = scenario.answer.as_deref().filter(|_| self.options.is_empty());
         let is_offered = |answer: &&str| decision.branches.iter().any(|branch| branch.text.contains(*answer));
         self.options = answer.filter(is_offered).ok_or_else(|| format!("no answer to: {decision:?}"))?.to_owned();
@@ -172,7 +188,8 @@ impl<'a> Operator<'a> {
     }
 
     pub(super) fn follow(&mut self, steps: &[Step]) -> Result<Progress, String> {
-        for step in steps {
+        let mut remaining = steps.iter();
+        while let Some(step) = remaining.next() {
             self.steps += 1;
             self.note(&format!("\n== {:?} on {}: {}", step.action, step.on, step.text));
             if step.action == Action::Collect {
@@ -182,21 +199,29 @@ impl<'a> Operator<'a> {
             }
             let Err(problem) = self.execute(step) else { continue };
             self.note(&problem);
-            let fallback = step.branches.iter().find(|branch| branch.on_failure).ok_or(problem)?;
+            // The steps of a branch have no branches, and take the default one.
+            let Some(fallback) = step.branches.iter().find(|branch| branch.on_failure) else {
+                self.next_commands = None;
+                return Ok(Progress::PlanAgain);
+            };
             if self.follow(&fallback.steps)? == Progress::PlanAgain {
                 return Ok(Progress::PlanAgain);
             }
+            remaining.by_ref().take(fallback.skips).for_each(drop);
         }
         Ok(Progress::Continue)
     }
 
     fn execute(&mut self, step: &Step) -> Result<(), String> {
+        let step = &Self::with_datadir(step);
         self.provide(step)?;
         let runs_once = step.role == NodeRole::Operator;
         for host in step.nodes.iter().take(if runs_once { 1 } else { usize::MAX }) {
-            for command in &step.run {
-                self.commands += 1;
-                let result = self.lab.run_as_admin(host, command);
+            if !step.run.is_empty() {
+                self.commands += step.run.len();
+                // The commands of a step share one shell.
+                let command = step.run.join("\n");
+                let result = self.lab.run_as_admin(host, &format!("(set -e\n{command}\n)"));
                 self.note(&format!("{host}$ {command}\n{}", result.as_ref().unwrap_or_else(|output| output)));
                 match result {
                     // A check that finds the fault often has a nonzero exit status.
@@ -211,13 +236,20 @@ impl<'a> Operator<'a> {
             let has_fallback = step.own_branches().any(|branch| branch.on_failure);
             let deadline = Instant::now() + if has_fallback { FALLBACK_TIMEOUT } else { POSTCONDITION_TIMEOUT };
             while step.postcondition.as_ref().is_some_and(|postcondition| !self.lab.holds(postcondition, host)) {
-                if Instant::now() > deadline || matches!(step.action, Action::Inspect | Action::MoveDataAside) {
+                let is_final = matches!(step.action, Action::Inspect | Action::MoveDataAside | Action::VerifyCopy);
+                if is_final || Instant::now() > deadline {
                     return Err(format!("on {host}, it is not true that {}", step.check));
                 }
                 thread::sleep(Duration::from_secs(3));
             }
         }
         Ok(())
+    }
+
+    /// Inserts the data directory where the evidence has not shown it. It is the same in all labs.
+    fn with_datadir(step: &Step) -> Step {
+        let json = serde_json::to_string(step).expect("JSON").replace("<datadir>", "/var/lib/mysql");
+        serde_json::from_str(&json).expect("a step")
     }
 
     /// Supplies what `step` asks a person for, on the hosts on which it asks for it.

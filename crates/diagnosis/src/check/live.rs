@@ -9,6 +9,7 @@ use galera_rca_model::state::OperationalState;
 use galera_rca_node::container::{Container, DescriptionLine};
 use galera_rca_node::layout::{Grouping, node_dir};
 use galera_rca_node::status::StatusSnapshot;
+use galera_rca_node::storage::Storage;
 
 use super::status::interval::comparison_pair;
 use galera_rca_text::printable::sanitize;
@@ -77,14 +78,11 @@ pub fn unit_observation(node: &str, input: &str, text: &str) -> Option<LiveObser
     Some(LiveObservation { node: node.to_owned(), fact: LiveFact::Unit(unit), citation: Some(citation) })
 }
 
-/// Describes the collection on a node. `clock` and `disk` are the contents of the files that `collect` saves the output
-/// of `date` and `df` in.
-pub fn collection_observation(node: &str, clock: &str, disk: &str, lacks_state_file: bool) -> LiveObservation {
+/// Describes the collection on a node. `clock` is the content of the file in which `collect` saves the output of `date`.
+pub fn collection_observation(node: &str, clock: &str, storage: Storage, lacks_state_file: bool) -> LiveObservation {
     let time = clock.lines().find_map(|line| DateTime::parse_from_str(line, "%Y-%m-%dT%H:%M:%S%z").ok());
     let at = time.map(|time| Timestamp { time: time.naive_local(), offset: Some(time.offset().local_minus_utc()) });
-    // The command and the column headings precede the row of the data directory.
-    let used_kib = disk.lines().nth(2).and_then(|row| row.split_whitespace().nth(2)?.parse::<u64>().ok());
-    let collection = Collection { at, lacks_state_file, used_bytes: used_kib.map(|kib| kib.saturating_mul(1024)) };
+    let collection = Collection { at, lacks_state_file, storage };
     LiveObservation { node: node.to_owned(), fact: LiveFact::Collection(collection), citation: None }
 }
 

@@ -9,6 +9,7 @@ use galera_rca_model::cluster::retries::RetriedTransfer;
 use galera_rca_model::cluster::transfers::TransferFacts;
 use galera_rca_model::cluster::{Basis, ClusterModel, NodeHistory};
 use galera_rca_model::state::OperationalState;
+use galera_rca_plan::describe_progress;
 use galera_rca_rules::schema::Role;
 
 use super::effect::ClusterEffects;
@@ -18,7 +19,7 @@ use crate::diagnose::text::quorum::with_loss_of;
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
 use galera_rca_model::platform::{container_platforms, detect_platform};
 use galera_rca_text::printable::sanitize;
-use galera_rca_text::prose::{format_bytes, format_name_list};
+use galera_rca_text::prose::format_name_list;
 
 /// The highest confidence of a diagnosis that reports only an effect, because its real cause is not in the evidence. It
 /// does not apply to members that were shut down cleanly.
@@ -128,12 +129,8 @@ fn describe_retry(retry: &RetriedTransfer<'_>, joiner: &[FailingMember<'_>], mod
     if let Some(error) = model.first_transfer_error(&retry.failed, &TransferFacts::new(&retry.failed)) {
         check = check.with_text("error", String::from_utf8_lossy(message_of(&error.line.text)));
     }
-    let used_bytes = |node: &NodeHistory<'_>| Some(format_bytes(node.live.collection?.used_bytes? as f64));
-    let progress = match used_bytes(retry.joiner).zip(model.node(retry.joiner.cluster, donor).and_then(used_bytes)) {
-        Some((received, total)) => format!("Its volume has {received} in use, and that of the donor has {total}."),
-        None => "The logs do not show how far that transfer is.".to_owned(),
-    };
-    check.with_text("progress", progress)
+    let progress = model.transfer_sizes(retry.joiner).as_ref().and_then(describe_progress);
+    check.with_text("progress", progress.as_deref().unwrap_or("The logs do not show how far that transfer is."))
 }
 
 /// Returns a log line without its timestamp and level.

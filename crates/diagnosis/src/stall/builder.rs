@@ -13,7 +13,7 @@ use galera_rca_document::{AlternativeCause, Diagnosis, Effect, Evidence, Evidenc
 use galera_rca_model::identity::id::host_of;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::command::platform::Platform;
-use galera_rca_rules::schema::{CaptureType, Risk, Severity};
+use galera_rca_rules::schema::{CaptureType, RemedyKind, Risk, Severity};
 use galera_rca_rules::tables::condition::NodeMeasure;
 use galera_rca_rules::tables::stall::{COMMITS_BLOCKED_INDICATOR, IndicatorTarget, StallRule, StallScope};
 
@@ -158,12 +158,14 @@ impl FindingText for StallDiagnosisBuilder<'_> {
             first.step = format!("This connection is only a suspect, so check with its owner first. {}", first.step);
         }
         if !stall.avoid.is_empty() {
-            result.remedy.push(RemedyStep {
+            let mut warning = RemedyStep {
                 step: stall.avoid.clone(),
                 risk: Risk::None,
                 paste: String::new(),
                 detail: Default::default(),
-            });
+            };
+            warning.detail.kind = RemedyKind::Protect;
+            result.remedy.push(warning);
         }
         Diagnosis { connection, stall: Some(stall), ..result }
     }

@@ -13,6 +13,9 @@ pub(super) enum OutputKind {
     /// Host information, appended under a heading that shows the command. Failures are ignored, because a host may lack
     /// the program or file.
     HostMetrics,
+    /// The size of the data, appended like host information and preceded by the time. During a state transfer, it is
+    /// measured again a few seconds later.
+    DataSize,
     /// Variables or status counters from the server.
     Status,
     /// A second status sample, taken a few seconds later if the server answered the first. Only the change in the
@@ -29,7 +32,7 @@ pub(super) struct CollectCommand {
     pub(super) file_name: &'static str,
     pub(super) kind: OutputKind,
     /// The command line, split into arguments by shell rules. It may contain the placeholders `{since}` (Unix seconds),
-    /// `{datadir}`, `{binlog_dir}` and `{cgroup}`.
+    /// `{datadir}`, `{parent}` (of the data directory), `{binlog_dir}` and `{cgroup}`.
     pub(super) command: &'static str,
 }
 
@@ -42,7 +45,7 @@ pub(super) const STATUS_FILE: &str = "status-1.txt";
 
 /// The commands in execution order. Server queries come last, because the server may hang and logs a refused login. A
 /// container has no journal, and a sidecar has no server to query.
-pub(super) const COLLECT_COMMANDS: [CollectCommand; 18] = [
+pub(super) const COLLECT_COMMANDS: [CollectCommand; 20] = [
     row("journal.log", OutputKind::ServerJournal, "journalctl --no-pager -o short-iso --since=@{since}"),
     row("kernel.log", OutputKind::Journal, "journalctl --no-pager -o short-iso --since=@{since} _TRANSPORT=kernel"),
     row("versions.txt", OutputKind::HostMetrics, "mariadbd --version"),
@@ -61,6 +64,14 @@ pub(super) const COLLECT_COMMANDS: [CollectCommand; 18] = [
     row(CLOCK_FILE, OutputKind::HostMetrics, "timedatectl show"),
     row(DISK_FILE, OutputKind::HostMetrics, "df -P -k {datadir} /tmp {binlog_dir}"),
     row(DISK_FILE, OutputKind::HostMetrics, "df -P -i {datadir} /tmp {binlog_dir}"),
+    // A row of `df` would be taken for a full disk of the server, which does not write there.
+    row(DISK_FILE, OutputKind::HostMetrics, "stat -f -c '%a blocks of %S bytes are available' {parent}"),
+    // Binary logs and the pages of the gcache end in six digits. An SST transfers neither.
+    row(
+        DISK_FILE,
+        OutputKind::DataSize,
+        "du -s -k --exclude=galera.cache --exclude=*.[0-9][0-9][0-9][0-9][0-9][0-9] {datadir}/",
+    ),
     row("host.txt", OutputKind::HostMetrics, "head -n 60 /proc/loadavg /proc/meminfo /proc/diskstats"),
     row("host.txt", OutputKind::HostMetrics, "head /proc/pressure/cpu /proc/pressure/io /proc/pressure/memory"),
     row(

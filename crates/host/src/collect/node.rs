@@ -42,6 +42,12 @@ const CATALOG_FILE: &str = "catalog.tsv";
 /// The time limit for each query of the catalog.
 const CATALOG_QUERY_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(4);
 
+/// The time between two samples of the status or of the size of the data.
+const SAMPLE_INTERVAL: std::time::Duration = std::time::Duration::from_secs(3);
+
+/// Ends `du` after five seconds. It reads no file, but its time grows with the number of tables.
+const SIZE_TIME_LIMIT: [&str; 2] = ["timeout", "5"];
+
 const BITNAMI_OPTION_FILE: &str = "/opt/bitnami/mariadb/conf/my.cnf";
 
 /// Limits how many files of one directory are considered.
@@ -157,7 +163,7 @@ impl NodeCollector<'_> {
         let location = self.location;
         let mut commands = COLLECT_COMMANDS.iter().filter(|command| match command.kind {
             OutputKind::Journal | OutputKind::ServerJournal => location == ShellLocation::Host,
-            OutputKind::HostMetrics => true,
+            OutputKind::HostMetrics | OutputKind::DataSize => true,
             OutputKind::Status | OutputKind::SecondStatus | OutputKind::Sessions => location != ShellLocation::Sidecar,
         });
         let result = commands.try_for_each(|command| self.run_listed_command(command, &node, &datadir));
@@ -286,6 +292,7 @@ impl NodeCollector<'_> {
         let binlog_dir = binlog.and_then(Path::parent).map(Path::to_string_lossy).unwrap_or_default();
         let fill = |word: String| {
             let word = word.replace("{since}", &since).replace("{cgroup}", cgroup).replace("{binlog_dir}", &binlog_dir);
+            let word = word.replace("{parent}", &datadir.parent().unwrap_or(datadir).to_string_lossy());
             word.replace("{datadir}", &datadir.to_string_lossy())
         };
         let argv = Vec::from_iter(shlex::Shlex::new(command.command).map(fill).filter(|word| !word.is_empty()));
@@ -300,18 +307,53 @@ impl NodeCollector<'_> {
                 let argv: Vec<&str> = argv.iter().copied().chain(matches.iter().map(String::as_str)).collect();
                 self.collect_journal(command.file_name, &argv)
             }
-            OutputKind::HostMetrics => {
-                check_read_only(&argv).map_err(io::Error::other)?;
-                let output = read_text(&self.send(&argv)?.output);
-                self.bundle.append_text(command.file_name, &format!("$ {}\n{output}\n", argv.join(" ")))
+            OutputKind::HostMetrics => self.collect_output(command.file_name, &argv),
+            OutputKind::DataSize => {
+                let is_measured = self.measure_data(command.file_name, &argv)?;
+                let mut is_in_sst = false;
+                // What the SST scripts keep while they run. A joiner deletes the first along with its old data.
+                for marker in ["wsrep_sst.pid", "sst_in_progress", ".sst"] {
+                    is_in_sst = is_in_sst || self.run(&["ls", &datadir.join(marker).to_string_lossy()])?.status == 0;
+                }
+                if is_measured && is_in_sst {
+                    std::thread::sleep(SAMPLE_INTERVAL);
+                    self.measure_data(command.file_name, &argv)?;
+                }
+                Ok(())
             }
             OutputKind::SecondStatus | OutputKind::Sessions if !server_responded() => Ok(()),
             OutputKind::Status | OutputKind::Sessions => self.query_server(command, &argv, node),
             OutputKind::SecondStatus => {
-                std::thread::sleep(std::time::Duration::from_secs(3));
+                std::thread::sleep(SAMPLE_INTERVAL);
                 self.query_server(command, &argv, node)
             }
         }
+    }
+
+    /// Appends the output of a command to a file, below the command.
+    fn collect_output(&mut self, file_name: &str, argv: &[&str]) -> io::Result<()> {
+        check_read_only(argv).map_err(io::Error::other)?;
+        let output = read_text(&self.send(argv)?.output);
+        self.bundle.append_text(file_name, &format!("$ {}\n{output}\n", argv.join(" ")))
+    }
+
+    /// Appends the time and the output of `du` to a file. Returns false if `du` could not measure everything in time.
+    fn measure_data(&mut self, file_name: &str, du: &[&str]) -> io::Result<bool> {
+        check_read_only(du).map_err(io::Error::other)?;
+        let limited = [&SIZE_TIME_LIMIT, du].concat();
+        let mut answer = self.send(&limited)?;
+        // A sudoers file may allow only the programs that read logs, so this refusal must not rule out those.
+        if is_denied(&answer) && self.sudo_refusal.is_none() {
+            answer = self.send(&[&["sudo", "-n"], &limited[..]].concat())?;
+        }
+        // `du` fails if a file disappears while it runs, but its total is still right.
+        let output = read_text(&answer.output);
+        if is_denied(&answer) || output.is_empty() {
+            return Ok(false);
+        }
+        self.collect_output(file_name, &["date", "+%s.%N"])?;
+        self.bundle.append_text(file_name, &format!("$ {}\n{output}\n", du.join(" ")))?;
+        Ok(true)
     }
 
     fn collect_journal(&mut self, file_name: &str, argv: &[&str]) -> io::Result<()> {

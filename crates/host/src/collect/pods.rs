@@ -1,11 +1,11 @@
-//! Selects the pods of a StatefulSet and collects their files, using the user's own `kubectl` with `get`, `logs` and
-//! `exec`.
+//! Selects the pods of a StatefulSet and collects their files, using the user's own `kubectl` with `get`, `logs`,
+//! `exec` and `config current-context`.
 
 use std::collections::BTreeSet;
 use std::io;
 
 use galera_rca_diagnosis::check::gaps::POD_NOT_CREATED;
-use galera_rca_node::container::{Container, SavedContainer};
+use galera_rca_node::container::{Container, Runtime, SavedContainer};
 use galera_rca_node::layout::is_safe_host_name;
 use galera_rca_node::pod::SERVER_CONTAINERS;
 use serde_json::{Value, json};
@@ -35,6 +35,8 @@ const MAX_REPLICAS: u64 = 64;
 pub struct ClusterPods {
     /// The `kubectl` command, including the options that select the context and namespace.
     kubectl: Vec<String>,
+    /// The context that was named, or else the current one. There is none inside a cluster.
+    context: Option<String>,
     pods: Vec<Value>,
     stateful_sets: Result<Value, ToolError>,
     events: Result<Value, ToolError>,
@@ -77,8 +79,14 @@ impl ClusterPods {
         if names.is_empty() {
             return Err(CollectError::NoPods);
         }
+        let current_context = || {
+            let argv = [kubectl, &["config", "current-context"]].concat();
+            let output = shell::run_to_file(&argv, StderrMode::Separate, observer).ok()?;
+            shell::read_text(&output).lines().next().map(str::to_owned)
+        };
+        let context = option_value(kubectl, "--context").or_else(current_context);
         let kubectl = kubectl.iter().map(|word| (*word).to_owned()).collect();
-        Ok(Self { kubectl, pods, stateful_sets, events: get("events"), names })
+        Ok(Self { kubectl, context, pods, stateful_sets, events: get("events"), names })
     }
 
     /// Returns the way into the server's container of a pod.
@@ -166,7 +174,12 @@ impl ClusterPods {
             let events = self.events.iter().flat_map(|list| items(&list["items"])).filter(is_own);
             texts.push(json!({"items": Vec::from_iter(events)}).to_string());
         }
-        SavedContainer::from_platform(pod_name, texts)
+        let mut description = SavedContainer::from_platform(pod_name, texts);
+        if let Some(Container { runtime: Runtime::Kubernetes(pod), .. }) = &mut description.container {
+            pod.context.clone_from(&self.context);
+            pod.kubeconfig = option_value(&self.command(&[]), "--kubeconfig");
+        }
+        description
     }
 
     fn command<'a>(&'a self, arguments: &[&'a str]) -> Vec<&'a str> {
@@ -176,6 +189,10 @@ impl ClusterPods {
     fn shell_in(&self, pod_name: &str, container: &str) -> ContainerShell {
         ContainerShell::new(pod_name, &self.command(&["exec", "-i", pod_name, "-c", container, "--"]))
     }
+}
+
+fn option_value(argv: &[&str], option: &str) -> Option<String> {
+    argv.windows(2).find(|pair| pair[0] == option).map(|pair| pair[1].to_owned())
 }
 
 /// Returns the names of the StatefulSets to use. `pods` has the name of a StatefulSet with each pod and template.

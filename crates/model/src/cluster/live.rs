@@ -7,6 +7,7 @@
 
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_node::container::{Container, ContainerState};
+use galera_rca_node::storage::Storage;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -57,14 +58,13 @@ pub enum LiveFact {
 }
 
 /// What `collect` found on a host, besides the logs and the answers of the server.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Collection {
     /// The time on the host, with its UTC offset.
     pub at: Option<Timestamp>,
     /// The data directory has no `grastate.dat`. It is `false` if the file could not be read.
     pub lacks_state_file: bool,
-    /// The bytes in use on the file system of the data directory.
-    pub used_bytes: Option<u64>,
+    pub storage: Storage,
 }
 
 /// The status variables that place a server in the history of its cluster.

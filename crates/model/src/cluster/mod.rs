@@ -42,6 +42,7 @@ pub mod runs;
 pub mod separate;
 pub mod sightings;
 pub mod silence;
+pub mod sizes;
 pub mod transfers;
 pub mod views;
 pub mod votes;

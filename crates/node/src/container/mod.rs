@@ -109,6 +109,12 @@ pub struct ComposeService {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pod {
     pub namespace: String,
+    /// The context of `kubectl` in which the pod was collected.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub context: Option<String>,
+    /// The value of `--kubeconfig` with which it was collected.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kubeconfig: Option<String>,
     /// The name of the server's container.
     pub container: String,
     /// The position of that container in `spec.containers`, as a JSON patch needs it.

@@ -1,6 +1,7 @@
 //! Adds the planner's steps to the decision of `galera-rca bootstrap`.
 
 use galera_rca_model::cluster::history::Reason;
+use galera_rca_rules::tables::RunbookStage;
 use galera_rca_text::printable::printable;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -32,7 +33,9 @@ impl BootstrapAnswer {
             return Self { decision, appear_running: Vec::new(), compare: Vec::new(), steps };
         }
         // The refusals say how to continue.
-        steps.retain(|step| matches!(step.action, Action::CopyData | Action::Compare));
+        steps.retain(|step| {
+            step.stage == RunbookStage::Isolate && step.action != Action::Protect || step.action == Action::Compare
+        });
         Self { decision, appear_running: Vec::new(), compare: steps, steps: Vec::new() }
     }
 
@@ -62,6 +65,7 @@ fn stopped_cluster(decision: &BootstrapDecision) -> ClusterState {
             unique: side.map(|side| UniqueData::contested(origin, Side::Group(side))),
             position: candidate.stopped_position().or(unproven).unwrap_or_default(),
             is_marked_safe: candidate.marked_safe == Some(true),
+            has_nil_state_uuid: candidate.has_nil_state_uuid,
             host: Some(candidate.host()),
             ..Node::default()
         });

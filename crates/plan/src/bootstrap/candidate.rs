@@ -30,6 +30,7 @@ pub(super) fn candidate_from_logs(
         marked_safe: position.safe_to_bootstrap,
         stopped: model.server_exit(own_logs).map(|exit| describe_exit(model, exit)),
         contradiction: None,
+        has_nil_state_uuid: false,
         datadir: logs.clone().rev().find_map(|log| log.facts.get(LogFact::TableDir)).map(str::to_owned),
         state_dir: logs.rev().find_map(|log| log.facts.get(LogFact::StateDir)).map(str::to_owned),
         platform: latest.map(detect_platform).unwrap_or_default(),

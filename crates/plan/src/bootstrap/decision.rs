@@ -53,6 +53,19 @@ impl BootstrapDecision {
         self.refuse(Refusal::new(doubt, "the complete file, or omit it. The missing part may show later writes"));
     }
 
+    /// Withdraws the recommendation if it is one of the `damaged` nodes, whose servers cannot start with their files.
+    pub fn refuse_damaged_node(&mut self, damaged: &[String]) {
+        let escaped = self.bootstrap.as_ref().map(|name| printable(name.as_bytes()));
+        if let Some(name) = escaped.filter(|name| damaged.contains(name)) {
+            let ask = format!(
+                "a node with usable data, by excluding this one with --without {}. If there is none, restore a backup with \
+                 galera-rca runbook restore-cluster",
+                node_argument(&name)
+            );
+            self.refuse(Refusal::new(format!("{name} is the most advanced node, but its files are damaged"), ask));
+        }
+    }
+
     /// Adds a refusal and withdraws the recommended node.
     pub fn refuse(&mut self, refusal: Refusal) {
         self.refusals.push(refusal);
@@ -225,7 +238,8 @@ fn node_refusals(node: &BootstrapCandidate, is_likely_best: bool) -> Vec<Refusal
         ),
         None => format!("the position of {name} is unknown"),
     };
-    let run = shell.commands_to_file(Operation::RecoverPositionToFile, RECOVERY_FILE_SUFFIX).join("; ");
+    let operations = [Operation::OpenVolume, Operation::RecoverPositionToFile, Operation::CloseVolume];
+    let run = operations.map(|operation| shell.commands_to_file(operation, RECOVERY_FILE_SUFFIX)).concat().join("; ");
     let file = shell.file_name(RECOVERY_FILE_SUFFIX);
     refusals.push(Refusal::with_command(
         doubt,
@@ -272,7 +286,8 @@ fn is_provably_not_ahead(node: &BootstrapCandidate, best: Option<&BootstrapCandi
     node.history.as_ref() == Some(&position.uuid) && at_most.is_some_and(|max_seqno| max_seqno <= position.seqno)
 }
 
-/// Returns the node with the highest seqno. Ties go to the node with `safe_to_bootstrap: 1`, then to the first name.
+/// Returns the node with the highest seqno. Ties go to a node with a valid state file, then to the one with
+/// `safe_to_bootstrap: 1`, then to the first name.
 ///
 /// Returns `None` if no node has a known position with data, if the history UUIDs differ, or if the `safe_to_bootstrap`
 /// flags do not fit the positions. The reason is added to `refusals`, unless it is an unknown position, which
@@ -333,5 +348,14 @@ fn most_advanced_node<'a>(
         return None;
     }
     let best = with_data.iter().filter(|(_, position)| position.seqno == highest);
-    best.max_by_key(|(node, _)| (node.marked_safe == Some(true), std::cmp::Reverse(&node.name))).map(|(node, _)| *node)
+    // The flag is unknown if there is no state file.
+    let merit = |node: &'a BootstrapCandidate| {
+        (
+            !node.has_nil_state_uuid,
+            node.marked_safe == Some(true),
+            node.marked_safe.is_some(),
+            std::cmp::Reverse(&node.name),
+        )
+    };
+    best.map(|(node, _)| *node).max_by_key(|node| merit(node))
 }

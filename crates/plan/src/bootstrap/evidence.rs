@@ -416,6 +416,7 @@ fn merge_source(state: &mut NodeEvidence, source: PositionSource) {
     let PositionSource { node: source_node, path, recovered_at: at, saved_uuid, .. } = source;
     let node = &mut state.node;
     node.name = source_node.name;
+    node.has_nil_state_uuid |= saved_uuid.as_deref() == Some(NIL_STATE_UUID);
     if !node.has_log && node.platform == Platform::default() {
         node.platform = source_node.platform;
     }

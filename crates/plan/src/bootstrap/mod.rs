@@ -106,6 +106,9 @@ pub struct BootstrapCandidate {
     pub history: Option<String>,
     /// The `safe_to_bootstrap` flag, if a state file or log shows it.
     pub marked_safe: Option<bool>,
+    /// Whether its state file has the all-zero UUID, so that a bootstrap would begin a new history.
+    #[serde(skip)]
+    pub has_nil_state_uuid: bool,
     /// The evidence that the server has stopped. Absent if it may still be running.
     pub stopped: Option<String>,
     /// Describes inputs of this node that cannot be from the same point in time.

@@ -4,7 +4,7 @@ use galera_rca_rules::tables::RunbookStage;
 use galera_rca_rules::tables::platform::Operation;
 
 use super::{Planner, Situation, is_trusted, must_rejoin};
-use crate::state::{Condition, LastTransfer, Node};
+use crate::state::{Condition, LastTransfer, Node, Origin, Side, UniqueData};
 use crate::{Action, NodeRole, Step};
 
 impl Planner<'_> {
@@ -58,36 +58,59 @@ impl Planner<'_> {
             }
             self.push(stop);
         }
+    }
+
+    /// Removes what would make a start of the selected nodes a bootstrap: a flag of the container, or an option.
+    pub(super) fn remove_bootstrap_settings(&mut self, is_selected: impl Fn(&Node) -> bool) {
+        let steps = self.steps;
         let chosen = self.state.choices.keep.as_ref().or(self.state.bootstrap.as_ref());
         let will_start = |node: &Node| must_rejoin(node) || self.situation == Situation::Stopped;
-        for node in self.select(|node| will_start(node) && steps.shell(&node.name).may_have_bootstrap_flag()) {
+        for node in self.select(|node| will_start(node) && is_selected(node)) {
+            let has_flag = steps.shell(&node.name).may_have_bootstrap_flag();
             match self.situation {
-                Situation::Undecided => self.push(steps.warn_of_bootstrap_flag(&node)),
+                Situation::Undecided if has_flag => self.push(steps.warn_of_bootstrap_flag(&node)),
                 // Until there is a node to bootstrap, nothing is started.
-                Situation::HostsMissing | Situation::EvidenceMissing => {}
+                Situation::Undecided | Situation::HostsMissing | Situation::EvidenceMissing => {}
                 Situation::Stopped if chosen.is_none() || self.has_pods_without_claims() => {}
                 // The flag does no harm until the next start after the bootstrap.
-                Situation::Stopped if chosen == Some(&node.name) && !steps.has_stateful_set() => {}
+                Situation::Stopped if chosen == Some(&node.name) && !steps.has_stateful_set() => {
+                    self.remove_bootstrap_options(&node, RunbookStage::Fix);
+                }
                 _ => self.remove_bootstrap_flag(&node, RunbookStage::Fix),
             }
         }
     }
 
-    /// Removes the flag from the definition of a node's container, unless it has none or that is already planned.
-    pub(super) fn remove_bootstrap_flag(&mut self, node: &Node, stage: RunbookStage) {
-        let steps = self.steps;
-        let step = steps.remove_bootstrap_flag(node, stage);
+    /// Removes the bootstrap settings from the options of a node, unless that is already planned.
+    fn remove_bootstrap_options(&mut self, node: &Node, stage: RunbookStage) {
+        for setting in self.steps.shell(&node.name).bootstrap_settings() {
+            self.push_removal(self.steps.remove_bootstrap_setting(node, setting, stage), node);
+        }
+    }
+
+    /// Appends the removal of a bootstrap setting. Returns false if it is already planned.
+    fn push_removal(&mut self, step: Step, node: &Node) -> bool {
         // The pods of a StatefulSet share their template.
         let is_same = |earlier: &Step| {
-            earlier.text == step.text && (steps.has_stateful_set() || earlier.nodes.contains(&node.name))
+            earlier.text == step.text && (self.steps.has_stateful_set() || earlier.nodes.contains(&node.name))
         };
-        if !steps.shell(&node.name).may_have_bootstrap_flag() || self.planned.iter().any(is_same) {
-            return;
+        let is_new = !self.planned.iter().any(is_same);
+        match step.stage {
+            _ if !is_new => {}
+            RunbookStage::Fix => self.push_fix(step),
+            _ => self.push(step),
         }
-        if stage == RunbookStage::Fix {
-            self.push_fix(step)
-        } else {
-            self.push(step)
+        is_new
+    }
+
+    /// Removes the flag from the definition of a node's container and the settings from its options, unless it has none
+    /// or that is already planned.
+    pub(super) fn remove_bootstrap_flag(&mut self, node: &Node, stage: RunbookStage) {
+        let steps = self.steps;
+        self.remove_bootstrap_options(node, stage);
+        let has_flag = steps.shell(&node.name).may_have_bootstrap_flag();
+        if !has_flag || !self.push_removal(steps.remove_bootstrap_flag(node, stage), node) {
+            return;
         }
         // Each pod keeps the flag until it is deleted.
         for pod in self.nodes.iter_mut().filter(|_| steps.has_stateful_set()) {
@@ -109,7 +132,7 @@ impl Planner<'_> {
 
     /// Makes sure that a server that was down stays so while its files are used. Kubernetes would start it again.
     pub(super) fn ensure_stopped(&mut self, node: &Node, stage: RunbookStage) {
-        if self.has_planned(Action::Stop, node) {
+        if self.has_planned(Action::Stop, node) || self.stops_all_pods() {
             return;
         }
         self.push(match self.steps.has_stateful_set() {
@@ -133,10 +156,23 @@ impl Planner<'_> {
         }
     }
 
+    /// Returns the pods that the operator gave up, if the plan creates them again by scaling. Their data is not kept.
+    pub(super) fn excluded_pods(&self) -> Vec<Node> {
+        let unique = Some(UniqueData::contested(Origin::NotKept, Side::NotKept));
+        let pod = |name: &String| Node {
+            name: name.clone(),
+            condition: Condition::Down,
+            unique: unique.clone(),
+            ..Node::default()
+        };
+        self.state.excluded_pods().filter(|_| self.stops_all_pods()).map(pod).collect()
+    }
+
     /// Starts the pods that are not members, in the order in which their StatefulSet creates them.
     pub(super) fn start_pods(&mut self) {
         let steps = self.steps;
         let mut pods = self.select(must_rejoin);
+        pods.extend(self.excluded_pods());
         pods.sort_by_key(|pod| steps.shell(&pod.name).host.platform.stateful_set().map(|(_, ordinal)| ordinal));
         if !self.stops_all_pods() {
             self.rejoin_in_order(&pods);

@@ -4,16 +4,19 @@ use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::schema::{CaptureType, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin};
 use galera_rca_rules::tables::platform::Operation;
-use galera_rca_text::fill::CommandValues;
+use galera_rca_text::fill::{CommandValues, fill_with};
 
 use super::{Steps, role_of};
-use crate::shell::Shell;
+use crate::shell::{Shell, paths};
 use crate::state::{Condition, Node, Position};
 use crate::{Action, NodeRole, Postcondition, Precondition, Step};
 use galera_rca_text::quote::shell_word;
 
 /// The end of the name of the file that keeps the log of a container that is recreated.
 const OLD_LOG_SUFFIX: &str = "before.log";
+
+/// The end of the name of the file that receives the path of a container's volume.
+const VOLUME_SUFFIX: &str = "volume.txt";
 
 impl Step {
     /// Marks a step whose commands affect `nodes`, but are run once and not for each of them.
@@ -24,12 +27,24 @@ impl Step {
 
 impl Steps<'_> {
     /// Returns the commands for the cluster as a whole, which are those of its first node.
-    fn cluster_shell(self) -> Shell {
+    pub(crate) fn cluster_shell(self) -> Shell {
         self.shell(self.state.nodes.first().map_or("", |node| &node.name))
     }
 
     pub(crate) fn platform(self) -> Platform {
         self.cluster_shell().host.platform
+    }
+
+    /// Says where the commands for containers and pods are run. Returns `None` for hosts.
+    pub(crate) fn describe_workplace(self) -> Option<String> {
+        let place = match self.platform().supervisor {
+            Supervisor::Systemd => return None,
+            Supervisor::Docker => "on the host of the containers",
+            Supervisor::Kubernetes => "where you run kubectl",
+        };
+        Some(format!(
+            "Run all commands {place}, in one shell and one directory. Each step names the node that it concerns."
+        ))
     }
 
     pub(crate) fn has_stateful_set(self) -> bool {
@@ -44,7 +59,8 @@ impl Steps<'_> {
 
     /// Returns the names of all containers or pods as shell words, or `None` if one is unknown.
     fn targets(self) -> Option<String> {
-        let targets = self.state.nodes.iter().map(|node| self.shell(&node.name).host.platform.target);
+        let names = self.state.nodes.iter().map(|node| &node.name).chain(self.state.excluded_pods());
+        let targets = names.map(|name| self.shell(name).host.platform.target);
         Some(targets.collect::<Option<Vec<String>>>()?.join(" "))
     }
 
@@ -71,12 +87,17 @@ impl Steps<'_> {
                 hosts.extend(arbitrators);
                 Some(hosts.join(" "))
             }
-            Supervisor::Docker if platform.is_outside_compose => {
-                Some(format!("--containers{engine} {}", self.targets()?))
+            Supervisor::Docker if self.state.platforms.is_empty() => None,
+            // `--compose` would select the project of the current directory.
+            Supervisor::Docker => {
+                let arbitrators = self.state.arbitrators.iter().filter_map(|node| self.state.platforms.get(&node.name));
+                let others: String = arbitrators.flat_map(|own| &own.target).map(|name| format!(" {name}")).collect();
+                Some(format!("--containers{engine} {}{others}", self.targets()?))
             }
-            Supervisor::Docker => Some(format!("--compose{engine}")).filter(|_| !self.state.platforms.is_empty()),
             Supervisor::Kubernetes => {
-                Some(format!("-n {} {}", platform.namespace.as_ref()?, platform.stateful_set()?.0))
+                let options = platform.namespace.is_some().then(|| platform.kubectl_options())?;
+                let arguments = format!("{} {}", options.trim_start(), platform.stateful_set()?.0);
+                Some(fill_with(&arguments, &CommandValues::new()).text)
             }
         }
     }
@@ -107,7 +128,7 @@ impl Steps<'_> {
 
     /// Scales the StatefulSet up after a bootstrap, which creates `pods`.
     pub(crate) fn start_cluster(self, pods: &[Node], needs_sst: bool) -> Step {
-        let names = self.state.nodes.iter().map(|node| &node.name).chain(&self.state.choices.without);
+        let names = self.state.nodes.iter().map(|node| &node.name).chain(self.state.excluded_pods());
         let ordinal = |name: &String| self.shell(name).host.platform.stateful_set().map(|(_, ordinal)| ordinal);
         let ordinals: Vec<usize> = names.filter_map(ordinal).map(usize::from).collect();
         let mut values = CommandValues::new();
@@ -127,7 +148,7 @@ impl Steps<'_> {
     }
 
     pub(crate) fn await_start(self, pod: &Node) -> Step {
-        let step = self.wait(pod, "Wait for the pod to join. Do not interrupt its state transfer.");
+        let step = self.wait(pod, "Wait for the pod to join. Do not interrupt its state transfer.").joining(2);
         step.performing(&self.shell(&pod.name), Operation::AwaitStart, Risk::None)
     }
 
@@ -180,7 +201,7 @@ impl Steps<'_> {
             }
         };
         let step = Step::new(stage, Action::Fix, text).on_node(NodeRole::Faulty, node);
-        step.performing(&shell, Operation::RemoveBootstrapFlag, Risk::Low)
+        Step { removes_bootstrap_setting: true, ..step.performing(&shell, Operation::RemoveBootstrapFlag, Risk::Low) }
     }
 
     pub(crate) fn warn_of_bootstrap_flag(self, node: &Node) -> Step {
@@ -193,15 +214,17 @@ impl Steps<'_> {
     /// Returns `None` if the container is known to have a volume of its own, or the platform has no such check.
     pub(crate) fn check_own_volume(self, node: &Node) -> Option<Step> {
         let shell = self.shell(&node.name);
-        let postcondition =
-            shell.prints(Operation::CheckOwnVolume, "1").filter(|_| !shell.host.platform.has_own_volume)?;
-        let text = "Check that no running container uses the same volume, because these steps would also change that \
+        if shell.host.platform.has_own_volume || !shell.supports(Operation::CheckOwnVolume) {
+            return None;
+        }
+        let text = "Check that no other container uses the same volume, because these steps would also change that \
                     container's files.";
         let step = Step::new(Confirm, Action::Inspect, text).on_node(role_of(node), node);
-        let step = Step { check: "the command prints 1".to_owned(), postcondition: Some(postcondition), ..step };
+        let file = paths([("file", &shell.file_name(VOLUME_SUFFIX))]);
+        let step = step.printing(&shell, Operation::CheckOwnVolume, "", file, "1");
         let own_volume = Step::new(RunbookStage::Fix, Action::Fix, "Give this container a new volume of its own.");
         let own_volume = own_volume.on_node(role_of(node), node);
-        let recreate = Step { text: "Recreate the container.".to_owned(), ..own_volume.clone() };
+        let recreate = Step { text: "Apply that change.".to_owned(), ..own_volume.clone() };
         let stop = self.stop_starting(node, RunbookStage::Fix, "");
         let steps = vec![stop, own_volume, self.applying_changes(recreate, node), self.collect()];
         Some(step.or_else(
@@ -228,7 +251,10 @@ impl Steps<'_> {
         if shell.host.platform.is_outside_compose {
             return step.with_note(&shell, Operation::ApplyChangesByHand);
         }
-        let apply = shell.commands_to_file(Operation::ApplyChanges, OLD_LOG_SUFFIX);
+        let platform = &shell.host.platform;
+        let is_known = platform.compose_options.is_some() && platform.compose_service.is_some();
+        let operation = if is_known { Operation::ApplyChanges } else { Operation::ApplyChangesByLabels };
+        let apply = shell.commands_to_file(operation, OLD_LOG_SUFFIX);
         let run = match step.action {
             _ if apply.is_empty() => return step,
             Action::Restart => {
@@ -238,7 +264,39 @@ impl Steps<'_> {
             }
             _ => [apply, step.run.clone()].concat(),
         };
-        Step { run, ..step }.with_note(&shell, Operation::ApplyChanges)
+        Step { run, ..step }.with_note(&shell, operation)
+    }
+
+    /// Surrounds the steps that use the volume of a stopped pod with those that start and delete a temporary pod on it.
+    /// That pod is deleted before any server starts, and before the plan ends.
+    pub(crate) fn with_open_volumes(self, steps: Vec<Step>) -> Vec<Step> {
+        let (mut result, mut open): (Vec<Step>, Vec<String>) = Default::default();
+        for mut step in steps {
+            for branch in &mut step.branches {
+                branch.steps = self.with_open_volumes(std::mem::take(&mut branch.steps));
+            }
+            use Action::{Bootstrap, Collect, Decide, Restart, Start};
+            if matches!(step.action, Start | Restart | Bootstrap | Collect | Decide) {
+                self.close_volumes(std::mem::take(&mut open), &mut result);
+            }
+            if let Some(name) = step.nodes.first().filter(|name| step.needs_open_volume && !open.contains(name)) {
+                let start = Step::new(step.stage, Action::OpenVolume, "Start a temporary pod on the volume.");
+                let start = start.on(step.role, std::slice::from_ref(name));
+                result.push(start.performing(&self.shell(name), Operation::OpenVolume, Risk::Low));
+                open.push(name.clone());
+            }
+            result.push(step);
+        }
+        self.close_volumes(open, &mut result);
+        result
+    }
+
+    fn close_volumes(self, names: Vec<String>, steps: &mut Vec<Step>) {
+        let Some(last) = steps.last().filter(|_| !names.is_empty()) else { return };
+        let commands = names.iter().flat_map(|name| self.shell(name).commands(Operation::CloseVolume));
+        let text = if names.len() == 1 { "Delete the temporary pod." } else { "Delete the temporary pods." };
+        let close = Step::new(last.stage, Action::CloseVolume, text).running(commands, Risk::Low);
+        steps.push(Step { nodes: names, ..close });
     }
 
     pub(crate) fn manager_notice(self) -> Option<Step> {

@@ -99,6 +99,7 @@ impl HtmlWriter<'_> {
                 }
                 Block::Table(table) => (self.table(table, MAX_TABLE_ROWS)),
                 Block::Diff(lines) => (command_block(&lines.join("\n"))),
+                Block::Outline(lines) => { h3 { "Outline" } ol { @for line in lines { li { (line) } } } },
                 Block::Steps(list) => (render_steps(list)),
             }
         }

@@ -186,6 +186,8 @@ impl ContainerRedactor<'_> {
         let is_usual = SERVER_CONTAINERS.contains(&pod.container.as_str());
         Pod {
             namespace: self.name(&pod.namespace),
+            context: None,
+            kubeconfig: None,
             container: if is_usual { pod.container.clone() } else { self.name(&pod.container) },
             container_index: pod.container_index,
             stateful_set: pod.stateful_set.as_ref().map(|set| self.stateful_set(set)),

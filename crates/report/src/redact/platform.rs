@@ -28,6 +28,13 @@ impl Redactor {
             }
             Runtime::Kubernetes(pod) => {
                 names.extend([pod.namespace.as_str(), pod.container.as_str()]);
+                // A context can have any form, such as an ARN with the number of an account.
+                for value in pod.context.iter().chain(&pod.kubeconfig).filter(|value| !is_generic_name(value)) {
+                    match value.contains([':', '/', '@']) {
+                        true => self.add_text(SecretTextKind::Value, value.as_bytes()),
+                        false => names.push(value),
+                    }
+                }
                 names.extend(container.name.rsplit_once('-').map(|(set, _)| set));
                 names.extend(pod.operator.as_ref().map(|operator| operator.resource.as_str()));
                 words.extend(pod.stateful_set.iter().flat_map(|set| &set.template_args));

@@ -99,6 +99,8 @@ pub(crate) enum Block<'a> {
     Table(Table<'a>),
     /// The lines of a unified diff.
     Diff(&'a [String]),
+    /// One line for each of the steps that follow.
+    Outline(Vec<String>),
     Steps(StepList<'a>),
 }
 
@@ -162,6 +164,7 @@ impl Block<'_> {
         match self {
             Self::Field(_, items) => !items.is_empty(),
             Self::Table(table) => !table.rows.is_empty(),
+            Self::Outline(lines) => !lines.is_empty(),
             _ => true,
         }
     }

@@ -39,6 +39,10 @@ pub struct Platform {
     pub target: Option<String>,
     /// The namespace of the pod.
     pub namespace: Option<String>,
+    /// The context of `kubectl` in which the pod was collected, or a placeholder for it.
+    pub context: Option<String>,
+    /// The kubeconfig file that was named for the collection, or a placeholder for it.
+    pub kubeconfig: Option<String>,
     /// The server's container in a pod that may have several.
     pub container: Option<String>,
     /// The pod's volume claims. `None` if unknown.
@@ -49,6 +53,8 @@ pub struct Platform {
     pub updates_on_delete: bool,
     pub is_podman: bool,
     pub compose_service: Option<String>,
+    /// The options of `compose` that select the container's project and files.
+    pub compose_options: Option<String>,
     /// Whether the container is known to have been created without Compose.
     pub is_outside_compose: bool,
     /// Whether the container is known to be the only one that uses its data volume.
@@ -182,6 +188,22 @@ impl Platform {
         let pod = self.target.as_deref().filter(|_| self.supervisor == Supervisor::Kubernetes)?;
         let (name, ordinal) = pod.rsplit_once('-')?;
         Some((name, ordinal.parse().ok()?))
+    }
+
+    /// Returns the options of `kubectl` and of `collect` that select the cluster and the namespace, each after a space.
+    pub fn kubectl_options(&self) -> String {
+        let options = [("-n", &self.namespace), ("--context", &self.context), ("--kubeconfig", &self.kubeconfig)];
+        options.into_iter().map(|(flag, value)| option(flag, value.as_ref())).collect()
+    }
+
+    /// Returns whether `path` is the option file that [`Operation::Bootstrap`] copies into a container.
+    pub fn is_bootstrap_file(&self, path: &str) -> bool {
+        path == self.insert_names("{option_directory}/{bootstrap_file}")
+    }
+
+    /// Returns whether an operation works only between [`Operation::OpenVolume`] and [`Operation::CloseVolume`].
+    pub fn needs_open_volume(&self, operation: Operation) -> bool {
+        self.operation(operation).is_some_and(|spec| spec.needs_open_volume)
     }
 
     /// Returns the sentence that says which platform the commands assume, unless it is known.
@@ -341,9 +363,7 @@ impl Platform {
         for (name, word) in programs.arbitrator.iter().filter(|_| self.is_arbitrator).chain(server) {
             insert(name, word);
         }
-        let option = |flag, value: &Option<String>| value.iter().map(|name| format!(" {flag} {name}")).collect();
-        let (in_namespace, in_container): (String, String) =
-            (option("-n", &self.namespace), option("-c", &self.container));
+        let (in_namespace, in_container) = (self.kubectl_options(), option("-c", self.container.as_ref()));
         let name = self.target.as_ref().unwrap_or(&table.target);
         insert("target", &format!("{name}{in_namespace}"));
         insert("name", name);
@@ -352,6 +372,7 @@ impl Platform {
         insert("engine", if self.is_podman { "podman" } else { "docker" });
         // A wrong guess makes the command fail without changing anything.
         insert("server_container", self.container.as_deref().unwrap_or(if self.is_mysql { "pxc" } else { "mariadb" }));
+        insert("compose_options", self.compose_options.as_deref().unwrap_or_default());
         insert("claim_volumes", &self.claim_volumes(name));
         if let Some((set, ordinal)) = self.stateful_set() {
             insert("stateful_set", set);
@@ -375,6 +396,10 @@ impl Platform {
         }
         volumes.join(",")
     }
+}
+
+fn option(flag: &str, value: Option<&String>) -> String {
+    value.map(|value| format!(" {flag} {value}")).unwrap_or_default()
 }
 
 fn program(command: &str) -> &str {

@@ -53,7 +53,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     manual("docker logs", "-n: --tail= --since= --until= -t", "NAME", QUERIES_OTHER_SYSTEM),
     manual("docker ps", "-a -f: --filter= --no-trunc", "", QUERIES_OTHER_SYSTEM),
     automatic("dpkg", "-l -L -s -S -V", "NAME..."),
-    automatic("du", "-a -b -c -h -k -m -s -x -d: --apparent-size --max-depth=", "FILE..."),
+    automatic("du", "-a -b -c -h -k -m -s -x -d: --apparent-size --exclude= --max-depth=", "FILE..."),
     automatic("findmnt", "-D -l -n -o: -O: -t: -T:", "FILE..."),
     automatic("firewall-cmd", "--list-all --list-ports --list-services --state --zone=", ""),
     automatic("free", "-b -g -h -k -m -t -w", ""),

@@ -24,5 +24,5 @@ pub use read::{
 };
 pub use release::{Release, UpgradeObstacle};
 pub use setting::{EqualSetting, SettingClass, SettingEffect, SettingTable};
-pub use step::{Procedure, RunbookStage, RunbookStep};
+pub use step::{Placeholder, Procedure, RunbookStage, RunbookStep};
 pub use variable::{RemovedVariable, VariableNotes};

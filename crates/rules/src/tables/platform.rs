@@ -53,6 +53,8 @@ pub enum Operation {
     Unmask,
     /// Makes the next start of a stopped container use its changed definition. The old log is saved in `{file}`.
     ApplyChanges,
+    /// The same for a container whose Compose project and files must be read from its labels.
+    ApplyChangesByLabels,
     /// The same for a container that Compose does not manage.
     ApplyChangesByHand,
     /// Stops the servers of all pods, whose names are `{command}`.
@@ -67,6 +69,8 @@ pub enum Operation {
     EndBootstrap,
     /// Removes `--wsrep-new-cluster` from the definition of a container.
     RemoveBootstrapFlag,
+    /// Prints the values of `wsrep_new_cluster` and `wsrep_cluster_address` that the next start would have.
+    PrintBootstrapSettings,
     /// Lets changes to the template restart pods again, after a bootstrap or [`Self::RemoveBootstrapFlag`].
     AllowRollouts,
     /// Keeps a manager from starting and stopping servers.
@@ -77,6 +81,10 @@ pub enum Operation {
     ShowPositions,
     /// The manager's own way to bootstrap a pod.
     RecoverCluster,
+    /// Makes the volume of a stopped server accessible to the operations that need that.
+    OpenVolume,
+    /// Undoes [`Self::OpenVolume`].
+    CloseVolume,
     /// Prints the number of containers that use the volume of `{datadir}`.
     CheckOwnVolume,
     /// Removes the file that an interrupted SST script leaves in `{datadir}`.
@@ -87,26 +95,48 @@ pub enum Operation {
     PrintRecoveredPosition,
     /// Sets `safe_to_bootstrap: 1` in `{state_file}`.
     MarkSafe,
-    /// Renames `{state_file}`, so that the next start receives an SST.
+    /// Writes `{uuid}` into `{state_file}`.
+    SetStateUuid,
+    /// Deletes `{state_file}`, so that the next start receives an SST.
     RemoveStateFile,
     /// Recovers the position of the stopped server, so that the next collection of evidence has it.
     RecoverPosition,
     /// Recovers the position of the stopped server into `{file}`.
     RecoverPositionToFile,
-    /// Prints `enough` if there is space for a second copy of `{datadir}`.
+    /// Prints `enough` if `{target_directory}` has room for the directories `{command}` of a stopped server.
     CheckSpace,
-    /// Empties `{datadir}` into a new directory, or into a new archive whose name begins with `{archive}`.
-    MoveDataAside,
-    /// Prints `saved` if the newest such backup contains a database.
-    CheckSavedData,
-    /// Copies `{datadir}` into such a backup.
-    CopyData,
-    /// Dumps the latest copy of `{datadir}` into `{file}`, with the options `{command}`.
+    /// The same while the server is running.
+    CheckSpaceWhileRunning,
+    /// Creates the directory `{save}`, which only its owner can read. Fails if it exists.
+    CreateSave,
+    /// Copies all of `{directory}` to the new `{copy}`.
+    CopyDirectory,
+    /// Prints `saved` if `{copy}` is identical to `{directory}`.
+    VerifyDirectory,
+    /// Deletes the contents of `{directory}`, except for the files that an SST does not replace.
+    EmptyDirectory,
+    /// Moves those contents to the new `{copy}`, which is on the same file system.
+    MoveDirectory,
+    /// Prints `saved` if `{copy}` exists and `{directory}` no longer has a database.
+    VerifyMove,
+    /// Copies the tablespaces that the `.isl` files in `{copy}` point to into `{save}`.
+    CopyRemoteTablespaces,
+    /// Copies the files in `{directory}` whose names match `{pattern}` into `{copy}`.
+    CopyFiles,
+    /// Prints `saved` if `{copy}` has identical copies of those files.
+    VerifyFiles,
+    /// Deletes those files.
+    DeleteFiles,
+    /// Starts a server on `{copy}` that opens no file outside it.
+    StartOnCopy,
+    /// Dumps that server into the new `{file}` with the options `{command}`, and stops it.
     DumpCopy,
-    /// Dumps the running server into a new file, with the options `{command}`.
+    /// Dumps the running server into the new `{file}`, with the options `{command}`.
     Dump,
-    /// Dumps the running server into `{file}`, with the options `{command}`.
-    DumpToFile,
+    /// Prints the binary logs in `{directory}` whose names match `{pattern}`, with the options `{command}`.
+    ReadBinaryLogs,
+    /// Prints where the data directory is, for a person.
+    FindDatadir,
 }
 
 /// How operations are carried out on one platform.
@@ -156,12 +186,16 @@ pub struct ManagerTable {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OperationSpec {
-    /// The command templates, in order. Empty if a person must follow `note`.
+    /// The command templates, in order and for one shell. Empty if a person must follow `note`. Of an operation that
+    /// prints a result, the last command prints it and uses no variable of the others.
     #[serde(default)]
     pub run: Vec<String>,
     /// Sentences that a step adds to its own text on this platform.
     #[serde(default)]
     pub note: String,
+    /// Whether the commands work only after [`Operation::OpenVolume`].
+    #[serde(default)]
+    pub needs_open_volume: bool,
 }
 
 /// The program and service names of each kind of server, by the placeholder that stands for them.

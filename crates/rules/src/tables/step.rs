@@ -46,6 +46,20 @@ pub struct Procedure {
     pub when: String,
     /// The rules and configuration checks whose diagnoses the procedure fixes.
     pub rules: Vec<String>,
+    /// The placeholders in the commands.
+    #[serde(default, rename = "placeholder", skip_serializing_if = "Vec::is_empty")]
+    pub placeholders: Vec<Placeholder>,
     #[serde(rename = "step")]
     pub steps: Vec<RunbookStep>,
+}
+
+/// A value that a person must insert into commands, where it is written as `<name>`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Placeholder {
+    pub name: String,
+    /// What the value is, as a noun phrase.
+    pub meaning: String,
+    /// The read-only command that shows the value.
+    pub run: String,
 }

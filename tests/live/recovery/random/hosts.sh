@@ -19,7 +19,7 @@ datadir() { echo "$lab/$1/data"; }
 # Prints what a server has logged in this episode.
 server_log() { on "$1" "journalctl -u mariadb --since=@$(cat $lab/began)"; }
 # Prints the paths of the dumps and copies that plans have made.
-saved_data() { compgen -G "$lab/db*/root/var/lib/mysql.saved-*"; compgen -G "$lab/db*/root/root/*.sql"; compgen -G "$lab/db*/root/home/admin/*.sql"; true; }
+saved_data() { compgen -G "$lab/db*/root/var/lib/mysql.saved-*/data"; compgen -G "$lab/db*/root/var/lib/*.sql"; compgen -G "$lab/db*/root/var/lib/mysql.copy-*/*.sql"; true; }
 # read_copy SCRIPT runs a script where the server is installed and the scratch directory is /copy.
 scratch_directory() { echo $lab/desk/root/copy; }
 read_copy() { on desk "$1"; }
@@ -32,6 +32,22 @@ halt() {
     on "$1" 'timeout 30 systemctl stop mariadb || { systemctl kill --signal=KILL mariadb; timeout 60 systemctl stop mariadb; }'
 }
 bootstrap() { on "$1" 'systemctl reset-failed mariadb 2>/dev/null; timeout 60 galera_new_cluster' || true; }
+# restore_backup NODE SOURCE: replaces the data of a stopped node with a new backup of another node, which stays in
+# /backup. A restored directory has no grastate.dat.
+restore_backup() {
+    on "$2" 'rm -rf /backup; mariadb-backup --backup --galera-info --user=root --target-dir=/backup 2>/dev/null'
+    on "$2" 'tar -C / -c backup; rm -rf /backup' | { rm -rf "$lab/$1/root/backup"; tar -C "$lab/$1/root" -x; }
+    find "$(datadir "$1")" -mindepth 1 -delete
+    on "$1" 'for step in prepare copy-back; do mariadb-backup --$step --target-dir=/backup 2>/dev/null || exit; done
+        chown -R mysql: /var/lib/mysql'
+}
+# Writes the position of that backup into grastate.dat, as the procedure restore-node does.
+write_restored_position() {
+    local uuid seqno
+    IFS=': ' read -r uuid seqno _ < <(cat "$lab/$1"/root/backup/*_galera_info; echo)
+    printf '# GALERA saved state\nversion: 2.1\nuuid:    %s\nseqno:   %s\nsafe_to_bootstrap: 0\n' "$uuid" "$seqno" >"$(datadir "$1")/grastate.dat"
+    chown --reference="$(datadir "$1")" "$(datadir "$1")/grastate.dat"
+}
 # set_option NODE NAME [LINE]: adds a line to the server's options under a name, or removes the line with that name.
 set_option() {
     local file=$lab/$1/root/etc/mysql/mariadb.conf.d/90-$2.cnf

@@ -1,0 +1,131 @@
+//! Decides how the sides of a choice are compared, and saves the data that an SST will replace.
+
+use galera_rca_rules::tables::RunbookStage;
+
+use super::{Planner, Situation, append};
+use crate::state::{Condition, Node};
+use crate::{Action, Step};
+
+/// How a person finds out what each side of a choice has, from the cheapest way to the most expensive one that fits.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Comparison {
+    BinaryLogs,
+    Dumps,
+    /// `galera-rca compare --rows`, which needs running servers and a login on each.
+    Rows,
+}
+
+impl Planner<'_> {
+    fn comparison(&self, sides: &[Node]) -> Comparison {
+        let steps = self.steps;
+        // The binary log of a node that lost a vote does not show how its rows came to differ.
+        let differs_by_writes = |node: &Node| steps.has_binary_logs(node) && !node.has_unlogged_difference();
+        if !self.state.is_comparison && sides.iter().all(differs_by_writes) {
+            Comparison::BinaryLogs
+        } else if sides.iter().any(|node| steps.save_target(node).rules_out_dump()) {
+            Comparison::Rows
+        } else {
+            Comparison::Dumps
+        }
+    }
+
+    /// Dumps each side of a choice, or else the running nodes whose data the plan replaces.
+    pub(super) fn dump_nodes(&mut self) {
+        let steps = self.steps;
+        if self.situation != Situation::Undecided {
+            let running = self.select(|node| node.unique.is_some() && node.condition.accepts_connections());
+            for (index, node) in running.iter().enumerate() {
+                if !running[..index].iter().any(|earlier| earlier.runs_with(node)) {
+                    self.push_sequence(steps.dump_before_rebuild(node));
+                }
+            }
+            return;
+        }
+        let sides = self.sides_to_compare();
+        let has_dumps = self.comparison(&sides) == Comparison::Dumps;
+        for node in sides {
+            if node.condition != Condition::Down && !node.condition.accepts_connections() {
+                self.push(steps.stop(&node, RunbookStage::Isolate, ", so that nothing changes its data"));
+            }
+            if node.condition == Condition::Down && node.unique.is_some() && steps.has_stateful_set() {
+                self.ensure_stopped(&node, RunbookStage::Isolate);
+            }
+            if has_dumps && steps.can_dump(&node) {
+                if node.condition == Condition::Down {
+                    self.ensure_stopped(&node, RunbookStage::Isolate);
+                }
+                self.push_sequence(steps.dump_for_comparison(&node));
+            }
+        }
+    }
+
+    /// Returns the steps that show how the sides differ.
+    pub(super) fn compare_sides(&self) -> Vec<Step> {
+        let (steps, mut sides) = (self.steps, self.sides_to_compare());
+        match self.comparison(&sides) {
+            // A comparison has already shown the differences.
+            _ if self.state.is_comparison => Vec::new(),
+            Comparison::BinaryLogs => {
+                let mut compare = Vec::new();
+                sides
+                    .iter()
+                    .filter_map(|node| steps.compare_binary_logs(node))
+                    .for_each(|step| append(&mut compare, step));
+                compare
+            }
+            Comparison::Dumps => {
+                sides.retain(|node| self.has_planned(Action::Dump, node));
+                Vec::from_iter(steps.compare_dumps(&sides))
+            }
+            Comparison::Rows => Vec::from_iter(steps.compare_rows(&sides)),
+        }
+    }
+
+    /// Returns the sides that can be read without stopping a node whose data is not in doubt.
+    fn sides_to_compare(&self) -> Vec<Node> {
+        let mut sides = self.sides();
+        sides.retain(|node| {
+            node.unique.is_some() || node.condition == Condition::Down || node.condition.accepts_connections()
+        });
+        sides
+    }
+
+    /// Appends steps that must stay together, because one may skip the others.
+    fn push_sequence(&mut self, steps: Vec<Step>) {
+        self.planned.extend(steps);
+    }
+
+    /// Saves and deletes the data of stopped nodes, and then makes the fixes that had to wait for that. Returns false if
+    /// the plan ends, because some data is known not to fit.
+    pub(super) fn clear_data(&mut self, nodes: &[Node]) -> bool {
+        let steps = self.steps;
+        let lacks_room = |node: &&Node| {
+            !node.is_expendable() && !node.has_only_partial_sst() && steps.save_target(node).is_too_small()
+        };
+        if let Some(node) = nodes.iter().find(lacks_room) {
+            self.obstacles.push(format!("A place with enough room for the data of {}.", node.name));
+            self.push(steps.choose_save_target(node));
+            return false;
+        }
+        for node in nodes {
+            self.ensure_stopped(node, RunbookStage::Rejoin);
+        }
+        let mut sequences: Vec<Vec<Step>> = Vec::new();
+        for node in nodes {
+            let sequence = steps.clear_data(node, true);
+            // The same commands on several hosts are listed once, unless one host may skip some of them.
+            let can_skip = sequence.iter().flat_map(|step| &step.branches).any(|branch| branch.skips > 0);
+            let mut combined = sequences.last().filter(|last| !can_skip && last.len() == sequence.len()).cloned();
+            combined.take_if(|last| !last.iter_mut().zip(&sequence).all(|(step, other)| step.absorb(other)));
+            if combined.is_some() {
+                sequences.pop();
+            }
+            sequences.push(combined.unwrap_or(sequence));
+        }
+        self.push_sequence(sequences.concat());
+        for fix in std::mem::take(&mut self.fixes_after_saving) {
+            self.push(fix);
+        }
+        true
+    }
+}

@@ -1,0 +1,353 @@
+//! Tests that the steps of a plan do what they say at any size of data, and that a person can read them. The commands
+//! that save data are run on files in a temporary directory. `live::recovery` runs them on real servers.
+
+use std::fs::{self, File};
+use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
+
+use galera_rca_model::cluster::runs::ServerRuns;
+use galera_rca_model::cluster::sizes::TransferSizes;
+use galera_rca_plan::fault::Fault;
+use galera_rca_plan::host::{BootstrapSetting, BootstrapSettingKind, Host};
+use galera_rca_plan::state::{Condition, Node, Origin, Side, UniqueData};
+use galera_rca_plan::{Action, ClusterState, Plan, Precondition, Repairs, Step, plan, safety};
+use galera_rca_rules::tables::procedures;
+use regex::Regex;
+
+use super::plan_safety::{nodes_of, outline, parse, runbook};
+use crate::support::incidents::incident;
+use crate::support::tmux::collapse_whitespace;
+use crate::support::{Sandbox, repo_root};
+
+/// About two lines of a terminal.
+const MAX_COMMAND_CHARS: usize = 260;
+
+const GALERA_OPTIONS: &str = "etc/mysql/mariadb.conf.d/60-galera.cnf";
+
+/// The unpacked evidence of an incident, which a test can change.
+struct Case(Sandbox);
+
+impl Case {
+    fn of(name: &str) -> Self {
+        let sandbox = Sandbox::new();
+        let file = File::open(repo_root().join(incident(name))).expect("an archive");
+        tar::Archive::new(liblzma::read::XzDecoder::new(file)).unpack(sandbox.path("case")).expect("its files");
+        Self(sandbox)
+    }
+
+    fn edit(self, file: &str, change: impl Fn(&str) -> String) -> Self {
+        let path = self.0.path("case").join(file);
+        fs::write(&path, change(&fs::read_to_string(&path).expect("a file"))).expect("written");
+        self
+    }
+
+    fn append(self, file: &str, lines: &str) -> Self {
+        self.edit(file, |text| format!("{text}\n{lines}\n"))
+    }
+
+    fn steps(&self, options: &[&str]) -> Vec<Step> {
+        parse(&self.0.run(&[&["runbook", "--json", "case"], options].concat()).stdout)
+    }
+
+    fn text(&self, options: &[&str]) -> String {
+        collapse_whitespace(&self.0.run(&[&["runbook", "case"], options].concat()).text())
+    }
+
+    /// Runs commands in the sandbox, and returns whether all succeeded and what they printed.
+    fn shell(&self, commands: &[String]) -> (bool, String) {
+        let script = format!("sudo() {{ \"$@\"; }}\n{}", commands.join("\n"));
+        let output = Command::new("sh").args(["-ec", &script]).current_dir(self.0.path("")).output().expect("sh");
+        (output.status.success(), String::from_utf8_lossy(&output.stdout).into_owned())
+    }
+
+    /// Runs a step, and returns whether its commands succeeded and its postcondition holds.
+    fn follow(&self, step: &Step) -> bool {
+        let has_run = self.shell(&step.run).0;
+        let Some(check) = step.postcondition.as_ref().filter(|_| has_run) else { return has_run };
+        let output = self.shell(std::slice::from_ref(&check.run)).1;
+        check.expected_words.iter().all(|word| output.contains(word))
+    }
+}
+
+/// Returns what `collect` records for `kib` of data at a time in seconds.
+fn measurement(seconds: u32, kib: u64) -> String {
+    format!("$ date +%s.%N\n{seconds}.0\n\n$ du -s -k /var/lib/mysql/\n{kib}\t/var/lib/mysql/\n")
+}
+
+fn step_of(steps: &[Step], action: Action) -> &Step {
+    steps.iter().find(|step| step.action == action).unwrap_or_else(|| panic!("no {action:?} in {:#?}", outline(steps)))
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs the GNU tools of a database host")]
+fn a_save_has_every_file_and_is_private_verified_and_never_replaced() {
+    let case = Case::of("stale-node-was-bootstrapped");
+    // Commands reject a path with a hidden directory, such as that of the sandbox.
+    let directory = tempfile::Builder::new().prefix("disk").tempdir().expect("a directory");
+    let disk = directory.path().display().to_string();
+    let write = |file: &str, text: &str| {
+        let path = directory.path().join(file);
+        fs::create_dir_all(path.parent().expect("a parent")).and_then(|()| fs::write(path, text)).expect("written");
+    };
+    let options = format!(
+        "datadir = {disk}/data\ninnodb_data_home_dir = {disk}/innodb\ninnodb_log_group_home_dir = {disk}/innodb\n\
+         log_bin = {disk}/logs/bin"
+    );
+    let case = case.append(&format!("db2.node/{GALERA_OPTIONS}"), &options);
+    let files = ["data/mysql/db.MAD", "data/key.pem", "innodb/ibdata1", "innodb/ib_logfile0", "logs/bin.000001"];
+    for file in files.into_iter().chain(["logs/error.log", "remote/far.ibd"]) {
+        write(file, file);
+    }
+    write("data/shop/far.isl", &format!("{disk}/remote/far.ibd"));
+    let mut steps = case.steps(&["--keep", "db1"]);
+    steps.retain(|step| step.nodes == ["db2"]);
+    let space = steps.iter().position(|step| step.text.contains("has room")).expect("a space check");
+    let delete = steps.iter().position(|step| step.action == Action::MoveDataAside).expect("a deletion");
+    assert!(steps[space..delete].iter().all(|step| case.follow(step)), "{steps:#?}");
+
+    let copy = step_of(&steps, Action::CopyData);
+    assert!(!case.follow(copy), "a repeated step fails");
+    write("innodb/ibdata1", "written after the copy");
+    assert!(!steps[space + 2..delete].iter().all(|step| case.follow(step)), "a changed original is noticed");
+    assert!(case.follow(&steps[delete]));
+
+    let save = fs::read_dir(&disk).expect("a directory").flatten().map(|entry| entry.path());
+    let save = save.into_iter().find(|path| path.to_string_lossy().contains("data.saved-")).expect("a save");
+    assert_eq!(fs::metadata(&save).expect("a directory").permissions().mode() & 0o777, 0o700);
+    let remote = format!("{}/remote/far.ibd", disk.trim_start_matches('/'));
+    for file in ["data/mysql/db.MAD", "innodb/ibdata1", "redo/ib_logfile0", "binlog/bin.000001", &remote] {
+        assert!(save.join(file).exists(), "{file}");
+    }
+    let is_left = |file: &&str| directory.path().join(file).exists();
+    assert_eq!(
+        Vec::from_iter(files.into_iter().chain(["logs/error.log"]).filter(is_left)),
+        ["data/key.pem", "logs/bin.000001", "logs/error.log"]
+    );
+}
+
+/// The server logs the directory of its buffer pool dump, which is that of the system tablespace.
+#[test]
+fn the_directory_of_the_system_tablespace_is_not_taken_for_the_data_directory() {
+    let case = Case::of("stale-node-was-bootstrapped")
+        .append(&format!("db2.node/{GALERA_OPTIONS}"), "innodb_data_home_dir = /srv/innodb")
+        .edit("db2.node/journal.log", |log| {
+            log.replace("/var/lib/mysql/ib_buffer_pool", "/srv/innodb/ib_buffer_pool").replace("--datadir", "--other")
+        });
+    let steps = case.steps(&["--keep", "db1"]);
+    let copy = step_of(&steps, Action::CopyData).run.join("\n");
+    assert!(copy.contains("--no-clobber /var/lib/mysql ") && copy.contains("find /srv/innodb/ "), "{copy}");
+}
+
+#[test]
+fn the_server_on_a_copy_reads_no_option_file() {
+    let steps = runbook("stale-node-was-bootstrapped", &[]);
+    let mut servers = steps.iter().flat_map(|step| &step.run).filter(|command| command.contains("--datadir"));
+    assert!(servers.next().is_some_and(|command| command.starts_with("sudo mariadbd --no-defaults ")), "{steps:#?}");
+}
+
+#[test]
+fn data_on_the_file_system_of_its_parent_is_renamed() {
+    let steps = runbook("stale-node-was-bootstrapped", &["--keep", "db1"]);
+    assert!(nodes_of(&steps, Action::CopyData).is_empty(), "{:#?}", outline(&steps));
+    assert!(step_of(&steps, Action::MoveDataAside).run.concat().contains("-exec mv "), "{steps:#?}");
+}
+
+#[test]
+fn a_plan_asks_for_another_target_if_the_data_does_not_fit() {
+    let free = "$ stat -f /var/lib\n102400 blocks of 4096 bytes are available";
+    let case = Case::of("cluster-restored-without-one-node").append("db3.node/disk.txt", free);
+    assert_eq!(outline(&case.steps(&["--keep", "db1"])), ["Decide db3"]);
+    let text = case.text(&["--keep", "db1"]);
+    assert!(text.contains("about 1 GiB, and 400 MiB were free") && text.contains("--save-to"), "{text}");
+
+    let steps = case.steps(&["--keep", "db1", "--save-to", "/srv/spare"]);
+    assert_eq!(outline(&steps)[..3], ["CopyData db3", "MoveDataAside db3", "Start db3"]);
+    assert!(step_of(&steps, Action::CopyData).run[0].contains(" /srv/spare/db3-saved-"), "{steps:#?}");
+    // An SST would delete this save.
+    assert_eq!(outline(&case.steps(&["--keep", "db1", "--save-to", "/var/lib/mysql/old"])), ["Decide db3"]);
+    assert_eq!(case.0.run(&["runbook", "--save-to", "spare", "case"]).code, 2);
+}
+
+#[test]
+fn binary_logs_are_compared_instead_of_dumps() {
+    let steps = runbook("cluster-restored-without-one-node", &[]);
+    assert_eq!(outline(&steps), ["Decide"]);
+    assert!(step_of(&steps, Action::Compare).run[0].contains("mariadb-binlog"), "{steps:#?}");
+}
+
+#[test]
+fn a_terabyte_is_not_dumped() {
+    let case = Case::of("stale-node-was-bootstrapped").append("db1.node/disk.txt", &measurement(0, 1 << 30));
+    assert_eq!(outline(&case.steps(&[])), ["StopWrites db1", "Decide"]);
+}
+
+#[test]
+fn a_small_volume_is_enlarged_and_emptied() {
+    let name = "volume-smaller-than-the-data";
+    let steps = runbook(name, &[]);
+    assert_eq!(outline(&steps), ["Fix db2", "MoveDataAside db2", "Start db2", "Verify db1, db2, db3"]);
+    let fix = &step_of(&steps, Action::Fix).text;
+    assert!(fix.contains("700 MiB") && fix.contains("1.2 GiB"), "{fix}");
+}
+
+#[test]
+fn a_running_transfer_has_an_estimate_after_two_measurements() {
+    let samples = format!("{}\n{}", measurement(100, 100 << 10), measurement(104, 200 << 10));
+    let case = Case::of("second-transfer-is-running").append("db3.node/disk.txt", &samples);
+    let text = case.append("db2.node/disk.txt", &measurement(100, 1200 << 10)).text(&[]);
+    assert!(text.contains("200 MiB of about 1.2 GiB. At the measured 25 MiB/s, the rest needs about 40 s."), "{text}");
+}
+
+#[test]
+fn a_transfer_that_makes_progress_is_stopped_only_if_it_cannot_fit() {
+    let is_stopped = |rate, insufficient_capacity| {
+        let transfer = Some(TransferSizes { received: Some(1), total: Some(9), rate, insufficient_capacity });
+        let runs = ServerRuns { failed_starts: 5, ..ServerRuns::default() };
+        let joiner = Node { transfer, runs, ..node("db2", Condition::Joining) };
+        let state = ClusterState { nodes: vec![node("db1", Condition::Member), joiner], ..ClusterState::default() };
+        let fault = Fault { is_failure: true, nodes: vec!["db2".to_owned()], ..Fault::default() };
+        let steps = plan(&state, &Repairs::new(&state, vec![fault])).expect("a plan").steps;
+        !nodes_of(&steps, Action::Stop).is_empty()
+    };
+    assert_eq!(
+        [is_stopped(None, None), is_stopped(Some(1.0), None), is_stopped(Some(1.0), Some(5))],
+        [true, false, true]
+    );
+}
+
+#[test]
+fn a_cluster_without_usable_data_is_restored_from_a_backup() {
+    let case = Case::of("no-usable-data-directory");
+    assert_eq!(step_of(&case.steps(&[]), Action::Decide).paste, "galera-rca runbook restore-cluster");
+    assert!(!case.0.run(&["--brief", "case"]).text().contains("Bootstrap db1"));
+    let answer = case.0.run(&["bootstrap", "case"]);
+    assert!(answer.code == 1 && answer.text().contains("restore-cluster"), "{}", answer.text());
+}
+
+#[test]
+fn a_node_with_a_valid_state_file_is_bootstrapped_among_equals() {
+    let name = "one-of-equal-nodes-has-a-zero-uuid";
+    assert_eq!(nodes_of(&runbook(name, &[]), Action::Bootstrap), ["db3"]);
+    let alone = runbook(name, &["--without=db3", "--without=db4", "--without=db5"]);
+    let restores_uuid = |step: &Step| step.run.concat().contains("uuid:    f200513d-0297-11f2-a075-3675c7f2a786/");
+    assert!(nodes_of(&alone, Action::Bootstrap) == ["db2"] && alone.iter().any(restores_uuid), "{alone:#?}");
+}
+
+#[test]
+fn a_repair_that_the_bootstrap_does_not_need_comes_after_it() {
+    let steps = parse(&Sandbox::new().run_at_root(&["runbook", "--json", "samples/opt-unknown-key"]).stdout);
+    assert_eq!(outline(&steps)[..3], ["MarkSafe node1", "Bootstrap node1", "Fix node3"]);
+}
+
+#[test]
+fn a_bootstrap_setting_in_an_option_file_is_removed_before_the_start() {
+    for setting in ["wsrep_new_cluster", "wsrep_cluster_address = gcomm://"] {
+        let case = Case::of("stale-node-was-bootstrapped").append(&format!("db2.node/{GALERA_OPTIONS}"), setting);
+        let steps = case.steps(&["--keep", "db1"]);
+        let is_removal = |step: &Step| step.text.contains(GALERA_OPTIONS) && step.postcondition.is_some();
+        let start =
+            steps.iter().position(|step| step.action == Action::Start && step.nodes == ["db2"]).expect("a start");
+        assert!(steps[..start].iter().any(is_removal), "{setting}: {steps:#?}");
+        let check = steps[start].postcondition.as_ref().expect("a check");
+        assert!(check.forbidden_words.contains(&"1".to_owned()), "a cluster of one passes: {check:?}");
+    }
+}
+
+fn node(name: &str, condition: Condition) -> Node {
+    Node { name: name.to_owned(), condition, ..Node::default() }
+}
+
+#[test]
+fn the_safety_check_requires_a_verified_copy_and_no_bootstrap_setting() {
+    let unique = UniqueData { origin: Origin::Fault, is_contested: false, side: Side::Group(0), table: None };
+    let bootstrap_settings = vec![BootstrapSetting { kind: BootstrapSettingKind::NewCluster, file: None }];
+    let host = Some(Host { bootstrap_settings, ..Host::default() });
+    let nodes =
+        vec![node("db1", Condition::Member), Node { unique: Some(unique), host, ..node("db2", Condition::Down) }];
+    let state = ClusterState { nodes, ..ClusterState::default() };
+    let steps = plan(&state, &Repairs::none(&state)).expect("a plan").steps;
+    assert_eq!(step_of(&steps, Action::MoveDataAside).precondition, Precondition::DataExpendable);
+    for action in [Action::Fix, Action::CopyData, Action::VerifyCopy] {
+        let others = Vec::from_iter(steps.iter().filter(|step| step.action != action).cloned());
+        assert!(safety::check(&state, &others).is_err(), "without {action:?}");
+    }
+    let mut skippable = steps.clone();
+    let copy = steps.iter().position(|step| step.action == Action::CopyData).expect("a copy");
+    skippable[copy - 1].branches[0].skips = 2;
+    assert!(safety::check(&state, &steps).is_ok() && safety::check(&state, &skippable).is_err());
+}
+
+#[test]
+fn an_excluded_pod_is_emptied_before_scaling_creates_it() {
+    let files = [0, 1, 2]
+        .map(|pod| format!("--node=mariadb-{pod}=tests/incidents/containers/only-pod-0-exists/recovered-{pod}.txt"));
+    let options = [&["--size=3", "--without=mariadb-1"], &files.each_ref().map(String::as_str)[..]].concat();
+    let changes = outline(&runbook("only-pod-0-exists", &options));
+    let position = |start: &str| changes.iter().position(|step| step.starts_with(start)).expect(start);
+    assert!(position("CopyData mariadb-1") < position("MoveDataAside mariadb-1"), "{changes:#?}");
+    assert!(position("MoveDataAside mariadb-1") < position("Start "), "{changes:#?}");
+}
+
+/// Checks what makes a plan readable. The tests of the planner apply this to the plans of all samples and incidents.
+pub(super) fn check_readability(plan: &Plan) -> Result<(), String> {
+    let branch_steps =
+        Vec::from_iter(plan.steps.iter().flat_map(|step| &step.branches).flat_map(|branch| &branch.steps));
+    if let Some(step) = branch_steps.iter().find(|step| !step.branches.is_empty()) {
+        return Err(format!("a step in a branch has branches: {}", step.text));
+    }
+    for step in plan.steps.iter().chain(branch_steps) {
+        let repeats_command = ["run galera-rca runbook", "run galera-rca bootstrap"]
+            .map(|words| step.text.to_lowercase().contains(words));
+        if matches!(step.action, Action::Fix | Action::Inspect) && repeats_command.contains(&true) {
+            return Err(format!("a step asks for the plan itself: {}", step.text));
+        }
+        for command in step.run.iter().chain(step.postcondition.iter().map(|check| &check.run)) {
+            let names = command.split('<').skip(1).filter_map(|rest| Some(rest.split_once('>')?.0));
+            let mut names =
+                names.filter(|name| name.chars().all(|letter| letter.is_ascii_lowercase() || letter == '_'));
+            if let Some(name) = names.find(|name| plan.placeholders.iter().all(|known| known.name != *name)) {
+                return Err(format!("nothing says how to find <{name}>: {command}"));
+            }
+            if command.len() > MAX_COMMAND_CHARS {
+                return Err(format!("a command has {} characters: {command}", command.len()));
+            }
+        }
+    }
+    Ok(())
+}
+
+#[test]
+fn plans_for_containers_and_pods_are_readable() {
+    for case in
+        ["standalone-node-chosen-as-donor", "dump-step-does-not-dump", "all-containers-killed", "only-pod-0-exists"]
+    {
+        let plans = Sandbox::new().run_at_root(&["runbook", "--json", &incident(case)]).json();
+        let plan: Plan = serde_json::from_value(plans[0].clone()).expect("a plan");
+        assert_eq!(check_readability(&plan), Ok(()), "{case}");
+    }
+}
+
+#[test]
+fn a_runbook_has_an_outline_and_prints_a_repeated_query_once() {
+    let text = Sandbox::new().run_at_root(&["runbook", "--width=80", "samples/opt-unknown-key"]).text();
+    let outline = text.lines().skip_while(|line| !line.starts_with("OUTLINE")).take_while(|line| !line.is_empty());
+    let steps = parse(&Sandbox::new().run_at_root(&["runbook", "--json", "samples/opt-unknown-key"]).stdout);
+    assert_eq!(outline.count(), steps.len(), "{text}");
+    assert_eq!([text.matches("SHOW STATUS").count(), text.matches("galera-rca collect").count()], [1, 1], "{text}");
+}
+
+#[test]
+fn every_placeholder_of_a_procedure_has_a_command_that_finds_it() {
+    let marker = Regex::new("<([a-z_]+)>").expect("a regex");
+    for procedure in procedures() {
+        for command in procedure.steps.iter().flat_map(|step| &step.run) {
+            for name in marker.captures_iter(command) {
+                assert!(
+                    procedure.placeholders.iter().any(|known| known.name == name[1]),
+                    "{}: {command}",
+                    procedure.id
+                );
+            }
+        }
+    }
+}
