@@ -92,8 +92,10 @@ fn run_printed_commands(node: &TestNode, directory: &Path, commands: &[&str]) {
     let home = node.directory.join("home");
     fs::create_dir_all(&home).expect("a folder");
     fs::copy(node.config_path(), home.join(".my.cnf")).expect("copied");
+    // The log of MariaDB 10.11 does not name the data directory, so the operator fills it in.
+    let script = commands.join("\n").replace("<datadir>", &node.data_dir().to_string_lossy());
     let output = Command::new("sh")
-        .args(["-ec", &format!("{WITHOUT_SUDO}\n{}", commands.join("\n"))])
+        .args(["-ec", &format!("{WITHOUT_SUDO}\n{script}")])
         .env("HOME", home)
         .current_dir(directory)
         .output();
