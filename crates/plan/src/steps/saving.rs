@@ -125,7 +125,7 @@ impl Saver<'_> {
     fn verify(&self) -> Vec<Step> {
         let verify = |noun: &str, operation, values| {
             let step = self.step(Rejoin, Action::VerifyCopy, format!("Verify the copy of the {noun}."));
-            step.printing(&self.shell, operation, "", values, "saved")
+            step.printing(&self.shell, operation, "", values, VERIFIED)
         };
         let mut steps = vec![verify("data directory", Operation::VerifyDirectory, self.data_values("saved"))];
         for (set, values) in self.outside_files("saved") {
@@ -167,7 +167,7 @@ impl Saver<'_> {
         for operation in [Operation::CreateSave, Operation::MoveDirectory, Operation::CopyRemoteTablespaces] {
             step = step.then(shell, operation, values.clone());
         }
-        let step = Step { risk: Risk::DataLoss, ..step.printing(shell, Operation::VerifyMove, "", values, "saved") };
+        let step = Step { risk: Risk::DataLoss, ..step.printing(shell, Operation::VerifyMove, "", values, VERIFIED) };
         step.summarized(REBUILD_SUMMARY).requiring(Precondition::NodeStopped)
     }
 
@@ -188,6 +188,9 @@ impl Saver<'_> {
         self.shell.commands_with(Operation::ReadBinaryLogs, &since.unwrap_or_default(), file_values(set, "")).concat()
     }
 }
+
+/// What the check of a save prints. A failed check prints the path of the save, so this word must not be part of it.
+const VERIFIED: &str = "verified";
 
 const REBUILD_SUMMARY: &str = "Stop the server, save its data directory, and let it rejoin with an SST.";
 

@@ -111,19 +111,19 @@ pub enum Operation {
     CreateSave,
     /// Copies all of `{directory}` to the new `{copy}`.
     CopyDirectory,
-    /// Prints `saved` if `{copy}` is identical to `{directory}`.
+    /// Prints `verified` if `{copy}` is identical to `{directory}`.
     VerifyDirectory,
     /// Deletes the contents of `{directory}`, except for the files that an SST does not replace.
     EmptyDirectory,
     /// Moves those contents to the new `{copy}`, which is on the same file system.
     MoveDirectory,
-    /// Prints `saved` if `{copy}` exists and `{directory}` no longer has a database.
+    /// Prints `verified` if `{copy}` exists and `{directory}` no longer has a database.
     VerifyMove,
     /// Copies the tablespaces that the `.isl` files in `{copy}` point to into `{save}`.
     CopyRemoteTablespaces,
     /// Copies the files in `{directory}` whose names match `{pattern}` into `{copy}`.
     CopyFiles,
-    /// Prints `saved` if `{copy}` has identical copies of those files.
+    /// Prints `verified` if `{copy}` has identical copies of those files.
     VerifyFiles,
     /// Deletes those files.
     DeleteFiles,
