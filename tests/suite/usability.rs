@@ -19,7 +19,7 @@ fn assert_contains(text: &str, expected: &str) {
 #[test]
 fn fix_names_the_option_and_bootstraps_a_cluster_that_is_down() {
     let screen = words(&["--brief", "samples/opt-unknown-key"]);
-    assert_contains(&screen, "Correct or remove evs.no_such_option. Then bootstrap the cluster from node1");
+    assert_contains(&screen, "Correct or remove evs.no_such_option. Bootstrap node1 before that");
 }
 
 #[test]
@@ -80,7 +80,7 @@ View:
 #[test]
 fn plan_says_what_confirms_a_cause() {
     let plan = words(&["runbook", "samples/opt-unknown-key"]);
-    assert_contains(&plan, "1. On node3: Confirm the cause. sudo grep");
+    assert_contains(&plan, "7. On node3: Confirm the cause. sudo grep");
     assert_contains(&plan, "confirmed if wsrep_provider_options contains the option.");
 }
 
