@@ -130,10 +130,14 @@ fn three_servers_are_collected_through_sshd() {
     cluster.nodes[2].set_provider_option("evs.no_such_key", "1");
     cluster.nodes[2].start();
     cluster.nodes[2].wait_for_exit();
-    let (ran, _) = run_collect(&sandbox, "db1 db2 db3");
+    let (ran, archive) = run_collect(&sandbox, "db1 db2 db3");
     let (document, logs) = (ran.json(), cluster.nodes.iter().map(TestNode::log_path));
     let direct_run = crate::support::run_command(sandbox.command().args(["--format", "json"]).args(logs));
-    assert_eq!((ran.first_rule(), &document["diagnoses"][0]["node"]), (direct_run.first_rule(), &json!("node3")));
+    assert_eq!(find_diagnosis(&ran, &direct_run.first_rule().expect("a diagnosis"))["node"], "node3");
+    // The test hosts share one process table. `collect` sees that the cluster is down only if no other test runs a server.
+    if ["db1", "db2", "db3"].iter().all(|host| !archive.file(host, "not-collected.txt").contains("no server process")) {
+        assert_eq!(ran.first_rule(), direct_run.first_rule());
+    }
     assert!(document["diagnoses"].to_string().contains("db3.node/etc/mysql/my.cnf"));
     assert_eq!(document["bootstrap"]["node"], "node1", "{}", document["bootstrap"]);
 

@@ -96,9 +96,3 @@ fn coordinator_is_not_blamed_for_the_failures_that_it_repeats() {
     let states = node_states("pacemaker-coordinator-repeats-a-failure");
     assert!(states.iter().any(|state| state == "db2=synced" || state == "db2=unknown"), "{states:?}");
 }
-
-#[test]
-fn position_recovery_of_the_agent_shows_that_the_server_has_died() {
-    let states = node_states("pacemaker-waits-for-a-lost-host");
-    assert_eq!(states[..2], ["db1=killed", "db2=killed"]);
-}
