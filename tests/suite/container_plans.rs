@@ -260,13 +260,13 @@ fn data_is_deleted_and_called_saved_only_after_a_real_backup() {
     sandbox.write("volume/mysql/db.MAD", "old rows");
     assert_eq!(run(check), "", "there is no archive yet");
     run(&copy);
-    assert_eq!(run(check), "saved\n");
+    assert_eq!(run(check), "verified\n");
     assert_eq!(run("find . -name '*.tar' ! -perm 600"), "");
     sandbox.write("volume/mysql/db.MAD", "rows that no archive has");
     run(&copy);
-    assert!(!run(check).ends_with("saved\n"), "an earlier archive is not replaced, and does not hide a failed copy");
+    assert!(!run(check).ends_with("verified\n"), "an earlier archive is not replaced, and does not hide a failed copy");
     sandbox.write("volume/shop/far.isl", "/elsewhere/far.ibd");
-    assert!(!run(&format!("rm ./*.tar; {copy}; {check}")).ends_with("saved\n"), "the archive lacks a tablespace");
+    assert!(!run(&format!("rm ./*.tar; {copy}; {check}")).ends_with("verified\n"), "the archive lacks a tablespace");
     run(&delete);
     assert!(!sandbox.path("volume/mysql").exists());
 }

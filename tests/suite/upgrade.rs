@@ -128,7 +128,8 @@ fn runbook_lists_release_specific_steps_in_order() {
     let text = Sandbox::new().run(&["runbook", "rolling-upgrade", "--width=1000"]).text();
     let order =
         ["character_set_collations", "arbitrators", "systemctl stop", "wsrep_on=OFF", "systemctl start", "no return"];
-    assert!(order.map(|step| text.find(step).expect(step)).is_sorted(), "{text}");
+    let (_outline, steps) = text.split_once("\nSTEPS").expect("steps");
+    assert!(order.map(|step| steps.find(step).expect(step)).is_sorted(), "{text}");
 }
 
 #[test]
