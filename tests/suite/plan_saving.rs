@@ -351,3 +351,11 @@ fn every_placeholder_of_a_procedure_has_a_command_that_finds_it() {
         }
     }
 }
+
+#[test]
+fn saved_binary_logs_are_read_from_the_split_and_not_from_the_last_stop() {
+    let evidence = incident("split-side-was-stopped-later");
+    let text = Sandbox::new().run_at_root(&["runbook", "--keep=db1", "--save-to=/srv/spare", &evidence]).text();
+    let time = Regex::new("--start-datetime='2026-12-29 ([0-9:]+)'").expect("a regex");
+    assert!(time.captures(&text).is_some_and(|time| &time[1] <= "03:57:14"), "{text}");
+}

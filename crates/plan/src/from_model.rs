@@ -324,10 +324,17 @@ fn parting_time(model: &ClusterModel<'_>, unique: &BTreeMap<String, UniqueData>)
     if unique.values().any(is_older) {
         return None;
     }
+    let divergences = model.data_histories().iter().flat_map(|(_, history)| history.unique_data());
+    let split_at = divergences.map(|(_, data)| data.divergence.point.as_ref()?.line.at).min().flatten();
+    // A node can have been restarted or stopped since it diverged, so its last outage may be too late.
+    let departure = |node: &NodeHistory<'_>| {
+        let before_split = node.outages.iter().rfind(|outage| outage.start.at <= split_at);
+        before_split.or(node.outages.first())?.start.at.into_iter().chain(split_at).min()
+    };
     let diverged = model.nodes().filter(|node| unique.contains_key(&sanitize(node.name)));
-    let mut since = diverged.map(|node| node.outages.last()?.start.at).min()??;
+    let mut since = diverged.map(departure).min()??;
     // A stale node that was bootstrapped had left before the nodes that are ahead of it.
-    for outage in model.nodes().filter(|node| !node.is_arbitrator).flat_map(|node| node.outages.last()) {
+    for outage in model.nodes().filter(|node| !node.is_arbitrator).flat_map(|node| node.outages.iter().rev()) {
         if outage.end.is_none_or(|end| end.at >= Some(since)) {
             since = since.min(outage.not_before.filter(|_| !outage.is_planned).or(outage.start.at)?);
         }
