@@ -280,13 +280,14 @@ class Page(unittest.TestCase):
         tab.page.evaluate("location.hash = 'log&input=other.log&line=1'")
         expect(tab("#trouble")).to_contain_text("other.log:1 was not found")
 
-    def test_selected_incident_shows_its_own_chart_and_write_up(self):
+    def test_selected_incident_shows_its_write_up_beside_the_one_chart(self):
         tab = self.tab()
         tab.analyze(*sorted((ROOT / "tests/incidents/random/chaos").glob("*.log.zst")))
         expect(tab("#incident-10")).to_be_hidden()
         tab("#report a[href='#incident-10']").first.click()
-        expect(tab("#incident-10 figure.outages")).to_be_visible()
-        expect(tab("#incident-10")).to_contain_text("second primary component")
+        expect(tab("#incident-10")).to_be_visible()
+        expect(tab("#incident-10")).to_contain_text("node2 was bootstrapped while node1 and node3 were Primary")
+        expect(tab("#report svg.picture")).to_have_count(1)
         expect(tab("#incident-9")).to_be_hidden()
 
     def test_message_is_explained_and_pasted_log_is_analyzed(self):
