@@ -50,7 +50,8 @@ Examples:
   galera-rca collect admin@db1 --since 3h --redact -o incident.tar.gz
   galera-rca collect -n prod
   galera-rca collect --compose
-  galera-rca collect --containers=podman db1 db2 db3";
+  galera-rca collect --containers=podman db1 db2 db3
+  galera-rca collect --containers db1:mariadb db2:mariadb db3:mariadb";
 
 /// The options of `collect`.
 #[derive(Debug, Args)]
@@ -79,7 +80,7 @@ pub(crate) struct CollectArgs {
     #[arg(short, long)]
     pub yes: bool,
     /// Use FILE instead of ~/.ssh/config.
-    #[arg(short = 'F', long, value_name = "FILE", conflicts_with_all = SELECTING_OPTIONS)]
+    #[arg(short = 'F', long, value_name = "FILE", conflicts_with_all = ["Kubernetes", "compose"])]
     pub ssh_config: Option<String>,
     /// Path of the server's option file on the nodes.
     ///
@@ -182,7 +183,7 @@ impl CollectArgs {
 
     /// Fetches from containers, pods or ssh hosts, depending on the options.
     fn fetch(&self, job: CollectOptions<'_>, progress: &CollectProgress) -> Result<Vec<NodeBundle>> {
-        match self.platform.select(&self.names, progress)? {
+        match self.platform.select(&self.names, self.ssh_config.as_deref(), progress)? {
             Some(Selection::Containers(all)) => progress.fetch_in_parallel(&all, |container| container.fetch(job)),
             Some(Selection::Pods(pods)) => progress.fetch_in_parallel(&pods.names, |name| pods.fetch(name, job)),
             None => self.fetch_over_ssh(job, progress),

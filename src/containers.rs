@@ -27,7 +27,7 @@ pub(crate) struct ContainerArgs {
     compose: Option<String>,
     /// Use the named containers, without Compose.
     ///
-    /// The default engine is docker.
+    /// Write [USER@]HOST:NAME for a container on an SSH host. The default engine is docker.
     #[arg(long, value_name = "ENGINE", value_parser = ["docker", "podman"], num_args = 0..=1, require_equals = true)]
     #[arg(default_missing_value = "docker", conflicts_with_all = ["Kubernetes", "compose"])]
     #[arg(help_heading = help::CONTAINERS)]
@@ -80,7 +80,12 @@ impl CollectObserver for NoProgress {
 impl ContainerArgs {
     /// Asks the platform for the containers or pods. `names` are services, containers or StatefulSets. Returns `None` if
     /// no option selects a platform.
-    pub(crate) fn select(&self, names: &[String], observer: &dyn CollectObserver) -> Result<Option<Selection>> {
+    pub(crate) fn select(
+        &self,
+        names: &[String],
+        ssh_config: Option<&str>,
+        observer: &dyn CollectObserver,
+    ) -> Result<Option<Selection>> {
         if let Some(engine) = &self.compose {
             return Ok(Some(Selection::Containers(containers::of_compose_project(engine, names, observer)?)));
         }
@@ -89,7 +94,7 @@ impl ContainerArgs {
                 !names.is_empty(),
                 "--containers requires the names of the containers; '{engine} ps -a' lists them"
             );
-            return Ok(Some(Selection::Containers(containers::by_name(engine, names, observer)?)));
+            return Ok(Some(Selection::Containers(containers::by_name(engine, names, ssh_config, observer)?)));
         }
         let Some(Kubernetes { namespace, context, kubeconfig, .. }) = &self.pods else { return Ok(None) };
         let mut kubectl = vec!["kubectl"];
@@ -103,7 +108,7 @@ impl ContainerArgs {
     pub(crate) fn servers(&self, arguments: &[PathBuf]) -> Result<Option<Vec<ContainerServer>>> {
         let names = Vec::from_iter(arguments.iter().map(|argument| argument.to_string_lossy().into_owned()));
         let server = |shell, container| ContainerServer { address: ServerAddress::Container(shell), container };
-        Ok(self.select(&names, &NoProgress)?.map(|selection| match selection {
+        Ok(self.select(&names, None, &NoProgress)?.map(|selection| match selection {
             Selection::Containers(all) => {
                 all.iter().map(|container| server(container.shell(), container.describe())).collect()
             }

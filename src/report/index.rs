@@ -142,6 +142,7 @@ fn describe(kind: FileKind) -> &'static str {
         FileKind::Pem => "certificate",
         FileKind::HostName | FileKind::Clock | FileKind::HostInfo => "versions or other facts of the host",
         FileKind::NotCollected => "what could not be collected, and why",
+        FileKind::Supervision => "what runs the server",
         FileKind::Unit => "state of the systemd unit",
     }
 }

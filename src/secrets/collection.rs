@@ -16,6 +16,7 @@ use galera_rca_node::activity::{contains_sessions, parse_maxscale_report};
 use galera_rca_node::configuration::load::redact_secrets;
 use galera_rca_node::container::{self, CONTAINER_FILE, Container, DescriptionLine, SavedContainer};
 use galera_rca_node::layout::{FileKind, NODE_DIR_SUFFIX, is_safe_host_name, snapshot_node_name};
+use galera_rca_node::supervision::Supervision;
 use galera_rca_report::redact::Redactor;
 
 use super::{RedactableLog, scan_log_lines, write_redacted_log};
@@ -80,6 +81,9 @@ impl NodeFile {
                 text.lines().for_each(|line| redactor.learn_from_platform_message(line));
             }
             Content::Text(text) => {
+                if let Some(supervision) = Supervision::parse("", text).filter(|_| self.kind == FileKind::Supervision) {
+                    redactor.learn_from_supervision(&supervision);
+                }
                 redactor.learn_from_file(text.as_bytes());
                 redactor.learn_from_text(text);
                 redactor.end_log();

@@ -1,4 +1,5 @@
-//! Tests the recovery plans in a closed loop, on Debian hosts with a real systemd, on Docker Compose and on Kubernetes.
+//! Tests the recovery plans in a closed loop, on Debian hosts with a real systemd, under Pacemaker, in containers
+//! and on Kubernetes.
 //!
 //! Each scenario in the `scenarios.toml` of a [`Site`] injects a fault. The test then runs `collect` and `runbook` on a
 //! workstation, and executes the printed steps as an ordinary user with `sudo`. The cluster counts as repaired if all
@@ -91,6 +92,12 @@ fn printed_steps_repair_a_compose_project() {
     run_ci_scenarios(Site::Containers("compose"));
 }
 
+#[test]
+#[ignore = "needs root, and installs Podman"]
+fn printed_steps_repair_containers_on_ssh_hosts() {
+    run_ci_scenarios(Site::Containers("ssh-containers"));
+}
+
 /// Runs the packaged `follow` service, `runbook` and `bootstrap` on a host whose server logs only to the journal.
 fn commands_without_arguments_read_the_journal(lab: &Lab) {
     let unit = repo_root().join("contrib/galera-rca-follow.service");
@@ -139,4 +146,10 @@ fn long_running_all_scenarios_on_compose() {
 #[ignore = "needs root, installs Kubernetes, and takes an hour"]
 fn long_running_all_scenarios_on_kubernetes() {
     run_selected_scenarios(Site::Containers("kubernetes"), 1);
+}
+
+#[test]
+#[ignore = "needs root and systemd-nspawn, installs Pacemaker in a Debian root, and takes a quarter of an hour"]
+fn long_running_all_scenarios_under_pacemaker() {
+    run_selected_scenarios(Site::Pacemaker("bookworm"), 1);
 }

@@ -229,11 +229,15 @@ fn pods_without_claims_are_not_deleted_for_a_bootstrap() {
 }
 
 #[test]
-fn servers_under_pacemaker_are_started_only_in_maintenance_mode() {
+fn servers_under_pacemaker_are_started_only_by_its_agent() {
     let agent_log = "tests/incidents/neighbors/agent-log-beside-the-server-log/pacemaker.log";
     for options in [&[agent_log][..], &["--platform", "pacemaker"]] {
         let steps = runbook("dump-of-a-corrupt-table", options).steps;
-        assert_in_order(&steps, &["maintenance-mode=true", "pkill", "systemctl start", "maintenance-mode=false"]);
+        assert_in_order(
+            &steps,
+            &["pcs resource ban '<clone>' db", "to force an SST", "pcs resource clear '<clone>' db"],
+        );
+        assert!(!transcript(&steps).contains("systemctl"), "{}", transcript(&steps));
     }
 }
 

@@ -239,8 +239,16 @@ fn place_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Check {
         Refutation::Conclusive(check.refutation_with("The cause is ruled out if"))
     };
     let every_node = || cluster.nodes.iter().map(|node| node.name.clone()).collect();
+    let nodes = match spec.target {
+        // The output of one node says nothing if it must be compared with that of the others.
+        RunOn::Every if cluster.nodes.len() == 1 && cluster.has_unseen_members && requires == Requirement::Host => {
+            Vec::new()
+        }
+        RunOn::Every => every_node(),
+        _ => spec.nodes.clone(),
+    };
     Check {
-        nodes: if spec.target == RunOn::Every { every_node() } else { spec.nodes.clone() },
+        nodes,
         on: check.on.clone(),
         run: check.run.clone(),
         variants: check.node_variants.iter().map(|variant| (variant.on.clone(), variant.run.clone())).collect(),
@@ -286,6 +294,7 @@ fn to_remedy(remedy: &RemedyStep, diagnosis: &Diagnosis, cluster: &ClusterState)
         }),
         is_online: detail.is_online,
         run: detail.run.clone(),
+        example: detail.example.clone(),
         values: detail.values.clone(),
         paste: remedy.paste.clone(),
         risk: remedy.risk,

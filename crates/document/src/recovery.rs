@@ -27,7 +27,9 @@ pub struct RemedyDetail {
     pub is_online: bool,
     /// The templates of the commands for a root shell on a systemd host.
     pub run: Vec<String>,
-    /// The captured values that `run` refers to.
+    /// The templates of commands that a person reviews and adapts.
+    pub example: Vec<String>,
+    /// The captured values that `run` and `example` refer to.
     pub values: CommandValues,
     /// Where the step is done. Empty if its text says where.
     pub targets: Vec<RemedyTarget>,

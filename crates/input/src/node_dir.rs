@@ -71,6 +71,7 @@ impl NodeDir {
             FileKind::StateFile,
             FileKind::NotCollected,
             FileKind::Unit,
+            FileKind::Supervision,
             FileKind::Clock,
             FileKind::OptionFile,
             FileKind::Pem,

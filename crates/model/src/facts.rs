@@ -76,6 +76,8 @@ keyword_enum! {
         EntrypointLines,
         /// Present if the log has lines of Pacemaker or its resource agent.
         PacemakerLines,
+        /// Present if the log has ended with a line of `mysqld_safe`, which the systemd units of MariaDB do not use.
+        StartScriptLines,
         /// The container that `kubectl logs` selected by default.
         KubectlContainer,
     }
@@ -199,7 +201,7 @@ impl LogFacts {
     }
 
     /// Stores the trimmed value. An empty value leaves the fact unchanged.
-    fn set(&mut self, fact: LogFact, value: &str) {
+    pub(crate) fn set(&mut self, fact: LogFact, value: &str) {
         let value = value.trim();
         match self.values.iter_mut().find(|(known, _)| *known == fact) {
             _ if value.is_empty() => {}

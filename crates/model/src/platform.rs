@@ -4,12 +4,14 @@
 
 use std::collections::BTreeMap;
 
+use crate::cluster::live::{LiveFact, LiveObservation, UnitState};
 use crate::facts::LogFact;
 use crate::log::{Log, LogFileStats};
 use galera_rca_log::format::LogFormat;
 use galera_rca_node::container::{ComposeService, Container, Engine, MountSource, OperatorKind, Runtime};
 use galera_rca_node::layout;
 use galera_rca_node::pod::SERVER_CONTAINERS;
+use galera_rca_node::supervision::{PacemakerResource, Supervision};
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tables::platform::Manager;
@@ -25,30 +27,90 @@ pub enum PlatformChoice {
 }
 
 /// Records in each log what the other inputs show about its platform. `containers` has the collected containers with the
-/// names of their nodes.
-pub fn assign_platforms(logs: &mut [Log], containers: &[(&str, &Container)], table: &RuleTable) {
+/// names of their nodes, and `observations` what `collect` has found on the hosts.
+pub fn assign_platforms(
+    logs: &mut [Log],
+    containers: &[(&str, &Container)],
+    observations: &[LiveObservation],
+    table: &RuleTable,
+) {
+    let hosts = HostEvidence { observations };
     let is_agent_rule = |id| table.rule(id).is_some_and(|compiled| compiled.rule.id.starts_with("pacemaker-"));
-    let has_pacemaker = logs.iter().any(|log| {
+    let has_agent_lines = logs.iter().any(|log| {
         log.facts.get(LogFact::PacemakerLines).is_some()
             || log.bursts.keys().chain(log.count_only_hits.keys()).any(|id| is_agent_rule(*id))
     });
+    // Old lines of Pacemaker prove nothing where `collect` has looked for a resource.
+    let has_pacemaker = hosts.resources().next().is_some() || (has_agent_lines && hosts.all().next().is_none());
     for log in logs {
         let inferred = infer_platform(log, None);
         log.platform = match containers.iter().find(|(node, _)| *node == log.name()) {
             Some((_, container)) => {
                 Some(platform_of_container(container, containers.iter().map(|(_, other)| *other), &inferred))
             }
-            None if has_pacemaker && inferred.is_host() => Some(chosen_platform(log, PlatformChoice::Pacemaker)),
             // Redaction needs the names of the namespace and the StatefulSet.
-            None => (inferred.supervisor == Supervisor::Kubernetes).then_some(inferred),
+            None if !inferred.is_host() => (inferred.supervisor == Supervisor::Kubernetes).then_some(inferred),
+            None if inferred.is_arbitrator => None,
+            None if has_pacemaker => Some(hosts.pacemaker_platform(log)),
+            None if hosts.has_unknown_supervisor(log) => {
+                Some(Platform { manager: Some(Manager::Unknown), is_assumed: false, ..inferred })
+            }
+            None => None,
         };
     }
 }
 
-/// Gives the platform that the user has named to all logs whose container was not collected.
+/// What `collect` has found out about the supervisors of the servers on hosts.
+#[derive(Clone, Copy)]
+struct HostEvidence<'a> {
+    observations: &'a [LiveObservation],
+}
+
+impl<'a> HostEvidence<'a> {
+    fn all(self) -> impl Iterator<Item = (&'a str, &'a Supervision)> {
+        self.observations.iter().filter_map(|observation| match &observation.fact {
+            LiveFact::Supervision(supervision) => Some((observation.node.as_str(), &**supervision)),
+            _ => None,
+        })
+    }
+
+    fn resources(self) -> impl Iterator<Item = (&'a str, &'a PacemakerResource)> {
+        self.all().filter_map(|(node, supervision)| Some((node, supervision.pacemaker.as_ref()?)))
+    }
+
+    /// Returns the platform of a server under Pacemaker, with the names that its own host or another one has reported.
+    fn pacemaker_platform(self, log: &Log) -> Platform {
+        let platform = chosen_platform(log, PlatformChoice::Pacemaker);
+        let own = self.resources().find(|(node, _)| *node == log.name());
+        let Some((_, resource)) = own.or_else(|| self.resources().next()) else { return platform };
+        let safe = |name: &String| is_safe_name(name).then(|| name.clone());
+        let target = own.and_then(|(_, own)| safe(&own.node)).or(platform.target.clone());
+        Platform { resource: safe(&resource.name), clone_id: safe(&resource.clone), target, ..platform }
+    }
+
+    /// Returns whether something other than its systemd unit runs a server. If the server is stopped, its unit must be
+    /// disabled, and `mysqld_safe` or the servers of the other hosts must show another way to start it.
+    fn has_unknown_supervisor(self, log: &Log) -> bool {
+        let processes = || self.all().filter_map(|(node, supervision)| Some((node, supervision.process.as_ref()?)));
+        if let Some((_, process)) = processes().find(|(node, _)| *node == log.name()) {
+            return !process.is_in_server_unit();
+        }
+        let mut own_facts = self.observations.iter().filter(|observation| observation.node == log.name());
+        let is_unused = |unit: &UnitState| !unit.is_active && !unit.is_enabled;
+        let has_unused_unit = own_facts.any(|own| matches!(&own.fact, LiveFact::Unit(unit) if is_unused(unit)));
+        let do_peers_lack_units =
+            processes().next().is_some() && processes().all(|(_, process)| !process.is_in_server_unit());
+        has_unused_unit && (log.facts.get(LogFact::StartScriptLines).is_some() || do_peers_lack_units)
+    }
+}
+
+/// Gives the platform that the user has named to all logs whose container or Pacemaker resource was not collected.
 pub fn choose_platform(logs: &mut [Log], containers: &[(&str, &Container)], choice: PlatformChoice) {
     for log in logs.iter_mut().filter(|log| containers.iter().all(|(node, _)| *node != log.name())) {
-        log.platform = Some(chosen_platform(log, choice));
+        let has_resource = log.platform.as_ref().is_some_and(|platform| platform.clone_id.is_some());
+        if !(has_resource && choice == PlatformChoice::Pacemaker) {
+            log.platform = Some(chosen_platform(log, choice));
+        }
     }
 }
 
@@ -83,7 +145,7 @@ pub fn platform_of_container<'a>(
     // Archives of older releases have only the state of a container.
     let is_described = !container.mounts.is_empty() || !container.args.is_empty();
     let source = |container: &Container| container.data_mount(None).map(|mount| mount.source.clone());
-    let users = cluster.filter(|other| source(other) == source(container)).count();
+    let users = cluster.filter(|other| source(other) == source(container) && other.host() == container.host()).count();
     let common = Platform {
         target: safe(&container.name),
         has_own_volume: source(container).is_some() && users == 1,
@@ -95,7 +157,13 @@ pub fn platform_of_container<'a>(
     match &container.runtime {
         Runtime::Engine(engine) => Platform {
             supervisor: Supervisor::Docker,
-            manager: inferred.manager.filter(|manager| *manager == Manager::BitnamiImage),
+            manager: match container.is_of_kolla() {
+                true => Some(Manager::Kolla),
+                false => inferred.manager.filter(|manager| *manager == Manager::BitnamiImage),
+            },
+            is_remote: engine.host.is_some(),
+            ssh_login: engine.host.as_ref().map(|host| host.login.clone()).filter(|login| is_plain_argument(login)),
+            needs_sudo: engine.host.as_ref().is_some_and(|host| host.needs_sudo),
             is_podman: engine.engine == Engine::Podman,
             compose_service: engine.compose.as_ref().and_then(|compose| safe(&compose.service)),
             compose_options: engine.compose.as_ref().and_then(compose_options),
@@ -162,8 +230,13 @@ fn chosen_platform(log: &Log, choice: PlatformChoice) -> Platform {
         PlatformChoice::Kubernetes => Supervisor::Kubernetes,
     };
     let platform = infer_platform(log, Some(supervisor));
-    let manager = if choice == PlatformChoice::Pacemaker { Some(Manager::Pacemaker) } else { platform.manager };
-    Platform { is_assumed: false, manager, is_podman: choice == PlatformChoice::Podman, ..platform }
+    let platform = Platform { is_assumed: false, is_podman: choice == PlatformChoice::Podman, ..platform };
+    if choice != PlatformChoice::Pacemaker || platform.is_arbitrator {
+        return platform;
+    }
+    let target = Some(log.name().to_owned()).filter(|name| log.is_named_after_host() && is_safe_name(name));
+    // The agent redirects the log of the server to a file.
+    Platform { manager: Some(Manager::Pacemaker), target, logs_to_journal: false, ..platform }
 }
 
 /// Returns the platform as one log shows it. `supervisor` replaces the one that the log suggests.
@@ -304,7 +377,7 @@ pub fn is_stateful_set_pod(name: &str) -> bool {
 }
 
 /// Returns whether a name has no shell metacharacters and cannot be mistaken for an option.
-fn is_safe_name(name: &str) -> bool {
+pub fn is_safe_name(name: &str) -> bool {
     let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c));
     is_plain && name.starts_with(|c: char| c.is_ascii_alphanumeric())
 }

@@ -12,6 +12,7 @@ use memchr::memmem;
 use super::activity::contains_sessions;
 use super::kind::{InputKind, detect_kind, is_snapshot};
 use super::status::parse_snapshots;
+use super::supervision::SUPERVISION_FILE;
 
 /// Suffix of a directory whose files all belong to one server, as written by `collect` and `redact`.
 pub const NODE_DIR_SUFFIX: &str = ".node";
@@ -30,9 +31,9 @@ pub const DISK_FILE: &str = "disk.txt";
 
 /// Space-separated words that occur in paths on every machine, and so identify neither a node nor a customer.
 const GENERIC_PATH_WORDS: &str = "archive backup bitnami ca cert certs client clients cnf commands conf config containers current d dat data \
-    database datadir err error errors etc galera grastate gvwstate gz hostname innobackup journal json kern kernel lib local log \
+    database datadir err error errors etc files galera grastate gvwstate gz hostname innobackup journal json kern kernel kolla lib local log \
     logs mariabackup mariadb mariadbd messages move my mysql mysqld mysqldump namespaces opt out pem percona pods \
-    prepare previous pxc safe server sos ssl sst status stderr stdout strings syslog tailed tls txt unit usr var wsrep xz zst";
+    prepare previous pxc safe server sos ssl sst status stderr stdout strings supervisor syslog tailed tls txt unit usr var wsrep xz zst";
 
 /// Space-separated words that people and pt-stalk use in the names of snapshot files.
 const SNAPSHOT_NAME_WORDS: &str = "after before df engine first full global host info innodb innodbstatus lock locks mdl metadata \
@@ -74,6 +75,8 @@ pub enum FileKind {
     NotCollected,
     /// The state of the systemd unit, as saved by `collect`.
     Unit,
+    /// What runs the server on a host, as saved by `collect`.
+    Supervision,
     /// The time of the collection.
     Clock,
     /// Versions, disk usage and load, as saved by `collect`.
@@ -127,6 +130,7 @@ pub fn classify_entry(name: &str, head: &[u8]) -> Option<FileKind> {
         _ if file == "hostname" => Some(FileKind::HostName),
         _ if file == NOT_COLLECTED_FILE && is_collected => Some(FileKind::NotCollected),
         _ if file == UNIT_FILE && is_collected => Some(FileKind::Unit),
+        _ if file == SUPERVISION_FILE && is_collected => Some(FileKind::Supervision),
         _ if file == CLOCK_FILE && is_collected => Some(FileKind::Clock),
         _ if head.starts_with(super::catalog::HEADER.as_bytes()) => Some(FileKind::Catalog),
         _ if is_system_log(file) => Some(FileKind::SystemLog),

@@ -3,7 +3,8 @@
 //! [`kind`] classifies an input by its first bytes, and [`layout`] by its path in a directory or archive. The parsers
 //! cover option files ([`configuration`]), `grastate.dat` and `gvwstate.dat` ([`state_file`]), PEM certificates and keys
 //! ([`certificate`]), status variables ([`status`]), process lists, locks and host metrics ([`activity`]), the
-//! descriptions ([`container`]) and events ([`pod`]) of containers and pods, and the facts that `compare` reads ([`catalog`]).
+//! descriptions ([`container`]) and events ([`pod`]) of containers and pods, what runs the server on a host
+//! ([`supervision`]), and the facts that `compare` reads ([`catalog`]).
 //!
 //! The crate does no I/O; the caller supplies the text. A parser returns `None` or an empty list for text that it does not
 //! recognize. Problems in option files and certificates are returned as values, because they are findings to report.
@@ -29,3 +30,4 @@ mod rows;
 pub mod state_file;
 pub mod status;
 pub mod storage;
+pub mod supervision;

@@ -121,6 +121,8 @@ pub struct Remedy {
     /// The templates of the commands for a root shell on a systemd host, and their values.
     pub run: Vec<String>,
     pub values: CommandValues,
+    /// The templates of commands that a person reviews and adapts.
+    pub example: Vec<String>,
     pub paste: String,
     pub risk: Risk,
 }

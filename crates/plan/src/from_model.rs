@@ -225,7 +225,11 @@ impl NodeReader<'_> {
                 ServerOptions { settings: settings.map(|(_, settings)| *settings), container: history.live.container };
             node.host = Some(Host::from_log(log, options, node.storage.datadir.as_deref()));
             node.runs = self.model.server_runs(id);
-            node.unit = history.live.unit.map(|(unit, _)| unit.clone());
+            // Where a manager is in charge, an inactive unit says nothing about the server.
+            let is_managed = node.host.as_ref().is_some_and(|host| host.platform.manager.is_some());
+            node.unit = history.live.unit.map(|(unit, _)| unit.clone()).filter(|unit| unit.is_active || !is_managed);
+            let resource = history.live.supervision.and_then(|supervision| supervision.pacemaker.as_ref());
+            node.holds = resource.filter(|_| is_managed).map(|resource| resource.holds.clone()).unwrap_or_default();
             node.position = self.position(history, log, candidate);
             node.is_marked_safe = match candidate {
                 Some(candidate) => candidate.marked_safe == Some(true),

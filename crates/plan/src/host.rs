@@ -10,6 +10,7 @@ use galera_rca_node::configuration::ServerSettings;
 use galera_rca_node::container::Container;
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::CaptureType;
+use galera_rca_rules::tables::platform::Manager;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::quote::shell_word;
 
@@ -19,6 +20,16 @@ const ENGINE_DIRECTORY_OPTIONS: [(&str, FileKind, &str); 3] = [
     ("innodb_log_group_home_dir", FileKind::RedoLog, "ib_logfile*"),
     ("innodb_undo_directory", FileKind::UndoLog, "undo*"),
     ("aria_log_dir_path", FileKind::AriaLog, "aria_log*"),
+];
+
+/// The placeholders for the TLS files of the provider and of the SST script.
+const TLS_FILES: [(&str, LogFact); 6] = [
+    ("ssl_cert", LogFact::SslCert),
+    ("ssl_key", LogFact::SslKey),
+    ("ssl_ca", LogFact::SslCa),
+    ("sst_cert", LogFact::SstCert),
+    ("sst_key", LogFact::SstKey),
+    ("sst_ca", LogFact::SstCa),
 ];
 
 /// The platform and the paths of one node.
@@ -38,6 +49,8 @@ pub struct Host {
     pub complete_binary_logs: Option<FileSet>,
     /// The settings that make every start a bootstrap, other than a flag in the container's command.
     pub bootstrap_settings: Vec<BootstrapSetting>,
+    /// The path of each TLS file that the log shows, with the name of its placeholder.
+    pub tls_files: Vec<(&'static str, String)>,
     /// The path of the provider library.
     pub provider: Option<String>,
     /// Whether the server is new enough to have the wsrep provider plugin, or its version is unknown.
@@ -203,14 +216,25 @@ impl Host {
         // Since 11.4, each binary log has an .idx file next to it.
         let without_indexes = |logs: FileSet| FileSet { pattern: format!("{}[0-9]", logs.pattern), ..logs };
         let version = log.facts.get(LogFact::ServerVersion).and_then(Version::parse);
+        let (platform, mut bootstrap_settings) = (detect_platform(log), options.bootstrap_settings());
+        match platform.manager {
+            None | Some(Manager::Unknown) => {}
+            // The agent passes its own wsrep_cluster_address.
+            Some(Manager::Pacemaker) => bootstrap_settings.retain(|own| own.kind == BootstrapSettingKind::NewCluster),
+            // The managers of containers write the options again at each start.
+            Some(_) => bootstrap_settings.clear(),
+        }
         Self {
-            platform: detect_platform(log),
+            platform,
             may_have_tables_in_state_dir: options.settings.is_none() && options.value("datadir").is_none(),
             datadir,
             state_dir,
             outside_files,
             complete_binary_logs: binary_logs.filter(|_| logs_write_sets).map(without_indexes),
-            bootstrap_settings: options.bootstrap_settings(),
+            bootstrap_settings,
+            tls_files: Vec::from_iter(
+                TLS_FILES.into_iter().filter_map(|(name, fact)| Some((name, usable_directory(log.facts.get(fact)?)?))),
+            ),
             provider: log.facts.get(LogFact::Provider).and_then(usable_directory),
             may_have_provider_plugin: version.is_none_or(|version| version >= Version(11, 0, 0)),
         }

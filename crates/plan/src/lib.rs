@@ -103,6 +103,9 @@ pub struct Step {
     /// Suggested text for an option file, or a suggested command, to review before use.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub paste: String,
+    /// Commands that show how `text` is carried out, and that a person reviews and adapts. One on each line.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub example: String,
     pub risk: Risk,
     /// What must be true before the next step, in words. May be empty.
     pub check: String,

@@ -92,7 +92,7 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
         fix: None,
         evidence_end: state.evidence_end,
         assumption: planner.steps.platform().assumption(),
-        workplace: planner.steps.describe_workplace(),
+        workplace: planner.steps.describe_workplace().or_else(|| describe_unnamed_nodes(&planner.planned)),
         obstacles: planner.obstacles,
         placeholders: Vec::new(),
         steps: planner.steps.with_open_volumes(planner.planned),
@@ -219,6 +219,8 @@ impl Situation {
         };
         let may_be_running =
             state.bootstrap.is_none() && nodes.iter().any(|node| is_out_of_sight(node) || is_starting(node));
+        // Such a manager does not let a server wait for quorum.
+        let is_restarted = Steps::new(state).platform().restarts_servers();
         if state.kept_node().is_some_and(needs_bootstrap) {
             Self::Stopped
         } else if state.choices.keep.is_none() && nodes.iter().any(Node::is_contested) {
@@ -229,11 +231,11 @@ impl Situation {
             Self::PresumedRunning
         } else if has(Condition::Member) || has(Condition::PresumedMember) {
             Self::Undecided
-        } else if has(Condition::NonPrimary) {
+        } else if has(Condition::NonPrimary) && !is_restarted {
             Self::QuorumLost
         } else if nodes.iter().any(|node| node.is_host_unreachable) {
             Self::HostsMissing
-        } else if can_recover(state, nodes) {
+        } else if can_recover(state, nodes) && !is_restarted {
             Self::Recovering
         } else if has(Condition::Unknown) || may_have_other_nodes || may_be_running {
             if state.describe_unseen_cluster_risk().is_some() { Self::EvidenceMissing } else { Self::PresumedRunning }
@@ -279,7 +281,7 @@ struct Planner<'a> {
 impl Planner<'_> {
     /// Appends a step unless it is already planned, and records its effect on the nodes.
     fn push(&mut self, step: Step) {
-        let step = self.with_changes_applied(step);
+        let step = self.with_holds_released(self.with_changes_applied(step));
         for node in self.nodes.iter_mut().chain(&mut self.arbitrators).filter(|node| step.nodes.contains(&node.name)) {
             match step.action {
                 Action::Stop => node.condition = Condition::Down,
@@ -347,8 +349,9 @@ impl Planner<'_> {
         for node in self.select(|node| node.unique.is_some() && node.condition == Condition::Joining) {
             self.push(steps.stop_starting(&node, RunbookStage::Isolate, " at once, before an SST replaces its data"));
         }
+        self.stop_before_manager_restarts();
         // Pods are then stopped all at once, or not at all.
-        let is_left_to_platform = self.stops_all_pods() || self.is_left_to_manager();
+        let is_left_to_platform = self.stops_all_pods() || self.bans_all_nodes() || self.is_left_to_manager();
         let is_looping = |node: &Node| {
             let has_given_up =
                 node.condition == Condition::Down && node.unit.as_ref().is_some_and(|unit| !unit.is_active);
@@ -772,7 +775,7 @@ impl Planner<'_> {
         }
         let running = self.select(|node| node.condition != Condition::Down);
         // Somebody may have restored the cluster since the evidence was gathered.
-        if (chosen.is_some() || !steps.platform().is_host()) && !self.stops_all_pods() {
+        if (chosen.is_some() || !steps.platform().is_host()) && !self.stops_all_pods() && !self.bans_all_nodes() {
             let role = if running.is_empty() { NodeRole::Every } else { NodeRole::Joiner };
             for node in self.select(|node| node.condition == Condition::Down) {
                 self.push(steps.check_stopped(&node, role));
@@ -870,7 +873,7 @@ impl Planner<'_> {
             let member = Vec::from_iter(self.donors().into_iter().take(1));
             self.push(fix.on(NodeRole::Member, &member));
         }
-        self.remove_sst_pid_files();
+        self.clean_up_after_transfers();
         let untrusted = self.select(|node| !is_trusted(node));
         // A StatefulSet creates its pods in its own order, so all volumes must be ready before the first start.
         if !steps.has_stateful_set() {
@@ -1061,6 +1064,7 @@ impl Planner<'_> {
             }
             self.planned.push(step);
         }
+        self.planned.extend(steps.verify_roles());
         let mut differences = self.faults.iter().filter_map(|fault| fault.difference.as_ref());
         self.planned.extend(differences.next().map(Steps::compare_nodes));
         self.planned.extend(decision);
@@ -1086,6 +1090,19 @@ fn append(steps: &mut Vec<Step>, step: Step) {
 
 fn names(nodes: &[Node]) -> Vec<String> {
     nodes.iter().map(|node| node.name.clone()).collect()
+}
+
+/// Says how to find the nodes that the steps name only by their role. Returns `None` if there are none.
+fn describe_unnamed_nodes(steps: &[Step]) -> Option<String> {
+    const DESCRIPTIONS: [(NodeRole, &str); 3] = [
+        (NodeRole::Peer, "The peer is the node that is missing from wsrep_incoming_addresses on a running member."),
+        (NodeRole::Joiner, "The joiner is the node in the last line 'requested state transfer' of any member's log."),
+        (NodeRole::Donor, "The donor is the node that follows 'Selected' in the last line 'requested state transfer'."),
+    ];
+    let is_unnamed = |role: NodeRole| steps.iter().any(|step| step.role == role && step.nodes.is_empty());
+    let sentences =
+        Vec::from_iter(DESCRIPTIONS.into_iter().filter(|(role, _)| is_unnamed(*role)).map(|(_, text)| text));
+    (!sentences.is_empty()).then(|| format!("These logs do not name every node. {}", sentences.join(" ")))
 }
 
 /// Describes the state of the nodes, as in `db1 and db2 are in a primary component. db3 is down.`

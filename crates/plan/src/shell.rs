@@ -4,7 +4,7 @@
 //! quoted and inserted last.
 
 use galera_rca_log::parse::event::Gtid;
-use galera_rca_model::platform::is_stateful_set_pod;
+use galera_rca_model::platform::{is_safe_name, is_stateful_set_pod};
 use galera_rca_node::container::DEFAULT_DATADIRS;
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::storage::Storage;
@@ -53,8 +53,14 @@ impl Shell {
         });
         let storage = own.map(|node| &node.storage).filter(|storage| storage.datadir == host.datadir);
         host.platform.is_arbitrator |= state.arbitrators.iter().any(|node| node.name == name);
-        if host.platform.supervisor == Supervisor::Kubernetes && is_stateful_set_pod(name) {
+        let is_pod = host.platform.supervisor == Supervisor::Kubernetes && is_stateful_set_pod(name);
+        let is_pacemaker_node = host.platform.manager == Some(Manager::Pacemaker)
+            && own.is_some_and(|node| !node.has_placeholder_name && is_safe_name(name));
+        if is_pod || is_pacemaker_node {
             host.platform.target.get_or_insert_with(|| name.to_owned());
+        }
+        if host.platform.is_arbitrator && host.platform.is_host() {
+            host.platform.manager = None;
         }
         Self {
             name: name.to_owned(),
@@ -115,12 +121,26 @@ impl Shell {
                 }
             }
             let command = self.fill(&template, values.clone());
-            if !command.missing.is_empty() || !(platform.is_host() || adapted.needs_running_server) {
+            let can_run = (platform.is_host() && !platform.is_foreign(&template)) || adapted.needs_running_server;
+            if !command.missing.is_empty() || !can_run {
                 return Vec::new();
             }
             commands.push(with_sudo(&command.text));
         }
         commands
+    }
+
+    /// Returns the lines of a rule's example, with placeholders for unknown values. It is written for a host, so it is
+    /// empty for a container.
+    pub(crate) fn example(&self, templates: &[String], values: &CommandValues) -> String {
+        let mut values = values.clone();
+        values.extend(
+            self.host.tls_files.iter().map(|(name, path)| ((*name).to_owned(), (path.clone(), CaptureType::Path))),
+        );
+        values
+            .extend(self.host.platform.resource.clone().map(|name| ("resource".to_owned(), (name, CaptureType::Host))));
+        let lines = templates.iter().filter(|_| self.is_host()).map(|line| self.fill(line, values.clone()).text);
+        Vec::from_iter(lines).join("\n")
     }
 
     /// Returns the relative file name `NODE-SUFFIX`, in which all special characters of the node's name are replaced.
@@ -179,11 +199,9 @@ impl Shell {
         !self.is_host() && platform.manager.is_none() && platform.has_bootstrap_flag.unwrap_or(self.has_tried_bootstrap)
     }
 
-    /// Returns the settings that make every start by a person a bootstrap. The managers of containers write the options
-    /// again at each start.
+    /// Returns the settings that make every start a bootstrap.
     pub(crate) fn bootstrap_settings(&self) -> &[BootstrapSetting] {
-        let is_rewritten = self.host.platform.manager.is_some_and(|manager| manager != Manager::Pacemaker);
-        if is_rewritten { &[] } else { &self.host.bootstrap_settings }
+        &self.host.bootstrap_settings
     }
 
     pub(crate) fn is_synced(&self) -> Postcondition {

@@ -10,6 +10,7 @@ use galera_rca_model::cluster::runs::{LastRun, ServerRuns};
 use galera_rca_model::cluster::sizes::TransferSizes;
 use galera_rca_model::platform::is_stateful_set_pod;
 use galera_rca_node::storage::Storage;
+use galera_rca_node::supervision::Hold;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_text::timestamp::ReportTimestamp;
 
@@ -110,6 +111,8 @@ pub struct Node {
     pub supervisor: Option<Supervisor>,
     /// The state of its systemd unit, if `collect` has recorded it.
     pub unit: Option<UnitState>,
+    /// What keeps Pacemaker from starting its server.
+    pub holds: Vec<Hold>,
     /// Whether `collect` could not reach its host.
     pub is_host_unreachable: bool,
     /// What the faults demand. It has its default value in the state that the safety check reads.

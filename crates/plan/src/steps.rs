@@ -7,7 +7,7 @@ use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::history::Reason;
 use galera_rca_model::cluster::runs::LastRun;
 use galera_rca_model::log::UNNAMED_NODE;
-use galera_rca_rules::schema::Risk;
+use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::Operation;
 
@@ -42,6 +42,7 @@ impl Step {
             text: text.into(),
             run: Vec::new(),
             paste: String::new(),
+            example: String::new(),
             risk: Risk::None,
             check: String::new(),
             postcondition: None,
@@ -333,7 +334,7 @@ impl<'a> Steps<'a> {
         let (shell, mut stop) = (self.shell(&node.name), self.stop_starting(node, stage, reason));
         if let Some(kill) = shell.commands(Operation::Kill).pop().filter(|_| shell.supports(Operation::StopWithTimeout))
         {
-            stop.run = vec![format!("{} || {kill}", stop.run.concat())];
+            stop.run.last_mut().into_iter().for_each(|last| *last = format!("{last} || {kill}"));
             stop.text.push_str(" A server that is still starting can ignore the stop, and is then killed.");
         }
         stop
@@ -393,7 +394,7 @@ impl<'a> Steps<'a> {
             let names = list(&unproven);
             text = format!(
                 "{text} If the cluster was bootstrapped after {names} left, do not continue, because it may be \
-                 missing some writes."
+                 missing some writes. If you do not know, get a new plan from the logs of all nodes."
             );
         }
         let nodes = Vec::from_iter(node.map(|node| node.name.clone()));
@@ -535,13 +536,29 @@ impl<'a> Steps<'a> {
         let step_on = |nodes: &[String]| {
             let shell = self.shell(nodes.first().map_or("", String::as_str));
             let step = step.clone().on(remedy.role, nodes).running(shell.remedy(&remedy.run, &remedy.values), risk);
+            let example =
+                if step.paste.is_empty() { shell.example(&remedy.example, &remedy.values) } else { String::new() };
+            let mut step = Step { example, ..step };
+            if remedy.kind == RemedyKind::Investigate
+                && remedy.risk == Risk::None
+                && remedy.example.is_empty()
+                && !nodes.is_empty()
+            {
+                step = step.unless("If you find nothing, continue with the next step.", Vec::new());
+            }
             // The text to paste is then the same command, without `sudo` or the container.
             if step.run.is_empty() { step } else { Step { paste: String::new(), ..step } }
         };
-        if remedy.run.is_empty() || remedy.nodes.is_empty() {
+        if (remedy.run.is_empty() && remedy.example.is_empty()) || remedy.nodes.is_empty() {
             return vec![step_on(&remedy.nodes)];
         }
-        remedy.nodes.chunks(1).map(step_on).collect()
+        let mut steps: Vec<Step> = Vec::new();
+        for step in remedy.nodes.chunks(1).map(step_on) {
+            if !remedy.run.is_empty() || !steps.last_mut().is_some_and(|last| last.absorb(&step)) {
+                steps.push(step);
+            }
+        }
+        steps
     }
 
     pub(crate) fn reload_tls(self, node: &Node) -> Step {
@@ -636,7 +653,8 @@ impl<'a> Steps<'a> {
     pub(crate) fn compare_nodes(difference: &DataDifference) -> Step {
         let option = difference.rows_to_compare.as_ref().map(|rows| format!(" --rows {}", node_argument(rows)));
         let text = format!(
-            "Run `galera-rca compare{}` on a member. If anything still differs, it prints the repair.",
+            "Run `galera-rca compare{}` on a member. If anything still differs, repeat it with `--runbook --keep NODE` \
+             for the node that is right, and follow the steps that it prints.",
             option.unwrap_or_default()
         );
         Step::new(Verify, Action::Compare, text)
@@ -846,10 +864,14 @@ impl<'a> Steps<'a> {
         let save_to = choices.save_to.iter().map(|directory| format!(" --save-to {}", node_argument(directory)));
         let options: String =
             keep.chain(without).chain(size.map(|size| format!(" --size {size}"))).chain(save_to).collect();
-        let mut files = String::new();
+        let (mut files, mut downloads) = (String::new(), Vec::new());
         for node in recovered {
             let (name, file) = (node_argument(&node.name), self.shell(&node.name).file_name(RECOVERY_FILE_SUFFIX));
             files = format!("{files} --node {name}={file}");
+            downloads.extend(self.ssh_login(node).map(|login| format!("ssh {login} cat {file} > {file}")));
+        }
+        if self.platform().is_remote {
+            text.push_str(" Run these commands on your workstation.");
         }
         // The first archive may have the only copy of the logs of deleted pods.
         let archive = match recovered {
@@ -858,10 +880,14 @@ impl<'a> Steps<'a> {
             _ => "stopped.tar.gz",
         };
         let commands = match self.collect_arguments() {
-            Some(selection) => vec![
-                format!("galera-rca collect {selection} -o {archive}"),
-                format!("galera-rca runbook{options} {archive}{files}"),
-            ],
+            Some(selection) => [
+                downloads,
+                vec![
+                    format!("galera-rca collect {selection} -o {archive}"),
+                    format!("galera-rca runbook{options} {archive}{files}"),
+                ],
+            ]
+            .concat(),
             None if files.is_empty() => Vec::new(),
             None => {
                 text = format!("{text} Add these options for the recovered positions: `{}`.", files.trim_start());

@@ -603,6 +603,10 @@ pub struct Remedy {
     /// Commands that carry out the step as root on a systemd host. They are printed in a recovery plan, and never run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub run: Vec<String>,
+    /// Commands that show how the step is done on a host, and that a person reviews and adapts. A recovery plan prints
+    /// them below the step.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub example: Vec<String>,
     /// Limits the step to some servers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub only: Option<ServerKind>,
@@ -623,7 +627,8 @@ pub enum ServerKind {
 impl Remedy {
     /// Creates a fix for the node at fault.
     pub fn fix(step: String, risk: Risk) -> Self {
-        Self { step, on: None, risk, kind: RemedyKind::Fix, then: None, online: false, run: Vec::new(), only: None }
+        let (run, example) = Default::default();
+        Self { step, on: None, risk, kind: RemedyKind::Fix, then: None, online: false, run, example, only: None }
     }
 
     /// Returns the text of the step, followed by the sentence for `then`. Placeholders are not filled in.

@@ -10,7 +10,9 @@ use std::sync::Arc;
 
 use galera_rca_diagnosis::check::NodeConfig;
 use galera_rca_diagnosis::check::gaps::CollectionGap;
-use galera_rca_diagnosis::check::live::{collection_observation, container_observation, unit_observation};
+use galera_rca_diagnosis::check::live::{
+    collection_observation, container_observation, supervision_observation, unit_observation,
+};
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles, NodeOptionFiles, UnknownHost};
 use galera_rca_diagnosis::check::tls::TlsFile;
 use galera_rca_input::{NodeDir, open, read_small_file};
@@ -20,6 +22,7 @@ use galera_rca_node::container;
 use galera_rca_node::layout::{CLOCK_FILE, DISK_FILE, FileKind, NOT_COLLECTED_FILE, UNIT_FILE, parse_node_dir_name};
 use galera_rca_node::pod::is_description;
 use galera_rca_node::storage::Storage;
+use galera_rca_node::supervision::SUPERVISION_FILE;
 
 use super::text_files::TextFiles;
 
@@ -95,6 +98,8 @@ impl DiscoveredFiles {
                 node_files.gaps.extend(CollectionGap::parse_all(node, source, &text()));
             } else if source.ends_with(UNIT_FILE) {
                 node_files.observations.extend(unit_observation(node, source, &text()));
+            } else if source.ends_with(SUPERVISION_FILE) {
+                node_files.observations.extend(supervision_observation(node, source, &text()));
             } else if let Some(directory) = source.strip_suffix(CLOCK_FILE) {
                 let disk = String::from_utf8_lossy(self.texts.content(&format!("{directory}{DISK_FILE}")));
                 let failures = String::from_utf8_lossy(self.texts.content(&format!("{directory}{NOT_COLLECTED_FILE}")));

@@ -144,9 +144,10 @@ impl ScannedInputs {
         Self { discovered, ..self }
     }
 
-    /// Records in each log what the containers and the other logs show about its platform.
+    /// Records in each log what the containers, the hosts and the other logs show about its platform.
     pub(super) fn with_platforms(mut self, table: &RuleTable) -> Self {
-        assign_platforms(&mut self.logs, &Vec::from_iter(self.node_files.containers()), table);
+        let containers = Vec::from_iter(self.node_files.containers());
+        assign_platforms(&mut self.logs, &containers, &self.node_files.observations, table);
         self
     }
 

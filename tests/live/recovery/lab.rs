@@ -18,7 +18,9 @@ pub(super) enum Site {
     Hosts(&'static str),
     /// Hosts with Debian 13, more than 1 GB of data and a small root file system.
     LargeHosts,
-    /// `compose` or `kubernetes`.
+    /// Hosts with this Debian release, on which Pacemaker runs the servers.
+    Pacemaker(&'static str),
+    /// `compose`, `kubernetes` or `ssh-containers`.
     Containers(&'static str),
 }
 
@@ -27,6 +29,7 @@ impl Site {
         match self {
             Self::Hosts(name) | Self::Containers(name) => name,
             Self::LargeHosts => "large",
+            Self::Pacemaker(_) => "pacemaker",
         }
     }
 
@@ -34,7 +37,7 @@ impl Site {
     fn library(self) -> PathBuf {
         repo_root().join("tests/live/recovery").join(match self {
             Self::Hosts(_) => "hosts.sh".to_owned(),
-            Self::LargeHosts | Self::Containers(_) => format!("{}/lab.sh", self.name()),
+            Self::LargeHosts | Self::Pacemaker(_) | Self::Containers(_) => format!("{}/lab.sh", self.name()),
         })
     }
 
@@ -43,7 +46,7 @@ impl Site {
         toml::from_str::<ScenarioFile>(&text).expect("valid scenarios").scenario
     }
 
-    /// Returns the paths of the Debian root and of the platform's programs. Those for containers are installed if they
+    /// Returns the paths of the Debian root and of the platform's programs. Those for containers and Pacemaker are installed if they
     /// are missing.
     fn prepare(self) -> (String, String) {
         let install = |script: &str, argument: &str| {
@@ -61,8 +64,10 @@ impl Site {
                 (root.to_string_lossy().into_owned(), String::new())
             }
             Self::LargeHosts => Self::Hosts("trixie").prepare(),
+            Self::Pacemaker(release) => (install("scripts/pacemaker-root", release), String::new()),
             Self::Containers(platform) => {
-                let tools = install("scripts/container-tools", platform);
+                let tools =
+                    install("scripts/container-tools", if platform == "kubernetes" { platform } else { "compose" });
                 (install("scripts/systemd-root", "bookworm"), tools)
             }
         }

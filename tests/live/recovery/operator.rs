@@ -193,7 +193,12 @@ impl<'a> Operator<'a> {
             self.steps += 1;
             self.note(&format!("\n== {:?} on {}: {}", step.action, step.on, step.text));
             if step.action == Action::Collect {
-                let commands = <[String; 2]>::try_from(step.run.clone()).ok();
+                // The first commands fetch the recovered positions from the hosts of containers.
+                let (downloads, commands) = step.run.split_at(step.run.len().saturating_sub(2));
+                for command in downloads {
+                    self.lab.run_as_admin("desk", command)?;
+                }
+                let commands = <[String; 2]>::try_from(commands.to_vec()).ok();
                 self.next_commands = commands.filter(|[_, runbook]| runbook.contains(" --node "));
                 return Ok(Progress::PlanAgain);
             }

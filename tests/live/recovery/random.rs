@@ -82,7 +82,7 @@ fn long_running_random_incidents() {
 #[test]
 fn every_kind_of_cluster_can_be_drawn() {
     let catalog = Catalog::read();
-    for site in ["bookworm", "trixie", "compose", "kubernetes"] {
+    for site in ["bookworm", "trixie", "pacemaker-bookworm", "pacemaker-trixie", "compose", "kubernetes"] {
         assert_eq!(catalog.draw_cluster(&format!("site={site}"), &mut SeededChoices::new(0))["site"], site);
     }
 }

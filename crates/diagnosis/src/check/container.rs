@@ -191,12 +191,18 @@ fn shared_volumes(members: &[Member<'_>], configurations: &[NodeConfig]) -> Vec<
         let subdirectory = datadir.and_then(|datadir| Path::new(datadir).strip_prefix(&mount.destination).ok());
         // A `subPathExpr` gives each pod its own directory.
         if !mount.sub_path.as_ref().is_some_and(|path| path.contains("$(")) {
-            let key = (archive, name, &mount.sub_path, subdirectory.unwrap_or(Path::new("")));
+            let key = (
+                archive,
+                member.container.host().map(|host| &host.login),
+                name,
+                &mount.sub_path,
+                subdirectory.unwrap_or(Path::new("")),
+            );
             users.entry(key).or_default().push((*member, mount));
         }
     }
     let mut findings = Vec::new();
-    for ((_, volume, ..), users) in users.into_iter().filter(|(_, users)| users.len() > 1) {
+    for ((_, _, volume, ..), users) in users.into_iter().filter(|(_, users)| users.len() > 1) {
         let sharing = Vec::from_iter(users.iter().map(|(member, _)| *member));
         let mount_of = |member: Member<'_>| users.iter().find(|(user, _)| user.node.name == member.node.name);
         let Some(mut finding) =

@@ -10,6 +10,7 @@ use galera_rca_node::container::{Container, DescriptionLine};
 use galera_rca_node::layout::{Grouping, node_dir};
 use galera_rca_node::status::StatusSnapshot;
 use galera_rca_node::storage::Storage;
+use galera_rca_node::supervision::Supervision;
 
 use super::status::interval::comparison_pair;
 use galera_rca_text::printable::sanitize;
@@ -76,6 +77,12 @@ pub fn unit_observation(node: &str, input: &str, text: &str) -> Option<LiveObser
     }
     let (unit, citation) = units.into_iter().min_by_key(|(unit, _)| (!unit.is_active, !unit.is_masked))?;
     Some(LiveObservation { node: node.to_owned(), fact: LiveFact::Unit(unit), citation: Some(citation) })
+}
+
+/// Reads what runs a node's server from `text`, the content of the file `input`. Returns `None` if it is damaged.
+pub fn supervision_observation(node: &str, input: &str, text: &str) -> Option<LiveObservation> {
+    let fact = LiveFact::Supervision(Box::new(Supervision::parse(input, text)?));
+    Some(LiveObservation { node: node.to_owned(), fact, citation: None })
 }
 
 /// Describes the collection on a node. `clock` is the content of the file in which `collect` saves the output of `date`.

@@ -14,6 +14,7 @@ mod layout;
 pub mod live;
 
 pub mod node_files;
+mod pacemaker;
 pub(crate) mod settings;
 mod startup;
 pub mod status;

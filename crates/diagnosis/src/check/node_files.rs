@@ -36,7 +36,8 @@ use super::status::names::KnownNode;
 use super::status::{self, NodePosition, STATUS_FORMAT};
 use super::tls::{self, TlsFile, TlsFileSet, ValidityWindow};
 use super::{
-    CheckFinding, NodeConfig, cluster, container, divergence, layout, live, settings, startup, upgrade, volumes,
+    CheckFinding, NodeConfig, cluster, container, divergence, layout, live, pacemaker, settings, startup, upgrade,
+    volumes,
 };
 use crate::diagnose::matching::finding::Finding;
 use crate::diagnose::text::history::node_name;
@@ -188,6 +189,7 @@ impl NodeFiles {
         observed.extend(self.gaps.iter().filter(|gap| !has_never_run(&gap.node)).filter_map(CollectionGap::finding));
         observed.extend(self.gaps.iter().filter_map(|gap| gap.frozen_server(model)));
         observed.extend(failures);
+        observed.extend(pacemaker::findings(model));
         for gap in self.gaps.iter().filter(|gap| gap.finding().is_none() && !gap.is_server_stopped()) {
             missing.push(MissingEvidence {
                 what: printable(format!("the files that could not be collected from {}", gap.node).as_bytes()),

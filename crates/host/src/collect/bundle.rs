@@ -46,6 +46,8 @@ pub struct NodeBundle {
     pub peers: Vec<String>,
     /// Host name, boot ID and data directory, used to detect that two names refer to the same server.
     pub server_identity: String,
+    /// Whether the server of this host runs in a container, or the host has no option file of a server.
+    pub(super) may_have_container: bool,
     /// Whether any log of the server was collected.
     pub(super) has_log: bool,
     /// The first error that prevented a log from being collected.

@@ -4,7 +4,7 @@
 use std::io;
 
 use galera_rca_diagnosis::check::gaps::NO_STATUS_PREFIX;
-use galera_rca_node::container::{Container, ContainerState, SavedContainer};
+use galera_rca_node::container::{Container, ContainerState, EngineHost, Runtime, SavedContainer};
 use galera_rca_node::layout::{is_safe_host_name, mentions_database};
 use serde_json::Value;
 
@@ -12,17 +12,24 @@ use super::bundle::{CollectObserver, CollectOptions, NodeBundle};
 use super::error::{CollectError, ToolError};
 use super::node::{ShellLocation, collect_node};
 use super::shell::{self, RemoteShell, StderrMode};
+use super::ssh::SshTarget;
 use super::stopped::copy_files;
-use crate::probe::container::ContainerShell;
+use crate::probe::container::{ContainerShell, ContainerTool};
 
 /// An image whose name contains one of these words is not a server, even if the name also mentions the database.
-const NON_SERVER_IMAGE_WORDS: [&str; 4] = ["exporter", "maxscale", "proxy", "backup"];
+const NON_SERVER_IMAGE_WORDS: [&str; 5] = ["clustercheck", "exporter", "maxscale", "proxy", "backup"];
 
 /// A container of Docker or Podman that runs a database server.
 pub struct SelectedContainer {
     /// The container CLI to run: `docker` or `podman`.
     engine: String,
+    /// The way to run that program.
+    tool: ContainerTool,
+    /// The SSH host of the container, unless it is on this machine.
+    host: Option<EngineHost>,
     name: String,
+    /// The name of its directory in an archive, which is unique among the selected containers.
+    label: String,
     /// The output of `inspect`.
     inspected: Result<Value, ToolError>,
 }
@@ -84,30 +91,44 @@ pub fn of_compose_project(
             config["Labels"]["com.docker.compose.oneoff"] == "True" && container["State"]["Running"] != true;
         let is_server = is_requested || (services.is_empty() && is_server_image(&config["Image"]));
         if is_server && !is_finished_run && is_safe_host_name(name) {
-            let inspected = Ok(container.clone());
-            selected.push(SelectedContainer { engine: engine.to_owned(), name: name.to_owned(), inspected });
+            selected.push(SelectedContainer::local(engine, name, Ok(container.clone())));
         }
     }
     if selected.is_empty() { Err(CollectError::NoServerContainer) } else { Ok(selected) }
 }
 
-/// Selects the containers with these names. One that cannot be inspected is kept, and is reported as not reached.
+/// Selects the containers with these names, each of which is `NAME` or `[USER@]HOST:NAME`. `ssh_config` is passed to
+/// `ssh -F`. A container that cannot be inspected is kept, and is reported as not reached.
 ///
 /// # Errors
 /// Fails if a name is invalid, or if no container can be inspected.
 pub fn by_name(
     engine: &str,
     names: &[String],
+    ssh_config: Option<&str>,
     observer: &dyn CollectObserver,
 ) -> Result<Vec<SelectedContainer>, CollectError> {
-    let mut selected = Vec::new();
-    for name in names {
+    let mut selected: Vec<SelectedContainer> = Vec::new();
+    for address in names {
+        let invalid = || CollectError::InvalidContainerName(address.clone());
+        let (login, name) = address.rsplit_once(':').map_or((None, &**address), |(login, name)| (Some(login), name));
         if !is_safe_host_name(name) {
-            return Err(CollectError::InvalidContainerName(name.clone()));
+            return Err(invalid());
         }
-        let inspected =
-            shell::run_for_json(&[engine, "container", "inspect", name], observer).map(|list| list[0].clone());
-        selected.push(SelectedContainer { engine: engine.to_owned(), name: name.clone(), inspected });
+        let Some(login) = login else {
+            selected.push(SelectedContainer::local(
+                engine,
+                name,
+                inspect(&ContainerTool::local(&[engine]), name, observer),
+            ));
+            continue;
+        };
+        let target = SshTarget::parse(login).ok_or_else(invalid)?;
+        let mut container = SelectedContainer::remote(engine, &target, ssh_config, name, observer);
+        if selected.iter().any(|other| other.label == container.label) {
+            container.label = format!("{}-{name}", container.label);
+        }
+        selected.push(container);
     }
     if selected.iter().all(|container| container.inspected.is_err())
         && let Some(SelectedContainer { inspected: Err(error), .. }) = selected.pop()
@@ -117,10 +138,74 @@ pub fn by_name(
     Ok(selected)
 }
 
+/// Returns the container of Docker or Podman that runs a server on a host, if there is exactly one.
+pub(super) fn only_server_on(
+    target: &SshTarget,
+    ssh_config: Option<&str>,
+    observer: &dyn CollectObserver,
+) -> Option<SelectedContainer> {
+    for engine in ["docker", "podman"] {
+        for tool in remote_tools(engine, target, ssh_config) {
+            let list = tool.argv(&["ps", "-a", "--format", "{{.Names}} {{.Image}}"]);
+            let listed = match shell::run_to_file(&list, StderrMode::Separate, observer) {
+                Ok(file) => shell::read_text(&file),
+                Err(error) if error.to_string().contains("not found") => break,
+                Err(_) => continue,
+            };
+            let rows = listed.lines().filter_map(|line| line.split_once(' '));
+            let servers = Vec::from_iter(rows.filter(|(_, image)| is_server_image(&Value::from(*image))));
+            if let [(name, _)] = servers[..]
+                && is_safe_host_name(name)
+            {
+                return Some(SelectedContainer::remote(engine, target, ssh_config, name, observer));
+            }
+        }
+    }
+    None
+}
+
+/// Returns the engine of a host as its login user runs it, and with `sudo`. Podman keeps the containers of each user apart.
+fn remote_tools(engine: &str, target: &SshTarget, ssh_config: Option<&str>) -> [ContainerTool; 2] {
+    let ssh = ContainerTool { ssh: target.command(ssh_config), command: Vec::new() };
+    [ssh.with(&[engine]), ssh.with(&["sudo", "-n", engine])]
+}
+
+fn inspect(tool: &ContainerTool, name: &str, observer: &dyn CollectObserver) -> Result<Value, ToolError> {
+    shell::run_for_json(&tool.argv(&["container", "inspect", name]), observer).map(|list| list[0].clone())
+}
+
 impl SelectedContainer {
+    fn local(engine: &str, name: &str, inspected: Result<Value, ToolError>) -> Self {
+        let (tool, name) = (ContainerTool::local(&[engine]), name.to_owned());
+        Self { engine: engine.to_owned(), tool, host: None, label: name.clone(), name, inspected }
+    }
+
+    /// Inspects a container on an SSH host, with `sudo` if the login user cannot.
+    fn remote(
+        engine: &str,
+        target: &SshTarget,
+        ssh_config: Option<&str>,
+        name: &str,
+        observer: &dyn CollectObserver,
+    ) -> Self {
+        let [mut tool, with_sudo] = remote_tools(engine, target, ssh_config);
+        let (mut inspected, mut needs_sudo) = (inspect(&tool, name, observer), false);
+        let is_refused = |error: &ToolError| {
+            let message = error.to_string().to_lowercase();
+            !message.starts_with("ssh:") && !message.contains("publickey")
+        };
+        if inspected.as_ref().is_err_and(is_refused)
+            && let Ok(description) = inspect(&with_sudo, name, observer)
+        {
+            (tool, inspected, needs_sudo) = (with_sudo, Ok(description), true);
+        }
+        let host = Some(EngineHost { login: target.login(), needs_sudo });
+        Self { tool, host, label: target.host.clone(), ..Self::local(engine, name, inspected) }
+    }
+
     /// Returns the way into the container.
     pub fn shell(&self) -> ContainerShell {
-        ContainerShell::new(&self.name, &[&self.engine, "exec", "-i", &self.name])
+        ContainerShell::new(&self.label, self.tool.with(&["exec", "-i", &self.name]))
     }
 
     /// Returns the description of the container, or `None` if it could not be inspected.
@@ -129,7 +214,11 @@ impl SelectedContainer {
     }
 
     fn description(&self, inspected: &Value) -> SavedContainer {
-        SavedContainer::from_platform(&self.name, [with_field(inspected, "Engine", &self.engine)])
+        let mut saved = SavedContainer::from_platform(&self.name, [with_field(inspected, "Engine", &self.engine)]);
+        if let Some(Runtime::Engine(engine)) = saved.container.as_mut().map(|container| &mut container.runtime) {
+            engine.host.clone_from(&self.host);
+        }
+        saved
     }
 
     /// Collects the container's description, output, server files and status. Anything unavailable is recorded as a gap
@@ -138,13 +227,13 @@ impl SelectedContainer {
     /// # Errors
     /// Fails if a temporary file cannot be written.
     pub fn fetch(&self, options: CollectOptions<'_>) -> io::Result<NodeBundle> {
-        let Self { engine, name, inspected } = self;
+        let Self { tool, name, label, inspected, .. } = self;
         let inspected = match inspected {
             Ok(inspected) => inspected,
-            Err(error) => return NodeBundle::unreachable(name, &error.to_string()),
+            Err(error) => return NodeBundle::unreachable(label, &error.to_string()),
         };
         let description = self.description(inspected);
-        let mut bundle = NodeBundle::new(name);
+        let mut bundle = NodeBundle::new(label);
         bundle.path_prefix = "containers/".to_owned();
         bundle.add_description(&description)?;
         let container =
@@ -158,15 +247,15 @@ impl SelectedContainer {
         let since = format!("--since={}", options.since.timestamp());
         bundle.add_output(
             "current.log",
-            shell::run_to_file(&[engine, "logs", &since, name], StderrMode::Merged, options.observer),
+            shell::run_to_file(&tool.argv(&["logs", &since, name]), StderrMode::Merged, options.observer),
         );
-        let open = || RemoteShell::open(name, &self.shell().argv(&["sh"]), options.observer);
+        let open = || RemoteShell::open(label, &self.shell().argv(&["sh"]), options.observer);
         match (container.state == ContainerState::Running).then(open) {
             Some(Ok(shell)) => collect_node(shell, ShellLocation::Container, Some(&container), options, &mut bundle),
             refused => {
                 let error = refused.and_then(Result::err);
                 bundle.gaps.extend(error.map(|error| format!("{NO_STATUS_PREFIX}{error}")));
-                copy_files(engine, &container, options, &mut bundle)?;
+                copy_files(tool, &container, options, &mut bundle)?;
             }
         }
         bundle.finish()

@@ -27,7 +27,7 @@ pub enum CollectError {
     InspectContainers(ToolError),
     #[error("this Compose project has no database container; change to the project directory, or specify the services")]
     NoServerContainer,
-    #[error("invalid container name {0:?}")]
+    #[error("invalid container name {0:?}; use NAME, or HOST:NAME for a container on an SSH host")]
     InvalidContainerName(String),
 }
 

@@ -21,16 +21,20 @@ use galera_rca_node::configuration::load::{
     FileAccessError, OPTION_FILES, OptionFileSource, load, redact_secrets, variables_without_secrets,
 };
 use galera_rca_node::configuration::option_file::parse_lines;
+use galera_rca_node::container::command::option_value;
 use galera_rca_node::container::{Container, DEFAULT_DATADIRS};
 use galera_rca_node::kind::{InputKind, MAX_SMALL_FILE_BYTES, detect_kind};
-use galera_rca_node::layout;
+use galera_rca_node::layout::{self, is_safe_host_name};
 use galera_rca_node::status::parse_snapshots;
+use galera_rca_node::supervision::{Hold, PacemakerResource, SUPERVISION_FILE, ServerProcess, Supervision};
+use galera_rca_plan::RECOVERY_UNIT;
 use galera_rca_rules::command::check_read_only;
 
 use super::bundle::{CollectOptions, NodeBundle};
 use super::commands::{COLLECT_COMMANDS, CollectCommand, OutputKind, STATUS_FILE};
+use super::processes::{LIST_PROCESSES, ProcessTable, control_group};
 use super::shell::{MAX_OUTPUT_BYTES, RemoteOutput, RemoteShell, read_text};
-use super::window;
+use super::{pacemaker, window};
 use crate::probe::activation::{self, ActivationError, Endpoint};
 use crate::probe::container::client_argv;
 use crate::probe::journal::{SERVER_UNITS, journal_matches};
@@ -55,6 +59,13 @@ const MAX_LISTED_FILES: usize = 500;
 /// Limits how many logs are collected from one directory, newest first.
 const MAX_LOGS_PER_DIR: usize = 30;
 
+/// Limits how many server processes of one host are examined.
+const MAX_SERVER_PROCESSES: usize = 16;
+
+/// Why a server that is not run by its systemd unit has no log.
+const NO_LOG_OUTSIDE_UNIT: &str = "the server is not run by its systemd unit, and neither its command nor its option files \
+    name a log file that exists; for a container, use --containers HOST:NAME";
+
 /// The shell's exit status when a program is not found.
 const EXIT_COMMAND_NOT_FOUND: u8 = 127;
 
@@ -74,28 +85,37 @@ pub(super) struct ServerFiles {
     pub datadir: PathBuf,
     /// The error log, if the server is configured to write one.
     pub log: Option<PathBuf>,
+    socket: Option<String>,
 }
 
 impl ServerFiles {
-    /// Reads the option files from `source`. The options in the command of `container` override them.
-    pub(super) fn locate(
-        source: &impl OptionFileSource,
-        options: CollectOptions<'_>,
-        container: Option<&Container>,
-    ) -> Self {
-        let option_files = options.option_file.map_or_else(
+    /// Reads the option files from `source`. The options in `arguments`, the command of the server, override them.
+    pub(super) fn locate(source: &impl OptionFileSource, options: CollectOptions<'_>, arguments: &[String]) -> Self {
+        let argument = |name| last_value(arguments, name);
+        let option_files = options.option_file.or(argument("defaults_file").map(Path::new)).map_or_else(
             || OPTION_FILES.iter().chain([&BITNAMI_OPTION_FILE]).map(Path::new).collect(),
             |file| vec![file],
         );
         let node = NodeConfig::new(None, load(source, &option_files), None);
-        let option = |name| container.and_then(|container| container.option(name)).or(node.server.value(name));
+        let option = |name| argument(name).or(node.server.value(name));
         let datadir = Path::new("/").join(option("datadir").unwrap_or(DEFAULT_DATADIRS[0]));
         // `log_error` may be set in the option group of the startup script (`mysqld_safe`) instead of the server's.
         let script_option = node.configuration.options.iter().rfind(|option| option.name == "log_error");
         let configured = option("log_error").or(script_option.and_then(|option| option.value.as_deref()));
         let log = configured.filter(|name| !name.is_empty()).map(|name| datadir.join(name));
-        Self { node, datadir, log }
+        let socket = option("socket").map(str::to_owned);
+        Self { node, datadir, log, socket }
     }
+}
+
+/// Returns the value of the option `name`, which is written with underscores, in the command of a server.
+fn last_value<'a>(arguments: &'a [String], name: &str) -> Option<&'a str> {
+    arguments.iter().rev().find_map(|word| option_value(word, name))
+}
+
+/// Returns the command of a container's server.
+pub(super) fn arguments_of(container: &Container) -> Vec<String> {
+    container.entrypoint.iter().chain(&container.args).cloned().collect()
 }
 
 /// The state files in a data directory.
@@ -119,8 +139,18 @@ pub(super) fn collect_node(
     bundle: &mut NodeBundle,
 ) {
     let sudo_refusal = (location != ShellLocation::Host).then(String::new);
-    let mut collector =
-        NodeCollector { shell, location, options, bundle, sudo_refusal, has_used_sudo: false, connection_error: None };
+    let (supervision, socket, has_used_sudo, connection_error) = Default::default();
+    let mut collector = NodeCollector {
+        shell,
+        location,
+        options,
+        bundle,
+        supervision,
+        socket,
+        sudo_refusal,
+        has_used_sudo,
+        connection_error,
+    };
     if let Err(error) = collector.collect_all(container) {
         collector.bundle.log_error.get_or_insert(error.to_string());
     }
@@ -132,6 +162,10 @@ struct NodeCollector<'a> {
     location: ShellLocation,
     options: CollectOptions<'a>,
     bundle: &'a mut NodeBundle,
+    /// What runs the server on a host.
+    supervision: Supervision,
+    /// The socket of the server, unless it has the default one.
+    socket: Option<String>,
     /// Set once `sudo` has been refused, to the text to append to permission errors. It is not tried again, because
     /// each attempt may send mail to root.
     sudo_refusal: Option<String>,
@@ -144,8 +178,17 @@ struct NodeCollector<'a> {
 impl NodeCollector<'_> {
     fn collect_all(&mut self, container: Option<&Container>) -> io::Result<()> {
         let options = self.options;
-        let ServerFiles { node, datadir, log } =
-            ServerFiles::locate(&RemoteOptionFiles(RefCell::new(&mut *self)), options, container);
+        let arguments = match self.location {
+            ShellLocation::Host => self.find_supervisor()?,
+            ShellLocation::Container | ShellLocation::Sidecar => container.map(arguments_of).unwrap_or_default(),
+        };
+        let ServerFiles { node, datadir, log, socket } =
+            ServerFiles::locate(&RemoteOptionFiles(RefCell::new(&mut *self)), options, &arguments);
+        self.socket = socket;
+        self.bundle.may_have_container = match &self.supervision.process {
+            Some(process) => process.is_in_container(),
+            None => self.bundle.files.is_empty(),
+        };
         let host_identity =
             read_text(&self.run(&["cat", "/proc/sys/kernel/hostname", "/proc/sys/kernel/random/boot_id"])?.output);
         self.bundle.server_identity = format!("{host_identity}{}", datadir.display());
@@ -168,11 +211,94 @@ impl NodeCollector<'_> {
         });
         let result = commands.try_for_each(|command| self.run_listed_command(command, &node, &datadir));
         let status = self.bundle.files.get(Path::new(STATUS_FILE)).map(read_text).unwrap_or_default();
-        let result =
-            result.and_then(|()| if status.contains("\nUptime\t") { self.collect_catalog(&node) } else { Ok(()) });
+        let result = result.and_then(|()| if status.contains("\nUptime\t") { self.collect_catalog() } else { Ok(()) });
+        let result = result.and_then(|()| self.save_supervision());
         self.bundle.peers =
             find_peers(&node, &status, &[&self.bundle.name, host_identity.lines().next().unwrap_or_default()]);
         result
+    }
+
+    /// Finds out what runs the server on this host. Returns the arguments of the server, as its process has them or as
+    /// Pacemaker would pass them.
+    fn find_supervisor(&mut self) -> io::Result<Vec<String>> {
+        let processes = ProcessTable::parse(&read_text(&self.run(&LIST_PROCESSES)?.output));
+        let configuration = self.run_for_text(&["cat", pacemaker::CONFIGURATION_FILE])?;
+        let mut resource = configuration.as_deref().and_then(pacemaker::find_resource);
+        let mut arguments = Vec::new();
+        if let Some(resource) = &mut resource {
+            resource.holds.extend(processes.lacks_pacemaker().then_some(Hold::PacemakerStopped));
+            arguments = self.arguments_of_agent(resource)?;
+        }
+        self.supervision.pacemaker = resource;
+
+        let mut servers = Vec::new();
+        for id in processes.servers().into_iter().take(MAX_SERVER_PROCESSES) {
+            let command = read_text(&self.run(&["cat", &format!("/proc/{id}/cmdline")])?.output);
+            let words = Vec::from_iter(command.split('\0').map(str::to_owned));
+            let has_option_file = |file: &Path| last_value(&words, "defaults_file").map(Path::new) == Some(file);
+            if activation::is_server_command(&command) && self.options.option_file.is_none_or(has_option_file) {
+                servers.push((id, words));
+            }
+        }
+        let [(id, words)] = &servers[..] else { return Ok(arguments) };
+        let groups = read_text(&self.run(&["cat", &format!("/proc/{id}/cgroup")])?.output);
+        let process = ServerProcess { parents: processes.ancestors(*id), control_group: control_group(&groups) };
+        // The paths in the command of a container are not those of the host.
+        if !process.is_in_container() {
+            arguments.extend_from_slice(words);
+        }
+        if !process.is_in_container() && !process.is_in_server_unit() && last_value(&arguments, "log_error").is_none() {
+            let link = self.run_for_text(&["ls", "-l", &format!("/proc/{id}/fd/2")])?.unwrap_or_default();
+            let target = link.trim_end().rsplit_once(" -> ").map(|(_, target)| target);
+            let file =
+                target.filter(|path| path.starts_with('/') && !path.starts_with("/dev/") && !path.ends_with(')'));
+            arguments.extend(file.map(|file| format!("--log-error={file}")));
+        }
+        self.supervision.process = Some(process);
+        Ok(arguments)
+    }
+
+    /// Returns the arguments with which Pacemaker's agent overrides the option files.
+    fn arguments_of_agent(&mut self, resource: &PacemakerResource) -> io::Result<Vec<String>> {
+        let mut arguments = Vec::new();
+        for default in pacemaker::DEFAULT_LOGS.into_iter().rev().filter(|_| resource.parameter("log").is_none()) {
+            if self.run(&["ls", default])?.status == 0 {
+                arguments.push(format!("--log-error={default}"));
+            }
+        }
+        for (parameter, option) in
+            [("config", "defaults-file"), ("datadir", "datadir"), ("socket", "socket"), ("log", "log-error")]
+        {
+            arguments.extend(resource.parameter(parameter).map(|value| format!("--{option}={value}")));
+        }
+        Ok(arguments)
+    }
+
+    /// Saves what runs the server on a host, with the state of its Pacemaker resource. This comes last, because a sudoers
+    /// file may allow only the programs that read logs.
+    fn save_supervision(&mut self) -> io::Result<()> {
+        if self.location != ShellLocation::Host {
+            return Ok(());
+        }
+        let mut supervision = std::mem::take(&mut self.supervision);
+        if let Some(resource) = &mut supervision.pacemaker {
+            let is_running = resource.holds.is_empty();
+            let name = if is_running { self.run_for_text(&pacemaker::SHOW_NODE_NAME)? } else { None };
+            let host_name = self.bundle.server_identity.lines().next();
+            name.as_deref().or(host_name).unwrap_or_default().trim().clone_into(&mut resource.node);
+            if is_running && let Some(state) = self.run_for_text(&pacemaker::SHOW_STATE)? {
+                pacemaker::add_state(resource, &state);
+            }
+        }
+        self.bundle.append_text(SUPERVISION_FILE, &supervision.to_json())
+    }
+
+    /// Returns whether something other than the server's unit runs it, so that its lines are not in the journal.
+    fn runs_outside_unit(&self) -> bool {
+        match &self.supervision.process {
+            Some(process) => !process.is_in_server_unit(),
+            None => self.supervision.pacemaker.is_some(),
+        }
     }
 
     /// Collects the error log with its rotated files, and the SST backup logs.
@@ -322,10 +448,10 @@ impl NodeCollector<'_> {
                 Ok(())
             }
             OutputKind::SecondStatus | OutputKind::Sessions if !server_responded() => Ok(()),
-            OutputKind::Status | OutputKind::Sessions => self.query_server(command, &argv, node),
+            OutputKind::Status | OutputKind::Sessions => self.query_server(command, &argv),
             OutputKind::SecondStatus => {
                 std::thread::sleep(SAMPLE_INTERVAL);
-                self.query_server(command, &argv, node)
+                self.query_server(command, &argv)
             }
         }
     }
@@ -359,7 +485,7 @@ impl NodeCollector<'_> {
     fn collect_journal(&mut self, file_name: &str, argv: &[&str]) -> io::Result<()> {
         let has_entries = |file: &File| read_text(file).lines().any(|line| !line.starts_with("-- "));
         if let Some(file) = self.run_for_log(argv)?.filter(has_entries) {
-            self.bundle.has_log |= detect_log_kind(&file).is_some();
+            self.bundle.has_log |= detect_log_kind(&file).is_some() && !self.runs_outside_unit();
             self.bundle.add_file(Path::new(file_name), file);
         }
         Ok(())
@@ -374,19 +500,32 @@ impl NodeCollector<'_> {
             ["maria", "mysql", "garb"].iter().any(|prefix| unit.starts_with(prefix))
                 && unit.chars().all(|c| c.is_ascii_alphanumeric() || "@._-".contains(c))
         };
-        let units: BTreeSet<&str> = listed.lines().filter(is_server_unit).take(MAX_UNITS).chain(SERVER_UNITS).collect();
-        Ok(journal_matches(&Vec::from_iter(units)))
+        let mut units: BTreeSet<&str> =
+            listed.lines().filter(is_server_unit).take(MAX_UNITS).chain(SERVER_UNITS).collect();
+        // Without the current log, the entries of an earlier time would pass for the present state.
+        if self.runs_outside_unit() && !self.bundle.has_log {
+            units = BTreeSet::from([RECOVERY_UNIT]);
+            self.bundle.log_error.get_or_insert_with(|| NO_LOG_OUTSIDE_UNIT.to_owned());
+        }
+        let mut matches = journal_matches(&Vec::from_iter(units));
+        if let Some(resource) = self.supervision.pacemaker.as_ref().filter(|resource| is_safe_host_name(&resource.name))
+        {
+            // The controller logs the result of each operation, and the client's error in a failed monitor.
+            matches.push(format!("SYSLOG_IDENTIFIER=galera({})", resource.name));
+            matches.push("SYSLOG_IDENTIFIER=pacemaker-controld".to_owned());
+        }
+        Ok(matches)
     }
 
     /// Runs an SQL client command. As the login user, it may find credentials in an option file. With `sudo`, it relies
     /// on root's socket authentication and reads no option file.
-    fn query_server(&mut self, command: &CollectCommand, argv: &[&str], node: &NodeConfig) -> io::Result<()> {
+    fn query_server(&mut self, command: &CollectCommand, argv: &[&str]) -> io::Result<()> {
         check_read_only(argv).map_err(io::Error::other)?;
-        if let Some(reason) = self.reason_not_to_connect(node)? {
+        if let Some(reason) = self.reason_not_to_connect()? {
             self.bundle.gaps.push(format!("the server was not queried: {reason}"));
             return Ok(());
         }
-        let socket = node.server.value("socket").map(|socket| format!("--socket={socket}"));
+        let socket = self.socket.as_ref().map(|socket| format!("--socket={socket}"));
         let client_options = ["--connect-timeout=10", "--local-infile=0"].into_iter().chain(socket.as_deref());
         let is_sessions = command.kind == OutputKind::Sessions;
         // Otherwise a SELECT could wait for the very write-sets that are stalled.
@@ -435,24 +574,24 @@ impl NodeCollector<'_> {
     }
 
     /// Saves the facts that `compare` needs. What the server refuses to show is recorded in the catalog itself.
-    fn collect_catalog(&mut self, node: &NodeConfig) -> io::Result<()> {
-        let mut text = catalog::header() + &self.read_catalog_sections(&catalog::sections(false), node)?;
+    fn collect_catalog(&mut self) -> io::Result<()> {
+        let mut text = catalog::header() + &self.read_catalog_sections(&catalog::sections(false))?;
         let sequences = catalog::sequence_sections(&Catalog::parse("", &text));
         // One argument of a command is limited to 128 KiB.
         for sections in sequences.chunks(50) {
-            text += &self.read_catalog_sections(sections, node)?;
+            text += &self.read_catalog_sections(sections)?;
         }
         self.bundle.append_text(CATALOG_FILE, &text)
     }
 
     /// Runs the statements of catalog sections. They are not checked against the allowlist, which rejects every query of
     /// the account tables; only digests of the password hashes are selected.
-    fn read_catalog_sections(&mut self, sections: &[String], node: &NodeConfig) -> io::Result<String> {
-        if self.reason_not_to_connect(node)?.is_some() {
+    fn read_catalog_sections(&mut self, sections: &[String]) -> io::Result<String> {
+        if self.reason_not_to_connect()?.is_some() {
             return Ok(String::new());
         }
         let script = catalog::session_setup(CATALOG_QUERY_TIMEOUT) + &sections.concat();
-        let socket = node.server.value("socket").map(|socket| format!("--socket={socket}"));
+        let socket = self.socket.as_ref().map(|socket| format!("--socket={socket}"));
         let mut options = vec!["--connect-timeout=10", "--local-infile=0", "-B", "--column-names"];
         // `-e` turns off a `--force` that precedes it.
         options.extend(socket.as_deref().into_iter().chain(["-e", script.trim_end(), "--force"]));
@@ -468,13 +607,13 @@ impl NodeCollector<'_> {
 
     /// Returns why a connection could start a stopped server. The server may stop at any time, so this check precedes
     /// every connection.
-    fn reason_not_to_connect(&mut self, node: &NodeConfig) -> io::Result<Option<String>> {
+    fn reason_not_to_connect(&mut self) -> io::Result<Option<String>> {
         // Nothing in a container starts a server on demand.
         if self.location != ShellLocation::Host {
             return Ok(None);
         }
-        let socket = node.server.value("socket").map(Path::new);
-        let endpoint = socket.map_or(Endpoint::DefaultSocket, Endpoint::Socket);
+        let socket = self.socket.as_ref().map(PathBuf::from);
+        let endpoint = socket.as_deref().map_or(Endpoint::DefaultSocket, Endpoint::Socket);
         check_read_only(&activation::SHOW_SOCKET_UNITS).map_err(io::Error::other)?;
         // This needs no privileges, and a host without systemd must not cause a call of sudo.
         let units = self.send(&activation::SHOW_SOCKET_UNITS)?;

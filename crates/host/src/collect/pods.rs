@@ -15,7 +15,7 @@ use super::containers::{is_server_image, items, with_field};
 use super::error::{CollectError, ToolError};
 use super::node::{ShellLocation, collect_node};
 use super::shell::{self, RemoteShell, StderrMode};
-use crate::probe::container::ContainerShell;
+use crate::probe::container::{ContainerShell, ContainerTool};
 
 /// The labels that identify server pods of mariadb-operator, Percona's operator and Bitnami's chart.
 const SERVER_POD_LABELS: [(&str, &str); 3] = [
@@ -187,7 +187,10 @@ impl ClusterPods {
     }
 
     fn shell_in(&self, pod_name: &str, container: &str) -> ContainerShell {
-        ContainerShell::new(pod_name, &self.command(&["exec", "-i", pod_name, "-c", container, "--"]))
+        ContainerShell::new(
+            pod_name,
+            ContainerTool::local(&self.command(&["exec", "-i", pod_name, "-c", container, "--"])),
+        )
     }
 }
 

@@ -42,13 +42,14 @@ pub(super) enum StderrMode {
 
 impl<'a> LocalProcess<'a> {
     fn start(
-        argv: &[&str],
+        argv: &[impl AsRef<str>],
         input: Stdio,
         stderr_mode: StderrMode,
         observer: &'a dyn CollectObserver,
     ) -> io::Result<Self> {
+        let argv = Vec::from_iter(argv.iter().map(AsRef::as_ref));
         // An empty node name stands for the local host.
-        observer.on_command("", &CommandSpec::from_argv(argv).to_shell_string());
+        observer.on_command("", &CommandSpec::from_argv(&argv).to_shell_string());
         let (program, arguments) = argv.split_first().ok_or(io::ErrorKind::InvalidInput)?;
         let (mut reader, writer) = io::pipe()?;
         let stderr_file = tempfile::tempfile().map_err(temporary_file_error)?;
@@ -109,7 +110,7 @@ impl Drop for LocalProcess<'_> {
 /// Runs a local program and returns its output in a rewound temporary file. If the program fails, the error holds the
 /// last lines within the first [`MAX_SMALL_FILE_BYTES`] of its standard error, or of all its output if they are merged.
 pub(super) fn run_to_file(
-    argv: &[&str],
+    argv: &[impl AsRef<str>],
     stderr_mode: StderrMode,
     observer: &dyn CollectObserver,
 ) -> Result<File, ToolError> {
@@ -128,7 +129,10 @@ pub(super) fn run_to_file(
 }
 
 /// Runs a local program and parses its output as JSON.
-pub(super) fn run_for_json(argv: &[&str], observer: &dyn CollectObserver) -> Result<serde_json::Value, ToolError> {
+pub(super) fn run_for_json(
+    argv: &[impl AsRef<str>],
+    observer: &dyn CollectObserver,
+) -> Result<serde_json::Value, ToolError> {
     let file = run_to_file(argv, StderrMode::Separate, observer)?;
     serde_json::from_reader(io::BufReader::new(file)).map_err(ToolError::InvalidJson)
 }
@@ -176,7 +180,7 @@ pub(super) struct RemoteShell<'a> {
 
 impl<'a> RemoteShell<'a> {
     /// Runs `argv`, which must start `sh` on the node, and waits until the shell responds.
-    pub(super) fn open(node: &str, argv: &[&str], observer: &'a dyn CollectObserver) -> io::Result<Self> {
+    pub(super) fn open(node: &str, argv: &[impl AsRef<str>], observer: &'a dyn CollectObserver) -> io::Result<Self> {
         let process = LocalProcess::start(argv, Stdio::piped(), StderrMode::Separate, observer)?;
         let delimiter = format!("galera-rca-{:016x}", RandomState::new().hash_one(node));
         let mut shell = Self { node: node.to_owned(), process, delimiter, pending: Vec::new() };

@@ -5,6 +5,7 @@ use std::io;
 use galera_rca_node::layout::is_safe_host_name;
 
 use super::bundle::{CollectOptions, NodeBundle};
+use super::containers;
 use super::node::{ShellLocation, collect_node};
 use super::shell::RemoteShell;
 
@@ -33,21 +34,37 @@ impl SshTarget {
         is_safe_host_name(host).then(|| Self { host: host.to_owned(), user: self.user.clone() })
     }
 
-    /// Collects the node's files. `ssh_config` is passed to `ssh -F`. An unreachable host yields a bundle that records
+    /// Collects the node's files, or those of its only server container. `ssh_config` is passed to `ssh -F`. An unreachable host yields a bundle that records
     /// the reason.
     ///
     /// # Errors
     /// Fails if a temporary file cannot be written.
     pub fn fetch(&self, ssh_config: Option<&str>, options: CollectOptions<'_>) -> io::Result<NodeBundle> {
-        let mut argv: Vec<&str> = SSH_COMMAND.split(' ').collect();
-        argv.extend(ssh_config.into_iter().flat_map(|file| ["-F", file]));
-        argv.extend(self.user.iter().flat_map(|user| ["-l", user]));
-        argv.extend(["--", &self.host, "sh"]);
+        let argv = [self.command(ssh_config), vec!["sh".to_owned()]].concat();
         let mut bundle = NodeBundle::new(&self.host);
         match RemoteShell::open(&self.host, &argv, options.observer) {
             Ok(shell) => collect_node(shell, ShellLocation::Host, None, options, &mut bundle),
             Err(error) => return NodeBundle::unreachable(&self.host, &error.to_string()),
         }
+        if bundle.may_have_container
+            && !bundle.has_log
+            && let Some(container) = containers::only_server_on(self, ssh_config, options.observer)
+        {
+            return container.fetch(options);
+        }
         bundle.finish()
+    }
+
+    /// Returns the local command whose next argument is run by a shell on the host.
+    pub(super) fn command(&self, ssh_config: Option<&str>) -> Vec<String> {
+        let mut argv: Vec<&str> = SSH_COMMAND.split(' ').collect();
+        argv.extend(ssh_config.into_iter().flat_map(|file| ["-F", file]));
+        argv.extend(self.user.iter().flat_map(|user| ["-l", user]));
+        argv.into_iter().chain(["--", &self.host]).map(str::to_owned).collect()
+    }
+
+    /// Returns `HOST` or `USER@HOST`.
+    pub(super) fn login(&self) -> String {
+        self.user.as_ref().map_or_else(|| self.host.clone(), |user| format!("{user}@{}", self.host))
     }
 }

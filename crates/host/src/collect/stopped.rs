@@ -12,15 +12,16 @@ use galera_rca_node::container::Container;
 use galera_rca_node::kind::{InputKind, detect_kind};
 
 use super::bundle::{CollectOptions, NodeBundle, temporary_file_error};
-use super::node::{STATE_FILES, ServerFiles, detect_log_kind, redacted_option_file};
+use super::node::{STATE_FILES, ServerFiles, arguments_of, detect_log_kind, redacted_option_file};
 use super::shell::{self, StderrMode, read_text};
+use crate::probe::container::ContainerTool;
 
 /// Limits the symbolic links that are followed for one file. Debian's `my.cnf` has two.
 const MAX_LINKS: usize = 4;
 
 /// Copies the server's files into `bundle`. What cannot be copied is recorded as a gap.
 pub(super) fn copy_files(
-    engine: &str,
+    engine: &ContainerTool,
     container: &Container,
     options: CollectOptions<'_>,
     bundle: &mut NodeBundle,
@@ -32,7 +33,7 @@ pub(super) fn copy_files(
         option_files: RefCell::default(),
         directories: RefCell::default(),
     };
-    let ServerFiles { datadir, log, .. } = ServerFiles::locate(&copier, options, Some(container));
+    let ServerFiles { datadir, log, .. } = ServerFiles::locate(&copier, options, &arguments_of(container));
     for (path, text) in copier.option_files.take() {
         bundle.append_text(path, &text)?;
     }
@@ -63,7 +64,7 @@ pub(super) fn copy_files(
 
 /// Copies files out of one container.
 struct Copier<'a> {
-    engine: &'a str,
+    engine: &'a ContainerTool,
     name: &'a str,
     options: CollectOptions<'a>,
     /// The option files that have been read, without their secrets.
@@ -76,7 +77,7 @@ impl Copier<'_> {
     fn archive(&self, path: &Path) -> io::Result<tar::Archive<File>> {
         let source = format!("{}:{}", self.name, path.display());
         let output =
-            shell::run_to_file(&[self.engine, "cp", &source, "-"], StderrMode::Separate, self.options.observer);
+            shell::run_to_file(&self.engine.argv(&["cp", &source, "-"]), StderrMode::Separate, self.options.observer);
         output.map(tar::Archive::new).map_err(io::Error::other)
     }
 

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use super::program::CommandSpec;
+
 /// How long an engine or Kubernetes may take to start a process in a container.
 pub(crate) const EXEC_TIME_LIMIT: Duration = Duration::from_secs(15);
 
@@ -11,23 +13,55 @@ const CLIENT_SCRIPT: &str = "export MYSQL_PWD=\"${MARIADB_ROOT_PASSWORD:-${MYSQL
     $(cat \"${MARIADB_ROOT_PASSWORD_FILE:-$MYSQL_ROOT_PASSWORD_FILE}\" 2>/dev/null)}}\"; \
     command -v mariadb >/dev/null && exec mariadb -uroot --skip-ssl-verify-server-cert \"$@\"; exec mysql -uroot \"$@\"";
 
+/// The command-line tool of a container engine or of Kubernetes, on this machine or on an SSH host.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ContainerTool {
+    /// The local command whose next argument is run by a shell on the host. Empty for this machine.
+    pub ssh: Vec<String>,
+    /// The tool with its first arguments, such as `sudo -n docker`.
+    pub command: Vec<String>,
+}
+
+impl ContainerTool {
+    /// Returns the tool that runs `command` on this machine.
+    pub(crate) fn local(command: &[&str]) -> Self {
+        Self { ssh: Vec::new(), command: Vec::new() }.with(command)
+    }
+
+    /// Returns the same tool with further first arguments.
+    pub(crate) fn with(&self, arguments: &[&str]) -> Self {
+        let command = self.command.iter().map(String::as_str).chain(arguments.iter().copied());
+        Self { ssh: self.ssh.clone(), command: command.map(str::to_owned).collect() }
+    }
+
+    /// Returns the local command that runs the tool with `arguments`.
+    pub(crate) fn argv(&self, arguments: &[&str]) -> Vec<String> {
+        let Self { mut ssh, command } = self.with(arguments);
+        if ssh.is_empty() {
+            return command;
+        }
+        ssh.push(CommandSpec { stages: vec![command], user: None }.to_shell_string());
+        ssh
+    }
+}
+
 /// The way into one container.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ContainerShell {
-    /// The name of the container or pod.
+    /// The name of the container or pod, or of the host if each has one container.
     pub name: String,
-    /// The local command that runs its further arguments in the container, such as `docker exec -i db1`.
-    exec: Vec<String>,
+    /// The tool that runs its further arguments in the container, such as `docker exec -i db1`.
+    exec: ContainerTool,
 }
 
 impl ContainerShell {
-    pub(crate) fn new(name: &str, exec: &[&str]) -> Self {
-        Self { name: name.to_owned(), exec: exec.iter().map(|word| (*word).to_owned()).collect() }
+    pub(crate) fn new(name: &str, exec: ContainerTool) -> Self {
+        Self { name: name.to_owned(), exec }
     }
 
     /// Returns the local command that runs `command` in the container.
-    pub(crate) fn argv<'a>(&'a self, command: &[&'a str]) -> Vec<&'a str> {
-        self.exec.iter().map(String::as_str).chain(command.iter().copied()).collect()
+    pub(crate) fn argv(&self, command: &[&str]) -> Vec<String> {
+        self.exec.argv(command)
     }
 }
 
@@ -36,7 +70,7 @@ pub(crate) fn client_argv<'a>(options: impl Iterator<Item = &'a str>) -> Vec<&'a
     ["sh", "-c", CLIENT_SCRIPT, "mariadb"].into_iter().chain(options).collect()
 }
 
-/// Returns whether `program` is the command-line tool of a container engine or of Kubernetes.
+/// Returns whether `program` is the command-line tool of a container engine or of Kubernetes, or reaches one.
 pub(crate) fn is_container_tool(program: &str) -> bool {
-    matches!(program, "docker" | "podman" | "kubectl")
+    matches!(program, "docker" | "podman" | "kubectl" | "ssh")
 }

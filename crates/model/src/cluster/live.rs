@@ -8,6 +8,7 @@
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_node::container::{Container, ContainerState};
 use galera_rca_node::storage::Storage;
+use galera_rca_node::supervision::Supervision;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -52,6 +53,8 @@ pub enum LiveFact {
     /// The state of the server's systemd unit. A server can also be started without its unit, so this does not show
     /// whether the server is running.
     Unit(UnitState),
+    /// What runs the server on its host.
+    Supervision(Box<Supervision>),
     Probe(ProcessProbe),
     /// `collect` has run its commands on the node's host.
     Collection(Collection),
@@ -125,6 +128,7 @@ pub struct LiveEvidence<'a> {
     pub conflict: Option<StatusConflict>,
     /// The state of the unit, and the observation that contains it.
     pub unit: Option<(&'a UnitState, &'a LiveObservation)>,
+    pub supervision: Option<&'a Supervision>,
     pub probe: Option<ProcessProbe>,
     pub container: Option<&'a Container>,
     pub collection: Option<&'a Collection>,
@@ -227,6 +231,7 @@ impl<'a> ClusterModel<'a> {
                     }
                 }
                 LiveFact::Unit(unit) => node.live.unit = Some((unit, observation)),
+                LiveFact::Supervision(supervision) => node.live.supervision = Some(supervision),
                 LiveFact::Probe(probe) => node.live.probe = Some(*probe),
                 LiveFact::Collection(collection) => node.live.collection = Some(collection),
             }

@@ -7,6 +7,7 @@ use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::TransferOutcome;
 
 use super::{ClusterModel, Moment, NodeHistory};
+use crate::ids::ClusterId;
 use crate::log::Log;
 use crate::process::LinePosition;
 use crate::state::OperationalState;
@@ -81,6 +82,11 @@ impl ClusterModel<'_> {
     pub fn resumption_after(&self, line: Moment) -> Option<Moment> {
         let events = self.logs[line.log].event_log.of_kinds(&["provider-resumed"]).into_iter();
         events.map(|(_, timed)| Moment::new(self.logs, line.log, timed.position())).find(|later| line.is_above(*later))
+    }
+
+    /// Returns whether a state transfer to the member `name` is a backup. An arbitrator needs none for itself.
+    pub fn is_backup_client(&self, cluster: ClusterId, name: &str) -> bool {
+        self.is_arbitrator(cluster, name) || self.logs.iter().any(|log| log.membership.is_backup_client(name))
     }
 
     /// Returns whether a member joined only to take a backup, and has left as planned. Such a member is not a node of

@@ -7,6 +7,7 @@ use galera_rca_log::parse::server;
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 
+use crate::facts::LogFact;
 use crate::log::Log;
 use crate::process::{EvidenceLine, LinePosition, ServerProcess};
 use crate::thresholds::{MAX_EARLY_WARNING_SECONDS, MAX_SHORT_RUN_SECONDS};
@@ -134,8 +135,11 @@ pub(crate) fn record_first_output(log: &mut Log, text: &[u8]) {
 pub(crate) fn record_last_output(log: &mut Log, file: usize, text: &[u8], inner: &[LineOrigin], next_line: u64) {
     /// Limits the backward search, which has to skip the script and host lines between two server runs.
     const MAX_LINES_BACK: usize = 200;
-    let Some(process) = log.processes.last_mut().filter(|last| last.is_running()) else { return };
     let lines = text.strip_suffix(b"\n").unwrap_or(text).rsplit(|byte| *byte == b'\n');
+    if lines.clone().next().and_then(parse_line_prefix).is_some_and(|last| last.producer == Producer::Safe) {
+        log.facts.set(LogFact::StartScriptLines, "yes");
+    }
+    let Some(process) = log.processes.last_mut().filter(|last| last.is_running()) else { return };
     let mut warning = None;
     for (lines_back, line) in lines.take(MAX_LINES_BACK).enumerate() {
         let prefix =

@@ -56,7 +56,7 @@ fn summarize_script(script: &str) -> String {
 }
 
 /// Returns the value if `word` sets the server option `name`, which is written with underscores.
-pub(super) fn option_value<'a>(word: &'a str, name: &str) -> Option<&'a str> {
+pub fn option_value<'a>(word: &'a str, name: &str) -> Option<&'a str> {
     let (option, value) = word.strip_prefix("--")?.split_once('=')?;
     (option.replace('-', "_") == name).then_some(value)
 }

@@ -84,6 +84,18 @@ pub struct EngineContainer {
     /// `no`, `always`, `unless-stopped` or `on-failure`.
     pub restart_policy: Option<String>,
     pub has_read_only_root: bool,
+    /// `None` if the engine was used on the machine that ran `collect`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host: Option<EngineHost>,
+}
+
+/// The SSH host on which a container runs.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EngineHost {
+    /// `HOST` or `USER@HOST`.
+    pub login: String,
+    /// Whether that user can reach the container only with `sudo`.
+    pub needs_sudo: bool,
 }
 
 /// The command-line program of a container engine.
@@ -238,6 +250,9 @@ pub struct Probe {
 /// The server's default data directory, and the one in Bitnami images.
 pub const DEFAULT_DATADIRS: [&str; 2] = ["/var/lib/mysql", "/bitnami/mariadb/data"];
 
+/// Where Kolla-Ansible mounts the generated configuration of a container.
+pub const KOLLA_CONFIGURATION: &str = "/var/lib/kolla/config_files";
+
 /// The image that a recovery plan gives to a pod to stop it without deleting it. It cannot be pulled.
 pub const STOP_IMAGE: &str = "stopped.invalid/by-galera-rca";
 
@@ -248,6 +263,19 @@ impl Container {
             Runtime::Kubernetes(pod) => Some(pod),
             Runtime::Engine(_) => None,
         }
+    }
+
+    /// Returns the host of a container that was collected over SSH.
+    pub fn host(&self) -> Option<&EngineHost> {
+        match &self.runtime {
+            Runtime::Engine(engine) => engine.host.as_ref(),
+            Runtime::Kubernetes(_) => None,
+        }
+    }
+
+    /// Returns whether Kolla-Ansible has created the container, which mounts its configuration at this path.
+    pub fn is_of_kolla(&self) -> bool {
+        self.mounts.iter().any(|mount| mount.destination.trim_end_matches('/') == KOLLA_CONFIGURATION)
     }
 
     /// Returns whether the container is known to have no process.

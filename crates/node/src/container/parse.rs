@@ -155,6 +155,7 @@ impl Description<'_> {
                 compose,
                 restart_policy: self.string("HostConfig/RestartPolicy/Name"),
                 has_read_only_root: self.is("HostConfig/ReadonlyRootfs", "true"),
+                host: None,
             }),
             state,
             state_line: self.cite("Status", "State/Status").or_else(|| self.cite("Running", "State/Running"))?,

@@ -1,10 +1,12 @@
 //! Decides on the steps that only containers, StatefulSets and cluster managers need.
 
+use galera_rca_node::supervision::Hold;
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_rules::tables::platform::Operation;
 
 use super::{Planner, Situation, is_trusted, must_rejoin};
 use crate::state::{Condition, LastTransfer, Node, Origin, Side, UniqueData};
+use crate::steps::Steps;
 use crate::{Action, NodeRole, Step};
 
 impl Planner<'_> {
@@ -24,6 +26,38 @@ impl Planner<'_> {
     /// Returns whether the plan scales a StatefulSet down in order to bootstrap it.
     pub(super) fn stops_all_pods(&self) -> bool {
         self.situation == Situation::Stopped && self.steps.can_stop_cluster()
+    }
+
+    /// Returns whether the plan keeps a manager from starting any server, in order to choose the bootstrap node itself.
+    /// The agent of Pacemaker does not compare UUIDs, and trusts an outdated `safe_to_bootstrap`.
+    pub(super) fn bans_all_nodes(&self) -> bool {
+        self.situation == Situation::Stopped && self.steps.platform().restarts_servers()
+    }
+
+    /// Stops the servers that a manager would restart, although their data must be saved first.
+    pub(super) fn stop_before_manager_restarts(&mut self) {
+        let is_at_risk = |node: &Node| node.unique.is_some() && !node.condition.is_member();
+        for node in self.select(|node| is_at_risk(node) && !self.has_planned(Action::Stop, node)) {
+            if self.is_restarted_by_manager(&node) {
+                let reason = " at once, before Pacemaker restarts it and an SST replaces its data";
+                self.push(self.steps.stop_starting(&node, RunbookStage::Isolate, reason));
+            }
+        }
+    }
+
+    fn is_restarted_by_manager(&self, node: &Node) -> bool {
+        self.steps.shell(&node.name).host.platform.restarts_servers()
+            && !node.holds.contains(&Hold::PacemakerStopped)
+            && !node.is_host_unreachable
+    }
+
+    /// Adds the commands without which Pacemaker would not start the server of a step, or could not stop it. They are
+    /// not steps of their own, because they start the server, and the safety check must treat them so.
+    pub(super) fn with_holds_released(&self, step: Step) -> Step {
+        match self.nodes.iter().find(|node| step.nodes == [node.name.as_str()]) {
+            Some(node) => self.steps.releasing_holds(step, node),
+            None => step,
+        }
     }
 
     /// Returns whether deleting a pod is known to delete its data.
@@ -49,6 +83,22 @@ impl Planner<'_> {
             }
         }
         let reason = ", because the cluster must be bootstrapped";
+        if self.bans_all_nodes() {
+            // Pacemaker may have restored the cluster since the evidence was gathered.
+            for node in self.select(|_| self.state.choices.keep.is_none()) {
+                self.push(Step { stage: RunbookStage::Confirm, ..steps.check_not_primary(&node) });
+            }
+            for node in self.select(|node| self.is_restarted_by_manager(node) && !self.has_planned(Action::Stop, node))
+            {
+                let stop = if node.condition.is_member() { Steps::stop } else { Steps::stop_starting };
+                self.push(stop(
+                    steps,
+                    &node,
+                    RunbookStage::Fix,
+                    ", so that Pacemaker does not bootstrap a node by itself",
+                ));
+            }
+        }
         if let Some(stop) = steps.stop_cluster(RunbookStage::Fix, reason).filter(|_| self.stops_all_pods()) {
             // Somebody may have restored the cluster since the evidence was gathered.
             for node in self.select(|_| self.state.choices.keep.is_none()) {
@@ -130,26 +180,29 @@ impl Planner<'_> {
         }
     }
 
-    /// Makes sure that a server that was down stays so while its files are used. Kubernetes would start it again.
+    /// Makes sure that a server that was down stays so while its files are used. Kubernetes or Pacemaker would start
+    /// it again.
     pub(super) fn ensure_stopped(&mut self, node: &Node, stage: RunbookStage) {
         if self.has_planned(Action::Stop, node) || self.stops_all_pods() {
             return;
         }
-        self.push(match self.steps.has_stateful_set() {
+        self.push(match self.steps.has_stateful_set() || self.is_restarted_by_manager(node) {
             true => self.steps.stop(node, stage, ", so that it is not restarted automatically"),
             false => Step { stage, ..self.steps.check_stopped(node, NodeRole::Joiner) },
         });
     }
 
-    /// Removes the file that a container's next SST script would take for a sign of another script.
-    pub(super) fn remove_sst_pid_files(&mut self) {
+    /// Removes what an interrupted SST has left behind, and what the next SST script would take for a running one.
+    pub(super) fn clean_up_after_transfers(&mut self) {
         let steps = self.steps;
         let is_affected = |node: &Node| {
             let was_interrupted = node.last_transfer != LastTransfer::Complete || node.runs.has_interrupted_sst_script;
-            node.condition == Condition::Down && was_interrupted && is_trusted(node)
+            node.condition == Condition::Down && was_interrupted
         };
         for node in self.select(is_affected) {
-            if let Some(step) = steps.remove_sst_pid_file(&node) {
+            // The file is deleted along with any data that is not trusted.
+            let removal = steps.remove_sst_pid_file(&node).filter(|_| is_trusted(&node));
+            if let Some(step) = removal.or_else(|| steps.stop_sst_scripts(&node)) {
                 self.ensure_stopped(&node, RunbookStage::Rejoin);
                 self.push(step);
             }
@@ -213,6 +266,9 @@ impl Planner<'_> {
             return;
         };
         let mut first = vec![notice];
+        if self.planned.iter().any(|step| starts_or_stops(step) || step.stage == RunbookStage::Verify) {
+            first.extend(steps.release_resource());
+        }
         let is_suspended = self.planned.iter().any(starts_or_stops) && !self.is_left_to_manager();
         if let Some((suspend, resume)) = steps.suspend_and_resume().filter(|_| is_suspended) {
             first.push(suspend);

@@ -1,8 +1,9 @@
 //! Builds the steps that only containers, StatefulSets and cluster managers need.
 
+use galera_rca_node::supervision::Hold;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::schema::{CaptureType, Risk};
-use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin};
+use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::Operation;
 use galera_rca_text::fill::{CommandValues, fill_with};
 
@@ -39,12 +40,31 @@ impl Steps<'_> {
     pub(crate) fn describe_workplace(self) -> Option<String> {
         let place = match self.platform().supervisor {
             Supervisor::Systemd => return None,
+            Supervisor::Docker if self.platform().is_remote => return Some(self.describe_container_hosts()),
             Supervisor::Docker => "on the host of the containers",
             Supervisor::Kubernetes => "where you run kubectl",
         };
         Some(format!(
             "Run all commands {place}, in one shell and one directory. Each step names the node that it concerns."
         ))
+    }
+
+    /// Says where the commands are run if each container has a host of its own.
+    fn describe_container_hosts(self) -> String {
+        let mut text =
+            "Run the commands of a step on the host of the node that it names, in your home directory.".to_owned();
+        for node in &self.state.nodes {
+            let login = self.ssh_login(node).filter(|login| login.rsplit('@').next() != Some(&node.name));
+            text.extend(login.map(|login| format!(" {} runs on {login}.", node.name)));
+        }
+        text
+    }
+
+    /// Returns the SSH host of a node's container as a shell word. A host that was not reached gives its name to its node.
+    pub(super) fn ssh_login(self, node: &Node) -> Option<String> {
+        let unreached = || shell_word(&node.name, CaptureType::Host).filter(|_| node.is_host_unreachable);
+        let platform = self.shell(&node.name).host.platform;
+        platform.ssh_login.or_else(unreached).filter(|_| platform.is_remote)
     }
 
     pub(crate) fn has_stateful_set(self) -> bool {
@@ -88,6 +108,14 @@ impl Steps<'_> {
                 Some(hosts.join(" "))
             }
             Supervisor::Docker if self.state.platforms.is_empty() => None,
+            Supervisor::Docker if platform.is_remote => {
+                let target = |node: &Node| self.shell(&node.name).host.platform.target;
+                let address = |node: &Node| Some(format!("{}:{}", self.ssh_login(node)?, target(node)?));
+                Some(format!(
+                    "--containers{engine} {}",
+                    nodes.iter().map(address).collect::<Option<Vec<_>>>()?.join(" ")
+                ))
+            }
             // `--compose` would select the project of the current directory.
             Supervisor::Docker => {
                 let arbitrators = self.state.arbitrators.iter().filter_map(|node| self.state.platforms.get(&node.name));
@@ -300,9 +328,82 @@ impl Steps<'_> {
     }
 
     pub(crate) fn manager_notice(self) -> Option<Step> {
-        let notice = &self.platform().manager_table()?.notice;
-        let text = format!("{notice} These steps follow its documentation, and we have not tested them.");
+        let manager = self.state.nodes.iter().find_map(|node| self.shell(&node.name).host.platform.manager_table())?;
+        let mut text = manager.notice.clone();
+        if manager.is_untested {
+            text.push_str(" These steps follow its documentation, and we have not tested them.");
+        }
         Some(Step::new(Isolate, Action::Protect, text))
+    }
+
+    /// Puts the commands that undo the holds of `node` before those that start it. A stop also ends a server that somebody
+    /// has started with its unit.
+    pub(crate) fn releasing_holds(self, step: Step, node: &Node) -> Step {
+        let (shell, mut run) = (self.shell(&node.name), Vec::new());
+        let has_active_unit = node.unit.as_ref().is_some_and(|unit| unit.is_active);
+        if matches!(step.action, Action::Stop | Action::Restart) && has_active_unit {
+            run.extend(shell.commands(Operation::StopUnit));
+        }
+        if matches!(step.action, Action::Start | Action::Bootstrap) {
+            let releases = [(Hold::PacemakerStopped, Operation::StartManager), (Hold::Standby, Operation::EndStandby)];
+            for (_, operation) in releases.into_iter().filter(|(hold, _)| node.holds.contains(hold)) {
+                run.extend(shell.commands(operation));
+            }
+        }
+        Step { run: [run, step.run.clone()].concat(), ..step }
+    }
+
+    /// Lets Pacemaker act on the resource again, after a ban of each server that only a later step may start. Returns
+    /// `None` if nothing keeps it from acting.
+    pub(crate) fn release_resource(self) -> Option<Step> {
+        const RELEASES: [(Hold, Operation); 4] = [
+            (Hold::ClusterMaintenance, Operation::EndClusterMaintenance),
+            (Hold::NodeMaintenance, Operation::EndNodeMaintenance),
+            (Hold::Unmanaged, Operation::ManageResource),
+            (Hold::Disabled, Operation::EnableResource),
+        ];
+        let nodes = &self.state.nodes;
+        let (mut releases, mut held) = (Vec::new(), None);
+        for (hold, operation) in RELEASES {
+            for node in nodes.iter().filter(|node| node.holds.contains(&hold)) {
+                held.get_or_insert(node);
+                releases.extend(self.shell(&node.name).commands(operation));
+            }
+        }
+        releases.dedup();
+        let outside = nodes.iter().filter(|node| !node.condition.is_member() && node.condition != Condition::Unknown);
+        let bans = outside.flat_map(|node| self.shell(&node.name).commands(Operation::Ban));
+        let text = "Let Pacemaker manage the resource again, unless somebody is still working on the cluster. The servers \
+                    that are out of service stay stopped until their own steps.";
+        let step = Step::new(Isolate, Action::Fix, text).on_node(NodeRole::Member, held?);
+        Some(step.running(bans.chain(releases), Risk::Low))
+    }
+
+    /// Checks that a manager runs and monitors every server. Returns `None` if the platform cannot show that.
+    pub(crate) fn verify_roles(self) -> Option<Step> {
+        let first = self.state.nodes.first()?;
+        let run = self.shell(&first.name).commands(Operation::ShowRoles).pop()?;
+        let mut forbidden =
+            vec!["Unpromoted:", "FAILED", "(unmanaged)", "(unmanaged):", "(maintenance)", "(maintenance):"];
+        // The instance for a host that was given up stays stopped.
+        forbidden.extend(self.state.choices.without.is_empty().then_some("Stopped:"));
+        let forbidden_words = forbidden.into_iter().map(str::to_owned).collect();
+        let step = Step::new(Verify, Action::Verify, "Verify that Pacemaker monitors the servers.");
+        Some(Step {
+            check: "every node is Promoted, and the resource is not unmanaged".to_owned(),
+            postcondition: Some(Postcondition { run, expected_words: Vec::new(), forbidden_words }),
+            ..step.on_node(NodeRole::Member, first)
+        })
+    }
+
+    /// Returns `None` on a platform that ends these programs together with their server.
+    pub(crate) fn stop_sst_scripts(self, node: &Node) -> Option<Step> {
+        let shell = self.shell(&node.name);
+        let text =
+            "End what is left of the interrupted SST. Its script outlives the server, and would block the next one.";
+        let step = Step::new(Rejoin, Action::Fix, text).on_node(NodeRole::Joiner, node);
+        let step = step.requiring(Precondition::NodeStopped).performing(&shell, Operation::StopSstScripts, Risk::Low);
+        shell.supports(Operation::StopSstScripts).then_some(step)
     }
 
     /// Returns the steps that suspend the manager and resume it, if it can be suspended.
@@ -319,20 +420,24 @@ impl Steps<'_> {
     pub(crate) fn show_positions(self) -> Step {
         let step = Step::new(Rejoin, Action::Inspect, self.platform().note(Operation::ShowPositions));
         let first = self.state.nodes.get(..1).unwrap_or_default();
-        step.once_for(first).running(self.cluster_commands(Operation::ShowPositions), Risk::None)
+        let step = step.once_for(first).running(self.cluster_commands(Operation::ShowPositions), Risk::None);
+        let names = Vec::from_iter(self.state.nodes.iter().map(|node| node.name.clone()));
+        if self.platform().is_remote { step.on(NodeRole::Every, &names) } else { step }
     }
 
     /// Ends a plan with the manager's way to bootstrap the node `name`, or else the one that a person finds.
     pub(crate) fn recover_cluster(self, name: Option<&str>) -> Step {
         let shell = self.shell(name.unwrap_or_default());
         let choice = match name {
+            Some(name) if !self.has_stateful_set() => format!("The node to bootstrap is {name}."),
             Some(name) => format!("Do this only for {name}."),
+            None if !self.has_stateful_set() => "Do this only if all hosts are up.".to_owned(),
             None => {
                 "Do this only for the pod with the highest seqno, once the positions of all pods are known.".to_owned()
             }
         };
         let text = format!(
-            "{} {choice} Take snapshots of the volumes first, because the data of the other pods may be replaced.",
+            "{} {choice} Take snapshots of the volumes first, because the data of the other nodes may be replaced.",
             shell.host.platform.note(Operation::RecoverCluster)
         );
         let paste = shell.commands(Operation::RecoverCluster).join("\n");

@@ -182,6 +182,25 @@ impl Saver<'_> {
         }
     }
 
+    /// Returns the commands that open a client on a copy of the saved data, or none if the save has several parts or is
+    /// an archive.
+    fn read_saved_data(&self) -> Vec<String> {
+        let shell = &self.shell;
+        if !shell.supports(Operation::StartOnCopy)
+            || shell.host.outside_files.iter().any(|set| set.kind.belongs_to_engine())
+        {
+            return Vec::new();
+        }
+        let (saved, copy) = (self.copy_path("saved", "data"), self.copy_path("saved", "read"));
+        let values = paths([("directory", &saved), ("copy", &copy), ("target_directory", &self.target.directory)]);
+        let mut lines = vec!["# Continue only if the next command prints 'enough'.".to_owned()];
+        for operation in [Operation::CheckSpace, Operation::CopyDirectory, Operation::StartOnCopy, Operation::QueryCopy]
+        {
+            lines.extend(shell.commands_with(operation, "{directory}", values.clone()));
+        }
+        lines
+    }
+
     /// Returns the pipeline that prints the binary logs `set` from the time at which the nodes parted, if that is known.
     fn read_binary_logs(&self, set: &FileSet, steps: Steps<'_>) -> String {
         let since = steps.state.parted_at.map(|at| at.format(" --start-datetime='%Y-%m-%d %H:%M:%S'").to_string());
@@ -418,7 +437,7 @@ impl<'a> Steps<'a> {
             "Recover the rows that only this node had. If the cluster is missing rows that you need, insert \
                         them on one node."
                 .to_owned();
-        let mut paste = String::new();
+        let (mut paste, mut example) = (String::new(), Vec::new());
         let logs = saver.shell.host.complete_binary_logs.as_ref().filter(|_| self.has_binary_logs(node));
         if has_dump {
             text = format!("{text} They are in {}, with one INSERT statement for each row.", saver.dump_file());
@@ -431,8 +450,9 @@ impl<'a> Steps<'a> {
         } else {
             let copy = saver.copy_path("saved", "data");
             text = format!("{text} They are in {copy}. To read them, start a server without Galera on a copy of it.");
+            example = saver.read_saved_data();
         }
-        let step = Step { paste, ..saver.step(Rejoin, Action::Merge, text) };
+        let step = Step { paste, example: example.join("\n"), ..saver.step(Rejoin, Action::Merge, text) };
         step.running(None, Risk::Low).requiring(Precondition::PrimaryComponent)
     }
 }

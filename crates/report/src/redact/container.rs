@@ -6,8 +6,8 @@
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::container::command::{is_bootstrap_flag, recovers_position};
 use galera_rca_node::container::{
-    ComposeService, Container, ContainerState, DescriptionLine, EngineContainer, Mount, MountSource, Operator, Pod,
-    Probe, Runtime, STOP_IMAGE, StatefulSet,
+    ComposeService, Container, ContainerState, DescriptionLine, EngineContainer, EngineHost, Mount, MountSource,
+    Operator, Pod, Probe, Runtime, STOP_IMAGE, StatefulSet,
 };
 use galera_rca_node::layout::is_generic_path;
 use galera_rca_node::pod::SERVER_CONTAINERS;
@@ -167,6 +167,10 @@ impl ContainerRedactor<'_> {
             compose,
             restart_policy: None,
             has_read_only_root: engine.has_read_only_root,
+            host: engine.host.as_ref().map(|host| EngineHost {
+                login: self.name(host.login.rsplit('@').next().unwrap_or_default()),
+                needs_sudo: host.needs_sudo,
+            }),
         }
     }
 

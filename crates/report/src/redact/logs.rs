@@ -83,7 +83,18 @@ impl Redactor {
         // The names that the platform uses appear in the commands of a plan.
         if let Some(platform) = &log.platform {
             let names = [&platform.target, &platform.namespace, &platform.resource, &platform.compose_service];
-            let names = names.into_iter().flatten().chain(platform.claims.iter().flatten()).map(String::as_str);
+            let clone = platform
+                .clone_id
+                .iter()
+                .filter(|id| platform.resource.as_ref().is_none_or(|name| !id.starts_with(name)));
+            let login = platform.ssh_login.iter().flat_map(|login| login.split('@'));
+            let names = names
+                .into_iter()
+                .flatten()
+                .chain(platform.claims.iter().flatten())
+                .chain(clone)
+                .map(String::as_str)
+                .chain(login);
             for name in names.chain(platform.stateful_set().map(|(set, _)| set)).filter(|name| !is_generic_name(name)) {
                 self.add(NameKind::Host, name.as_bytes());
             }

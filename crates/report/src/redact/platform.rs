@@ -5,6 +5,7 @@
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::container::{Container, ContainerState, MountSource, Runtime, STOP_IMAGE};
 use galera_rca_node::layout::is_generic_path;
+use galera_rca_node::supervision::Supervision;
 use memchr::memmem;
 
 use super::common_words::is_generic_name;
@@ -15,12 +16,34 @@ use super::{Redactor, SecretTextKind};
 const EVENT_PREFIX: &str = "kubelet: ";
 
 impl Redactor {
+    /// Adds the names in the description of what runs a server. Its text can then be redacted like any other.
+    pub fn learn_from_supervision(&mut self, supervision: &Supervision) {
+        let process = supervision.process.iter().filter(|process| !process.is_in_server_unit());
+        let mut names = Vec::from_iter(process.filter_map(|process| process.control_group.strip_suffix(".service")));
+        if let Some(resource) = &supervision.pacemaker {
+            // The id of a clone is usually that of its resource with a suffix, and is then replaced along with it.
+            names.extend([resource.name.as_str(), &resource.node]);
+            names.extend(Some(resource.clone.as_str()).filter(|clone| !clone.starts_with(&resource.name)));
+            names.extend(resource.nodes.iter().map(|node| node.name.as_str()));
+            for (name, value) in resource.parameters.iter().filter_map(|parameter| parameter.split_once('=')) {
+                match name {
+                    "check_user" => self.add_name(NameKind::User, value),
+                    _ if value.starts_with('/') => self.add_path_parts(value),
+                    _ => names.extend(value.trim_start_matches("gcomm://").split([',', ';', ':', ' '])),
+                }
+            }
+        }
+        names.retain(|name| !name.is_empty() && !is_generic_name(name) && *name != "pacemaker");
+        names.into_iter().for_each(|name| self.add_host(name));
+    }
+
     /// Learns everything about a container or pod that a diagnosis or a command can show.
     pub fn add_platform_names(&mut self, container: &Container) {
         let mut names = vec![container.name.as_str()];
         let mut words = Vec::from_iter(container.entrypoint.iter().chain(&container.args));
         match &container.runtime {
             Runtime::Engine(engine) => {
+                names.extend(engine.host.iter().flat_map(|host| host.login.split('@')));
                 if let Some(compose) = &engine.compose {
                     names.extend([compose.service.as_str(), compose.project.as_str()]);
                     compose.working_dir.iter().chain(&compose.files).for_each(|path| self.add_path_parts(path));

@@ -106,7 +106,7 @@ impl<'a> Lister<'a> {
             text: &step.text,
             risk: step.risk,
             run: &step.run,
-            paste: &step.paste,
+            paste: if step.paste.is_empty() { &step.example } else { &step.paste },
             check: (!check.condition.is_empty() || check.run.is_some()).then_some(check),
             branches: step.own_branches().map(|branch| self.branch(branch)).collect(),
         }

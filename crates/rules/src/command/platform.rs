@@ -35,7 +35,8 @@ pub struct Platform {
     /// Whether only the logs suggest the supervisor.
     pub is_assumed: bool,
     pub manager: Option<Manager>,
-    /// The name of the pod, or the argument that identifies the container to its engine. `None` if unknown.
+    /// The name of the pod, the argument that identifies the container to its engine, or Pacemaker's name for the host.
+    /// `None` if unknown.
     pub target: Option<String>,
     /// The namespace of the pod.
     pub namespace: Option<String>,
@@ -47,8 +48,16 @@ pub struct Platform {
     pub container: Option<String>,
     /// The pod's volume claims. `None` if unknown.
     pub claims: Option<Vec<String>>,
-    /// The name of an operator's custom resource.
+    /// The name of an operator's custom resource, or of Pacemaker's resource.
     pub resource: Option<String>,
+    /// The id of the promotable clone of Pacemaker's resource.
+    pub clone_id: Option<String>,
+    /// Whether each container runs on a host of its own, where its commands are run.
+    pub is_remote: bool,
+    /// That host as `HOST` or `USER@HOST`. `None` if unknown.
+    pub ssh_login: Option<String>,
+    /// Whether the commands of the container engine need `sudo`.
+    pub needs_sudo: bool,
     /// Whether a change to the template of the StatefulSet is known to restart no pod.
     pub updates_on_delete: bool,
     pub is_podman: bool,
@@ -178,6 +187,11 @@ impl Platform {
         MANAGERS.expect_valid().get(&self.manager?)
     }
 
+    /// Returns whether a manager starts servers by itself; see [`ManagerTable::restarts_servers`].
+    pub fn restarts_servers(&self) -> bool {
+        self.manager_table().is_some_and(|manager| manager.restarts_servers)
+    }
+
     /// Returns whether the platform has commands or a note for an operation.
     pub fn supports(&self, operation: Operation) -> bool {
         self.operation(operation).is_some()
@@ -218,8 +232,10 @@ impl Platform {
 
     /// Returns whether a check is meant for another platform, such as `kubectl` for a Docker container.
     pub fn is_foreign(&self, template: &str) -> bool {
+        let asks_unit = template.contains(" mariadb") && matches!(program(template), "systemctl" | "journalctl");
         match self.supervisor {
-            Supervisor::Systemd => false,
+            // A manager on a host does not use the unit of the server.
+            Supervisor::Systemd => self.manager.is_some() && (asks_unit || program(template) == "systemctl"),
             Supervisor::Docker => program(template) == "kubectl",
             Supervisor::Kubernetes => program(template) == "docker",
         }
@@ -313,7 +329,9 @@ impl Platform {
     #[must_use]
     pub fn without_target(&self) -> Self {
         Self {
-            target: None,
+            // A container has the same name on every host.
+            target: self.target.clone().filter(|_| self.is_remote),
+            ssh_login: None,
             claims: None,
             compose_service: None,
             has_own_volume: false,
@@ -355,8 +373,10 @@ impl Platform {
             insert("compose_service", service);
         }
         let (programs, table) = (PROGRAMS.expect_valid(), self.supervisor.table());
+        let own_fragments = self.manager_table().into_iter().flat_map(|manager| &manager.fragments);
         // A fragment may contain others.
-        for (name, fragment) in table.fragments.iter().chain(&table.fragments).chain(&programs.fragments) {
+        for (name, fragment) in own_fragments.chain(&table.fragments).chain(&table.fragments).chain(&programs.fragments)
+        {
             insert(name, fragment);
         }
         let server = if self.is_mysql { &programs.mysql } else { &programs.mariadb };
@@ -369,7 +389,8 @@ impl Platform {
         insert("name", name);
         insert("in_namespace", &in_namespace);
         insert("in_container", &in_container);
-        insert("engine", if self.is_podman { "podman" } else { "docker" });
+        let engine = if self.is_podman { "podman" } else { "docker" };
+        insert("engine", &format!("{}{engine}", if self.needs_sudo { "sudo " } else { "" }));
         // A wrong guess makes the command fail without changing anything.
         insert("server_container", self.container.as_deref().unwrap_or(if self.is_mysql { "pxc" } else { "mariadb" }));
         insert("compose_options", self.compose_options.as_deref().unwrap_or_default());
@@ -380,6 +401,9 @@ impl Platform {
         }
         if let Some(resource) = &self.resource {
             insert("resource", resource);
+        }
+        if let Some(clone) = &self.clone_id {
+            insert("clone", clone);
         }
         text
     }

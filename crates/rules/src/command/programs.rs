@@ -46,6 +46,8 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     automatic("cat", "-A -n -s", "FILE..."),
     automatic("chronyc", "-n -h:", "tracking|sources|sourcestats"),
     automatic("command -v", "", "NAME..."),
+    manual("crm_mon", "-1 -A -f -r --include= --output-as=", "", QUERIES_OTHER_SYSTEM),
+    manual("crm_node", "!-n", "", QUERIES_OTHER_SYSTEM),
     automatic("date", "-u -R -I[=] --utc", "|+FORMAT"),
     automatic("debsums", "-a -c -s", "PACKAGE..."),
     automatic("df", "-a -h -i -k -l -m -P -T -t: -x: --total", "FILE..."),

@@ -77,6 +77,24 @@ pub enum Operation {
     Suspend,
     /// Undoes [`Self::Suspend`].
     Resume,
+    /// Keeps the manager from running the server, without waiting for it to stop. [`Self::Start`] undoes this.
+    Ban,
+    /// Starts the manager itself on a host.
+    StartManager,
+    /// Ends the maintenance mode of the whole cluster.
+    EndClusterMaintenance,
+    EndNodeMaintenance,
+    /// Lets the manager act on the servers again.
+    ManageResource,
+    /// Tells the manager that the servers should run.
+    EnableResource,
+    EndStandby,
+    /// Stops a server that its systemd unit has started, although a manager is in charge.
+    StopUnit,
+    /// Prints the role that the manager has given to each server.
+    ShowRoles,
+    /// Ends the programs of an interrupted SST, where they outlive their server.
+    StopSstScripts,
     /// Shows the positions of the pods `{command}` in the way that their manager documents.
     ShowPositions,
     /// The manager's own way to bootstrap a pod.
@@ -131,6 +149,8 @@ pub enum Operation {
     StartOnCopy,
     /// Dumps that server into the new `{file}` with the options `{command}`, and stops it.
     DumpCopy,
+    /// Opens a client on that server, and stops the server when the client ends.
+    QueryCopy,
     /// Dumps the running server into the new `{file}`, with the options `{command}`.
     Dump,
     /// Prints the binary logs in `{directory}` whose names match `{pattern}`, with the options `{command}`.
@@ -165,7 +185,11 @@ pub enum Manager {
     BitnamiChart,
     /// Bitnami's image outside Kubernetes.
     BitnamiImage,
+    /// Kolla-Ansible, which runs one container on each host.
+    Kolla,
     Pacemaker,
+    /// Something on a host that is neither the server's systemd unit nor Pacemaker.
+    Unknown,
 }
 
 /// How a plan works with a [`Manager`].
@@ -174,6 +198,16 @@ pub enum Manager {
 pub struct ManagerTable {
     /// What a person must know before any step.
     pub notice: String,
+    /// Whether the commands were only taken from its documentation.
+    #[serde(default)]
+    pub is_untested: bool,
+    /// Whether it starts a server that is down, and restarts one that is not Primary, until [`Operation::Stop`] forbids
+    /// that.
+    #[serde(default)]
+    pub restarts_servers: bool,
+    /// Parts of commands that its operations share, by the placeholder that stands for them.
+    #[serde(default, rename = "fragment")]
+    pub fragments: BTreeMap<String, String>,
     /// Whether it also acts on a loss of quorum, and not only when all servers are down.
     #[serde(default)]
     pub restores_quorum: bool,

@@ -96,6 +96,8 @@ pub(super) fn create_lab(settings: &ClusterSettings, program: &str) -> Result<La
     let (site, library) = match settings["site"].as_str() {
         "bookworm" => (Site::Hosts("bookworm"), "hosts.sh"),
         "trixie" => (Site::Hosts("trixie"), "hosts.sh"),
+        "pacemaker-bookworm" => (Site::Pacemaker("bookworm"), "pacemaker.sh"),
+        "pacemaker-trixie" => (Site::Pacemaker("trixie"), "pacemaker.sh"),
         "compose" => (Site::Containers("compose"), "compose.sh"),
         "kubernetes" => (Site::Containers("kubernetes"), "kubernetes.sh"),
         other => panic!("actions.toml names the unknown site {other}"),

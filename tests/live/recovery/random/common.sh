@@ -186,6 +186,7 @@ begin_episode() {
     rm -rf $lab/{old-copies,gone-before-plans,started-without-primary-*,left-stopped-*} $(saved_data)
     : >$lab/written >$lab/stalls >$lab/trace
     date +%s >$lab/began
+    ! can note_log_ends || note_log_ends
     # The servers are idle, so these copies are like snapshots of their disks.
     mkdir $lab/old-copies
     for node in $nodes; do cp -a "$(datadir "$node")" "$lab/old-copies/$node"; done

@@ -198,6 +198,13 @@ impl<'a> Incident<'a> {
             break;
         }
         self.episode.writes_lost_by_plans = self.count("count_lost_writes")?;
+        if self.episode.obstacle.is_none()
+            && let Err(problem) = self
+                .lab
+                .run("! can check_supervisor || check_supervisor $1", &[self.choices.pick(&self.nodes).as_str()])
+        {
+            self.episode.obstacle = Some(problem);
+        }
         for instance in self.performed.iter().filter(|instance| !instance.primitive.returns.is_empty()) {
             if self.episode.obstacle.is_none() && self.episode.faults.iter().any(|fault| fault.name == instance.name())
             {

@@ -1,7 +1,7 @@
 //! Describes the remedy steps of a rule as typed values for the recovery planner.
 
 use galera_rca_document::recovery::{FollowUpDetail, RemedyDetail, RemedyTarget};
-use galera_rca_rules::schema::{Remedy, RunOn, StepTarget};
+use galera_rca_rules::schema::{Remedy, RemedyKind, RunOn, StepTarget};
 
 use super::checks::Placeholders;
 use galera_rca_text::fill::bind;
@@ -20,6 +20,8 @@ pub(crate) fn remedy_detail(remedy: &Remedy, values: &dyn Placeholders) -> Remed
         };
         targets.push(RemedyTarget { role, nodes: on.map(|on| values.command_target(on).nodes).unwrap_or_default() });
     }
+    let example =
+        if remedy.example.is_empty() { Vec::from_iter(search_for_option(remedy)) } else { remedy.example.clone() };
     RemedyDetail {
         kind: remedy.kind,
         then: remedy.then.map(|action| FollowUpDetail {
@@ -29,8 +31,25 @@ pub(crate) fn remedy_detail(remedy: &Remedy, values: &dyn Placeholders) -> Remed
         }),
         is_online: remedy.online,
         // Without a log, only captures are filled in. The planner inserts the data directory of each node.
-        values: bind(&remedy.run, &|name| values.get(name, None)),
+        values: bind(&[remedy.run.as_slice(), &example].concat(), &|name| values.get(name, None)),
+        example,
         run: remedy.run.clone(),
         targets,
     }
+}
+
+/// Returns the command that lists the option files with the first option that a fix without commands names. It prints no
+/// values, because they can be passwords.
+fn search_for_option(remedy: &Remedy) -> Option<String> {
+    const OPTION_PREFIXES: [&str; 8] = ["wsrep_", "innodb_", "socket.", "gcache.", "gmcast.", "evs.", "ist.", "pc."];
+    let mut words = remedy.step.split(|letter: char| !letter.is_ascii_alphanumeric() && !"_.".contains(letter));
+    let option = words.find(|word| OPTION_PREFIXES.iter().any(|prefix| word.starts_with(prefix)))?;
+    // An option file may write the name with hyphens.
+    let pattern = option.trim_end_matches('.').replace('_', ".");
+    let is_edit = remedy.kind == RemedyKind::Fix && remedy.run.is_empty() && !remedy.step.contains("SET SESSION");
+    is_edit.then(|| {
+        format!(
+            "sudo grep -rlsE '^[^#]*({pattern}|wsrep.provider *=)' /etc/mysql /etc/my.cnf*  # lists the files to edit"
+        )
+    })
 }

@@ -191,6 +191,8 @@ impl<'a> Causality<'a> {
         let cluster = logs[self.rule_matches[last].log].cluster;
         let node = |name| self.model.node(cluster, name);
 
+        let is_backup_client = |name: &str| self.model.is_backup_client(cluster, name);
+        let is_failed_backup = members.iter().all(|&id| self.transfers[id].joiner.is_some_and(is_backup_client));
         let mut involved = Vec::new();
         let is_failure = |id: &&RuleMatchId| self.rule(**id).is_some_and(|rule| rule.severity >= Severity::Error);
         for &id in members.iter().chain(consequences.iter().filter(is_failure)) {
@@ -208,7 +210,8 @@ impl<'a> Causality<'a> {
             named_peer: peer.and_then(|(_, name)| node(name)),
             last: self.last_line(last)?,
             process: burst.process + usize::from(burst.precedes_next_start),
-            involved,
+            involved: if is_failed_backup { Vec::new() } else { involved },
+            is_failed_backup,
         })
     }
 

@@ -33,6 +33,8 @@ pub(crate) struct FaultScope<'a> {
     pub process: usize,
     /// The nodes that logged the fault or an error that it caused, or that such a line is about.
     pub involved: Vec<Involvement<'a>>,
+    /// The fault has ended a transfer that only took a backup. No joiner waits for it, and nothing retries it.
+    pub is_failed_backup: bool,
 }
 
 /// A node and a line that shows its part in a fault.
@@ -139,6 +141,9 @@ impl<'a> FaultScope<'a> {
     /// Resolves a fault that takes nodes out of service or keeps them from joining.
     fn end_of_outage(&self, model: &ClusterModel<'_>, faults: &[FaultScope<'_>]) -> Option<(Moment, Resolution)> {
         let own = self.own_outages(model);
+        if self.is_failed_backup && own.is_empty() {
+            return Some((self.last, Resolution::Rejoin));
+        }
         if !own.is_empty() {
             let ends: Option<Vec<_>> = own.iter().map(|&tied| self.end_for_node(model, tied, faults)).collect();
             return ends?.into_iter().max_by_key(|(line, _)| line.at);
@@ -304,7 +309,8 @@ impl<'a> FaultScope<'a> {
     /// Returns whether the fault can be about a node that its lines do not name, such as a joiner that never got in.
     fn may_concern_any_node(&self) -> bool {
         let Rule { role, transfer, resolved_by, .. } = self.rule;
-        self.at_fault.is_empty() || *role == Role::Symptom || *transfer || *resolved_by == Some(ResolvedBy::Setting)
+        let lacks_node = self.at_fault.is_empty() || *role == Role::Symptom;
+        !self.is_failed_backup && (lacks_node || *transfer || *resolved_by == Some(ResolvedBy::Setting))
     }
 
     /// Returns the node at fault, or else the node that logged the last line.

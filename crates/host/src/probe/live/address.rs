@@ -188,7 +188,7 @@ impl ConnectOptions {
         // Descriptor 3 keeps the error stream open, because containerd closes the input as soon as either stream ends.
         let merge_errors = ["sh", "-c", "exec \"$@\" 3>&2 2>&1", "sh"];
         let client = client_argv(options.iter().map(String::as_str));
-        CommandSpec::from_argv(&shell.argv(&[&merge_errors[..], &client].concat()))
+        CommandSpec { stages: vec![shell.argv(&[&merge_errors[..], &client].concat())], user: None }
     }
 
     fn session_options(&self) -> impl Iterator<Item = String> {

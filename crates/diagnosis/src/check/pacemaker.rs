@@ -1,0 +1,99 @@
+//! Checks the state of the Pacemaker resource that `collect` has saved: why Pacemaker does not run a server, and what
+//! will keep it from restarting one.
+
+use std::collections::BTreeMap;
+
+use galera_rca_model::cluster::{ClusterModel, NodeHistory};
+use galera_rca_model::platform::detect_platform;
+use galera_rca_model::state::OperationalState;
+use galera_rca_node::container::DescriptionLine;
+use galera_rca_node::supervision::{Hold, PacemakerResource, Supervision};
+use galera_rca_rules::schema::{CaptureType, RemedyKind};
+use galera_rca_text::prose::format_name_list;
+
+use super::CheckFinding;
+
+/// A node whose host has a Pacemaker resource.
+#[derive(Clone, Copy)]
+struct Member<'a> {
+    node: &'a NodeHistory<'a>,
+    supervision: &'a Supervision,
+    resource: &'a PacemakerResource,
+}
+
+/// Returns the findings about the resource on all nodes.
+pub(super) fn findings(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
+    let mut groups: BTreeMap<(&'static str, Hold), Vec<Member<'_>>> = BTreeMap::new();
+    let mut findings = Vec::new();
+    for node in model.nodes() {
+        let Some(supervision) = node.live.supervision else { continue };
+        let Some(resource) = &supervision.pacemaker else { continue };
+        let member = Member { node, supervision, resource };
+        let is_serving = node.present_state().is_some_and(OperationalState::is_available);
+        if let Some(hold) = resource.holds.first() {
+            let check_id = if node.live.is_not_running() {
+                "pacemaker-keeps-server-stopped"
+            } else {
+                "pacemaker-does-not-monitor"
+            };
+            groups.entry((check_id, *hold)).or_default().push(member);
+        }
+        if !is_serving {
+            findings.extend(timed_out_promotion(model, member));
+        }
+        if let Some(process) = supervision.process.as_ref().filter(|process| process.is_in_server_unit()) {
+            findings.push(finding_for("pacemaker-server-in-unit", model, &[member], |_| {
+                supervision.cite(&process.control_group)
+            }));
+        }
+    }
+    for ((check_id, hold), members) in groups {
+        let mut finding = finding_for(check_id, model, &members, |member| member.supervision.cite(&hold));
+        if members.iter().all(|member| member.node.live.is_not_running()) {
+            // A plan decides when a server may start, and ends the hold only then.
+            (finding.prevents_start, finding.remedy_kind) = (true, RemedyKind::Start);
+        }
+        findings.push(finding.with_text("reason", describe(hold)));
+    }
+    findings
+}
+
+/// Reports that the last failure of a node is a promotion that took too long, and that its timeout has not been raised.
+fn timed_out_promotion(model: &ClusterModel<'_>, member: Member<'_>) -> Option<CheckFinding> {
+    let mut failures = member.resource.own_state()?.failures.iter();
+    let failure = failures.find(|failure| failure.operation == "promote" && failure.status == "Timed Out")?;
+    let finding =
+        finding_for("pacemaker-promotion-timed-out", model, &[member], |_| member.supervision.cite(&failure.status));
+    let finding = finding.with_text("limit", member.resource.timeout("promote")?);
+    Some(CheckFinding { prevents_start: true, ..finding })
+}
+
+/// Creates one finding about all `members`, with the line that `evidence` returns for each.
+fn finding_for(
+    check_id: &'static str,
+    model: &ClusterModel<'_>,
+    members: &[Member<'_>],
+    evidence: impl Fn(Member<'_>) -> DescriptionLine,
+) -> CheckFinding {
+    let names = Vec::from_iter(members.iter().map(|member| member.node.name));
+    let mut finding = CheckFinding::for_nodes(check_id, &names).with_text("nodes", format_name_list(&names));
+    for member in members {
+        let line = evidence(*member);
+        finding = finding.with_evidence(&line.input, line.line, &line.text);
+        finding = finding.with_value("resource", &member.resource.name, CaptureType::Host);
+        finding.platform = model.log_of(member.node).map(detect_platform).unwrap_or_default();
+    }
+    finding
+}
+
+fn describe(hold: Hold) -> &'static str {
+    match hold {
+        Hold::PacemakerStopped => "Pacemaker is not running there",
+        Hold::ClusterMaintenance => "the cluster is in maintenance mode",
+        Hold::NodeMaintenance => "the node is in maintenance mode",
+        Hold::Unmanaged => "the resource is unmanaged",
+        Hold::Disabled => "the resource is disabled",
+        Hold::Standby => "the node is in standby",
+        Hold::Banned => "a ban or another location constraint forbids it",
+    }
+}

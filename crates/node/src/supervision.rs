@@ -1,0 +1,160 @@
+//! Describes what runs the server on a host, as `collect` saves it in [`SUPERVISION_FILE`].
+//!
+//! All text in these types comes from the host and is untrusted. The names of the fields and variants are part of the
+//! archive format, so a new field needs `#[serde(default)]`.
+
+use serde::{Deserialize, Serialize};
+
+use crate::container::DescriptionLine;
+
+/// The name of the file in a node directory.
+pub const SUPERVISION_FILE: &str = "supervisor.json";
+
+/// The server process of a host, and the cluster manager's resource for it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Supervision {
+    /// `None` if no server is running, or if the host has several.
+    pub process: Option<ServerProcess>,
+    pub pacemaker: Option<PacemakerResource>,
+    /// The path and the text of the file, for citations.
+    #[serde(skip)]
+    source: (String, String),
+}
+
+/// Where a running server comes from.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ServerProcess {
+    /// The program names of its parent and of the further ancestors.
+    pub parents: Vec<String>,
+    /// The last part of the path of its control group, such as `mariadb.service`. Empty if it is unknown.
+    pub control_group: String,
+}
+
+/// A resource of the agent `ocf:heartbeat:galera`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PacemakerResource {
+    /// The id of the primitive, which is also part of the names of the agent's node attributes.
+    pub name: String,
+    /// The id of the promotable clone or of the bundle.
+    pub clone: String,
+    /// Pacemaker's name for this host.
+    pub node: String,
+    /// The parameters that are known to be no secrets, each as `NAME=VALUE`.
+    pub parameters: Vec<String>,
+    /// The timeout of each operation, as in `promote=300s`.
+    pub timeouts: Vec<String>,
+    /// The constraints on the resource, each with its kind, node and score.
+    pub constraints: Vec<String>,
+    /// What keeps Pacemaker from starting the server on this host.
+    pub holds: Vec<Hold>,
+    /// `None` if the state of the cluster could not be read.
+    pub has_quorum: Option<bool>,
+    /// The state of the resource on all nodes, as this host sees it.
+    pub nodes: Vec<PacemakerNode>,
+}
+
+/// A state in which Pacemaker does not start a server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Hold {
+    /// Pacemaker is not running on the host.
+    PacemakerStopped,
+    /// The whole cluster is in maintenance mode.
+    ClusterMaintenance,
+    NodeMaintenance,
+    Unmanaged,
+    /// The resource has the target role Stopped.
+    Disabled,
+    Standby,
+    /// A location constraint keeps the resource off the node.
+    Banned,
+}
+
+/// The state of the resource on one node.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PacemakerNode {
+    pub name: String,
+    pub is_online: bool,
+    /// `Promoted` if the server runs, `Unpromoted` if only its position is known, and `None` if the resource is stopped.
+    pub role: Option<String>,
+    pub fail_count: u64,
+    /// The node attributes of the agent without the name of the resource, as in `last-committed=972`.
+    pub attributes: Vec<String>,
+    /// The failed operations that nobody has cleaned up.
+    pub failures: Vec<FailedOperation>,
+}
+
+/// An entry of `Failed Resource Actions`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailedOperation {
+    /// `start`, `promote`, `monitor`, `demote` or `stop`.
+    pub operation: String,
+    /// Pacemaker's word for how it ended, such as `complete` or `Timed Out`.
+    pub status: String,
+    /// The agent's explanation. May be empty.
+    pub reason: String,
+    pub time: String,
+}
+
+impl Supervision {
+    /// Describes a host.
+    pub fn new(process: Option<ServerProcess>, pacemaker: Option<PacemakerResource>) -> Self {
+        Self { process, pacemaker, ..Self::default() }
+    }
+
+    /// Parses `text`, the content of the file `input`. Returns `None` if it has another format.
+    pub fn parse(input: &str, text: &str) -> Option<Self> {
+        Some(Self { source: (input.to_owned(), text.to_owned()), ..serde_json::from_str(text).ok()? })
+    }
+
+    /// Returns the text of the file, with one value on each line.
+    pub fn to_json(&self) -> String {
+        // Serialization fails only for maps with keys that are not strings, and these types have no maps.
+        serde_json::to_string_pretty(self).unwrap_or_default() + "\n"
+    }
+
+    /// Returns the first line of the file that has `value`, or else its first line.
+    pub fn cite(&self, value: &impl Serialize) -> DescriptionLine {
+        let ((input, text), wanted) = (&self.source, serde_json::to_string(value).unwrap_or_default());
+        let (line, text) = (1..).zip(text.lines()).find(|(_, line)| line.contains(&wanted)).unwrap_or((1, ""));
+        DescriptionLine { input: input.clone(), line, text: text.trim().to_owned() }
+    }
+}
+
+impl ServerProcess {
+    /// Returns whether a unit of the server packages has started the process. Without a known control group, that is
+    /// assumed of any child of systemd.
+    pub fn is_in_server_unit(&self) -> bool {
+        if self.control_group.is_empty() {
+            return self.parents.first().is_some_and(|parent| parent == "systemd");
+        }
+        let has_server_name = ["mariadb", "mysql"].iter().any(|name| self.control_group.starts_with(name));
+        has_server_name && self.control_group.ends_with(".service")
+    }
+
+    /// Returns whether Docker or Podman has started the process.
+    pub fn is_in_container(&self) -> bool {
+        self.parents.iter().any(|parent| parent == "conmon" || parent.starts_with("containerd-shim"))
+    }
+}
+
+impl PacemakerResource {
+    /// Returns the value of a parameter, unless it has the agent's default.
+    pub fn parameter(&self, name: &str) -> Option<&str> {
+        value_of(&self.parameters, name)
+    }
+
+    /// Returns the timeout of an operation as it is configured, such as `300s`.
+    pub fn timeout(&self, operation: &str) -> Option<&str> {
+        value_of(&self.timeouts, operation)
+    }
+
+    /// Returns the state of the resource on this host, if it is known.
+    pub fn own_state(&self) -> Option<&PacemakerNode> {
+        self.nodes.iter().find(|node| node.name == self.node)
+    }
+}
+
+fn value_of<'a>(entries: &'a [String], name: &str) -> Option<&'a str> {
+    entries.iter().find_map(|entry| entry.strip_prefix(name)?.strip_prefix('='))
+}
