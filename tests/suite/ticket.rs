@@ -21,14 +21,13 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("donor-passed-on-its-gap", NO_STATEMENTS),
     ("statement-fails-again-on-another-node", NO_STATEMENTS),
     ("definitions-differ-without-an-error", "Only the catalogs show the difference, and they are never shared."),
-    ("pacemaker-promote-times-out", HOST_JOURNAL),
     ("pacemaker-waits-for-a-lost-host", HOST_JOURNAL),
 ];
 
 const NO_STATEMENTS: &str = "The text of the skipped statement is redacted, so its table cannot be linked to the vote.";
 
 const HOST_JOURNAL: &str =
-    "In a node directory, a journal is read as the log of a host, and the rule for Pacemaker does not match.";
+    "In a node directory, the journal is merged with the error log, which then shows the power loss that came first.";
 
 const ORDER_OF_LOGS: &str = "db1 and test1 cannot both keep their number, so the log of db1 comes after that of db2. The \
     analysis depends on that order, and renaming the original file has the same effect.";

@@ -120,7 +120,7 @@ pub fn detect_platform(log: &Log) -> Platform {
 }
 
 /// Returns the platform of each node that has a log or a container, by its name. `is_mysql` applies to containers without
-/// a log. The result is empty if all nodes are hosts, whose commands do not name their node.
+/// a log. The result is empty if all nodes are hosts without a manager, whose commands do not name their node.
 pub fn container_platforms(
     logs: &[Log],
     containers: &[(&str, &Container)],
@@ -132,7 +132,7 @@ pub fn container_platforms(
         let platform = || platform_of_container(container, containers.iter().map(|(_, other)| *other), &inferred);
         platforms.entry((*node).to_owned()).or_insert_with(platform);
     }
-    if platforms.values().all(Platform::is_host) { BTreeMap::new() } else { platforms }
+    if platforms.values().all(|own| own.is_host() && own.manager.is_none()) { BTreeMap::new() } else { platforms }
 }
 
 /// Returns the platform of one of the `cluster`'s containers. `inferred` says which server runs in it.

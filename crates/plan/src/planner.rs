@@ -487,6 +487,7 @@ impl Planner<'_> {
     fn confirmation(&self, fault: &Fault, check: &Check) -> Vec<Step> {
         // The first fault is the title of the plan.
         let other_title = (self.faults.first().map(|first| first.rank) != Some(fault.rank)).then_some(&*fault.title);
+        let fix = fault.remedies.iter().find(|remedy| remedy.kind == RemedyKind::Fix);
         // A check for several nodes is written for a server, and not for garbd.
         let is_for_servers = self.nodes.iter().any(|node| check.nodes.contains(&node.name));
         let works_on = |name: &&String| {
@@ -497,9 +498,9 @@ impl Planner<'_> {
         };
         if check.nodes.is_empty() {
             let works = check.requires == Requirement::Host || !self.donors().is_empty();
-            return Vec::from_iter(works.then(|| Steps::confirm(other_title, check, None)));
+            return Vec::from_iter(works.then(|| Steps::confirm(other_title, check, None, fix)));
         }
-        check.nodes.iter().filter(works_on).map(|node| Steps::confirm(other_title, check, Some(node))).collect()
+        check.nodes.iter().filter(works_on).map(|node| Steps::confirm(other_title, check, Some(node), fix)).collect()
     }
 
     /// Repairs `faults`, and removes what keeps the selected nodes from joining.
@@ -1057,6 +1058,15 @@ impl Planner<'_> {
         if !has_rebuild && !state.is_comparison && self.faults.iter().any(may_still_differ) {
             last = last.unless(RESOLVE_DIFFERENCES, Vec::new());
         }
+        // No step could start a node whose state or name the evidence does not show.
+        let has_start = self.planned.iter().any(|step| matches!(step.action, Action::Start | Action::Restart | Action::Bootstrap));
+        let is_unknown = |name: &String| self.nodes.iter().any(|node| node.name == *name && node.condition == Condition::Unknown);
+        let is_on_unknown_node = |fix: &Step| {
+            fix.action == Action::Fix && fix.role != NodeRole::Operator && (fix.nodes.is_empty() || fix.nodes.iter().any(is_unknown))
+        };
+        if !has_start && !state.is_comparison && self.planned.iter().any(is_on_unknown_node) {
+            last = last.or_else(START_UNKNOWN_NODE, vec![steps.collect()]);
+        }
         let is_size_known = size > 1 && size == self.nodes.len() + self.arbitrators.len();
         for mut step in checks.into_iter().chain([last]).map(|check| check.joining(size)) {
             if !is_size_known {
@@ -1074,6 +1084,9 @@ impl Planner<'_> {
 const RESOLVE_DIFFERENCES: &str = "Synced does not prove that the data is equal. If `galera-rca compare` reports \
                                    differences, repeat it with `--runbook --keep NODE` for the node that is right. It \
                                    then prints the steps that repair the others.";
+
+const START_UNKNOWN_NODE: &str = "If a server is not running, do not start it yet, because these logs do not show whether that \
+                                  is safe. A plan from the evidence of all nodes starts it:";
 
 const REBUILD_IF_START_FAILS: &str = "If the start fails with the same error, rebuild the node:";
 

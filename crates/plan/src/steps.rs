@@ -498,8 +498,8 @@ impl<'a> Steps<'a> {
     }
 
     /// Confirms a cause with `check`, which is run on `node` or, if that is unknown, where the check says. `other_title`
-    /// names the fault unless it is the one that the plan is named after.
-    pub(crate) fn confirm(other_title: Option<&str>, check: &Check, node: Option<&str>) -> Step {
+    /// names the fault unless it is the one that the plan is named after, and `fix` is its first repair.
+    pub(crate) fn confirm(other_title: Option<&str>, check: &Check, node: Option<&str>, fix: Option<&Remedy>) -> Step {
         let variant = check.variants.iter().find(|(name, _)| Some(name.as_str()) == node);
         let command = variant.map_or(&check.run, |(_, run)| run);
         let mut text = match other_title {
@@ -521,9 +521,14 @@ impl<'a> Steps<'a> {
             Refutation::Inconclusive => {
                 "Continue even if the check finds nothing, because a negative result does not rule out this cause."
             }
-            Refutation::Conclusive(sentence) => &format!(
-                "{sentence} If the cause is not confirmed, skip its fix and see the other causes in `galera-rca --full`."
-            ),
+            Refutation::Conclusive(sentence) => &match fix {
+                Some(fix) => format!(
+                    "{sentence} If the cause is not confirmed, skip the step \"{} …\" and see the other causes in \
+                     `galera-rca --full`.",
+                    Vec::from_iter(fix.text.split(' ').take(4)).join(" ").trim_end_matches(['.', ','])
+                ),
+                None => format!("{sentence} Continue with the next step in either case."),
+            },
         };
         Step { check: check.confirms.clone(), ..step }.or_else(outcome, Vec::new())
     }

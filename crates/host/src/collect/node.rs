@@ -66,6 +66,9 @@ const MAX_SERVER_PROCESSES: usize = 16;
 const NO_LOG_OUTSIDE_UNIT: &str = "the server is not run by its systemd unit, and neither its command nor its option files \
     name a log file that exists; for a container, use --containers HOST:NAME";
 
+/// Why the archive lacks the state of a Pacemaker resource.
+const NO_PACEMAKER_STATE: &str = "crm_mon did not print the state of Pacemaker; the user needs membership in the haclient group, or passwordless sudo";
+
 /// The shell's exit status when a program is not found.
 const EXIT_COMMAND_NOT_FOUND: u8 = 127;
 
@@ -286,8 +289,13 @@ impl NodeCollector<'_> {
             let name = if is_running { self.run_for_text(&pacemaker::SHOW_NODE_NAME)? } else { None };
             let host_name = self.bundle.server_identity.lines().next();
             name.as_deref().or(host_name).unwrap_or_default().trim().clone_into(&mut resource.node);
-            if is_running && let Some(state) = self.run_for_text(&pacemaker::SHOW_STATE)? {
-                pacemaker::add_state(resource, &state);
+            if is_running {
+                // As XML, a refusal is printed on standard output, where it is not recognized.
+                let sudo = if self.has_used_sudo && self.sudo_refusal.is_none() { &["sudo", "-n"][..] } else { &[] };
+                check_read_only(&pacemaker::SHOW_STATE).map_err(io::Error::other)?;
+                let answer = self.send(&[sudo, &pacemaker::SHOW_STATE].concat())?;
+                pacemaker::add_state(resource, &read_text(&answer.output));
+                self.bundle.gaps.extend(resource.nodes.is_empty().then(|| NO_PACEMAKER_STATE.to_owned()));
             }
         }
         self.bundle.append_text(SUPERVISION_FILE, &supervision.to_json())

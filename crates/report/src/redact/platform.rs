@@ -28,7 +28,7 @@ impl Redactor {
             for (name, value) in resource.parameters.iter().filter_map(|parameter| parameter.split_once('=')) {
                 match name {
                     "check_user" => self.add_name(NameKind::User, value),
-                    _ if value.starts_with('/') => self.add_path_parts(value),
+                    _ if value.starts_with('/') => self.add_path_parts(value.trim_end_matches(".log")),
                     _ => names.extend(value.trim_start_matches("gcomm://").split([',', ';', ':', ' '])),
                 }
             }
