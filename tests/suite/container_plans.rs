@@ -10,9 +10,9 @@ use galera_rca_plan::{Action, ClusterState, Plan, Repairs, Step, plan};
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::tables::platform::Manager;
 
-use crate::support::Sandbox;
 use crate::support::incidents::incident;
 use crate::support::tmux::collapse_whitespace;
+use crate::support::{Sandbox, repo_root};
 
 fn runbook(case: &str, options: &[&str]) -> Plan {
     let output = Sandbox::new().run_at_root(&[&["runbook", "--json", incident(case).as_str()], options].concat());
@@ -239,6 +239,44 @@ fn servers_under_pacemaker_are_started_only_by_its_agent() {
         );
         assert!(!transcript(&steps).contains("systemctl"), "{}", transcript(&steps));
     }
+}
+
+#[test]
+fn disabled_resource_is_enabled_only_after_every_node_is_banned() {
+    let steps = runbook("disabled-resource", &[]).steps;
+    let hold = ["ban shop-clone db1", "ban shop-clone db2", "ban shop-clone db3", "pcs resource enable shop-clone"];
+    let start = ["-N db3 -l reboot --name shop-bootstrap", "clear shop-clone db1", "clear shop-clone db2"];
+    assert_in_order(&steps, &[&hold[..], &start].concat());
+    assert!(!transcript(&steps).contains("systemctl"), "{}", transcript(&steps));
+}
+
+#[test]
+fn host_that_is_given_up_is_not_asked_for() {
+    let text = transcript(&runbook("lost-host-under-pacemaker", &["--without", "db3"]).steps);
+    assert!(text.contains("--wsrep-recover") && !text.contains("Bring db3 back"), "{text}");
+}
+
+#[test]
+fn server_of_an_unknown_supervisor_gets_no_start_command() {
+    let sandbox = Sandbox::new();
+    let archive = repo_root().join(incident("banned-node"));
+    std::fs::create_dir(sandbox.path("cluster")).expect("a new directory");
+    let unpacked = Command::new("tar").arg("-xf").arg(archive).current_dir(sandbox.path("cluster")).status();
+    assert!(unpacked.expect("tar starts").success());
+    let running = r#"{"process": {"parents": ["runsv", "runsvdir"], "control_group": "runit.service"}}"#;
+    for (node, supervision) in [("db1", running), ("db2", running), ("db3", "{}")] {
+        sandbox.write(&format!("cluster/{node}.node/supervisor.json"), supervision);
+    }
+    let plan = collapse_whitespace(&sandbox.run(&["runbook", "cluster"]).text());
+    assert!(plan.contains("On db3: Start the server. Use the program that supervises it."), "{plan}");
+    assert!(!plan.contains("systemctl") && !plan.contains("galera_new_cluster"), "{plan}");
+}
+
+#[test]
+fn containers_on_ssh_hosts_are_collected_again_in_the_same_way() {
+    let steps = runbook("one-container-on-each-host", &[]).steps;
+    let collect = "collect --containers=podman db1:mariadb db2:mariadb db3:mariadb";
+    assert_in_order(&steps, &["--volumes-from mariadb", "ssh db1 cat db1-recovered.log", collect]);
 }
 
 #[test]

@@ -4,7 +4,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::cluster::live::{LiveFact, LiveObservation, UnitState};
 use crate::facts::LogFact;
 use crate::log::{Log, LogFileStats};
 use galera_rca_log::format::LogFormat;
@@ -27,21 +26,20 @@ pub enum PlatformChoice {
 }
 
 /// Records in each log what the other inputs show about its platform. `containers` has the collected containers with the
-/// names of their nodes, and `observations` what `collect` has found on the hosts.
+/// names of their nodes, and `hosts` what `collect` has found on the hosts.
 pub fn assign_platforms(
     logs: &mut [Log],
     containers: &[(&str, &Container)],
-    observations: &[LiveObservation],
+    hosts: &HostEvidence<'_>,
     table: &RuleTable,
 ) {
-    let hosts = HostEvidence { observations };
     let is_agent_rule = |id| table.rule(id).is_some_and(|compiled| compiled.rule.id.starts_with("pacemaker-"));
     let has_agent_lines = logs.iter().any(|log| {
         log.facts.get(LogFact::PacemakerLines).is_some()
             || log.bursts.keys().chain(log.count_only_hits.keys()).any(|id| is_agent_rule(*id))
     });
     // Old lines of Pacemaker prove nothing where `collect` has looked for a resource.
-    let has_pacemaker = hosts.resources().next().is_some() || (has_agent_lines && hosts.all().next().is_none());
+    let has_pacemaker = hosts.resources().next().is_some() || (has_agent_lines && hosts.supervisions.is_empty());
     for log in logs {
         let inferred = infer_platform(log, None);
         log.platform = match containers.iter().find(|(node, _)| *node == log.name()) {
@@ -61,25 +59,21 @@ pub fn assign_platforms(
 }
 
 /// What `collect` has found out about the supervisors of the servers on hosts.
-#[derive(Clone, Copy)]
-struct HostEvidence<'a> {
-    observations: &'a [LiveObservation],
+#[derive(Clone, Debug, Default)]
+pub struct HostEvidence<'a> {
+    /// The name of each node whose host was asked, with what runs its server.
+    pub supervisions: Vec<(&'a str, &'a Supervision)>,
+    /// The names of the nodes whose systemd unit is neither active nor enabled.
+    pub unused_units: Vec<&'a str>,
 }
 
 impl<'a> HostEvidence<'a> {
-    fn all(self) -> impl Iterator<Item = (&'a str, &'a Supervision)> {
-        self.observations.iter().filter_map(|observation| match &observation.fact {
-            LiveFact::Supervision(supervision) => Some((observation.node.as_str(), &**supervision)),
-            _ => None,
-        })
-    }
-
-    fn resources(self) -> impl Iterator<Item = (&'a str, &'a PacemakerResource)> {
-        self.all().filter_map(|(node, supervision)| Some((node, supervision.pacemaker.as_ref()?)))
+    fn resources(&self) -> impl Iterator<Item = (&'a str, &'a PacemakerResource)> {
+        self.supervisions.iter().filter_map(|(node, supervision)| Some((*node, supervision.pacemaker.as_ref()?)))
     }
 
     /// Returns the platform of a server under Pacemaker, with the names that its own host or another one has reported.
-    fn pacemaker_platform(self, log: &Log) -> Platform {
+    fn pacemaker_platform(&self, log: &Log) -> Platform {
         let platform = chosen_platform(log, PlatformChoice::Pacemaker);
         let own = self.resources().find(|(node, _)| *node == log.name());
         let Some((_, resource)) = own.or_else(|| self.resources().next()) else { return platform };
@@ -90,17 +84,16 @@ impl<'a> HostEvidence<'a> {
 
     /// Returns whether something other than its systemd unit runs a server. If the server is stopped, its unit must be
     /// disabled, and `mysqld_safe` or the servers of the other hosts must show another way to start it.
-    fn has_unknown_supervisor(self, log: &Log) -> bool {
-        let processes = || self.all().filter_map(|(node, supervision)| Some((node, supervision.process.as_ref()?)));
+    fn has_unknown_supervisor(&self, log: &Log) -> bool {
+        let processes =
+            || self.supervisions.iter().filter_map(|(node, supervision)| Some((*node, supervision.process.as_ref()?)));
         if let Some((_, process)) = processes().find(|(node, _)| *node == log.name()) {
             return !process.is_in_server_unit();
         }
-        let mut own_facts = self.observations.iter().filter(|observation| observation.node == log.name());
-        let is_unused = |unit: &UnitState| !unit.is_active && !unit.is_enabled;
-        let has_unused_unit = own_facts.any(|own| matches!(&own.fact, LiveFact::Unit(unit) if is_unused(unit)));
         let do_peers_lack_units =
             processes().next().is_some() && processes().all(|(_, process)| !process.is_in_server_unit());
-        has_unused_unit && (log.facts.get(LogFact::StartScriptLines).is_some() || do_peers_lack_units)
+        self.unused_units.contains(&log.name())
+            && (log.facts.get(LogFact::StartScriptLines).is_some() || do_peers_lack_units)
     }
 }
 

@@ -1059,10 +1059,14 @@ impl Planner<'_> {
             last = last.unless(RESOLVE_DIFFERENCES, Vec::new());
         }
         // No step could start a node whose state or name the evidence does not show.
-        let has_start = self.planned.iter().any(|step| matches!(step.action, Action::Start | Action::Restart | Action::Bootstrap));
-        let is_unknown = |name: &String| self.nodes.iter().any(|node| node.name == *name && node.condition == Condition::Unknown);
+        let has_start =
+            self.planned.iter().any(|step| matches!(step.action, Action::Start | Action::Restart | Action::Bootstrap));
+        let is_unknown =
+            |name: &String| self.nodes.iter().any(|node| node.name == *name && node.condition == Condition::Unknown);
         let is_on_unknown_node = |fix: &Step| {
-            fix.action == Action::Fix && fix.role != NodeRole::Operator && (fix.nodes.is_empty() || fix.nodes.iter().any(is_unknown))
+            fix.action == Action::Fix
+                && fix.role != NodeRole::Operator
+                && (fix.nodes.is_empty() || fix.nodes.iter().any(is_unknown))
         };
         if !has_start && !state.is_comparison && self.planned.iter().any(is_on_unknown_node) {
             last = last.or_else(START_UNKNOWN_NODE, vec![steps.collect()]);

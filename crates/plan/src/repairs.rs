@@ -67,6 +67,8 @@ impl Repairs {
 
     /// Adds a fault, together with its prevention advice and what its remedies demand of the nodes.
     fn add(&mut self, mut fault: Fault) {
+        let is_lost = |name: &String| self.state.choices.without.contains(name);
+        fault.remedies.retain(|remedy| remedy.nodes.is_empty() || !remedy.nodes.iter().all(is_lost));
         let known_nodes = if fault.are_nodes_known { &fault.nodes[..] } else { &[] };
         for remedy in fault.remedies.iter_mut().filter(|remedy| remedy.kind != RemedyKind::Prevention) {
             if let Some(then) = &remedy.then

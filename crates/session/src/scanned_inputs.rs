@@ -20,6 +20,7 @@ use galera_rca_log::block::file_line_number;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::NodeHistory;
 use galera_rca_model::cluster::history::SavedPosition;
+use galera_rca_model::cluster::live::host_evidence;
 use galera_rca_model::cluster::present::PresentState;
 use galera_rca_model::collect::{Collector, TimeWindow};
 use galera_rca_model::compare::compare;
@@ -147,7 +148,7 @@ impl ScannedInputs {
     /// Records in each log what the containers, the hosts and the other logs show about its platform.
     pub(super) fn with_platforms(mut self, table: &RuleTable) -> Self {
         let containers = Vec::from_iter(self.node_files.containers());
-        assign_platforms(&mut self.logs, &containers, &self.node_files.observations, table);
+        assign_platforms(&mut self.logs, &containers, &host_evidence(&self.node_files.observations), table);
         self
     }
 

@@ -18,6 +18,9 @@ const STOP_TIMEOUT: i64 = 30;
 /// The kinds of event that only an action brings about. The others also follow from faults and from supervisors.
 const DELIBERATE_KINDS: [&str; 7] = ["stop", "kill", "crash", "bootstrap", "forced-primary", "standalone", "vote"];
 
+/// Those of the deliberate kinds that Pacemaker also brings about.
+const KINDS_OF_PACEMAKER: [&str; 3] = ["stop", "kill", "bootstrap"];
+
 /// The part of an incident that is checked.
 #[derive(Deserialize)]
 pub(super) struct ReportedIncident {
@@ -64,9 +67,12 @@ pub(super) fn check(episode: &Episode, incidents: &[ReportedIncident], logs_end:
         let open_end = if event.kind == "kill" && event.description.contains("some time") { i64::MAX } else { from };
         events.push(PlacedEvent { event, from, to: event.until.map_or(open_end, |until| seconds(until) - zone) });
     }
+    let has_pacemaker = episode.cluster.get("site").is_some_and(|site| site.starts_with("pacemaker"));
     // The logs also contain the earlier episodes and the creation of the cluster.
     for placed in events.iter().filter(|placed| placed.from >= first.seconds.0) {
-        if DELIBERATE_KINDS.contains(&placed.event.kind.as_str()) && !has_happened(placed, episode) {
+        let kind = placed.event.kind.as_str();
+        let is_automatic = has_pacemaker && KINDS_OF_PACEMAKER.contains(&kind);
+        if DELIBERATE_KINDS.contains(&kind) && !is_automatic && !has_happened(placed, episode) {
             return Outcome::Failed(format!("no action explains \"{}\"", placed.event.description));
         }
     }

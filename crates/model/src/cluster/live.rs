@@ -16,6 +16,7 @@ use super::{Basis, ClusterModel, Moment, NodeHistory, StateInterval};
 use crate::facts::LogFact;
 use crate::ids::ClusterId;
 use crate::log::Log;
+use crate::platform::HostEvidence;
 use crate::state::OperationalState;
 
 /// One fact about a node that does not come from a log.
@@ -188,6 +189,19 @@ impl StatusReport {
             _ => has_advanced,
         }
     }
+}
+
+/// Returns what the observations show about the supervisors of the servers.
+pub fn host_evidence(observations: &[LiveObservation]) -> HostEvidence<'_> {
+    let mut hosts = HostEvidence::default();
+    for LiveObservation { node, fact, .. } in observations {
+        match fact {
+            LiveFact::Supervision(supervision) => hosts.supervisions.push((node, supervision)),
+            LiveFact::Unit(unit) if !unit.is_active && !unit.is_enabled => hosts.unused_units.push(node),
+            _ => {}
+        }
+    }
+    hosts
 }
 
 impl<'a> ClusterModel<'a> {

@@ -151,9 +151,12 @@ const COLLECT_AGAIN: &str = "Get a new plan, as described after the last step.";
 /// Lists the placeholders of some steps, each with the command that shows its value.
 fn placeholder_field(placeholders: &[Placeholder]) -> Block<'static> {
     let mut items = Vec::new();
-    for Placeholder { name, meaning, run } in placeholders {
-        items.push(Item::Lead(format!("Replace <{name}> with {meaning}. To find it, run:")));
-        items.push(Item::Command(run.clone()));
+    for group in placeholders.chunk_by(|first, second| first.run == second.run) {
+        let sentences =
+            group.iter().map(|Placeholder { name, meaning, .. }| format!("Replace <{name}> with {meaning}."));
+        let pronoun = if group.len() == 1 { "it" } else { "them" };
+        items.push(Item::Lead(format!("{} To find {pronoun}, run:", Vec::from_iter(sentences).join(" "))));
+        items.push(Item::Command(group[0].run.clone()));
     }
     field("VALUES", items)
 }

@@ -93,6 +93,8 @@ xtrabackup --version
 /// Read-only commands that a person must run.
 const MANUAL: &str = r#"
 mariadb -e 'SELECT 1 FROM mysql.db `where`, shop.stock'
+crm_mon -1 --output-as=xml
+crm_node -n
 docker inspect x | grep -viE 'auth|pass'
 docker logs --tail 50 x
 docker ps -a

@@ -67,11 +67,12 @@ pub(crate) fn collect_exit_evidence<'a>(
         let Some(cause) = ends.or(is_abort.then_some(ExitCause::Abort)) else { continue };
         let log = &logs[id];
         if log.process(burst.process).is_some_and(|process| process.ending != ProcessEnding::Killed) {
-            exits.entry((log.cluster, log.name())).or_default().push(ExitEvidence {
-                cause,
-                log: id,
-                hit: burst.last().clone(),
-            });
+            let evidence = exits.entry((log.cluster, log.name())).or_default();
+            // A supervisor repeats its line while the server is down, and the first one is closest to the death.
+            if cause == ExitCause::Kill && burst.count > 1 {
+                evidence.push(ExitEvidence { cause, log: id, hit: burst.first.clone() });
+            }
+            evidence.push(ExitEvidence { cause, log: id, hit: burst.last().clone() });
         }
     }
     exits
