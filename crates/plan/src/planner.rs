@@ -607,9 +607,16 @@ impl Planner<'_> {
         fixes
     }
 
-    /// Returns whether the planner cannot generate the steps for a remedy, because the evidence does not name its nodes.
+    /// Returns whether the planner cannot generate the steps for a remedy, because the evidence does not name its nodes
+    /// or, for a rebuild, does not show their state.
     fn lacks_nodes_for(&self, remedy: &Remedy) -> bool {
+        let is_unknown = |name: &String| {
+            self.nodes
+                .iter()
+                .any(|node| node.name == *name && node.condition == Condition::Unknown && !must_rejoin(node))
+        };
         match remedy.kind {
+            RemedyKind::Rebuild if !remedy.nodes.is_empty() => remedy.nodes.iter().all(is_unknown),
             RemedyKind::Restart | RemedyKind::Rebuild | RemedyKind::Discard => {
                 remedy.nodes.is_empty() && !self.nodes.iter().any(must_rejoin)
             }
