@@ -52,7 +52,10 @@ pub fn add_plan(document: &mut Document, observed: &ClusterState) {
         None => first_fix(&repairs.state, plan.as_ref(), None),
     };
     choose_check(document, &repairs.state);
-    let fix = document.fix.as_ref().map(|fix| fix.text.clone());
+    // If the headline is a problem that is over, the plan is about something else.
+    let is_over = document.headline_diagnosis().is_some_and(Diagnosis::is_resolved);
+    let fix = if is_over { first_fix(&repairs.state, plan.as_ref(), None) } else { document.fix.clone() };
+    let fix = fix.map(|fix| fix.text);
     document.plan = plan.map(|plan| Plan { fix, ..plan });
 }
 
