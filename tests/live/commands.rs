@@ -19,7 +19,7 @@ const PASSWORD: &str = "geheim4711";
 
 /// Programs whose commands only get a shell syntax check, because they query systems that the test host lacks, or start
 /// the host's own server.
-const SYNTAX_ONLY_PROGRAMS: [&str; 5] = ["chronyc", "docker", "galera_recovery", "kubectl", "rpm"];
+const SYNTAX_ONLY_PROGRAMS: [&str; 6] = ["crm_mon", "chronyc", "docker", "galera_recovery", "kubectl", "rpm"];
 
 /// Columns that exist only in MySQL 8. Rules for MySQL 8 log lines use them, so MariaDB may report them as unknown.
 const MYSQL_ONLY_COLUMNS: [&str; 2] = ["TOTAL_ROW_VERSIONS", "account_locked"];
