@@ -27,7 +27,7 @@ pub(crate) struct ContainerArgs {
     compose: Option<String>,
     /// Use the named containers, without Compose.
     ///
-    /// Write [USER@]HOST:NAME for a container on an SSH host. The default engine is docker.
+    /// Write HOST:NAME or USER@HOST:NAME for a container on an SSH host. The default engine is docker.
     #[arg(long, value_name = "ENGINE", value_parser = ["docker", "podman"], num_args = 0..=1, require_equals = true)]
     #[arg(default_missing_value = "docker", conflicts_with_all = ["Kubernetes", "compose"])]
     #[arg(help_heading = help::CONTAINERS)]

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use hyper::body::Incoming;
-use hyper::header::{AUTHORIZATION, HeaderValue, WWW_AUTHENTICATE};
+use hyper::header::{AUTHORIZATION, CONNECTION, HeaderValue, WWW_AUTHENTICATE};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
@@ -64,10 +64,15 @@ impl McpHttpListener {
             let authenticated = service_fn(move |request| {
                 let service = service.clone();
                 async move {
-                    Ok::<_, Infallible>(match rejection(&request, &token_hash) {
+                    let mut response = match rejection(&request, &token_hash) {
                         Some(response) => response,
                         None => service.handle(request).await,
-                    })
+                    };
+                    // The body of a refused request may be unread, so the client must not use the connection again.
+                    if response.status().is_client_error() {
+                        response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+                    }
+                    Ok::<_, Infallible>(response)
                 }
             });
             tokio::spawn(
