@@ -89,7 +89,7 @@ pub struct PacemakerNode {
 pub struct FailedOperation {
     /// `start`, `promote`, `monitor`, `demote` or `stop`.
     pub operation: String,
-    /// Pacemaker's word for how it ended, such as `complete` or `Timed Out`.
+    /// Pacemaker's word for how it ended, such as `complete` or `Timed out`.
     pub status: String,
     /// The agent's explanation. May be empty.
     pub reason: String,
@@ -138,7 +138,21 @@ impl ServerProcess {
     }
 }
 
+impl FailedOperation {
+    /// Returns whether the operation took too long. Pacemaker 2.1 writes `Timed Out`, and 3.0 writes `Timed out`.
+    pub fn has_timed_out(&self) -> bool {
+        self.status.eq_ignore_ascii_case("timed out")
+    }
+}
+
 impl PacemakerResource {
+    /// Returns the failed promotion on this host, unless Pacemaker has promoted the server since. Until it does, a
+    /// server that runs there may be stopped again at any moment.
+    pub fn failed_promotion(&self) -> Option<&FailedOperation> {
+        let state = self.own_state().filter(|state| state.role.as_deref() != Some("Promoted"))?;
+        state.failures.iter().find(|failure| failure.operation == "promote")
+    }
+
     /// Returns the value of a parameter, unless it has the agent's default.
     pub fn parameter(&self, name: &str) -> Option<&str> {
         value_of(&self.parameters, name)

@@ -60,8 +60,7 @@ pub(super) fn findings(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
 
 /// Reports that the last failure of a node is a promotion that took too long, and that its timeout has not been raised.
 fn timed_out_promotion(model: &ClusterModel<'_>, member: Member<'_>) -> Option<CheckFinding> {
-    let mut failures = member.resource.own_state()?.failures.iter();
-    let failure = failures.find(|failure| failure.operation == "promote" && failure.status == "Timed Out")?;
+    let failure = member.resource.failed_promotion().filter(|failure| failure.has_timed_out())?;
     let finding =
         finding_for("pacemaker-promotion-timed-out", model, &[member], |_| member.supervision.cite(&failure.status));
     let finding = finding.with_text("limit", member.resource.timeout("promote")?);

@@ -153,6 +153,12 @@ impl LiveEvidence<'_> {
         }
     }
 
+    /// Returns whether the node's supervisor has refused its last start, and has not accepted a later one.
+    pub fn is_refused_by_supervisor(&self) -> bool {
+        let resource = self.supervision.and_then(|supervision| supervision.pacemaker.as_ref());
+        resource.is_some_and(|resource| resource.failed_promotion().is_some())
+    }
+
     /// Returns whether the node's server was seen not to be running.
     pub fn is_not_running(&self) -> bool {
         match self.present.map(|observation| &observation.fact) {

@@ -43,7 +43,8 @@ pub(crate) fn node_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_ma
 }
 
 /// Identifies the peer at fault as the member that the line reports as lost, else from the rule's conditions, else from
-/// the captures of the line, else as the other side of a state transfer, else as the member that was lost next.
+/// the captures of the line, else as the other side of a state transfer, else as the member that was lost next, else
+/// as the only member that is missing.
 fn peer_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_match: &RuleMatch) -> BlamedNode {
     let logs = model.logs();
     let captured = captured_peer(model, table, rule_match);
@@ -59,7 +60,8 @@ fn peer_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_match: &RuleM
         return BlamedNode { names: Some(names.into_iter().collect()), log };
     }
     let only_lost = lost.first().filter(|_| lost.len() == 1).map(|name| (*name).to_owned());
-    let name = captured.or_else(|| transfer_counterpart(table, model, rule_match)).or(only_lost);
+    let only_absent = || Some(model.only_absent_member(rule_match.span(model)?.first)?.to_owned());
+    let name = captured.or_else(|| transfer_counterpart(table, model, rule_match)).or(only_lost).or_else(only_absent);
     name.map(|name| BlamedNode::named(model, &name)).unwrap_or_default()
 }
 

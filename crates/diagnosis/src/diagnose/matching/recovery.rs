@@ -230,7 +230,10 @@ impl<'a> FaultScope<'a> {
             let is_same_log = outage.end.is_some_and(|end| end.log == self.last.log);
             !is_same_log || outage.end_process.is_none_or(|process| process > self.process)
         };
-        self.subject(model)?.outages_from(self.last).find(is_later_process)?.end
+        let node = self.subject(model)?;
+        // In a restart loop, each server is Synced for a moment before its supervisor stops it.
+        let is_in_loop = node.live.is_refused_by_supervisor() && !is_long_ago(model, self.last);
+        node.outages_from(self.last).find(is_later_process)?.end.filter(|_| !is_in_loop)
     }
 
     /// Returns the line at which the node at fault, or the other side of a split, was in service after a full SST.
