@@ -9,6 +9,9 @@ use clap::Command;
 use clap::error::{ContextKind, ErrorKind};
 use galera_rca_rules::nearest::misspelt;
 
+/// Words that people know from other programs, each with the command that does the same.
+const COMMAND_SYNONYMS: [(&str, &str); 3] = [("tail", "follow"), ("watch", "follow"), ("diagnose", "analyze")];
+
 /// Moves subcommand names, including nested ones, in front of all options. `args` excludes the program name.
 ///
 /// # Errors
@@ -20,7 +23,9 @@ pub(crate) fn move_subcommands_to_front(parent: &Command, args: &mut [OsString])
         return move_subcommands_to_front(command, &mut args[1..]);
     }
     let argument = args[index].to_string_lossy();
-    match misspelt(&argument, parent.get_subcommands().map(Command::get_name)) {
+    let names = || parent.get_subcommands().map(Command::get_name);
+    let synonym = COMMAND_SYNONYMS.iter().find(|(word, name)| *word == argument && names().any(|own| own == *name));
+    match synonym.map(|(_, name)| *name).or_else(|| misspelt(&argument, names())) {
         Some(suggestion) if !argument.contains(['.', '/']) && !Path::new(&*argument).exists() => {
             bail!("unknown command or file '{argument}'; did you mean '{suggestion}'?")
         }

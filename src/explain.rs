@@ -38,6 +38,9 @@ pub(crate) struct ExplainArgs {
     // it.
     #[arg(value_name = "WORD", allow_negative_numbers = true)]
     pub more: Vec<String>,
+    /// Print every meaning, check and fix, and the related messages.
+    #[arg(long, help_heading = crate::help::OUTPUT)]
+    pub full: bool,
     #[command(flatten)]
     pub format: FormatArgs<TextOrJson>,
     #[command(flatten)]
@@ -55,10 +58,10 @@ const NOTHING_TO_EXPLAIN: &str = "nothing to explain; pass a log line, a client 
 pub(crate) fn run(options: &ExplainArgs) -> Result<u8> {
     let explanation = build_explanation(options)?;
     let mut out = BufWriter::new(io::stdout().lock());
+    let text_options = terminal::text_options(&options.terminal);
     match options.format.selected() {
-        TextOrJson::Text => {
-            galera_rca_report::explain::print::write(&mut out, &explanation, terminal::text_options(&options.terminal))?
-        }
+        TextOrJson::Text if options.full => explain::print::write(&mut out, &explanation, text_options)?,
+        TextOrJson::Text => explain::print::write_summary(&mut out, &explanation, text_options)?,
         TextOrJson::Json => galera_rca_report::json::write(&mut out, &explanation)?,
     }
     out.flush()?;

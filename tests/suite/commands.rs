@@ -55,7 +55,7 @@ fn titles_read_well_without_nodes() {
     }
     let sandbox = Sandbox::new();
     assert!(!sandbox.run(&["rules", "list"]).text().contains('{'));
-    assert!(!sandbox.run(&["explain", &format!("{LINE_PREFIX}{DISK_FULL}")]).text().contains('{'));
+    assert!(!sandbox.run(&["explain", "--full", &format!("{LINE_PREFIX}{DISK_FULL}")]).text().contains('{'));
 }
 
 #[test]

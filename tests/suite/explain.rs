@@ -3,10 +3,12 @@
 use std::sync::LazyLock;
 
 use galera_rca_node::configuration::table::{OptionKind, option_tables};
+use galera_rca_report::explain::print::write_summary;
 use galera_rca_report::explain::{
     Explanation, ReferenceEntry, ReferenceKind, explain_name, explain_query, explain_text, reference_entries,
 };
 use galera_rca_report::html::explain::render_explanation;
+use galera_rca_report::text::TextOptions;
 use galera_rca_rules::command::parse_read_only;
 use galera_rca_rules::tables::{glossary, provider_option_specs};
 use galera_rca_scan::scanner::Scanner;
@@ -34,9 +36,23 @@ fn entries_for(text: &str) -> Vec<String> {
 
 #[test]
 fn a_line_is_explained_by_its_rules_and_events() {
-    let ran = Sandbox::new().run(&["explain", EXPIRED_LINE]);
+    let ran = Sandbox::new().run(&["explain", "--full", EXPIRED_LINE]);
     assert_eq!(ran.code, 0, "{}", ran.stderr);
     assert_snapshot("explain-line.txt", &ran.text());
+}
+
+#[test]
+fn summary_of_one_line_or_name_fits_one_screen() {
+    let rules = SCANNER.table.rules.iter().map(|compiled| &compiled.rule);
+    let lines = rules.filter_map(|rule| rule.examples.first()?.log.lines().next()).step_by(5).map(str::to_owned);
+    let names = reference_entries(&SCANNER.table).into_iter().map(|entry| entry.name);
+    for text in lines.chain(names).chain(["1047", "1213", "SST", "tls-peer-certificate-untrusted"].map(str::to_owned)) {
+        let (explanation, mut summary) = (query(&text), Vec::new());
+        write_summary(&mut summary, &explanation, TextOptions { width: 80, color: false }).expect("in memory");
+        let summary = String::from_utf8(summary).expect("UTF-8");
+        let has_one_subject = explanation.entries.len() + explanation.messages.len() == 1;
+        assert!(!has_one_subject || (2..24).contains(&summary.lines().count()), "{text}\n{summary}");
+    }
 }
 
 #[test]
@@ -56,7 +72,7 @@ fn rule_that_needs_no_other_lines_comes_first() {
 fn captured_values_appear_in_commands() {
     let line = "2026-11-24  8:02:11 0 [ERROR] WSREP: wsrep_load(): dlopen(): /opt/a;b/libgalera_smm.so: cannot \
                 open shared object file: No such file or directory";
-    let text = Sandbox::new().run(&["explain", line]).text();
+    let text = Sandbox::new().run(&["explain", "--full", line]).text();
     assert!(text.contains("'/opt/a;b/libgalera_smm.so'"), "{text}");
 }
 
@@ -98,7 +114,7 @@ fn unknown_line_is_reported_with_similar_messages() {
 #[test]
 fn rules_and_events_are_explained_by_name() {
     let sandbox = Sandbox::new();
-    let rule = sandbox.run(&["explain", "tls-peer-certificate-expired"]);
+    let rule = sandbox.run(&["explain", "--full", "tls-peer-certificate-expired"]);
     assert_eq!(rule.code, 0);
     assert!(rule.text().contains("RULE      tls-peer-certificate-expired"), "{}", rule.text());
     assert!(sandbox.run(&["explain", "quorum"]).text().contains("EVENT     quorum"));
@@ -213,7 +229,7 @@ fn client_errors_are_recognized_in_the_formats_of_common_drivers() {
 fn streaming_fragment_error_is_explained_as_quorum_loss() {
     let error = "ERROR 1180 (HY000) at line 1: Error while appending streaming replication fragment(provider status: \
                  Not connected to Primary Component)";
-    let ran = Sandbox::new().run(&["explain", error]);
+    let ran = Sandbox::new().run(&["explain", "--full", error]);
     assert_eq!(ran.code, 0, "{}", ran.stderr);
     assert_snapshot("explain-client-error.txt", &ran.text());
     assert_eq!(query(error).entries[0].causes.len(), 1);
@@ -277,7 +293,7 @@ fn pasted_values_are_interpreted() {
     assert!(value_meaning("evs.suspect_timeout=5s").contains("not valid"));
     assert!(value_meaning("gcs.fc_factor=2").contains("not valid"));
     assert_eq!(value_meaning("gcache.size=2G"), "");
-    assert_snapshot("explain-option.txt", &Sandbox::new().run(&["explain", "gcache.size=2GB"]).text());
+    assert_snapshot("explain-option.txt", &Sandbox::new().run(&["explain", "--full", "gcache.size=2GB"]).text());
 }
 
 #[test]

@@ -117,10 +117,10 @@ fn values_in_the_log_are_not_requested() {
 
 #[test]
 fn explain_draws_no_conclusion_that_needs_several_lines() {
-    let text = Sandbox::new().run(&["explain", include_str!("../explain/single-lines.txt")]).text();
+    let text = Sandbox::new().run(&["explain", "--full", include_str!("../explain/single-lines.txt")]).text();
     let concludes = |line: &str| ["CRITICAL", "ERROR", "HARMLESS"].iter().any(|mark| line.starts_with(mark));
     assert!(!text.lines().any(concludes) && text.contains("NEEDS"), "{text}");
-    let crash = Sandbox::new().run(&["explain", "261008  5:32:35 [ERROR] mariadbd got signal 11 ;"]).text();
+    let crash = Sandbox::new().run(&["explain", "--full", "261008  5:32:35 [ERROR] mariadbd got signal 11 ;"]).text();
     assert!(crash.contains("CRITICAL  The server crashed with signal 11"), "{crash}");
 }
 

@@ -68,6 +68,7 @@ fn assert_all_harmless(hidden: &str) {
     add(&["whois", &name], &["text", "json", "ndjson"], &logs);
     add(&["whois", &format!("x{name}")], &["text", "json"], &logs);
     add(&["explain", &line], &["text", "json"], &[]);
+    add(&["explain", "--full", &line], &["text"], &[]);
     add(&["runbook"], &["text", "markdown", "json"], &logs);
     add(&["bootstrap"], &["text", "json"], &logs);
     add(&["verify", "--dry-run"], &["text", "json"], &logs);

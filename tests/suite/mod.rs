@@ -35,6 +35,7 @@ mod follow_agrees;
 mod follow_cli;
 mod follow_incidents;
 mod formats_agree;
+mod guides;
 mod handshake;
 mod hidden;
 mod history;

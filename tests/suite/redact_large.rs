@@ -2,8 +2,10 @@
 
 use std::fs;
 
-use galera_rca_log::parse::sensitive::{detect_spans, find_sensitive_spans};
+use galera_rca_log::parse::sensitive::statement::SqlContinuation;
+use galera_rca_log::parse::sensitive::{find_sensitive_spans, heuristics};
 use galera_rca_report::redact::Redactor;
+use galera_rca_report::redact::line_plan::with_plan;
 use proptest::prelude::*;
 use regex::{Captures, Regex};
 
@@ -21,7 +23,14 @@ grant select (c1) on shop.t1 to app
 7:48:40 10.0.0.7:4567 10.0.0.256 [fd00::2] version 5.7.44.1 ip-10-0-3-4 db1.example.com 12345678-1234";
 
 fn assert_cache_is_exact(line: &str) {
-    assert_eq!(find_sensitive_spans(line.as_bytes()), detect_spans(line.as_bytes()), "{line}");
+    with_plan(line.as_bytes(), |planned| {
+        let spans = find_sensitive_spans(line.as_bytes());
+        assert_eq!(planned.spans, spans, "{line}");
+        assert_eq!(planned.opened_statement(), SqlContinuation::after_line(line.as_bytes(), &spans), "{line}");
+        let mut by_syntax = Vec::new();
+        planned.find_by_syntax(false, &mut by_syntax);
+        assert_eq!(by_syntax, heuristics::find_spans(line.as_bytes(), false), "{line}");
+    });
 }
 
 #[test]

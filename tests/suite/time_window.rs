@@ -1,15 +1,17 @@
-//! Tests that `--since` reads only a part of a large log, and that the result is that of a full read.
+//! Tests that `--since` searches the early part of a large log only for events, and that the result is that of a full
+//! analysis.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
-use std::io::Write as _;
 use std::path::PathBuf;
 use std::sync::{Arc, LazyLock};
 
 use chrono::{NaiveDateTime, TimeDelta};
-use galera_rca_log::context::{may_affect_state, server_time};
+use galera_rca_log::context::server_time;
+use galera_rca_log::decode::Block;
 use galera_rca_log::index::InMemoryBlockStore;
-use galera_rca_log::parse::record::records;
 use galera_rca_model::collect::TimeWindow;
+use galera_rca_scan::block::{ScanScratch, ScannedBlock};
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::{Session, SessionSettings};
 use proptest::prelude::*;
@@ -74,7 +76,7 @@ pub(super) fn long_log(incident: &str, node: u8, split_time: NaiveDateTime) -> S
     quiet_lines("2026-11-02T00:00:00", 4000) + &on_day(startup, 10) + &quiet_lines("2026-11-12T00:00:00", 4000) + rest
 }
 
-/// Returns the JSON document. An index makes the session read every line.
+/// Returns the JSON document. An index makes the session scan every line in full.
 fn read_in_session(paths: &[PathBuf], window: TimeWindow, reads_all: bool) -> Value {
     let mut session = Session::with_settings(&SCANNER, SessionSettings { window, ..SessionSettings::default() });
     if reads_all {
@@ -164,11 +166,11 @@ fn padded_chaos_logs(recording: &Recording, last: usize) -> (Vec<(&str, String)>
         }
         for (node, log) in &mut logs {
             if matches!(checkpoint.states[*node], TrueState::Synced | TrueState::NonPrimary | TrueState::Disconnected) {
-                // Only the latest gaps are wide enough to be skipped, which keeps the logs small.
+                // Only the latest gaps are wide, which keeps the logs small.
                 *log += &aborted_connections(now, if index + 6 > last { 550 } else { 1 });
                 if index == last {
                     *log += &aborted_connections(now, 2600);
-                    *log += &aborted_connections(now + TimeDelta::seconds(120), 5);
+                    *log += &aborted_connections(now + TimeDelta::seconds(1200), 5);
                 }
             }
         }
@@ -182,7 +184,7 @@ proptest! {
     #[test]
     fn verdict_and_node_states_of_a_chaos_run_are_those_of_a_full_read(
         checkpoint in any::<prop::sample::Index>(),
-        since_seconds in prop_oneof![1 => -60..=0_i64, 2 => 1..180_i64],
+        since_seconds in prop_oneof![1 => -60..=0_i64, 3 => 600..1260_i64],
         until_seconds in prop::option::of(0..200_i64),
         rotation in prop::option::of(any::<prop::sample::Index>()),
     ) {
@@ -201,52 +203,43 @@ proptest! {
         let window = TimeWindow { since: Some(since), until: until_seconds.map(|seconds| since + TimeDelta::seconds(seconds)) };
         let (partial, full) = (read_in_session(&paths, window, false), read_in_session(&paths, window, true));
         // The exit status follows from the verdict and the coverage.
-        for field in ["verdict", "now", "coverage", "diagnoses"] {
+        for field in ["verdict", "now", "coverage", "diagnoses", "data"] {
             prop_assert_eq!(&partial[field], &full[field], "{}", field);
         }
     }
 }
 
 #[test]
-fn padded_chaos_logs_are_read_only_in_part() {
-    let recording = Recording::load(&repo_root().join("tests/incidents/random/chaos"));
-    let (logs, end) = padded_chaos_logs(&recording, recording.checkpoints.len() - 1);
-    let sandbox = Sandbox::new();
-    sandbox.write("node1.log", &logs[0].1);
-    let since = (end + TimeDelta::seconds(60)).format("--since=%FT%T").to_string();
-    let ran = sandbox.run(&["analyze", "-v", &since, "node1.log"]);
-    assert!(ran.stderr.contains("bytes skipped before --since"), "{}", ran.stderr);
-}
-
-#[test]
-fn no_record_with_a_lasting_event_can_be_skipped() {
+fn no_error_or_lasting_event_is_missed_before_the_window() {
     // These events only serve the findings within the window.
-    const PASSING_KINDS: [&str; 4] = ["tls-failed", "call-failed", "exited", "login-abandoned"];
+    const PASSING_KINDS: [&str; 5] = ["tls-failed", "call-failed", "exited", "login-abandoned", "flow-interval"];
     let rules = SCANNER.table.rules.iter();
     let mut texts: Vec<String> =
         rules.flat_map(|compiled| compiled.rule.examples.iter().map(|example| example.log.clone())).collect();
     texts.extend(INCIDENTS.iter().flat_map(|incident| (1..=3).map(|node| sample(incident, node))));
     texts.extend(Recording::load(&repo_root().join("tests/incidents/random/chaos")).logs.into_values());
-    let mut missed = Vec::new();
-    for record in texts.iter().flat_map(|text| records(text.as_bytes())).filter(|record| !may_affect_state(record.raw))
-    {
-        if SCANNER.scan_text(record.raw.to_vec()).events.iter().any(|event| !PASSING_KINDS.contains(&event.kind())) {
-            missed.push(String::from_utf8_lossy(record.raw));
-        }
+    let mut scratch = ScanScratch::default();
+    for text in texts {
+        let [early, full] = [text.len(), 0].map(|early_bytes| {
+            let block = Block { text: text.clone().into_bytes(), first_line: 1, ..Block::default() };
+            let mut scanned = SCANNER.scan_into(block, early_bytes, &mut scratch, ScannedBlock::default());
+            scanned.events.retain(|event| !PASSING_KINDS.contains(&event.kind()));
+            let errors =
+                scanned.hits.iter().filter(|hit| text[hit.range.clone()].contains("[ERROR]")).map(|hit| hit.number);
+            (scanned.events, BTreeSet::from_iter(errors))
+        });
+        assert_eq!(early.0, full.0, "{text}");
+        assert!(early.1.is_superset(&full.1), "{text}");
     }
-    assert!(missed.is_empty(), "{missed:#?}");
 }
 
 #[test]
-fn skipped_lines_are_counted_and_reported() {
+fn line_numbers_are_those_of_the_file() {
     let sandbox = Sandbox::new();
     let log = long_log("kill9-one-restart", 3, time("2026-11-24T08:03:43"));
     sandbox.write("db.log", &log);
     sandbox.write("db.log.1", quiet_lines("2026-10-01T00:00:00", 4000));
-    let ran = sandbox.run(&["analyze", "-v", "--format=json", "--since", SAMPLE_DAY, "db.log", "db.log.1"]);
-    assert!(ran.stderr.contains(&format!("of {} bytes skipped before --since", log.len())), "{}", ran.stderr);
-    assert_eq!(ran.stderr.matches("bytes skipped before --since").count(), 2, "{}", ran.stderr);
-    let document = ran.json();
+    let document = sandbox.run(&["analyze", "--format=json", "--since", SAMPLE_DAY, "db.log", "db.log.1"]).json();
     assert_eq!(document["inputs"].as_array().map(Vec::len), Some(2));
     let input = &document["inputs"][0];
     assert_eq!((&input["lines"], &input["bytes"]), (&log.lines().count().into(), &log.len().into()));
@@ -257,22 +250,20 @@ fn skipped_lines_are_counted_and_reported() {
 }
 
 #[test]
-fn reason_for_a_full_read_is_logged() {
+fn quoted_and_repeated_lines_before_the_window_change_no_state() {
+    let text = on_day(split_at_time(&sample("kill9-one-restart", 1), time("2026-11-24T08:03:43")).0, 10);
+    let quotation = "2026-11-11 10:00:00 2 [Warning] WSREP: Ignoring error 'Table 't' already exists' on query. Default \
+                     database: 'shop'. Query: 'CREATE TABLE t (a INT) /*\n\
+                     2026-11-11 10:00:00 0 [Note] WSREP: Shifting SYNCED -> DONOR/DESYNCED (TO: 99)\n\
+                     */', Error_code: 1050\n";
+    let quiet = |start| quiet_lines(start, 4000);
+    let log = [&*quiet("2026-11-02T00:00:00"), &text, quotation, &text, &quiet("2026-11-12T00:00:00")].concat();
     let sandbox = Sandbox::new();
-    let log = sample("kill9-one-restart", 3);
-    let mut compressed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
-    compressed.write_all(log.as_bytes()).expect("in memory");
-    sandbox.write("compressed.log.gz", compressed.finish().expect("in memory"));
-    sandbox.write("backward.log", log.clone() + &on_day(&log, 23));
-    let entry = |line| format!("{}\n", serde_json::json!({"timestamp": "2026-11-24T08:03:43Z", "message": line}));
-    sandbox.write("export.json", log.lines().map(entry).collect::<String>());
-    for (input, reason) in [
-        ("compressed.log.gz", "it is compressed"),
-        ("backward.log", "its timestamps go backward"),
-        ("export.json", "it is an export"),
-        ("-", "it is a pipe"),
-    ] {
-        let ran = sandbox.run_with_input(&["analyze", "-v", "--since", SAMPLE_DAY, input], log.as_bytes());
-        assert!(ran.stderr.contains(&format!("read in full despite --since, because {reason}")), "{}", ran.stderr);
+    let paths = [sandbox.write("db.log", log)];
+    let window = TimeWindow { since: Some(time("2026-11-12T11:00:00")), until: None };
+    let (partial, full) = (read_in_session(&paths, window, false), read_in_session(&paths, window, true));
+    assert_eq!(partial["now"][0]["state"], "synced");
+    for field in ["verdict", "now", "diagnoses"] {
+        assert_eq!(partial[field], full[field], "{field}");
     }
 }

@@ -6,7 +6,7 @@ use galera_rca_plan::fault::{Basis, Check, Fault, Refutation, Remedy, Requiremen
 use galera_rca_plan::state::Node;
 use galera_rca_plan::{ClusterState, FirstFix, NodeRole, Plan, Repairs, first_fix, plan, success_check};
 use galera_rca_rules::schema::{RemedyKind, Risk, Role, RunOn, Severity, StepTarget};
-use galera_rca_rules::tables::{config_check, procedures};
+use galera_rca_rules::tables::{config_check, procedures_against};
 
 /// Limits the diagnoses that get a FIX of their own, because each takes time in proportion to the number of nodes.
 const MAX_DIAGNOSES_WITH_FIX: usize = 20;
@@ -307,7 +307,7 @@ fn to_remedy(remedy: &RemedyStep, diagnosis: &Diagnosis, cluster: &ClusterState)
 /// Returns the prevention advice of a diagnosis, and the built-in procedures that cover it.
 fn prevention(diagnosis: &Diagnosis) -> Vec<String> {
     let remedies = diagnosis.remedy.iter().filter(|remedy| remedy.detail.kind == RemedyKind::Prevention);
-    let related = procedures().iter().filter(|procedure| procedure.rules.contains(&diagnosis.rule));
+    let related = procedures_against(&diagnosis.rule);
     let related = related.map(|procedure| format!("{}: see `galera-rca runbook {}`.", procedure.title, procedure.id));
     remedies.map(|remedy| remedy.step.clone()).chain(related).collect()
 }

@@ -40,7 +40,6 @@ mod rotation_group;
 #[cfg(test)]
 mod scratch;
 mod search;
-mod seekable;
 mod source;
 #[cfg(not(target_family = "wasm"))]
 pub mod tail;
@@ -57,5 +56,4 @@ pub use open::{OpenedInput, is_stream, open, open_file, read_small_file};
 pub use problem::{InputProblem, STDIN, SourceError};
 pub use reverse_search::{LineStart, find_last_line_with, read_bytes_at};
 pub use rotation_group::with_rotated_files;
-pub use seekable::SeekableFile;
 pub use source::{LogSource, MergeSource};

@@ -1,58 +1,27 @@
-//! Finds the lines before a time window that its analysis depends on, without parsing the text around them.
+//! Finds the lines before a time window, and those of them that its analysis depends on, without parsing the text.
 //!
-//! A reader of a local file keeps all text for which [`may_affect_state`] holds. `collect` has to limit what it copies
+//! The scanner searches the text up to [`length_before`] only for events and errors. `collect` has to limit what it copies
 //! from another host, and keeps only the lines around the last occurrence of each marker of a [`ContextSearch`].
 
-use std::sync::LazyLock;
-
-use aho_corasick::{AhoCorasick, MatchKind};
 use chrono::NaiveDateTime;
 use memchr::memmem;
 
 use crate::parse::line_prefix::{Producer, parse_line_prefix};
+use crate::parse::timestamp::SortableTime;
 
-/// Texts of which at least one occurs in every record that can change the state or identity of a node.
-/// `tests/suite/time_window.rs` checks this against the examples of all rules and against all samples.
-const STATE_MARKERS: [&str; 27] = [
-    // Everything from the provider, its scripts and `garbd`, and all errors.
-    "WSREP",
-    "[Galera]",
-    " INFO: ",
-    " WARN: ",
-    "ERROR",
-    "FATAL",
-    // The start and end of a server.
-    SERVER_START,
-    SERVER_READY,
-    "Normal shutdown",
-    "Received SHUTDOWN",
-    "Received shutdown",
-    "Shutdown complete",
-    " got signal ",
-    "Assertion ",
-    "Query (",
-    "did not exist",
-    "buffer pool(s) ",
-    "[Entrypoint]",
-    " ==> ",
-    "for post-processing",
-    "based on MariaDB",
-    "Suppressed ",
-    // A change that is not replicated.
-    "Importing tablespace",
-    // Asynchronous replication.
-    "Slave ",
-    "Replica ",
-    "binlog_dump",
-    "connecting slave",
-];
-
-/// Returns whether `text` may contain a record that the state of a node depends on. Other text, such as warnings about
-/// client connections, matters only within the time window.
-pub fn may_affect_state(text: &[u8]) -> bool {
-    static SEARCHER: LazyLock<Option<AhoCorasick>> =
-        LazyLock::new(|| AhoCorasick::builder().match_kind(MatchKind::LeftmostFirst).build(STATE_MARKERS).ok());
-    SEARCHER.as_ref().is_none_or(|searcher| searcher.is_match(text))
+/// Returns the offset of the last record of the server in `text` if that record and the first one precede the server time
+/// `limit`, and 0 otherwise. The lines from that offset on may be later, because a script prints no date of the server.
+pub fn length_before(text: &[u8], limit: NaiveDateTime) -> usize {
+    let dated_line = |start: usize| {
+        // An entrypoint prints the offset of its zone here, which need not be the zone of the server.
+        let has_zone = matches!(text.get(start + SortableTime::BYTES), Some(b'+' | b'-'));
+        SortableTime::of_line(&text[start..]).filter(|_| !has_zone).map(|time| (start, time))
+    };
+    let starts = std::iter::once(0).chain(memchr::memchr_iter(b'\n', text).map(|newline| newline + 1));
+    let mut dated_lines = starts.filter_map(dated_line);
+    let Some(((_, first), (last_start, last))) = dated_lines.next().zip(dated_lines.next_back()) else { return 0 };
+    let limit = SortableTime::of_line(limit.format("%F %T").to_string().as_bytes());
+    if Some(first.max(last)) < limit { last_start } else { 0 }
 }
 
 /// Occurs in `Starting MariaDB … as process 812` and `mysqld (…) starting as process 812`.
@@ -111,20 +80,22 @@ pub fn server_time(line: &[u8]) -> Option<NaiveDateTime> {
     Some(prefix.timestamp?.time)
 }
 
-/// Returns the offset and time of the first server line in `text`. The first line is ignored, because it may be
-/// incomplete.
-pub fn next_server_line(text: &[u8]) -> Option<(usize, NaiveDateTime)> {
-    let mut start = memchr::memchr(b'\n', text)? + 1;
-    loop {
-        let end = start + memchr::memchr(b'\n', &text[start..])?;
-        if let Some(time) = server_time(&text[start..end]) {
-            return Some((start, time));
-        }
-        start = end + 1;
-    }
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-/// Returns the time of the last server line in `text`, which must start at the beginning of a line.
-pub fn last_server_time(text: &[u8]) -> Option<NaiveDateTime> {
-    text.rsplit(|byte| *byte == b'\n').find_map(server_time)
+    #[test]
+    fn only_lines_above_an_early_record_precede_the_window() {
+        let early = "2026-11-24  7:00:00 0 [Note] a\n\tmore\nscript\n";
+        let limit = "2026-11-24T08:00:00".parse().expect("a time");
+        for (rest, length) in [
+            ("2026-11-24  7:59:59 0 [Note] b\nscript\n", early.len()),
+            ("2026-11-24T07:59:59.1Z 0 [Note] b\n2026-11-24 07:00:00+00:00 [Note] [Entrypoint]: c\n", early.len()),
+            ("2026-11-24  7:59:59 0 [Note] b\n2026-11-24  8:00:00 0 [Note] c\n", 0),
+        ] {
+            assert_eq!(length_before(format!("{early}{rest}").as_bytes(), limit), length, "{rest}");
+        }
+        assert_eq!(length_before(format!("2026-11-25  0:00:00 0 [Note] z\n{early}").as_bytes(), limit), 0);
+        assert_eq!(length_before(b"261124  7:00:00 [Note] a\n261124  7:00:01 [Note] b\n", limit), 0);
+    }
 }

@@ -12,6 +12,7 @@ use std::hash::BuildHasher as _;
 use foldhash::fast::FixedState;
 
 use crate::block::Block;
+use crate::parse::timestamp::SortableTime;
 
 /// How many lines from the start of a log are always remembered, because most replays begin there.
 const FIRST_LINES: usize = 16 << 10;
@@ -58,11 +59,12 @@ impl ReplayFilter {
         let mut run =
             self.is_in_replay.then_some(KnownRun { start: 0, time: None, is_certain: true, is_same_second: false });
         let (mut replays, mut end) = (Vec::new(), 0);
+        let mut newlines = memchr::memchr_iter(b'\n', &block.text);
         while end < block.text.len() {
             let start = end;
-            end = memchr::memchr(b'\n', &block.text[start..]).map_or(block.text.len(), |newline| start + newline + 1);
+            end = newlines.next().map_or(block.text.len(), |newline| newline + 1);
             let line = block.text[start..end].trim_ascii_end();
-            let (hash, time) = (FixedState::default().hash_one(line) as u32, sortable_time(line));
+            let (hash, time) = (FixedState::default().hash_one(line) as u32, SortableTime::of_line(line));
             if let Some(current) = &mut run {
                 current.time = time.or(current.time);
                 current.is_certain |= start - current.start > CERTAIN_REPLAY_BYTES;
@@ -131,18 +133,6 @@ impl LineHistory {
         self.indexed_count = self.hashes.len();
         self.index.contains(&hash)
     }
-}
-
-/// The digits of a date and of a time of day, which compare like the times that they show.
-type SortableTime = (u64, u64);
-
-/// Reads the `2026-11-24  7:43:17` at the start of a line. This runs for every line, so it does not validate the digits.
-fn sortable_time(line: &[u8]) -> Option<SortableTime> {
-    /// Maps each digit to its value, and the space before a one-digit hour to 0.
-    const DIGIT_VALUES: u64 = 0x0f0f_0f0f_0f0f_0f0f;
-    let [b'0'..=b'9', _, _, _, b'-', _, _, b'-', _, _, _, _, _, b':', _, _, b':', ..] = line else { return None };
-    let digits = |offset: usize| Some(u64::from_be_bytes(*line[offset..].first_chunk()?) & DIGIT_VALUES);
-    Some((digits(2)?, digits(11)?))
 }
 
 /// Returns whether a line continues a record, such as a row of a view.

@@ -328,8 +328,8 @@ impl Bursts {
         let max_bursts = self.policy.factor.times(MAX_BURSTS);
         let index = if self.list.len() < max_bursts {
             if self.list.len() == self.list.capacity() {
-                // Never allocate more than `max_bursts` slots: spare capacity would add up over hundreds of match IDs.
-                self.list.reserve_exact(self.list.len().clamp(1, max_bursts - self.list.len()));
+                // Spare capacity would add up over hundreds of match IDs.
+                self.list.reserve_exact(self.list.len().clamp(1, MAX_BURSTS).min(max_bursts - self.list.len()));
             }
             self.list.push(Burst::default());
             self.list.len() - 1

@@ -225,6 +225,12 @@ impl EventLog {
         matching.map(|(index, _)| (index, &self.events[index])).collect()
     }
 
+    /// Returns the events of the server process with this index, in log order. Connection events are not included.
+    pub fn of_process(&self, process: usize) -> impl DoubleEndedIterator<Item = &TimedEvent> {
+        let start = self.events.partition_point(|timed| timed.process < process);
+        self.events.range(start..self.events.partition_point(|timed| timed.process <= process))
+    }
+
     /// Returns all events, including connection events, in log order.
     pub fn all_in_order(&self) -> Vec<&TimedEvent> {
         let mut events: Vec<&TimedEvent> = self.events.iter().chain(self.connection_events.iter()).collect();

@@ -59,11 +59,6 @@ impl RecentLines {
         }));
     }
 
-    /// Accounts for a part of the log that is not read, so that the same lines are kept as after a full read.
-    pub fn skip(&mut self, bytes: u64) {
-        self.total_bytes = self.total_bytes.saturating_add(bytes.min(MAX_LOG_BYTES as u64) as usize);
-    }
-
     /// Returns whether [`Self::lines`] yields the entire log.
     pub fn has_entire_log(&self) -> bool {
         self.is_enabled && self.total_bytes <= MAX_TAIL_BYTES

@@ -82,7 +82,7 @@ impl Log {
 
     /// Iterates over the provider states of the process with this number, each with its seqno and its line.
     pub fn provider_states(&self, process: usize) -> impl Iterator<Item = (&MemberState, i64, LinePosition)> {
-        let events = self.event_log.events.iter().filter(move |timed| timed.process == process);
+        let events = self.event_log.of_process(process);
         events.filter_map(|timed| match &timed.event {
             Event::Shift { to, seqno, .. } | Event::Restored { to, seqno, .. } => Some((to, *seqno, timed.position())),
             _ => None,

@@ -18,7 +18,7 @@ impl<'a> TransferPeers<'a> {
     /// used.
     pub fn at_burst(log: &'a Log, burst: &Burst) -> Self {
         let display_name = |member: &'a str| Some(if log.belongs_to(member) { log.name() } else { member });
-        let events = log.event_log.events.iter().rev().filter(|timed| timed.process == burst.process);
+        let events = log.event_log.of_process(burst.process).rev();
         let (mut other_transfer, mut is_over) = (None, false);
         for timed in events.filter(|timed| (timed.file, timed.line) <= burst.last().position()) {
             let peers = match &timed.event {

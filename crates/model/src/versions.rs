@@ -49,7 +49,7 @@ impl RunningVersions<'_> {
     /// Returns the server version of the donor most recently selected for this process, or `None` if there was no
     /// transfer or the donor's log does not show it.
     pub fn donor(&self) -> Option<Version> {
-        let events = self.log.event_log.events.iter().rev().filter(|timed| timed.process == self.burst.process);
+        let events = self.log.event_log.of_process(self.burst.process).rev();
         let mut before = events.filter(|timed| (timed.file, timed.line) <= self.burst.last().position());
         let donor = before.find_map(|timed| match &timed.event {
             Event::TransferRequested { joiner, donor, .. } if self.log.belongs_to(joiner) => Some(donor),

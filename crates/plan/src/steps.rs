@@ -804,10 +804,8 @@ impl<'a> Steps<'a> {
         let step = Step::new(Rejoin, Action::RecoverPosition, "Recover the position of the data.");
         let file = paths([("file", &shell.file_name(RECOVERY_FILE_SUFFIX))]);
         let step = step.on_node(NodeRole::Joiner, node).running(None, Risk::Low);
-        let outcome = format!(
-            "If recovery fails because the data is corrupt, add `--without {}` to the next `galera-rca runbook` command.",
-            node_argument(&node.name)
-        );
+        let outcome = "If recovery fails because the data is corrupt, add `--without NODE` to the next `galera-rca \
+                       runbook` command.";
         step.then(&shell, Operation::RecoverPosition, file)
             .summarized("Recover the node's last committed position, to find out which node to bootstrap.")
             .requiring(Precondition::NodeStopped)

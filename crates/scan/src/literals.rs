@@ -82,10 +82,16 @@ impl LiteralSearcher {
         }
     }
 
+    /// Returns the gram counts of ordinary logs plus those of `sample`.
+    pub(crate) fn gram_counts_with(&self, sample: &[u8]) -> Vec<u8> {
+        let mut counts = self.gram_counts.to_vec();
+        sample.array_windows().map(slot).for_each(|slot| counts[slot] = counts[slot].saturating_add(1));
+        counts
+    }
+
     /// Builds the combined index, avoiding n-grams that are frequent in `sample`, a part of the current log.
     fn build_combined_index(&self, sample: &[u8]) {
-        let mut frequencies = self.gram_counts.to_vec();
-        sample.array_windows().map(slot).for_each(|slot| frequencies[slot] = frequencies[slot].saturating_add(1));
+        let frequencies = self.gram_counts_with(sample);
         if let Ok(combined) = GramIndex::new([self.rule_index.to_pairs(), self.builtins.clone()].concat(), &frequencies)
         {
             self.combined_index.get_or_init(|| combined);

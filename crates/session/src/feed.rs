@@ -12,7 +12,6 @@ use galera_rca_log::format::aggregator::required_sample_bytes;
 use galera_rca_model::log::{Log, LogFileStats};
 
 use super::scanned_inputs::SessionProblem;
-use super::window::{FileParts, ReadPlan};
 
 /// The buffer sizes and the line length limit for reading log files, in bytes.
 const READ_LIMITS: ChunkLimits = ChunkLimits {
@@ -32,10 +31,8 @@ pub(crate) enum ReadStep {
 /// The summary of a file that has been read to its end.
 pub(crate) struct FileEnd {
     pub path: PathBuf,
-    /// Number of bytes read or skipped, after decompression.
+    /// Number of bytes read, after decompression.
     pub bytes: u64,
-    /// Number of lines that were skipped, because they precede the time window.
-    pub skipped_lines: u64,
     /// The file's decoder, which knows the detected log format and host.
     pub decoder: Box<LogDecoder>,
     pub problems: Vec<InputProblem>,
@@ -95,7 +92,6 @@ pub(crate) fn to_problem(problem: &InputProblem) -> Option<SessionProblem> {
 pub(crate) struct BlockReader<'a> {
     files: std::vec::IntoIter<(usize, usize, &'a PathBuf)>,
     current: Option<CurrentFile>,
-    plan: ReadPlan,
     options: DecodeOptions,
 }
 
@@ -104,10 +100,6 @@ struct CurrentFile {
     log: usize,
     file: usize,
     reader: Option<ContentReader>,
-    /// The parts that follow the one in `reader`, if the file is not read in full.
-    parts: Option<FileParts>,
-    /// The offset in the file at which `reader` began.
-    start_offset: u64,
     truncated: TruncatedLines,
     end: FileEnd,
 }
@@ -131,15 +123,15 @@ struct TruncatedLines {
 
 impl<'a> BlockReader<'a> {
     /// Creates a reader for `files`, each given as log index, file index within that log, and path.
-    pub(crate) fn new(files: Vec<(usize, usize, &'a PathBuf)>, plan: ReadPlan, options: DecodeOptions) -> Self {
-        Self { files: files.into_iter(), current: None, plan, options }
+    pub(crate) fn new(files: Vec<(usize, usize, &'a PathBuf)>, options: DecodeOptions) -> Self {
+        Self { files: files.into_iter(), current: None, options }
     }
 
     /// Reads one file whose content is already in memory.
     pub(crate) fn of_bytes((log, file, path): (usize, usize, &PathBuf), bytes: Vec<u8>, manner: DecodeOptions) -> Self {
         let mut current = CurrentFile::unopened(log, file, path, &manner);
         current.detect_format(Box::new(Cursor::new(bytes)), &manner);
-        Self { files: Vec::new().into_iter(), current: Some(current), plan: ReadPlan::default(), options: manner }
+        Self { files: Vec::new().into_iter(), current: Some(current), options: manner }
     }
 
     /// Accepts the buffer of a processed block for reuse.
@@ -161,10 +153,7 @@ impl Iterator for BlockReader<'_> {
             Some(current) => current,
             None => {
                 let (log, file, path) = self.files.next()?;
-                match self.plan.take(log, file) {
-                    None => CurrentFile::open(log, file, path, &self.options),
-                    Some(parts) => CurrentFile::of_parts(log, file, path, parts, &self.options),
-                }
+                CurrentFile::open(log, file, path, &self.options)
             }
         };
         match current.next_block() {
@@ -181,8 +170,8 @@ impl Iterator for BlockReader<'_> {
 impl CurrentFile {
     fn unopened(log: usize, file: usize, path: &Path, manner: &DecodeOptions) -> Self {
         let decoder = Box::new(LogDecoder::new(manner, 1));
-        let end = FileEnd { path: path.to_path_buf(), bytes: 0, skipped_lines: 0, decoder, problems: Vec::new() };
-        Self { log, file, reader: None, parts: None, start_offset: 0, truncated: TruncatedLines::default(), end }
+        let end = FileEnd { path: path.to_path_buf(), bytes: 0, decoder, problems: Vec::new() };
+        Self { log, file, reader: None, truncated: TruncatedLines::default(), end }
     }
 
     fn open(log: usize, file: usize, path: &Path, options: &DecodeOptions) -> Self {
@@ -192,27 +181,6 @@ impl CurrentFile {
             Err(problem) => current.end.problems.push(problem),
         }
         current
-    }
-
-    fn of_parts(log: usize, file: usize, path: &Path, parts: FileParts, options: &DecodeOptions) -> Self {
-        let mut current = Self::unopened(log, file, path, options);
-        // Only plain logs are read in parts, so there is no export to detect.
-        current.end.decoder.detect_input_kind(&[]);
-        current.end.skipped_lines = parts.skipped_lines;
-        current.parts = Some(parts);
-        let opened = current.open_next_part();
-        current.record_error(opened);
-        current
-    }
-
-    /// Continues with the next part of the file. Returns `false` if there is none.
-    fn open_next_part(&mut self) -> io::Result<bool> {
-        let Some(FileParts { file, parts, .. }) = &mut self.parts else { return Ok(false) };
-        let Some(part) = parts.pop_front() else { return Ok(false) };
-        self.start_offset = part.range.start;
-        let reader = ChunkReader::with_limits(file.reader(part.range)?, part.first_line, READ_LIMITS);
-        self.reader = Some(ContentReader::Lines(reader));
-        Ok(true)
     }
 
     /// Reads enough of the file to detect its format, and sets up the matching reader.
@@ -252,8 +220,8 @@ impl CurrentFile {
         match &mut self.reader {
             None => Ok(false),
             Some(ContentReader::Lines(reader)) => {
-                let Some(chunk) = reader.next_chunk()? else { return self.open_next_part() };
-                self.end.bytes = self.start_offset + chunk.offset + chunk.bytes.len() as u64;
+                let Some(chunk) = reader.next_chunk()? else { return Ok(false) };
+                self.end.bytes = chunk.offset + chunk.bytes.len() as u64;
                 self.record_truncated_lines(&chunk.truncated_lines);
                 self.end.decoder.feed_lines(chunk.bytes, chunk.first_line);
                 Ok(true)
@@ -283,7 +251,7 @@ impl CurrentFile {
 
     /// Closes the file, flushes the decoder and reports any truncated lines.
     fn finish(&mut self) {
-        (self.reader, self.parts) = (None, None);
+        self.reader = None;
         self.end.decoder.finish();
         if self.truncated.lines > 0 {
             let TruncatedLines { lines, first, dropped } = self.truncated;

@@ -29,7 +29,6 @@ pub mod rule_tests;
 mod scanned_inputs;
 mod steps;
 mod text_files;
-mod window;
 mod workers;
 
 use std::collections::BTreeMap;
@@ -55,7 +54,6 @@ pub use live_merge::LiveMerger;
 use log_stream::LogStream;
 pub use scanned_inputs::{FollowAnalysis, ScannedInputs, SessionProblem};
 use text_files::TextFiles;
-use window::ReadPlan;
 
 /// The name by which lines of this host's journal are cited.
 pub const JOURNAL: &str = "(journal)";
@@ -289,20 +287,15 @@ impl<'a> Session<'a> {
         }
         let first = self.logs.len();
         self.logs.reserve_exact(sources.len());
-        // With an index, the user can scroll to any line.
-        let plan = match self.settings.window.since.filter(|_| self.block_store.is_none()) {
-            Some(since) => ReadPlan::new(&sources, since, &self.settings.decode_options),
-            None => ReadPlan::default(),
-        };
-        for (index, source) in sources.iter().enumerate() {
-            let mut log = feed::empty_log(source);
-            plan.record_skipped(index, &mut log);
-            self.add_log(log, "");
+        for source in &sources {
+            self.add_log(feed::empty_log(source), "");
         }
+        // With an index, the user can scroll to any line.
+        let since = self.settings.window.since.filter(|_| self.block_store.is_none());
         let progress = |read| progress(read, &sources);
-        let steps = steps::ReadSteps::new(&sources, plan, self.scanner, &self.settings.decode_options, &progress);
+        let steps = steps::ReadSteps::new(&sources, self.scanner, &self.settings.decode_options, &progress);
         let sink = workers::StepSink { logs: &mut self.logs[first..], problems: &mut self.problems };
-        workers::ScanWorkers::run(self.scanner, steps, sink, threads.max(1));
+        workers::ScanWorkers::run(self.scanner, steps, sink, since, threads.max(1));
         for problem in &problems {
             if let galera_rca_input::InputProblem::Empty { path } = problem
                 && let Some(log) = feed::silent_node_log(path, named, &sources)

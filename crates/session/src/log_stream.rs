@@ -152,13 +152,6 @@ impl<'a> LogStream<'a> {
         })
     }
 
-    /// Counts lines of a file that were not read, because they precede the time window.
-    pub(crate) fn add_skipped_lines(&mut self, file: usize, lines: u64) {
-        if let Some(entry) = self.servers[0].log.files.get_mut(file) {
-            entry.lines += lines;
-        }
-    }
-
     /// Records what is known at the end of a file: its size, log format, host, container and decoding problems.
     pub(crate) fn end_file(&mut self, file: usize, bytes: u64, decoder: &LogDecoder) {
         let shared = self.servers.len() > 1 && !decoder.is_concatenated();

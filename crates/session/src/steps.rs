@@ -9,7 +9,6 @@ use galera_rca_scan::scanner::Scanner;
 
 use super::feed::{BlockReader, ReadStep};
 use super::merge::{self, LogMerger, SourceOrigin};
-use super::window::ReadPlan;
 
 /// Log index, file index within that log, and path.
 type IndexedFile<'a> = (usize, usize, &'a PathBuf);
@@ -19,7 +18,8 @@ type IndexedFile<'a> = (usize, usize, &'a PathBuf);
 pub(crate) struct ReadSteps<'a> {
     sequential: BlockReader<'a>,
     merged: std::iter::Flatten<std::vec::IntoIter<LogMerger<'a>>>,
-    bytes_read: u64,
+    /// The number of decoded bytes so far.
+    pub bytes_read: u64,
     progress: &'a (dyn Fn(u64) + Sync),
 }
 
@@ -27,17 +27,16 @@ impl<'a> ReadSteps<'a> {
     /// Creates the iterator. `progress` is called after each block with the total number of decoded bytes.
     pub(crate) fn new(
         sources: &'a [LogSource],
-        mut plan: ReadPlan,
         scanner: &'a Scanner,
         options: &DecodeOptions,
         progress: &'a (dyn Fn(u64) + Sync),
     ) -> Self {
         let (overlapping, sequential): (Vec<_>, Vec<_>) =
             sources.iter().enumerate().partition(|(_, log)| log.needs_merge());
-        let merger = |(log, source)| LogMerger::new(log, merge_sources(log, source, &mut plan, options), scanner);
+        let merger = |(log, source)| LogMerger::new(log, merge_sources(log, source, options), scanner);
         let merged = overlapping.into_iter().map(merger).collect::<Vec<_>>().into_iter().flatten();
         Self {
-            sequential: BlockReader::new(order_by_archive_pass(sequential), plan, options.clone()),
+            sequential: BlockReader::new(order_by_archive_pass(sequential), options.clone()),
             merged,
             bytes_read: 0,
             progress,
@@ -85,19 +84,13 @@ fn order_by_archive_pass(logs: Vec<(usize, &LogSource)>) -> Vec<IndexedFile<'_>>
 }
 
 /// Creates a merge source for each group of consecutive files in a log.
-fn merge_sources<'a>(
-    log: usize,
-    source: &'a LogSource,
-    plan: &mut ReadPlan,
-    options: &DecodeOptions,
-) -> Vec<merge::MergeSourceReader<'a>> {
+fn merge_sources<'a>(log: usize, source: &'a LogSource, options: &DecodeOptions) -> Vec<merge::MergeSourceReader<'a>> {
     let mut rest = indexed_files(log, source);
     let mut sources = Vec::new();
     for group in &source.merge_sources {
         let mut feed = |files, year| {
             let files: Vec<_> = rest.by_ref().take(files).collect();
-            let plan = plan.split_off(&files);
-            BlockReader::new(files, plan, DecodeOptions { year, ..options.clone() })
+            BlockReader::new(files, DecodeOptions { year, ..options.clone() })
         };
         match *group {
             MergeSource::Server { files } => {

@@ -8,7 +8,7 @@ use super::envelope::locate_name;
 pub use super::envelope::{EnvelopeSpans, NameSpan};
 use super::table::LogFormat;
 use super::{heading, prefix};
-use crate::parse::line_prefix::{Producer, parse_line_prefix};
+use crate::parse::line_prefix::{Producer, has_usual_prefix, parse_line_prefix};
 use crate::parse::timestamp;
 
 /// Limits how many nested envelopes are examined. Nesting looks like `[pod/db-0/pxc] 2026-11-24T07:43:17Z stderr F …`.
@@ -44,8 +44,9 @@ fn outermost_envelope(line: &[u8]) -> Option<EnvelopeSpans> {
         b' ' | b'\t' | b'{' => return None,
         _ => {}
     }
-    // Fast path: nearly all lines are plain server lines.
-    if parse_line_prefix(line).is_some_and(|prefix| prefix.thread.is_some() && prefix.producer != Producer::Host) {
+    if has_usual_prefix(line)
+        || parse_line_prefix(line).is_some_and(|prefix| prefix.thread.is_some() && prefix.producer != Producer::Host)
+    {
         return None;
     }
     let known = || LogFormat::ALL.into_iter().find_map(|format| format.envelope_spans(line));

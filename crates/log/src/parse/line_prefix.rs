@@ -14,6 +14,7 @@ mod tools;
 mod tests;
 
 pub use parts::{Level, LinePrefix, Producer};
+pub use server::has_usual_prefix;
 pub use source_location::GaleraSourceLocation;
 
 /// Parses the prefix of one line, given without its newline. Returns `None` if the line does not start a record, such

@@ -289,6 +289,25 @@ const fn to_signed(value: u32) -> i32 {
     value.cast_signed()
 }
 
+/// The digits of a date and of a time of day, which compare like the times that they show.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct SortableTime(u64, u64);
+
+impl SortableTime {
+    /// The length of the text.
+    pub(crate) const BYTES: usize = "2026-11-24 07:43:17".len();
+
+    /// Reads the `2026-11-24  7:43:17` at the start of a line. This runs for every line, so it does not validate the digits.
+    #[inline]
+    pub(crate) fn of_line(line: &[u8]) -> Option<Self> {
+        /// Maps each digit to its value, and the space before a one-digit hour to 0.
+        const DIGIT_VALUES: u64 = 0x0f0f_0f0f_0f0f_0f0f;
+        let [b'0'..=b'9', _, _, _, b'-', _, _, b'-', _, _, _, _, _, b':', _, _, b':', ..] = line else { return None };
+        let digits = |offset: usize| Some(u64::from_be_bytes(*line[offset..].first_chunk()?) & DIGIT_VALUES);
+        Some(Self(digits(2)?, digits(11)?))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -20,8 +20,8 @@ pub struct Trigger {
     /// The parser, which returns `None` for a different message that happens to contain the literal. A line may contain
     /// several literals, even two for the same parser; only the first event found is used.
     pub parse: fn(&[u8]) -> Option<Event>,
-    /// Set to the event kind for frequent events that the timeline does not use. The literal is then searched for only
-    /// if a rule refers to that kind.
+    /// Set for frequent events that neither the timeline nor the state of a node depends on. The literal is then searched
+    /// for only if a rule refers to this kind of event, and not long before the time window.
     pub on_demand_kind: Option<&'static str>,
 }
 
@@ -69,7 +69,7 @@ pub const TRIGGERS: &[Trigger] = &[
     first_line(": connected to source '", server::async_replication),
     first_line(" SQL thread exiting, replication stopped in log ", server::async_replication),
     first_line("connecting slave requested to start from GTID ", server::async_replication),
-    first_line("closed normally without authentication)", server::login_abandoned),
+    on_demand("closed normally without authentication)", server::login_abandoned, "host-blocked"),
     first_line("loading provider library '", provider::load),
     first_line("Loading provider ", provider::load),
     first_line("wsrep_load(): Galera ", provider::loaded),

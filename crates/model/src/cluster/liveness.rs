@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 
 use chrono::TimeDelta;
 use galera_rca_log::parse::event::GaleraId;
-use galera_rca_log::parse::vocabulary::ProcessEnding;
 
 use super::node::NodeHistory;
 use super::{ClusterModel, Moment};
@@ -20,7 +19,7 @@ use crate::thresholds::{CLOCK_SKEW, EvsTimeouts};
 impl<'a> ClusterModel<'a> {
     /// Returns the nodes of which a running peer would have logged the loss.
     pub fn confirmed_by_peers(&self) -> BTreeSet<(ClusterId, &'a str)> {
-        let views_at_kill = self.views_at_kill();
+        let views_at_kill = &self.view_index.last_before_kill;
         let incomplete_clusters: BTreeSet<ClusterId> =
             self.nodes().filter(|node| node.open_outage().is_some()).map(|node| node.cluster).collect();
         let mut witnesses = Vec::new();
@@ -54,7 +53,7 @@ impl<'a> ClusterModel<'a> {
     /// Returns whether another node with a log may have been serving clients when a node logged `line`.
     pub fn may_have_running_peer(&self, line: Moment) -> bool {
         let own_log = &self.logs[line.log];
-        let views_at_kill = self.views_at_kill();
+        let views_at_kill = &self.view_index.last_before_kill;
         self.data_nodes_of(own_log.cluster).any(|node| {
             let Some(log) = self.log_of(node).filter(|log| log.name() != own_log.name()) else { return false };
             let view_id = last_view(log).and_then(|(_, view)| view.id);
@@ -107,22 +106,6 @@ impl<'a> ClusterModel<'a> {
         let start = witness.files.iter().find_map(|file| witness.cluster_time(file.first_time));
         let covers_silence = start.map(|start| start - CLOCK_SKEW) <= log.end_time().max(last_change);
         end.is_some() && end >= last_change && covers_silence
-    }
-
-    /// Returns the ID of the last view of each server process that was killed.
-    fn views_at_kill(&self) -> BTreeSet<(GaleraId, u64)> {
-        let mut views = BTreeSet::new();
-        for log in self.logs {
-            let mut later_process = None;
-            for (record, view) in log.membership.views().rev() {
-                let is_last = later_process.replace(record.process) != Some(record.process);
-                if is_last && log.process(record.process).is_some_and(|process| process.ending == ProcessEnding::Killed)
-                {
-                    views.extend(view.id);
-                }
-            }
-        }
-        views
     }
 }
 

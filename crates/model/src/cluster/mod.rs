@@ -102,6 +102,7 @@ pub struct ClusterModel<'a> {
     coverage: OnceCell<Vec<coverage::Coverage>>,
     /// The result of [`Self::cluster_outages`] for each cluster whose evidence can show them. New evidence clears it too.
     cluster_outages: OnceCell<BTreeMap<ClusterId, Vec<ClusterOutage>>>,
+    view_index: views::ViewIndex<'a>,
 }
 
 /// A period in which no node of a cluster served clients.
@@ -151,6 +152,7 @@ impl<'a> ClusterModel<'a> {
             present_states: OnceCell::new(),
             coverage: OnceCell::new(),
             cluster_outages: OnceCell::new(),
+            view_index: views::ViewIndex::new(logs),
         };
         let mut own_intervals = BTreeMap::new();
         for (key @ (cluster, name), own_logs) in logs_by_node(logs) {
@@ -304,7 +306,8 @@ impl<'a> ClusterModel<'a> {
         let mut absent = Vec::new();
         for node in self.nodes_of(self.logs[line.log].cluster) {
             let outage = node.outages_from(line).next();
-            absent.extend(outage.and_then(|outage| outage.start.at).filter(|left| *left <= at).map(|left| (node, left)));
+            absent
+                .extend(outage.and_then(|outage| outage.start.at).filter(|left| *left <= at).map(|left| (node, left)));
         }
         let [(node, left)] = absent[..] else { return None };
         (node.log.is_none() && at - left <= thresholds::INCIDENT_GAP).then_some(node.name)

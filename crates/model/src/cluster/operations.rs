@@ -63,7 +63,7 @@ impl ClusterModel<'_> {
             None if !server.has_ended() && !server.stopping => OperationOutcome::InProgress,
             _ => OperationOutcome::Failed,
         };
-        let events = TransferEvents::between(log, start, end.map(|end| end.position));
+        let events = TransferEvents::between(log, process, start, end.map(|end| end.position));
         let kind = match state {
             OperationalState::Joining if first == 0 => OperationKind::Start,
             OperationalState::Joining => OperationKind::Transfer,
@@ -120,10 +120,11 @@ struct TransferEvents {
 }
 
 impl TransferEvents {
-    /// Evaluates the events from `start` to `end`, or to the end of the log.
-    fn between(log: &Log, start: LinePosition, end: Option<LinePosition>) -> Self {
+    /// Evaluates the events of a server process from `start` to `end`, or to its last one.
+    fn between(log: &Log, process: usize, start: LinePosition, end: Option<LinePosition>) -> Self {
         let mut events = Self { kind: OperationKind::Pause, is_complete: false, has_failed: false };
-        let later_events = log.event_log.events.iter().skip_while(|timed| (timed.file, timed.line) < order(start));
+        let later_events =
+            log.event_log.of_process(process).skip_while(|timed| (timed.file, timed.line) < order(start));
         for timed in later_events.take_while(|timed| end.is_none_or(|end| (timed.file, timed.line) <= order(end))) {
             match &timed.event {
                 Event::SstRun { .. } if events.kind == OperationKind::Pause => events.kind = OperationKind::Transfer,

@@ -338,16 +338,10 @@ impl<'a> ViewEnd<'_, 'a> {
     /// Returns whether some log has a primary view with this member directly after the view that ended.
     fn has_stayed_primary(&self, id: &GaleraId) -> bool {
         let Some((_, record)) = self.records.first() else { return false };
-        self.cluster_logs().any(|log| {
-            let mut steps = log.membership.views().zip(log.membership.views().skip(1));
-            steps.any(|((earlier, before), (later, after))| {
-                let is_ended_view = before.id.is_some_and(|(representative, sequence)| {
-                    sequence == record.primary.sequence
-                        && record.primary.members.iter().any(|member| is_same_id(&member.id, &representative))
-                });
-                let is_continued = before.is_primary && after.is_primary && earlier.process == later.process;
-                is_continued && is_ended_view && contains_id(&after.members, id)
-            })
+        let successors = self.model.view_index.primary_successors.get(&(self.log.cluster, record.primary.sequence));
+        successors.into_iter().flatten().any(|(representative, next)| {
+            let is_ended_view = record.primary.members.iter().any(|member| is_same_id(&member.id, representative));
+            is_ended_view && contains_id(&next.members, id)
         })
     }
 

@@ -6,13 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
-use galera_rca_log::parse::event::{Event, ViewMember};
-use galera_rca_log::parse::vocabulary::ViewStatus;
+use galera_rca_log::parse::event::{Event, GaleraId, ViewMember};
+use galera_rca_log::parse::vocabulary::{ProcessEnding, ViewStatus};
 
 use super::{ClusterModel, LoggedEvent};
 use crate::event_log::TimedEvent;
-use crate::ids::{LogId, logs_with_ids};
+use crate::ids::{ClusterId, LogId, logs_with_ids};
 use crate::log::Log;
+use crate::membership::View;
 use crate::thresholds::SAME_VIEW_CHANGE_WINDOW;
 
 /// A view, merged from all logs that contain it. Members are listed by name, or by UUID if no log names them.
@@ -138,4 +139,40 @@ fn find_shutdown_views(logs: &[Log]) -> BTreeSet<EventLocation> {
 /// Returns whether two times are within [`SAME_VIEW_CHANGE_WINDOW`]. An unknown time matches any other.
 fn is_same_event_time(first: Option<NaiveDateTime>, second: Option<NaiveDateTime>) -> bool {
     first.zip(second).is_none_or(|(first, second)| (first - second).abs() <= SAME_VIEW_CHANGE_WINDOW)
+}
+
+/// What the views of all logs show about the end of a view, for lookups by its ID.
+#[derive(Debug, Default)]
+pub(super) struct ViewIndex<'a> {
+    /// The ID of the last view of each server process that was killed.
+    pub last_before_kill: BTreeSet<(GaleraId, u64)>,
+    /// By cluster and sequence number, the representative of each primary view that a primary view directly followed in
+    /// some server process, and that next view.
+    pub primary_successors: BTreeMap<(ClusterId, u64), Vec<(GaleraId, &'a View)>>,
+}
+
+impl<'a> ViewIndex<'a> {
+    pub(super) fn new(logs: &'a [Log]) -> Self {
+        let mut index = Self::default();
+        for log in logs {
+            let mut views = log.membership.views().peekable();
+            while let Some((record, view)) = views.next() {
+                let Some(id @ (representative, sequence)) = view.id else { continue };
+                match views.peek().filter(|(next, _)| next.process == record.process) {
+                    Some(&(_, next)) if view.is_primary && next.is_primary => {
+                        index
+                            .primary_successors
+                            .entry((log.cluster, sequence))
+                            .or_default()
+                            .push((representative, next));
+                    }
+                    None if log.process(record.process).is_some_and(|last| last.ending == ProcessEnding::Killed) => {
+                        index.last_before_kill.insert(id);
+                    }
+                    _ => {}
+                }
+            }
+        }
+        index
+    }
 }

@@ -12,11 +12,27 @@ use crate::explain::{
 use crate::labels::severity_label;
 use crate::text::{TextOptions, TextWriter, risk_suffix, severity_style};
 
+/// With the line that names `--full` and a prompt, a summary fills a terminal of 24 rows.
+const MAX_SUMMARY_LINES: usize = 22;
+
+/// The number of diagnoses that a summary lists for a line that proves none of them.
+const MAX_POSSIBLE_DIAGNOSES: usize = 3;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Detail {
+    Summary,
+    Full,
+}
+
 /// Writes the glossary entry, the reference entries, the explained messages and the names that were not found.
 ///
 /// # Errors
 /// Returns an error if writing to `out` fails.
 pub fn write(out: &mut dyn Write, answer: &Explanation, options: TextOptions) -> io::Result<()> {
+    write_parts(out, answer, options, Detail::Full)
+}
+
+fn write_parts(out: &mut dyn Write, answer: &Explanation, options: TextOptions, detail: Detail) -> io::Result<()> {
     let mut page = TextWriter { out, options };
     let mut is_first = true;
     let mut separate = |page: &mut TextWriter<'_>| {
@@ -28,11 +44,14 @@ pub fn write(out: &mut dyn Write, answer: &Explanation, options: TextOptions) ->
     }
     for entry in &answer.entries {
         separate(&mut page)?;
-        page.write_entry(entry)?;
+        page.write_entry(entry, detail)?;
     }
     for message in &answer.messages {
         separate(&mut page)?;
-        page.write_message(message)?;
+        match detail {
+            Detail::Full => page.write_message(message)?,
+            Detail::Summary => page.write_message_summary(message)?,
+        }
     }
     for sentence in &answer.not_found {
         separate(&mut page)?;
@@ -45,6 +64,27 @@ pub fn write(out: &mut dyn Write, answer: &Explanation, options: TextOptions) ->
     Ok(())
 }
 
+/// Writes the most important parts of the explanation. For one message or name, they fit on one screen.
+///
+/// # Errors
+/// Returns an error if writing to `out` fails.
+pub fn write_summary(out: &mut dyn Write, answer: &Explanation, options: TextOptions) -> io::Result<()> {
+    let mut text = Vec::new();
+    write_parts(&mut text, answer, options, Detail::Summary)?;
+    let mut lines = Vec::from_iter(text.split_inclusive(|byte| *byte == b'\n'));
+    let subjects = answer.entries.len() + answer.messages.len() + answer.not_found.len();
+    if subjects <= 1 && lines.len() > MAX_SUMMARY_LINES {
+        // Only whole fields are dropped. Their first lines start with a label.
+        let starts_field = |line: &&[u8]| !line.first().is_some_and(u8::is_ascii_whitespace);
+        lines.truncate(lines[..=MAX_SUMMARY_LINES].iter().rposition(starts_field).unwrap_or_default());
+        lines.pop_if(|line| line.trim_ascii().is_empty());
+    }
+    let (summary, mut full) = (lines.concat(), Vec::new());
+    write(&mut full, answer, options)?;
+    out.write_all(&summary)?;
+    if summary == full { Ok(()) } else { TextWriter { out, options }.write_field("MORE", "Add --full for details.") }
+}
+
 impl TextWriter<'_> {
     fn write_concept(&mut self, concept: &GlossaryEntry) -> io::Result<()> {
         self.write_section_title(&concept.names.join(", "))?;
@@ -55,7 +95,7 @@ impl TextWriter<'_> {
         self.write_field("SEE ALSO", &concept.see.join(", "))
     }
 
-    fn write_entry(&mut self, entry: &ReferenceEntry) -> io::Result<()> {
+    fn write_entry(&mut self, entry: &ReferenceEntry, detail: Detail) -> io::Result<()> {
         self.write_headline(Style::new().bold(), &entry.kind.label().to_uppercase(), &entry.title)?;
         self.write_field("VALUE", &entry.value)?;
         self.write_field("", &entry.value_meaning)?;
@@ -66,15 +106,17 @@ impl TextWriter<'_> {
         self.write_field("WATCH", &entry.watch)?;
         self.write_field("NOTE", &entry.notes.join(" "))?;
         self.write_copyable_command("CHECK", &entry.check)?;
-        self.write_rule_ids(&entry.rules)?;
+        self.write_rule_ids(&entry.rules, detail)?;
         for (index, cause) in entry.causes.iter().enumerate() {
             self.write_blank_line()?;
             let label = if entry.causes.len() == 1 { "CAUSE".to_owned() } else { format!("CAUSE {}", index + 1) };
             self.write_field(&label, &cause.cause)?;
-            self.write_copyable_command("CHECK", &cause.check)?;
-            self.write_field("", &cause.confirms)?;
-            self.write_field("FIX", &cause.fix)?;
-            self.write_rule_ids(&cause.rules)?;
+            if detail == Detail::Full || index == 0 {
+                self.write_copyable_command("CHECK", &cause.check)?;
+                self.write_field("", &cause.confirms)?;
+                self.write_field("FIX", &cause.fix)?;
+            }
+            self.write_rule_ids(&cause.rules, detail)?;
         }
         Ok(())
     }
@@ -87,9 +129,37 @@ impl TextWriter<'_> {
         self.write_labeled_line(label, &self.paint(AnsiColor::Cyan.on_default(), command))
     }
 
-    fn write_rule_ids(&mut self, rules: &[RelatedMessage]) -> io::Result<()> {
+    fn write_rule_ids(&mut self, rules: &[RelatedMessage], detail: Detail) -> io::Result<()> {
+        if detail == Detail::Summary {
+            return Ok(());
+        }
         let ids = Vec::from_iter(rules.iter().map(|related| related.rule.as_str()));
         self.write_field("RULES", &ids.join(", "))
+    }
+
+    /// Writes the best meaning of a message with its first check and fix, or else the diagnoses that it may be part of.
+    fn write_message_summary(&mut self, message: &ExplainedMessage) -> io::Result<()> {
+        self.write_field("LINE", &message.text)?;
+        self.write_field("NORMAL", describe_normality(message.normal))?;
+        if message.normal == Normality::Unknown {
+            self.write_similar(&message.nearest)?;
+        }
+        let best = message.meanings.iter().find(|meaning| message.suffices_for(meaning));
+        if let Some(meaning) = best {
+            self.write_meaning_headline(meaning)?;
+            self.write_check_commands("CHECK", "Confirmed if ", &meaning.verify[..meaning.verify.len().min(1)])?;
+            if let Some(remedy) = meaning.remedy.first() {
+                self.write_field("FIX", &format!("{}{}", remedy.step, risk_suffix(remedy.risk)))?;
+            }
+            self.write_field("RULE", meaning.rule.as_deref().unwrap_or_default())?;
+        }
+        if best.is_none_or(|meaning| meaning.rule.is_none()) {
+            let possible = message.meanings.iter().filter(|meaning| !message.suffices_for(meaning));
+            for (index, meaning) in possible.take(MAX_POSSIBLE_DIAGNOSES).enumerate() {
+                self.write_field(if index == 0 { "POSSIBLE" } else { "" }, &meaning.title)?;
+            }
+        }
+        Ok(())
     }
 
     fn write_message(&mut self, message: &ExplainedMessage) -> io::Result<()> {
@@ -100,10 +170,8 @@ impl TextWriter<'_> {
         if message.normal == Normality::Unknown {
             self.write_similar(&message.nearest)?;
         }
-        // A rule that was requested by name is always shown in full, because there is no pasted line that could be
-        // insufficient evidence.
         let (standalone, conditional): (Vec<_>, Vec<_>) =
-            message.meanings.iter().partition(|meaning| !meaning.needs_more || message.text.is_empty());
+            message.meanings.iter().partition(|meaning| message.suffices_for(meaning));
         for meaning in &standalone {
             self.write_meaning(meaning)?;
         }
@@ -144,15 +212,19 @@ impl TextWriter<'_> {
         Ok(())
     }
 
-    fn write_meaning(&mut self, meaning: &MessageMeaning) -> io::Result<()> {
-        self.write_blank_line()?;
+    fn write_meaning_headline(&mut self, meaning: &MessageMeaning) -> io::Result<()> {
         let (style, mark) = match meaning.severity {
             Some(_) if meaning.normal == Normality::Yes => (AnsiColor::Green.on_default(), "HARMLESS".to_owned()),
             Some(severity) => (severity_style(severity), severity_label(severity)),
             None => (Style::new().bold(), "EVENT".to_owned()),
         };
         self.write_headline(style, &mark, &meaning.title)?;
-        self.write_field("MEANING", &meaning.description)?;
+        self.write_field("MEANING", &meaning.description)
+    }
+
+    fn write_meaning(&mut self, meaning: &MessageMeaning) -> io::Result<()> {
+        self.write_blank_line()?;
+        self.write_meaning_headline(meaning)?;
         self.write_field("WHY", &meaning.why)?;
         self.write_field("IMPACT", &meaning.impact)?;
         self.write_related("BEFORE", &meaning.before, meaning.more_before)?;
@@ -194,6 +266,14 @@ impl TextWriter<'_> {
             }
         }
         Ok(())
+    }
+}
+
+impl ExplainedMessage {
+    /// Returns whether the message has `meaning` without further lines. A rule that was requested by name always has,
+    /// because there is no pasted line that could be insufficient evidence.
+    fn suffices_for(&self, meaning: &MessageMeaning) -> bool {
+        !meaning.needs_more || self.text.is_empty()
     }
 }
 

@@ -10,6 +10,7 @@ use galera_rca_rules::schema::{Blame, CaptureType, NodeRelation, Risk, Role, Rul
 use galera_rca_rules::table::{CompiledCondition, CompiledRule, MatchId, RuleTable};
 use galera_rca_rules::tables::Normality;
 use galera_rca_text::fill;
+use galera_rca_text::prose::capitalized;
 use serde::Serialize;
 
 /// What one rule or event says about a message.
@@ -107,7 +108,7 @@ pub fn rule_meaning(table: &RuleTable, subject: MatchId, captured: &CapturedValu
         description: if rule.diagnosis.cause.is_empty() {
             format!("{}.", generic_title(&rule.title))
         } else {
-            render(&rule.diagnosis.cause)
+            capitalized(&render(&rule.diagnosis.cause))
         },
         why: render(&rule.diagnosis.why),
         impact: render(&rule.diagnosis.impact),

@@ -1,6 +1,7 @@
 //! Recognizes words that are too common to be redacted wherever they occur.
 
 use std::collections::HashSet;
+use std::ops::Range;
 use std::sync::LazyLock;
 
 use galera_rca_node::configuration::table::option_tables;
@@ -15,19 +16,24 @@ static COMMON_WORDS: LazyLock<HashSet<&str>> = LazyLock::new(|| include_str!("wo
 static OPTION_NAMES: LazyLock<HashSet<&str>> =
     LazyLock::new(|| option_tables().iter().flat_map(|table| table.options()).map(|option| option.name).collect());
 
-/// Returns whether the bytes from `start` to `end` are within the name of a server option, like `spider` in
-/// `spider_bulk_size`.
-pub(crate) fn is_within_option_name(text: &[u8], start: usize, end: usize) -> bool {
+/// Extends `range` over the characters around it that the name of a server option can have.
+pub(crate) fn enclosing_word(text: &[u8], Range { start, end }: Range<usize>) -> Range<usize> {
     /// No option has a longer name.
     const MAX_BYTES: usize = 80;
     let is_name_byte = |byte: &&u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-');
+    let from = start - text[..start].iter().rev().take(MAX_BYTES).take_while(is_name_byte).count();
+    from..end + text[end..].iter().take(MAX_BYTES).take_while(is_name_byte).count()
+}
+
+/// Returns whether the bytes from `start` to `end` are within the name of a server option, like `spider` in
+/// `spider_bulk_size`.
+pub(crate) fn is_within_option_name(text: &[u8], start: usize, end: usize) -> bool {
     // Most names have a digit, and most stand alone. Either saves loading the tables.
     if text[start..end].iter().any(u8::is_ascii_digit) {
         return false;
     }
-    let from = start - text[..start].iter().rev().take(MAX_BYTES).take_while(is_name_byte).count();
-    let to = end + text[end..].iter().take(MAX_BYTES).take_while(is_name_byte).count();
-    let name = String::from_utf8_lossy(&text[from..to]).trim_start_matches('-').to_ascii_lowercase().replace('-', "_");
+    let word = &text[enclosing_word(text, start..end)];
+    let name = String::from_utf8_lossy(word).trim_start_matches('-').to_ascii_lowercase().replace('-', "_");
     name.contains('_') && OPTION_NAMES.contains(name.as_str())
 }
 

@@ -2,12 +2,15 @@
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::ops::Range;
+use std::sync::atomic::{AtomicU64, Ordering};
 
-use aho_corasick::{AhoCorasick, AhoCorasickKind};
+use aho_corasick::{AhoCorasick, AhoCorasickKind, Input, Match};
 use foldhash::fast::RandomState;
 use galera_rca_log::parse::sensitive::NameKind;
+use galera_rca_log::parse::sensitive::shape::{Shape, ShapeRange};
 
-use super::common_words::{is_common_word, is_within_option_name};
+use super::common_words::{enclosing_word, is_common_word, is_within_option_name};
 use super::pseudonym_map::{MAX_TEXT_BYTES, PseudonymMap, SecretTextKind};
 
 /// Long texts are searched for by this many leading bytes. The rest is compared separately, because a quotation may be
@@ -27,6 +30,9 @@ const MIN_CUT_LINE_BYTES: usize = 1000;
 /// Up to this total length of the literals, they are searched with a DFA. It is several times as fast as the default
 /// automaton, but needs up to 256 bytes for each byte of a typical literal.
 const MAX_DFA_LITERAL_BYTES: usize = 32 << 10;
+
+/// Windows that are less than this many bytes apart are joined, because starting a search costs as much as reading them.
+const MIN_WINDOW_GAP_BYTES: usize = 12;
 
 /// The words that precede a row value in rule text.
 const ROW_VALUE_LABELS: &[&str] = &["entry "];
@@ -48,10 +54,32 @@ enum SecretPattern {
     Text,
 }
 
+/// Where the lines of one shape can have the values of one finder.
+pub(crate) struct SearchPlan {
+    pub finder_id: u64,
+    /// The ranges that look like IPv4 addresses.
+    addresses: Box<[ShapeRange]>,
+    /// The names that all of these lines have, each with its index.
+    names: Box<[(ShapeRange, usize)]>,
+    /// The ranges in which the numbers decide whether a line has a known name or text.
+    windows: Box<[ShapeRange]>,
+}
+
+impl SearchPlan {
+    /// Returns the number of bytes that the plan has allocated.
+    pub(crate) fn size(&self) -> usize {
+        size_of_val(&*self.addresses) + size_of_val(&*self.names) + size_of_val(&*self.windows)
+    }
+}
+
 /// A searcher for the values of a `PseudonymMap`.
 #[derive(Clone, Debug)]
 pub(crate) struct SecretFinder {
+    /// Differs from the id of every finder for other values.
+    pub id: u64,
     automaton: AhoCorasick,
+    /// A searcher for the shapes of the literals in `automaton`.
+    shapes: AhoCorasick,
     /// The meaning of each literal in `automaton`, by pattern id.
     patterns: Vec<SecretPattern>,
     /// The index of each IPv4 address. A log can have a great many, which would make the automaton large and slow.
@@ -66,6 +94,7 @@ pub(crate) struct SecretFinder {
 impl SecretFinder {
     /// Builds a searcher for the current contents of `map`.
     pub(crate) fn new(map: &PseudonymMap) -> Self {
+        static NEXT_ID: AtomicU64 = AtomicU64::new(0);
         let mut literals: Vec<&str> = Vec::new();
         let mut patterns = Vec::new();
         let names: BTreeMap<String, usize> =
@@ -93,11 +122,21 @@ impl SecretFinder {
         }
         let is_small = literals.iter().map(|literal| literal.len()).sum::<usize>() <= MAX_DFA_LITERAL_BYTES;
         let kind = is_small.then_some(AhoCorasickKind::DFA);
-        // Names consist of common letters, so a prefilter would stop at nearly every position.
-        let search = AhoCorasick::builder().ascii_case_insensitive(true).prefilter(false).kind(kind).build(&literals);
-        // Panicking is safer than continuing without a searcher, which would leave every secret in the output.
-        let search = search.expect("known values are fewer than a search can hold");
-        Self { automaton: search, patterns, addresses, pseudonyms: map.pseudonyms(), names, texts }
+        let mut shape = Shape::default();
+        let shapes = BTreeSet::from_iter(literals.iter().map(|literal| {
+            shape.compute(literal.as_bytes());
+            shape.text().to_vec()
+        }));
+        Self {
+            id: NEXT_ID.fetch_add(1, Ordering::Relaxed),
+            automaton: build_automaton(literals, kind),
+            shapes: build_automaton(shapes, None),
+            patterns,
+            addresses,
+            pseudonyms: map.pseudonyms(),
+            names,
+            texts,
+        }
     }
 
     /// Returns the pseudonym of the name with this index in the `PseudonymMap`.
@@ -105,26 +144,83 @@ impl SecretFinder {
         self.pseudonyms.get(name_index).map_or("", String::as_str)
     }
 
-    /// Returns a replacement for each known value in `text`. They are unordered and may overlap.
-    pub(crate) fn find(&self, text: &[u8]) -> Vec<Replacement<'_>> {
-        let mut spans = self.match_addresses(text);
-        for hit in self.automaton.find_overlapping_iter(text) {
-            let (start, end) = (hit.start(), hit.end());
-            match self.patterns.get(hit.pattern().as_usize()) {
-                Some(SecretPattern::Name { name_index, kind, is_common_word }) => {
-                    let is_match = is_at_word_boundaries(text, start, end)
-                        && (!is_common_word || is_used_as_name(text, start, end, *kind))
-                        && !is_within_option_name(text, start, end);
-                    spans.extend(is_match.then(|| Replacement {
-                        start,
-                        end,
-                        text: self.pseudonym(*name_index).into(),
-                    }));
-                }
-                Some(SecretPattern::Text) => spans.extend(self.match_text_at(text, start)),
-                None => {}
+    /// Plans the search in the lines of one shape.
+    pub(crate) fn plan(&self, shape: &Shape) -> SearchPlan {
+        let text = shape.text();
+        let mut windows: Vec<Range<usize>> = Vec::new();
+        // The hits are ordered by their ends.
+        self.shapes.find_overlapping_iter(text).for_each(|hit| push_window(&mut windows, hit.range(), 0));
+        let (mut names, mut searched) = (Vec::new(), Vec::new());
+        for window in windows {
+            let hits = || self.automaton.find_overlapping_iter(Input::new(text).span(window.clone()));
+            let is_name = |hit: Match| matches!(self.patterns[hit.pattern().as_usize()], SecretPattern::Name { .. });
+            // A known text can continue with any number, and a number next to a name can make it part of an option.
+            if hits().all(is_name) && !text[enclosing_word(text, window.clone())].contains(&b'0') {
+                names.extend(hits().filter_map(|hit| Some((shape.range(hit.range()), self.name_at(text, hit)?))));
+            } else {
+                push_window(&mut searched, window, MIN_WINDOW_GAP_BYTES);
             }
         }
+        SearchPlan {
+            finder_id: self.id,
+            addresses: dotted_quads(text).map(|quad| shape.range(quad)).collect(),
+            names: names.into(),
+            windows: searched.into_iter().map(|window| shape.range(window)).collect(),
+        }
+    }
+
+    /// Returns a replacement for each known value in `text`. They are unordered and may overlap.
+    pub(crate) fn find(&self, text: &[u8]) -> Vec<Replacement<'_>> {
+        let mut spans = Vec::from_iter(dotted_quads(text).filter_map(|quad| self.match_address(text, quad)));
+        self.match_literals(text, 0..text.len(), &mut spans);
+        self.match_partial_values(text, &mut spans);
+        spans
+    }
+
+    /// Finds the same values as [`Self::find`], given the shape of `text` and this finder's plan for it.
+    pub(crate) fn find_as_planned(&self, text: &[u8], shape: &Shape, plan: &SearchPlan) -> Vec<Replacement<'_>> {
+        let mut spans = Vec::new();
+        for &quad in &plan.addresses {
+            spans.extend(self.match_address(text, shape.in_line(quad)));
+        }
+        for &(range, name_index) in &plan.names {
+            spans.push(self.replace_name(shape.in_line(range), name_index));
+        }
+        for &window in &plan.windows {
+            self.match_literals(text, shape.in_line(window), &mut spans);
+        }
+        self.match_partial_values(text, &mut spans);
+        spans
+    }
+
+    fn replace_name(&self, Range { start, end }: Range<usize>, name_index: usize) -> Replacement<'_> {
+        Replacement { start, end, text: self.pseudonym(name_index).into() }
+    }
+
+    /// Appends the known names and texts whose literals are within `window`.
+    fn match_literals<'a>(&'a self, text: &[u8], window: Range<usize>, spans: &mut Vec<Replacement<'a>>) {
+        for hit in self.automaton.find_overlapping_iter(Input::new(text).span(window)) {
+            spans.extend(match self.patterns[hit.pattern().as_usize()] {
+                SecretPattern::Name { .. } => self.name_at(text, hit).map(|name| self.replace_name(hit.range(), name)),
+                SecretPattern::Text => self.match_text_at(text, hit.start()),
+            });
+        }
+    }
+
+    /// Returns the index of the name that `hit` is an occurrence of, if it is used as that name there.
+    fn name_at(&self, text: &[u8], hit: Match) -> Option<usize> {
+        let SecretPattern::Name { name_index, kind, is_common_word } = self.patterns[hit.pattern().as_usize()] else {
+            return None;
+        };
+        let Range { start, end } = hit.range();
+        let is_match = is_at_word_boundaries(text, start, end)
+            && (!is_common_word || is_used_as_name(text, start, end, kind))
+            && !is_within_option_name(text, start, end);
+        is_match.then_some(name_index)
+    }
+
+    /// Appends the names that follow one of `spans` and a dot, and the values that were cut off.
+    fn match_partial_values<'a>(&'a self, text: &[u8], spans: &mut Vec<Replacement<'a>>) {
         for index in 0..spans.len() {
             spans.extend(self.match_qualified_name(text, spans[index].end));
         }
@@ -135,22 +231,12 @@ impl SecretFinder {
             spans.extend(self.match_truncated_name(&text[..cut]));
             spans.extend(self.match_truncated_text(&text[..cut]));
         }
-        spans
     }
 
-    /// Matches the known IPv4 addresses.
-    fn match_addresses(&self, text: &[u8]) -> Vec<Replacement<'_>> {
-        let mut spans = Vec::new();
-        for dot in memchr::memchr_iter(b'.', text) {
-            let start = dot - text[..dot].iter().rev().take_while(|byte| byte.is_ascii_digit()).count();
-            if let Some(end) = dotted_quad_end(text, start)
-                && is_at_word_boundaries(text, start, end)
-                && let Some(name_index) = self.addresses.get(&text[start..end])
-            {
-                spans.push(Replacement { start, end, text: self.pseudonym(*name_index).into() });
-            }
-        }
-        spans
+    /// Matches a known IPv4 address, given one of the [`dotted_quads`] of `text`.
+    fn match_address(&self, text: &[u8], quad: Range<usize>) -> Option<Replacement<'_>> {
+        let name_index = self.addresses.get(&text[quad.clone()])?;
+        is_at_word_boundaries(text, quad.start, quad.end).then(|| self.replace_name(quad, *name_index))
     }
 
     /// Matches the longest known text at `start`, or the part of it that precedes a truncation.
@@ -230,9 +316,33 @@ impl SecretFinder {
     }
 }
 
+/// Builds a searcher for `literals` that ignores case.
+fn build_automaton(literals: impl IntoIterator<Item: AsRef<[u8]>>, kind: Option<AhoCorasickKind>) -> AhoCorasick {
+    // Names consist of common letters, so a prefilter would stop at nearly every position.
+    let automaton = AhoCorasick::builder().ascii_case_insensitive(true).prefilter(false).kind(kind).build(literals);
+    // Panicking is safer than continuing without a searcher, which would leave every secret in the output.
+    automaton.expect("known values are fewer than a search can hold")
+}
+
 /// Returns the number of leading bytes in which `text` and `known` agree, ignoring case.
 fn common_prefix_len(text: &[u8], known: &str) -> usize {
     text.iter().zip(known.as_bytes()).take_while(|(left, right)| left.eq_ignore_ascii_case(right)).count()
+}
+
+/// Appends `window` to `windows`, and joins it with the last ones if they are less than `min_gap` bytes away.
+fn push_window(windows: &mut Vec<Range<usize>>, mut window: Range<usize>, min_gap: usize) {
+    while let Some(earlier) = windows.pop_if(|earlier| earlier.end + min_gap > window.start) {
+        window.start = window.start.min(earlier.start);
+    }
+    windows.push(window);
+}
+
+/// Returns the range of each sequence of four dot-separated numbers.
+fn dotted_quads(text: &[u8]) -> impl Iterator<Item = Range<usize>> {
+    memchr::memchr_iter(b'.', text).filter_map(|dot| {
+        let start = dot - text[..dot].iter().rev().take_while(|byte| byte.is_ascii_digit()).count();
+        Some(start..dotted_quad_end(text, start)?)
+    })
 }
 
 /// Returns the end of the four dot-separated numbers that begin at `start`, or `None` if there are none.

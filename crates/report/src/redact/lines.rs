@@ -149,8 +149,26 @@ impl<R: Read> RawLineReader<R> {
             self.is_inside_line = is_piece(&line) && !line.ends_with(b"\n");
             block.text.extend_from_slice(&line);
             block.line_ends.push(block.text.len());
+            if self.hard_wrap.is_none() && self.lookahead.is_empty() && self.remainder.is_empty() {
+                self.take_buffered_lines(&mut block);
+            }
         }
         (!block.text.is_empty()).then_some(block)
+    }
+
+    /// Moves the complete lines in the reader's buffer to `block` in one copy, until the block is full.
+    fn take_buffered_lines(&mut self, block: &mut LineBlock) {
+        let (buffer, start) = (self.reader.buffer(), block.text.len());
+        let mut length = 0;
+        for newline in memchr::memchr_iter(b'\n', buffer) {
+            if start + length >= BLOCK_BYTES {
+                break;
+            }
+            length = newline + 1;
+            block.line_ends.push(start + length);
+        }
+        block.text.extend_from_slice(&buffer[..length]);
+        self.reader.consume(length);
     }
 
     /// Returns the error that ended the input early, if any. All lines before it have been returned.

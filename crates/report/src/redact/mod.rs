@@ -11,6 +11,7 @@ mod data;
 mod files;
 mod finder;
 mod leaks;
+pub mod line_plan;
 pub mod lines;
 mod logs;
 pub mod map_file;
@@ -35,9 +36,10 @@ use galera_rca_log::format::spans::{EnvelopeSpans, envelope_spans, starts_with_e
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_log::parse::sensitive::allowlist::is_allowlisted;
 use galera_rca_log::parse::sensitive::statement::SqlContinuation;
-use galera_rca_log::parse::sensitive::{self, SensitiveSpan, SpanKind, heuristics};
+use galera_rca_log::parse::sensitive::{SensitiveSpan, SpanKind, heuristics};
 use galera_rca_log::parse::timestamp;
 use galera_rca_model::identity::id;
+use line_plan::with_plan;
 use pseudonym_map::{PseudonymMap, SecretTextKind};
 use scan::{FoundSecrets, ScanState};
 
@@ -282,17 +284,28 @@ impl Redactor {
                 vec![Replacement { start, end: start + text.len(), text: placeholder.into() }],
             ));
         }
-        let parts = sensitive::find_sensitive_spans(line);
-        if let Some(open) = SqlContinuation::after_line(line, &parts) {
-            statement.continuation = open;
-        }
-        self.replace_secrets(line, &parts, TextOrigin::Log)
+        with_plan(line, |planned| {
+            if let Some(open) = planned.opened_statement() {
+                statement.continuation = open;
+            }
+            let known = planned.find_known_values(self.finder());
+            self.replace_found(line, known, planned.spans, TextOrigin::Log)
+        })
     }
 
     /// Replaces all known values in `text`, and the sensitive spans in `parts`.
     fn replace_secrets<'a>(&self, text: &'a [u8], parts: &[SensitiveSpan], origin: TextOrigin) -> Cow<'a, [u8]> {
-        let finder = self.finder();
-        let mut spans = finder.find(text);
+        self.replace_found(text, self.finder().find(text), parts, origin)
+    }
+
+    /// Applies `spans`, which are the replacements of the known values in `text`, and replaces the sensitive `parts`.
+    fn replace_found<'a, 'f>(
+        &'f self,
+        text: &'a [u8],
+        mut spans: Vec<Replacement<'f>>,
+        parts: &[SensitiveSpan],
+        origin: TextOrigin,
+    ) -> Cow<'a, [u8]> {
         // The search has usually found a name already, and its replacement would take precedence. A long line can have
         // thousands of names, so only the first are compared.
         let found_count = if origin == TextOrigin::Log { spans.len().min(MAX_COMPARED_NAMES) } else { 0 };
@@ -400,7 +413,7 @@ fn sensitive_envelope_spans(line: &[u8]) -> (Vec<SensitiveSpan>, usize) {
     if length == 0 {
         return (Vec::new(), 0);
     }
-    let mut parts = sensitive::find_sensitive_spans(&line[..length]);
+    let mut parts = with_plan(&line[..length], |envelope| envelope.spans.to_vec());
     // A sentence that ends with a time, such as `Buffer pool(s) load completed at 261226 16:40:54`, is no envelope.
     let rest = line[length..].trim_ascii();
     let is_sentence = rest.contains(&b':') && rest.iter().all(|byte| byte.is_ascii_digit() || b" :-".contains(byte));

@@ -2,11 +2,11 @@
 //! be scanned on several threads and learned in order afterward.
 
 use galera_rca_log::format::json_strings::find_strings;
-use galera_rca_log::parse::sensitive::statement::SqlContinuation;
 use galera_rca_log::parse::sensitive::{
     NameKind, SensitiveSpan, SpanKind, find_sensitive_spans, heuristics, secret_kind,
 };
 
+use super::line_plan::with_plan;
 use super::{MAX_NESTING_DEPTH, OpenStatement, is_name, is_time, sensitive_envelope_spans, text_before_strings};
 
 /// What the lines scanned so far imply for the next line.
@@ -26,12 +26,14 @@ pub struct FoundSecrets {
     text: Vec<u8>,
     /// The kind of each value and its range in `text`.
     spans: Vec<SensitiveSpan>,
+    /// A buffer for the spans of one line.
+    line_spans: Vec<SensitiveSpan>,
 }
 
 impl FoundSecrets {
     /// Creates an empty list. With `includes_uuids`, UUIDs count as sensitive.
     pub(super) fn new(includes_uuids: bool) -> Self {
-        Self { includes_uuids, text: Vec::new(), spans: Vec::new() }
+        Self { includes_uuids, text: Vec::new(), spans: Vec::new(), line_spans: Vec::new() }
     }
 
     /// Returns the kind and the text of each value.
@@ -51,8 +53,10 @@ impl FoundSecrets {
             return self.scan_server_line(line, state);
         }
         let (envelope, inner) = line.split_at(envelope_len);
-        self.add_spans(envelope, &parts);
-        self.scan_patterns(envelope);
+        if !envelope.is_empty() {
+            self.add_spans(envelope, &parts);
+            self.scan_patterns(envelope);
+        }
         let Some(strings) = find_strings(inner).filter(|_| depth > 0) else {
             self.scan_server_line(inner, state);
             return state.statement.note_wrapping(envelope_len > 0 || depth < MAX_NESTING_DEPTH);
@@ -73,14 +77,19 @@ impl FoundSecrets {
             return;
         }
         self.scan_vertical_variable(line, state);
-        let parts = find_sensitive_spans(line);
-        if state.statement.continuation.consume_line(line) {
-            self.add(SpanKind::Sql, line);
-        } else if let Some(open) = SqlContinuation::after_line(line, &parts) {
-            state.statement.continuation = open;
-        }
-        self.add_spans(line, &parts);
-        self.scan_patterns(line);
+        let mut spans = std::mem::take(&mut self.line_spans);
+        spans.clear();
+        with_plan(line, |planned| {
+            if state.statement.continuation.consume_line(line) {
+                self.add(SpanKind::Sql, line);
+            } else if let Some(open) = planned.opened_statement() {
+                state.statement.continuation = open;
+            }
+            self.add_spans(line, planned.spans);
+            planned.find_by_syntax(self.includes_uuids, &mut spans);
+        });
+        self.add_spans(line, &spans);
+        self.line_spans = spans;
     }
 
     fn scan_vertical_variable(&mut self, line: &[u8], state: &mut ScanState) {

@@ -20,7 +20,7 @@ pub use option::{OptionRestriction, ProviderOptionSpec, Uniformity};
 pub use prevention::{PreventedEffect, PreventionTable};
 pub use read::{
     advice_sources, config_check, config_checks, event_description, glossary, glossary_entry, prevention, procedures,
-    provider_option_specs, releases, settings, stalls, variable_notes,
+    procedures_against, provider_option_specs, releases, settings, stalls, variable_notes,
 };
 pub use release::{Release, UpgradeObstacle};
 pub use setting::{EqualSetting, SettingClass, SettingEffect, SettingTable};

@@ -35,9 +35,14 @@ impl<T: DeserializeOwned> TableFile<T> {
         Self::new(self.path, text.leak())
     }
 
-    /// Returns the text of the file, decompressing it on first use.
+    /// Returns the text of the file.
     pub(crate) fn text(&self) -> &str {
         self.text
+    }
+
+    /// Returns whether the table may have the identifier `id`. This is much cheaper than parsing the file.
+    fn may_contain(&self, id: &str) -> bool {
+        self.parsed.get().is_some() || self.text.contains(id)
     }
 
     /// Returns the parsed content, or the parse error with its line and column.
@@ -172,7 +177,8 @@ pub fn config_checks() -> Vec<&'static ConfigCheck> {
 
 /// Returns the configuration check with this id, or `None` if there is none.
 pub fn config_check(id: &str) -> Option<&'static ConfigCheck> {
-    CONFIG_CHECKS.iter().flat_map(|file| &file.expect_valid().check).find(|check| check.id == id)
+    let files = CONFIG_CHECKS.iter().filter(|file| file.may_contain(id));
+    files.flat_map(|file| &file.expect_valid().check).find(|check| check.id == id)
 }
 
 /// Returns the built-in stall rules and indicators.
@@ -196,6 +202,12 @@ pub fn procedures() -> &'static [Procedure] {
         }
         procedures
     })
+}
+
+/// Returns the procedures that prevent the fault of a rule.
+pub fn procedures_against(rule: &str) -> impl Iterator<Item = &'static Procedure> {
+    let candidates = if PROCEDURES.may_contain(rule) { procedures() } else { &[] };
+    candidates.iter().filter(move |procedure| procedure.rules.iter().any(|listed| listed == rule))
 }
 
 /// Returns all release series with known changes, oldest first.

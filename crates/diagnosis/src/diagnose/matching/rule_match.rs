@@ -225,6 +225,7 @@ impl RuleEvaluator<'_> {
         let subjects = self.table.group(condition.group);
         let mut matches = ConditionMatches { nodes: BTreeSet::new(), count: 0, bursts: Vec::new() };
         if condition.node != NodeRelation::Peer {
+            let window = candidate.period().map(|period| search_window(period, condition.when, condition.within));
             for (order, &subject) in subjects.iter().enumerate() {
                 for (burst, other) in self.model.bursts_with_ids(own_log, subject) {
                     let burst_ref = ConditionBurstRef { log: own_log, subject_index: order, burst };
@@ -235,7 +236,7 @@ impl RuleEvaluator<'_> {
                                 .model
                                 .are_separated(Span::of_burst(own_log, candidate), Span::of_burst(own_log, other))
                     };
-                    if is_in_window(candidate, other, condition.when, condition.within)
+                    if is_in_window(candidate, other, condition, window)
                         && is_same_outage()
                         && captures_agree(candidate, other, condition)
                         && is_valid_evidence(&self.rule_matches, burst_ref.to_burst_ref(subjects))
@@ -490,8 +491,14 @@ fn captures_agree(candidate: &Burst, other: &Burst, condition: &CompiledConditio
 
 /// Returns whether `other` has the timing that a condition requires relative to `candidate`, a burst of the same log.
 ///
-/// `within` is in seconds. Without it, or without timestamps, both bursts must belong to the same server process.
-fn is_in_window(candidate: &Burst, other: &Burst, when: TimeRelation, within: Option<i64>) -> bool {
+/// `window` is the [`search_window`] of `candidate`. Without the condition's `within`, or without timestamps, both bursts must belong to the same server process.
+fn is_in_window(
+    candidate: &Burst,
+    other: &Burst,
+    condition: &CompiledCondition,
+    window: Option<(NaiveDateTime, NaiveDateTime)>,
+) -> bool {
+    let CompiledCondition { when, within, .. } = *condition;
     if when == TimeRelation::Previous {
         return other.process + 1 == candidate.process;
     }
@@ -500,11 +507,9 @@ fn is_in_window(candidate: &Burst, other: &Burst, when: TimeRelation, within: Op
         let before = other.first.position() <= candidate.last().position();
         return candidate.shares_process(other) && is_in_order(when, before, after);
     }
-    let times = (candidate.first.instant(), candidate.last().instant(), other.first.instant(), other.last().instant());
-    let (Some(from), Some(to), Some(other_from), Some(other_to)) = times else {
+    let Some(((since, until), (other_from, other_to))) = window.zip(other.period()) else {
         return candidate.shares_process(other);
     };
-    let (since, until) = search_window((from, to), when, within);
     other_to >= since && other_from <= until
 }
 

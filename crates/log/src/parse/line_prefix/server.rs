@@ -32,6 +32,15 @@ pub(super) fn parse_dated(line: &[u8]) -> Option<LinePrefix<'_>> {
     }
 }
 
+/// Returns whether a line starts with an ISO date, a thread id and a level, as nearly all lines of the server do. This is
+/// much cheaper than parsing the whole prefix.
+#[inline]
+pub fn has_usual_prefix(line: &[u8]) -> bool {
+    let [b'0'..=b'9', _, _, _, b'-', ..] = line else { return false };
+    let Ok((rest, _)) = timestamp::parse_iso(line) else { return false };
+    matches!(thread_and_level(rest), Ok((_, (Some(_), _))))
+}
+
 /// Parses a server line that was quoted without its timestamp: `[ERROR] WSREP: …`, `[ERROR] [MY-000000] [Galera] …` or
 /// `WSREP: …`.
 pub(super) fn parse_undated(line: &[u8]) -> Option<LinePrefix<'_>> {

@@ -80,23 +80,40 @@ thread_local! {
 /// Returns the spans of `text` that look like sensitive values, in order. UUIDs are reported only if `include_uuids` is
 /// set.
 pub fn find_spans(text: &[u8], include_uuids: bool) -> Vec<SensitiveSpan> {
-    let hints = if include_uuids { &HINT_OR_UUID_REGEX } else { &HINT_REGEX };
     let mut spans = Vec::new();
+    find_spans_in_words(text, hinted_words(text, include_uuids), include_uuids, &mut spans);
+    spans
+}
+
+/// Returns the ranges of the words in which [`find_spans`] may find something. Without `include_uuids`, they do not
+/// depend on the values or the lengths of the numbers in `text`.
+pub fn hinted_words(text: &[u8], include_uuids: bool) -> impl Iterator<Item = Range<usize>> {
+    let hints = if include_uuids { &HINT_OR_UUID_REGEX } else { &HINT_REGEX };
     let mut end = 0;
-    while end < text.len()
-        && let Some(hint_end) = hints.shortest_match_at(text, end)
-    {
+    std::iter::from_fn(move || {
+        let hint_end = (end < text.len()).then(|| hints.shortest_match_at(text, end))??;
         // No value contains a space.
         let start = memchr::memrchr(b' ', &text[..hint_end]).map_or(0, |space| space + 1);
         end = memchr::memchr(b' ', &text[hint_end..]).map_or(text.len(), |space| hint_end + space);
+        Some(start..end)
+    })
+}
+
+/// Appends the result of [`find_spans`] to `spans`, given the [`hinted_words`] of `text`.
+pub fn find_spans_in_words(
+    text: &[u8],
+    words: impl Iterator<Item = Range<usize>>,
+    include_uuids: bool,
+    spans: &mut Vec<SensitiveSpan>,
+) {
+    for word in words {
         // What follows `version` is no address. Otherwise, the spans in a word do not depend on its neighbors.
-        if include_uuids || end - start > MAX_CACHED_WORD_BYTES || is_preceded_by(text, start, b"version") {
-            find_spans_in_word(text, start..end, include_uuids, &mut spans);
+        if include_uuids || word.len() > MAX_CACHED_WORD_BYTES || is_preceded_by(text, word.start, b"version") {
+            find_spans_in_word(text, word, include_uuids, spans);
         } else {
-            append_cached_spans(&text[start..end], start, &mut spans);
+            append_cached_spans(&text[word.clone()], word.start, spans);
         }
     }
-    spans
 }
 
 /// Appends the spans in `word`, which begins at `offset` of its line.

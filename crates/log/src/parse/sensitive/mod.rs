@@ -10,7 +10,7 @@ pub mod heuristics;
 mod patterns;
 mod pseudonym;
 mod secrets;
-mod shape;
+pub mod shape;
 mod span;
 pub mod statement;
 mod variables;
@@ -51,11 +51,6 @@ pub fn first_password(text: &str) -> Option<usize> {
 /// Returns the names, values, statements and passwords in a line. The spans are unordered and may overlap. The
 /// `heuristics` detector is not included; callers run it separately.
 pub fn find_sensitive_spans(line: &[u8]) -> Vec<SensitiveSpan> {
-    shape::find_spans(line)
-}
-
-/// Runs the detectors of [`find_sensitive_spans`] without its cache. Tests compare the results of both functions.
-pub fn detect_spans(line: &[u8]) -> Vec<SensitiveSpan> {
     let (mut spans, generic_spans) = patterns::find_spans(line);
     // Another pattern may have matched a generic name too, such as each backquoted part of mysql.slow_log.
     spans.retain(|span| !generic_spans.iter().any(|generic| generic.contains(*span)));
