@@ -9,7 +9,7 @@
 Each value is the median of its runs, and each ratio is the median of the ratios of paired runs. The first and third
 quartiles are in parentheses. Single-threaded times are CPU time. The two-thread and `follow` rows use wall-clock time
 and need an idle machine; --busy omits them. Ratios carry over to other machines, but absolute times do not.
-Requires GNU time. If rg is on the PATH, it searches the generated log for the same signatures as a comparison.
+Requires GNU time and zstd. If rg is on the PATH, it searches the generated log for the same signatures as a comparison.
 If pt-galera-log-explainer is on the PATH (Debian sid has it in percona-toolkit), it reads the event-dense log.
 """
 import argparse
@@ -32,7 +32,7 @@ from bench_logs import ROOT
 
 PERFORMANCE_DOC = ROOT / "docs" / "performance.md"
 SAMPLE = ROOT / "samples" / "tls-untrusted-ca"
-PARTS = ("start", "dense", "generated", "redact", "threads", "window", "explainer", "rules", "many", "follow")
+PARTS = ("start", "dense", "generated", "redact", "threads", "window", "incidents", "explainer", "rules", "many", "follow")
 WALL_CLOCK_PARTS = ("threads", "follow")
 
 # Wall-clock seconds, CPU seconds and peak memory in MiB.
@@ -162,11 +162,12 @@ class Bench:
         return results
 
     def redact(self):
-        """Measures `redact` on both kinds of log, and a support bundle with the whole log."""
+        """Measures `redact` on both kinds of log, and a report and a support bundle with the whole log."""
         dense = self.write_log(bench_logs.real_logs(self.options.corpus), 50)
         self.compare(f"`redact`, event-dense log, {size_of(dense)}", lambda binary: [binary, "redact", dense])
         log = self.write_harmless_log(50)
         self.compare(f"`redact`, generated log, {size_of(log)}", lambda binary: [binary, "redact", log])
+        self.compare("`report`, the same log", lambda binary: [binary, "report", "--format", "markdown", "-o", "/dev/null", log])
         # An existing file is not overwritten, so each run writes through a link to the null device.
         link = self.directory / "bundle.tar.zst"
         link.unlink(missing_ok=True)
@@ -191,6 +192,15 @@ class Bench:
         times = [result.cpu for result in results[0]]
         self.row("… against a full read", [[cpu / run(analyze(self.binaries[0], log)).cpu for cpu in times]], " ×")
         self.row("… against `wc -l`", [[cpu / run(["wc", "-l", log]).cpu for cpu in times]], " ×")
+
+    def incidents(self):
+        """Measures `incidents` on a long history, and how its time grows."""
+        times = []
+        for repetitions in (10, 40):
+            logs = bench_logs.write_long_history(self.directory, repetitions)
+            results = self.compare(f"`incidents`, {11 * repetitions} incidents", lambda binary: [binary, "incidents", *logs])
+            times.append(extract(results, lambda result: result.cpu))
+        self.row("… time for four times as many", list(map(ratios, times[1], times[0])), " ×")
 
     def explainer(self):
         """Compares the analysis of a dense log with Percona's tool, if it is installed."""

@@ -1,9 +1,10 @@
-"""Generates the logs that scripts/bench.py measures. The output is deterministic."""
+"""Generates the logs that the benchmarks measure. The output is deterministic."""
 import datetime
 import itertools
 import pathlib
 import random
 import re
+import subprocess
 import tomllib
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
@@ -57,6 +58,16 @@ def write_daily_log(path, texts, size):
             if log.tell() >= size:
                 return path
             log.write(template.for_day(FIRST_DAY + datetime.timedelta(days)))
+
+
+def write_long_history(directory, repetitions):
+    """Writes the logs of a real cluster with 11 incidents, repeated on consecutive days. Returns their paths."""
+    logs = []
+    for recording in sorted(ROOT.glob("tests/incidents/random/chaos/*.log.zst")):
+        template = LogTemplate(subprocess.check_output(["zstd", "-dc", recording]))
+        logs.append(directory / recording.stem)
+        logs[-1].write_bytes(b"".join(template.for_day(FIRST_DAY + datetime.timedelta(days)) for days in range(repetitions)))
+    return logs
 
 
 def time_at(log, fraction):

@@ -11,7 +11,7 @@ use galera_rca_log::context::server_time;
 use galera_rca_log::decode::Block;
 use galera_rca_log::index::InMemoryBlockStore;
 use galera_rca_model::collect::TimeWindow;
-use galera_rca_scan::block::{ScanScratch, ScannedBlock};
+use galera_rca_scan::block::{HitLine, ScanScratch, ScannedBlock};
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::{Session, SessionSettings};
 use proptest::prelude::*;
@@ -224,8 +224,8 @@ fn no_error_or_lasting_event_is_missed_before_the_window() {
             let block = Block { text: text.clone().into_bytes(), first_line: 1, ..Block::default() };
             let mut scanned = SCANNER.scan_into(block, early_bytes, &mut scratch, ScannedBlock::default());
             scanned.events.retain(|event| !PASSING_KINDS.contains(&event.kind()));
-            let errors =
-                scanned.hits.iter().filter(|hit| text[hit.range.clone()].contains("[ERROR]")).map(|hit| hit.number);
+            let is_error = |hit: &&HitLine| hit.level.is_some() && text[hit.range.clone()].contains("[ERROR]");
+            let errors = scanned.hits.iter().filter(is_error).map(|hit| hit.number);
             (scanned.events, BTreeSet::from_iter(errors))
         });
         assert_eq!(early.0, full.0, "{text}");
@@ -262,7 +262,7 @@ fn quoted_and_repeated_lines_before_the_window_change_no_state() {
     let paths = [sandbox.write("db.log", log)];
     let window = TimeWindow { since: Some(time("2026-11-12T11:00:00")), until: None };
     let (partial, full) = (read_in_session(&paths, window, false), read_in_session(&paths, window, true));
-    assert_eq!(partial["now"][0]["state"], "synced");
+    assert_eq!(partial["now"][0]["last_state"], "synced");
     for field in ["verdict", "now", "diagnoses"] {
         assert_eq!(partial[field], full[field], "{field}");
     }
