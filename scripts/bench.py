@@ -167,7 +167,7 @@ class Bench:
         self.compare(f"`redact`, event-dense log, {size_of(dense)}", lambda binary: [binary, "redact", dense])
         log = self.write_harmless_log(50)
         self.compare(f"`redact`, generated log, {size_of(log)}", lambda binary: [binary, "redact", log])
-        self.compare("`report`, the same log", lambda binary: [binary, "report", "--format", "markdown", "-o", "/dev/null", log])
+        self.compare("`report`, the same log", lambda binary: [binary, "report", "-o", "-", log])
         # An existing file is not overwritten, so each run writes through a link to the null device.
         link = self.directory / "bundle.tar.zst"
         link.unlink(missing_ok=True)

@@ -108,6 +108,7 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("*", "", "--width 80", Unchanged),
     ("*", "", "--width 1000", Wider),
     ("*", "", "--full", Unchanged),
+    ("explain", "", "--full", Adds("IMPACT")),
     ("*", "", "--brief", Adds("MORE      Add --full")),
     ("*", "", "--format text", Unchanged),
     ("*", "", "--format json", Json),

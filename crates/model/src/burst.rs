@@ -300,6 +300,13 @@ impl Bursts {
         }
     }
 
+    /// Returns whether bursts were dropped from the period in which `other`, a burst of the same log, began.
+    pub fn has_dropped_around(&self, other: &Burst) -> bool {
+        let [first, oldest_recent, ..] = &self.list[..] else { return false };
+        let (dropped_from, dropped_until) = (first.last().instant(), oldest_recent.first.instant());
+        self.dropped_hits > 0 && dropped_from < other.first.instant() && other.first.instant() < dropped_until
+    }
+
     /// Sets the time of the latest burst's hits on line `line`. Used for a line without a timestamp that takes the time
     /// of a later line.
     pub(crate) fn set_latest_time(&mut self, line: u64, time: Timestamp) {
@@ -329,7 +336,8 @@ impl Bursts {
         let index = if self.list.len() < max_bursts {
             if self.list.len() == self.list.capacity() {
                 // Spare capacity would add up over hundreds of match IDs.
-                self.list.reserve_exact(self.list.len().clamp(1, MAX_BURSTS).min(max_bursts - self.list.len()));
+                let growth = self.list.len().clamp(1, MAX_BURSTS).max(self.list.len() / 4);
+                self.list.reserve_exact(growth.min(max_bursts - self.list.len()));
             }
             self.list.push(Burst::default());
             self.list.len() - 1

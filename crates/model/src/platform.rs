@@ -306,7 +306,7 @@ fn namespace_of_peers(log: &Log) -> Option<&str> {
 fn detect_runner(log: &Log, file: &LogFileStats) -> Supervisor {
     let has_format = |formats: &[LogFormat]| formats.iter().any(|transport| transport.name() == file.format);
     let has_service = log.facts.get(LogFact::ClusterAddress).is_some_and(|peers| peers.contains(".svc"));
-    let is_first_process = log.processes.iter().any(|process| process.pid == Some(1));
+    let is_first_process = || log.processes.iter().any(|process| process.pid == Some(1));
     // A pod is reached as POD.SERVICE, and the service is usually named after the StatefulSet.
     let has_pod_as_peer = peer_labels(log).any(|labels| match labels[..] {
         [pod, service, ..] => {
@@ -320,7 +320,7 @@ fn detect_runner(log: &Log, file: &LogFileStats) -> Supervisor {
         || log.facts.get(LogFact::EntrypointLines).is_some();
     if file.is_from_pod
         || has_service
-        || (is_first_process && has_pod_as_peer)
+        || (has_pod_as_peer && is_first_process())
         || log.facts.get(LogFact::KubectlContainer).is_some()
         || (has_format(&[LogFormat::OperatorJson]) && is_stateful_set_pod(log.name()))
         || has_format(&[LogFormat::Cri, LogFormat::FluentBit])

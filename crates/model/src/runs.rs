@@ -33,8 +33,13 @@ impl Log {
 
     /// Returns whether the last start of the server began to connect, and has not reached a primary component.
     pub fn waits_for_peers(&self) -> bool {
-        self.last_process().is_some_and(|process| process.availability.awaits_first_primary)
-            && self.last_process_events().any(|timed| matches!(timed.event, Event::Connecting { .. }))
+        // The timeout shows both, even if a rotation has removed the lines of the start.
+        let is_waiting = self.last_process().is_some_and(|process| process.availability.awaits_first_primary);
+        self.last_process_events().any(|timed| match timed.event {
+            Event::Connecting { .. } => is_waiting,
+            Event::PrimaryNotReached => true,
+            _ => false,
+        })
     }
 
     /// Iterates over the entries of `wsrep_cluster_address` with which the server was started at any time.

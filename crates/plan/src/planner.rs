@@ -831,10 +831,12 @@ impl Planner<'_> {
             self.obstacles.push(format!("No node can be bootstrapped yet. {}", doubts.join(" ")));
         }
         // Another recovery would report the same position again.
-        let unproven = self.select(|node| !has_final_position(node) && !node.runs.ends_with_recovery);
+        let has_older_data = |node: &Node| matches!(node.position, Position::OlderThanLog(_));
+        let unproven =
+            self.select(|node| !has_final_position(node) && !node.runs.ends_with_recovery && !has_older_data(node));
         if unproven.is_empty() {
             let best = self.most_advanced_stopped_node();
-            let older = self.select(|node| matches!(node.position, Position::OlderThanLog(_)));
+            let older = self.select(has_older_data);
             self.push(match older.first() {
                 _ if self.state.may_lack_nodes => steps.count_nodes(),
                 Some(node) => steps.choose_without_older_data(node, best.as_ref()),

@@ -180,9 +180,11 @@ impl<'a> MergeSourceReader<'a> {
             Some(prefix) if prefix.producer == Producer::Host => {
                 (MergeLineKind::OtherProgram, self.current_metadata().envelope_time)
             }
-            // SST scripts log local time even if the server logs UTC, so their timestamps are ignored.
+            // SST scripts log local time even if the server logs UTC, so their own timestamps are ignored. In a system
+            // log, the line above may be from before the start of the server.
             Some(prefix) if prefix.producer == Producer::SstScript && self.second.is_some() => {
-                (MergeLineKind::Server(None), None)
+                let is_system_log = self.origin != SourceOrigin::Server;
+                (MergeLineKind::Server(None), self.current_metadata().envelope_time.filter(|_| is_system_log))
             }
             Some(prefix) => (MergeLineKind::Server(prefix.timestamp), prefix.timestamp),
             None => (MergeLineKind::Continuation, None),

@@ -299,17 +299,18 @@ impl<'a> ClusterModel<'a> {
         failures.filter_map(|departure| self.name_of_id(log, &departure.id)).collect()
     }
 
-    /// Returns the name of the only member that is out of service at a line, if it left shortly before and has no log.
+    /// Returns the name of the only member without a log, if it left shortly before a line and all others were in service.
     /// A log of its own would show whether it was trying to return.
     pub fn only_absent_member(&self, line: Moment) -> Option<&'a str> {
         let at = line.at?;
-        let mut absent = Vec::new();
+        let mut candidates = Vec::new();
         for node in self.nodes_of(self.logs[line.log].cluster) {
-            let outage = node.outages_from(line).next();
-            absent
-                .extend(outage.and_then(|outage| outage.start.at).filter(|left| *left <= at).map(|left| (node, left)));
+            let left = node.outages_from(line).next().and_then(|outage| outage.start.at).filter(|left| *left <= at);
+            if left.is_some() || node.log.is_none() {
+                candidates.push((node, left));
+            }
         }
-        let [(node, left)] = absent[..] else { return None };
+        let [(node, Some(left))] = candidates[..] else { return None };
         (node.log.is_none() && at - left <= thresholds::INCIDENT_GAP).then_some(node.name)
     }
 

@@ -5,6 +5,7 @@
 use std::cell::RefCell;
 use std::collections::HashMap;
 use std::ops::Range;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use foldhash::fast::RandomState;
 use galera_rca_log::parse::sensitive::shape::{Shape, ShapeRange};
@@ -23,7 +24,22 @@ const MAX_CACHE_BYTES: usize = 6 << 20;
 const ENTRY_BYTES: usize = 256;
 
 thread_local! {
-    static CACHE: RefCell<PlanCache> = RefCell::default();
+    static CACHE: RefCell<ThreadCache> = RefCell::new(ThreadCache(spare_caches().pop().unwrap_or_default()));
+}
+
+/// Returns the caches of the threads that have ended. Each pass over each log has new threads, which continue with them.
+fn spare_caches() -> MutexGuard<'static, Vec<PlanCache>> {
+    static SPARE: Mutex<Vec<PlanCache>> = Mutex::new(Vec::new());
+    SPARE.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// A cache that becomes a spare one when its thread ends.
+struct ThreadCache(PlanCache);
+
+impl Drop for ThreadCache {
+    fn drop(&mut self) {
+        spare_caches().push(std::mem::take(&mut self.0));
+    }
 }
 
 #[derive(Default)]
@@ -60,7 +76,7 @@ pub fn with_plan<Output>(text: &[u8], process: impl FnOnce(&mut PlannedLine<'_>)
     if text.len() > MAX_LINE_BYTES {
         return process(&mut PlannedLine { text, spans: &find_sensitive_spans(text), plan: None });
     }
-    CACHE.with_borrow_mut(|cache| {
+    CACHE.with_borrow_mut(|ThreadCache(cache)| {
         cache.make_room();
         let PlanCache { plans, bytes, shape, spans } = cache;
         shape.compute(text);

@@ -252,8 +252,17 @@ impl RuleEvaluator<'_> {
         matches.bursts.sort();
         let silent_peers =
             if condition.on_some_peer { self.silent_peers(own_log, candidate, subjects, &matches) } else { Vec::new() };
+        // A log that has dropped the bursts of that period cannot show that there were none.
+        let mut own_bursts = subjects.iter().filter_map(|subject| self.model.bursts(own_log, *subject));
+        let is_unprovable = condition.absent
+            && condition.node != NodeRelation::Peer
+            && own_bursts.any(|bursts| bursts.has_dropped_around(candidate));
         ConditionOutcome {
-            holds: if condition.on_some_peer { silent_peers.is_empty() } else { matches.satisfies(condition) },
+            holds: if condition.on_some_peer {
+                silent_peers.is_empty()
+            } else {
+                matches.satisfies(condition) || is_unprovable
+            },
             silent_peers,
             bursts: matches.bursts.iter().map(|matched| matched.to_burst_ref(subjects)).collect(),
         }
