@@ -167,13 +167,13 @@ class Bench:
         self.compare(f"`redact`, event-dense log, {size_of(dense)}", lambda binary: [binary, "redact", dense])
         log = self.write_harmless_log(50)
         self.compare(f"`redact`, generated log, {size_of(log)}", lambda binary: [binary, "redact", log])
-        self.compare("`report`, the same log", lambda binary: [binary, "report", "-o", "-", log])
         # An existing file is not overwritten, so each run writes through a link to the null device.
-        link = self.directory / "bundle.tar.zst"
-        link.unlink(missing_ok=True)
-        link.symlink_to("/dev/null")
-        bundle = ["report", "--bundle", link, "--with-logs", log]
-        self.compare("`report --bundle --with-logs`, the same log", lambda binary: [binary, *bundle])
+        page, bundle = self.directory / "report.html", self.directory / "bundle.tar.zst"
+        for link in (page, bundle):
+            link.unlink(missing_ok=True)
+            link.symlink_to("/dev/null")
+        self.compare("`report`, the same log", lambda binary: [binary, "report", "-o", page, log])
+        self.compare("`report --bundle --with-logs`, the same log", lambda binary: [binary, "report", "--bundle", bundle, "--with-logs", log])
         log = self.write_log(bench_logs.mostly_harmless(clients=200_000), 40)
         addresses = len(set(re.findall(rb"'10\.[\d.]+'", log.read_bytes())))
         self.compare(f"`redact`, {addresses:,} different addresses, {size_of(log)}", lambda binary: [binary, "redact", log])

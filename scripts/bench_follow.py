@@ -72,7 +72,9 @@ def incidents(directory, binaries):
                 prefix = directory / log.name
                 prefix.write_bytes(b"".join(lines[:count]))
                 output = subprocess.run([binary, "--format", "json", prefix], capture_output=True, check=False).stdout
-                return any(diagnosis["rule"] == rule for diagnosis in json.loads(output)["diagnoses"])
+                document = json.loads(output)
+                # `follow` reports a warning only after it has lasted for some time.
+                return document["verdict"] == "failure" and document["diagnoses"][0]["rule"] == rule
 
             if waits_for_absence(binaries[0], rule) or not is_diagnosed(len(lines)):
                 continue
