@@ -59,7 +59,7 @@ toolsets:
         parameters:
           text:
             description: The log line, term or rule id.
-        command: galera-rca explain -- {{ text }} || [ $? = 1 ]
+        command: galera-rca explain --full -- {{ text }} || [ $? = 1 ]
       - name: galera_bootstrap
         description: Determines which node is safe to bootstrap when all nodes are down, or lists the missing evidence.
         parameters:
