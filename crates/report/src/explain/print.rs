@@ -270,8 +270,8 @@ impl TextWriter<'_> {
 }
 
 impl ExplainedMessage {
-    /// Returns whether the message has `meaning` without further lines. A rule that was requested by name always has,
-    /// because there is no pasted line that could be insufficient evidence.
+    /// Returns whether the message alone is enough evidence for `meaning`. This is always true for a rule that was
+    /// requested by name, because no line was given.
     fn suffices_for(&self, meaning: &MessageMeaning) -> bool {
         !meaning.needs_more || self.text.is_empty()
     }

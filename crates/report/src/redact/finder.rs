@@ -54,7 +54,7 @@ enum SecretPattern {
     Text,
 }
 
-/// Where the lines of one shape can have the values of one finder.
+/// The positions at which the lines of one shape can contain the values that one [`SecretFinder`] knows.
 pub(crate) struct SearchPlan {
     pub finder_id: u64,
     /// The ranges that look like IPv4 addresses.
@@ -75,7 +75,7 @@ impl SearchPlan {
 /// A searcher for the values of a `PseudonymMap`.
 #[derive(Clone, Debug)]
 pub(crate) struct SecretFinder {
-    /// Differs from the id of every finder for other values.
+    /// Identifies the set of known values, so that a cached [`SearchPlan`] for another set is not used.
     pub id: u64,
     automaton: AhoCorasick,
     /// A searcher for the shapes of the literals in `automaton`.

@@ -103,7 +103,7 @@ pub fn with_plan<Output>(text: &[u8], process: impl FnOnce(&mut PlannedLine<'_>)
 }
 
 impl PlanCache {
-    /// If the cache is full, drops the plans that have not been used since it last was, or else all plans.
+    /// Drops the plans that have not been used again if the cache is full. Drops all plans if that frees too little.
     fn make_room(&mut self) {
         if self.bytes < MAX_CACHE_BYTES {
             return;
@@ -170,20 +170,20 @@ mod tests {
     use crate::redact::finder::apply_replacements;
 
     proptest::proptest! {
-           #[test]
-           fn planned_search_finds_all_known_values(
-               values in proptest::collection::vec("[abA12._-]{1,6}", 1..8),
-               lines in proptest::collection::vec("([abA12._' -]{0,9}( and some other words )?){0,5}", 1..12),
-           ) {
-               let mut redactor = Redactor::new(false);
-               for value in values {
-                   redactor.learn_from_text(&format!("user: '{value}'\nDuplicate entry '{value}b2' for key 'k'"));
-                   for line in lines.iter().map(String::as_bytes) {
-                       let finder = redactor.finder();
-                       let planned = with_plan(line, |planned| planned.find_known_values(finder));
-    assert_eq!(apply_replacements(line, planned), apply_replacements(line, finder.find(line)));
-                   }
-               }
-           }
-       }
+        #[test]
+        fn planned_search_finds_all_known_values(
+            values in proptest::collection::vec("[abA12._-]{1,6}", 1..8),
+            lines in proptest::collection::vec("([abA12._' -]{0,9}( and some other words )?){0,5}", 1..12),
+        ) {
+            let mut redactor = Redactor::new(false);
+            for value in values {
+                redactor.learn_from_text(&format!("user: '{value}'\nDuplicate entry '{value}b2' for key 'k'"));
+                for line in lines.iter().map(String::as_bytes) {
+                    let finder = redactor.finder();
+                    let planned = with_plan(line, |planned| planned.find_known_values(finder));
+                    assert_eq!(apply_replacements(line, planned), apply_replacements(line, finder.find(line)));
+                }
+            }
+        }
+    }
 }

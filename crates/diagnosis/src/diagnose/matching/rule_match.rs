@@ -500,7 +500,8 @@ fn captures_agree(candidate: &Burst, other: &Burst, condition: &CompiledConditio
 
 /// Returns whether `other` has the timing that a condition requires relative to `candidate`, a burst of the same log.
 ///
-/// `window` is the [`search_window`] of `candidate`. Without the condition's `within`, or without timestamps, both bursts must belong to the same server process.
+/// `window` is the [`search_window`] of `candidate`. Without the condition's `within`, or without timestamps, both
+/// bursts must belong to the same server process.
 fn is_in_window(
     candidate: &Burst,
     other: &Burst,
