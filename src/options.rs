@@ -9,7 +9,6 @@ use std::sync::Arc;
 use anyhow::Result;
 use chrono::{Datelike, Local};
 use clap::{Args, ValueEnum};
-use galera_rca_diagnosis::compare::texts::compare_rules;
 use galera_rca_diagnosis::pipeline::AnalysisOptions;
 use galera_rca_document::{ClusterInfo, Document};
 use galera_rca_log::decode::DecodeOptions;
@@ -20,6 +19,7 @@ use galera_rca_rules::nearest::nearest_few;
 use galera_rca_rules::read::LoadedRule;
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
+use galera_rca_rules::tables::compare_rules;
 use galera_rca_rules::tables::{config_checks, stall::StallRuleSet, stalls};
 use galera_rca_rules::{directory, lint};
 

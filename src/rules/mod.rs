@@ -6,7 +6,6 @@ use std::path::PathBuf;
 
 use anyhow::{Result, bail};
 use clap::{Args, Subcommand, ValueEnum};
-use galera_rca_diagnosis::compare::texts::compare_rules;
 use galera_rca_document::printable::printable;
 use galera_rca_log::parse::errno::Errno;
 use galera_rca_log::parse::event::Event;
@@ -17,6 +16,7 @@ use galera_rca_rules::placeholder::generic_title;
 use galera_rca_rules::read::LoadedRule;
 use galera_rca_rules::schema::{Role, Severity};
 use galera_rca_rules::table::{RuleTable, Signature, SignatureMatcher};
+use galera_rca_rules::tables::compare_rules;
 use galera_rca_rules::tables::config_check;
 use galera_rca_rules::tables::stall::StallRuleSet;
 use galera_rca_session::rule_tests;

@@ -277,7 +277,8 @@ fn commands_run_as_root_and_in_the_directory_of_the_node() {
     assert!(steps.contains("safe_to_bootstrap: 1/' '/data/my db/grastate.dat'"), "{steps}");
 
     let text = sandbox.run(&["bootstrap", "db1.log", "db2.log"]).text();
-    let command = "sudo mariadbd --user=mysql --wsrep-recover --disable-log-error 2> db1-recovered.log";
+    let command = "( { test ! -e db1-recovered.log || mv db1-recovered.log db1-recovered.log.old; } && \
+                   sudo mariadbd --user=mysql --wsrep-recover --disable-log-error 2> db1-recovered.log )";
     assert!(text.lines().any(|line| line.trim() == command), "on a line of its own: {text}");
 }
 

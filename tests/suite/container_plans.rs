@@ -289,10 +289,16 @@ fn data_is_deleted_and_called_saved_only_after_a_real_backup() {
     // This function stands in for Docker: it archives the volume, or runs the command that follows the image.
     let docker = r#"docker() {
         [ "$1" != cp ] || { tar -C volume -cf - .; return; }
+        case $* in
+            *State.Status*) echo "${state-exited}"; return;;
+            *.Destination*) echo /volumes/data volume; return;;
+            ps*) echo $others; return;;
+        esac
         [ "$1" = run ] || { echo image; return; }
         while [ "$1" != --entrypoint= ]; do shift; done
         shift 2; "$@"
-    }"#;
+    }
+    xargs() { grep -q . && echo /volumes/data; true; }"#;
     let run = |command: &str| {
         let command = command.replace("<datadir>", "volume").replace("/var/lib/mysql", "volume");
         let script = format!("{docker}\n{command}");
@@ -309,6 +315,13 @@ fn data_is_deleted_and_called_saved_only_after_a_real_backup() {
     assert!(!run(check).ends_with("verified\n"), "an earlier archive is not replaced, and does not hide a failed copy");
     sandbox.write("volume/shop/far.isl", "/elsewhere/far.ibd");
     assert!(!run(&format!("rm ./*.tar; {copy}; {check}")).ends_with("verified\n"), "the archive lacks a tablespace");
+    run(&delete);
+    assert!(sandbox.path("volume/mysql").exists(), "the copy is incomplete");
+    run(&format!("rm ./*.tar volume/shop/far.isl; {copy}"));
+    for user in ["state=running", "state=restarting", "state=", "others=db2"] {
+        run(&format!("{user}; {delete}"));
+        assert!(sandbox.path("volume/mysql").exists(), "{user}");
+    }
     run(&delete);
     assert!(!sandbox.path("volume/mysql").exists());
 }

@@ -10,9 +10,12 @@ use serde_json::Value;
 
 use super::follow::scanner;
 use crate::support::incidents::{Expected, Incident, evidence_in, incident_directories};
-use crate::support::{RunOutput, Sandbox, assert_snapshot, repo_root, run_command};
+use crate::support::{RunOutput, Sandbox, assert_snapshot, plan_properties, repo_root, run_command};
 
 const HEADER: &str = "incident | truth | verdict | first diagnosis | data | plan";
+
+/// Marks a violation of [`plan_properties`]. Unlike a miss, it must never be recorded.
+const UNSAFE: &str = "UNSAFE:";
 
 #[test]
 fn every_incident_has_the_recorded_answers() {
@@ -33,6 +36,7 @@ fn every_incident_has_the_recorded_answers() {
     rows.sort();
     let rows = Vec::from_iter(rows.into_iter().map(|(_, text)| text));
     assert_snapshot("incident_table", &format!("{HEADER}\n{}", rows.join("\n")));
+    assert_eq!(rows.iter().find(|row| row.contains(UNSAFE)), None);
 }
 
 #[test]
@@ -99,6 +103,8 @@ fn plan_outline(directory: &str, command: &str, arguments: &[String]) -> String 
     let plans = run(directory, plan_command, arguments).json();
     let mut steps = Vec::new();
     for plan in plans.as_array().expect("a list of plans") {
+        let typed = serde_json::from_value(plan.clone()).expect("a plan");
+        steps.extend(plan_properties::violations(&typed).iter().map(|problem| format!("{UNSAFE} {problem}")));
         for step in plan["steps"].as_array().expect("a list of steps") {
             let nodes = Vec::from_iter(step["nodes"].as_array().into_iter().flatten().map(text));
             steps.push(format!("{} {}", text(&step["action"]), nodes.join(",")).trim_end().to_owned());

@@ -207,9 +207,9 @@ fn the_directory_of_the_state_file_is_not_taken_for_the_data() {
     }
     let steps = parse(&sandbox.run(&["runbook", "--json", "--keep", "node1", "."]).stdout);
     let step = steps.iter().find(|step| step.action == Action::MoveDataAside).expect("a move");
-    let [data, state_file] = &step.run[..] else { panic!("{step:#?}") };
-    assert!(data.contains("find /srv/tables/ "), "{step:#?}");
-    assert!(state_file.contains("find /srv/galera/ -maxdepth 1 -type f -name 'g*state.dat'"), "{step:#?}");
+    let [command] = &step.run[..] else { panic!("{step:#?}") };
+    assert!(command.contains("find /srv/tables/ "), "{step:#?}");
+    assert!(command.contains("find /srv/galera/ -maxdepth 1 -type f -name 'g*state.dat'"), "{step:#?}");
 }
 
 fn node(name: &str, condition: Condition) -> Node {

@@ -3,10 +3,11 @@
 
 use std::fs::{self, File};
 use std::os::unix::fs::PermissionsExt;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use galera_rca_model::cluster::runs::ServerRuns;
 use galera_rca_model::cluster::sizes::TransferSizes;
+use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_plan::fault::Fault;
 use galera_rca_plan::host::{BootstrapSetting, BootstrapSettingKind, Host};
 use galera_rca_plan::state::{Condition, Node, Origin, Side, UniqueData};
@@ -19,7 +20,7 @@ use crate::support::incidents::incident;
 use crate::support::tmux::collapse_whitespace;
 use crate::support::{Sandbox, repo_root};
 
-/// About two lines of a terminal.
+/// Limits each part of a command that is printed on a line of its own to about two rows of a terminal.
 const MAX_COMMAND_CHARS: usize = 260;
 
 const GALERA_OPTIONS: &str = "etc/mysql/mariadb.conf.d/60-galera.cnf";
@@ -32,7 +33,27 @@ impl Case {
         let sandbox = Sandbox::new();
         let file = File::open(repo_root().join(incident(name))).expect("an archive");
         tar::Archive::new(liblzma::read::XzDecoder::new(file)).unpack(sandbox.path("case")).expect("its files");
-        Self(sandbox)
+        let case = Self(sandbox);
+        fs::create_dir(case.0.path("bin")).expect("a directory");
+        case.stop_server();
+        case
+    }
+
+    /// Replaces a program of the host by a shell script.
+    fn stand_in(&self, program: &str, script: &str) {
+        let path = self.0.path("bin").join(program);
+        // A file that this process has written can be busy while another thread starts a program.
+        let write = Command::new("sh")
+            .args(["-c", r#"printf '#!/bin/sh\n%s\n' "$0" > "$1"; chmod +x "$1""#, script])
+            .arg(path)
+            .status();
+        assert!(write.expect("sh").success());
+    }
+
+    /// Makes the host look as if no server were running.
+    fn stop_server(&self) {
+        self.stand_in("systemctl", "echo inactive; exit 3");
+        self.stand_in("pgrep", "exit 1");
     }
 
     fn edit(self, file: &str, change: impl Fn(&str) -> String) -> Self {
@@ -55,7 +76,7 @@ impl Case {
 
     /// Runs commands in the sandbox, and returns whether all succeeded and what they printed.
     fn shell(&self, commands: &[String]) -> (bool, String) {
-        let script = format!("sudo() {{ \"$@\"; }}\n{}", commands.join("\n"));
+        let script = format!("PATH=$PWD/bin:$PATH; sudo() {{ \"$@\"; }}\n{}", commands.join("\n"));
         let output = Command::new("sh").args(["-ec", &script]).current_dir(self.0.path("")).output().expect("sh");
         (output.status.success(), String::from_utf8_lossy(&output.stdout).into_owned())
     }
@@ -103,12 +124,33 @@ fn a_save_has_every_file_and_is_private_verified_and_never_replaced() {
     steps.retain(|step| step.nodes == ["db2"]);
     let space = steps.iter().position(|step| step.text.contains("has room")).expect("a space check");
     let delete = steps.iter().position(|step| step.action == Action::MoveDataAside).expect("a deletion");
+    assert!(!case.follow(&steps[delete]), "there is no copy, as on another host");
     assert!(steps[space..delete].iter().all(|step| case.follow(step)), "{steps:#?}");
 
     let copy = step_of(&steps, Action::CopyData);
     assert!(!case.follow(copy), "a repeated step fails");
     write("innodb/ibdata1", "written after the copy");
     assert!(!steps[space + 2..delete].iter().all(|step| case.follow(step)), "a changed original is noticed");
+    assert!(!case.follow(&steps[delete]), "the copy is outdated");
+    write("innodb/ibdata1", "innodb/ibdata1");
+    let mut server =
+        Command::new("cat").current_dir(directory.path().join("data")).stdin(Stdio::piped()).spawn().expect("cat");
+    let started_by_hand = format!("echo {}", server.id());
+    for (program, script) in [
+        ("systemctl", "echo active"),
+        ("systemctl", "echo activating; exit 3"),
+        ("systemctl", "exit 127"),
+        ("pgrep", &started_by_hand),
+        ("pgrep", "exit 127"),
+    ] {
+        case.stand_in(program, script);
+        assert!(!case.follow(&steps[delete]), "{program}: {script}");
+        case.stop_server();
+    }
+    server.wait().expect("cat ends with its input");
+    assert!(files.iter().all(|file| directory.path().join(file).exists()), "a refusal deletes nothing");
+    // Another instance on the same host has another working directory.
+    case.stand_in("pgrep", &format!("echo {}", std::process::id()));
     assert!(case.follow(&steps[delete]));
 
     let save = fs::read_dir(&disk).expect("a directory").flatten().map(|entry| entry.path());
@@ -123,6 +165,33 @@ fn a_save_has_every_file_and_is_private_verified_and_never_replaced() {
         Vec::from_iter(files.into_iter().chain(["logs/error.log"]).filter(is_left)),
         ["data/key.pem", "logs/bin.000001", "logs/error.log"]
     );
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs the GNU tools of a database host")]
+fn a_deletion_without_a_copy_checks_the_host_and_its_reason_and_works_once() {
+    let case = Case::of("volume-smaller-than-the-data");
+    let steps = case.steps(&[]);
+    let command = step_of(&steps, Action::MoveDataAside).run.concat().replace("/var/lib/", "./");
+    let deletes = |host: &str, uuid: &str| {
+        case.stand_in("hostname", &format!("echo {host}"));
+        case.shell(&[format!(
+            "mkdir -p mysql; echo rows > mysql/ibdata1; echo 'uuid:    {uuid}' > mysql/grastate.dat"
+        )]);
+        case.shell(std::slice::from_ref(&command));
+        !case.0.path("mysql/ibdata1").exists()
+    };
+    assert!(!deletes("db1", NIL_STATE_UUID), "another host");
+    assert!(!deletes("db2", "f200513d-0297-11f2-a075-3675c7f2a786"), "an SST has succeeded since");
+    assert!(deletes("db2", NIL_STATE_UUID));
+    assert!(!deletes("db2", NIL_STATE_UUID), "the command is recalled");
+}
+
+#[test]
+fn the_printed_line_that_deletes_is_no_command_without_its_guards() {
+    let text = Sandbox::new().run_at_root(&["runbook", &incident("volume-smaller-than-the-data")]).text();
+    let line = text.lines().find(|line| line.contains("-exec rm")).expect("a deletion");
+    assert!(!Command::new("sh").args(["-nc", line]).output().expect("sh").status.success(), "{line}");
 }
 
 /// The server logs the directory of its buffer pool dump, which is that of the system tablespace.
@@ -142,7 +211,7 @@ fn the_directory_of_the_system_tablespace_is_not_taken_for_the_data_directory() 
 fn the_server_on_a_copy_reads_no_option_file() {
     let steps = runbook("stale-node-was-bootstrapped", &[]);
     let mut servers = steps.iter().flat_map(|step| &step.run).filter(|command| command.contains("--datadir"));
-    assert!(servers.next().is_some_and(|command| command.starts_with("sudo mariadbd --no-defaults ")), "{steps:#?}");
+    assert!(servers.next().is_some_and(|command| command.contains("sudo mariadbd --no-defaults ")), "{steps:#?}");
 }
 
 #[test]
@@ -308,8 +377,10 @@ pub(super) fn check_readability(plan: &Plan) -> Result<(), String> {
             if let Some(name) = names.find(|name| plan.placeholders.iter().all(|known| known.name != *name)) {
                 return Err(format!("nothing says how to find <{name}>: {command}"));
             }
-            if command.len() > MAX_COMMAND_CHARS {
-                return Err(format!("a command has {} characters: {command}", command.len()));
+            let parts = command.split(" && ").flat_map(|part| part.split(" ) || "));
+            let lines = if command.starts_with("( ") { Vec::from_iter(parts) } else { vec![command.as_str()] };
+            if let Some(line) = lines.iter().find(|line| line.len() > MAX_COMMAND_CHARS) {
+                return Err(format!("a line of a command has {} characters: {line}", line.len()));
             }
         }
     }

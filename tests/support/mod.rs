@@ -13,6 +13,7 @@ pub(crate) mod follower;
 pub(crate) mod incidents;
 pub(crate) mod option_files;
 pub(crate) mod pki;
+pub(crate) mod plan_properties;
 pub(crate) mod prerequisites;
 pub(crate) mod replay;
 pub(crate) mod seeded;

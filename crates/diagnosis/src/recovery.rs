@@ -296,6 +296,7 @@ fn to_remedy(remedy: &RemedyStep, diagnosis: &Diagnosis, cluster: &ClusterState)
             completes_fix: detail.kind == RemedyKind::Fix,
         }),
         is_online: detail.is_online,
+        is_offline: detail.is_offline,
         run: detail.run.clone(),
         example: detail.example.clone(),
         values: detail.values.clone(),

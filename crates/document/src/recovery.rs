@@ -25,6 +25,8 @@ pub struct RemedyDetail {
     pub then: Option<FollowUpDetail>,
     /// Whether the step needs a primary component.
     pub is_online: bool,
+    /// Whether the server must be stopped for it.
+    pub is_offline: bool,
     /// The templates of the commands for a root shell on a systemd host.
     pub run: Vec<String>,
     /// The templates of commands that a person reviews and adapts.

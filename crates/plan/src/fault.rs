@@ -113,11 +113,13 @@ pub struct Remedy {
     pub role: NodeRole,
     /// Empty if the logs do not name the nodes.
     pub nodes: Vec<String>,
-    /// The instruction, including the start that follows it.
+    /// The instruction, followed by the sentence that says which start it needs.
     pub text: String,
     pub then: Option<Start>,
     /// Whether it needs a primary component.
     pub is_online: bool,
+    /// Whether the server must be stopped for it.
+    pub is_offline: bool,
     /// The templates of the commands for a root shell on a systemd host, and their values.
     pub run: Vec<String>,
     pub values: CommandValues,

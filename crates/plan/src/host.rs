@@ -6,7 +6,7 @@ use galera_rca_log::parse::version::Version;
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::log::Log;
 use galera_rca_model::platform::detect_platform;
-use galera_rca_node::configuration::ServerSettings;
+use galera_rca_node::configuration::{ProviderOptionSet, ServerSettings};
 use galera_rca_node::container::Container;
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::CaptureType;
@@ -49,7 +49,7 @@ pub struct Host {
     pub complete_binary_logs: Option<FileSet>,
     /// The settings that make every start a bootstrap, other than a flag in the container's command.
     pub bootstrap_settings: Vec<BootstrapSetting>,
-    /// The path of each TLS file that the log shows, with the name of its placeholder.
+    /// The path of each TLS file that the evidence shows, with the name of its placeholder.
     pub tls_files: Vec<(&'static str, String)>,
     /// The path of the provider library.
     pub provider: Option<String>,
@@ -152,6 +152,17 @@ impl<'a> ServerOptions<'a> {
         found
     }
 
+    /// Returns the path of each TLS file that the options or else the log show, with the name of its placeholder.
+    fn tls_files(self, log: &Log) -> Vec<(&'static str, String)> {
+        let provider = ProviderOptionSet::parse(self.value("wsrep_provider_options").unwrap_or_default());
+        let mut files = Vec::new();
+        for (name, fact) in TLS_FILES {
+            let path = provider.get(&format!("socket.{name}")).or(log.facts.get(fact));
+            files.extend(path.and_then(usable_directory).map(|path| (name, path)));
+        }
+        files
+    }
+
     /// Returns the binary logs with their indexes, wherever they are.
     fn binary_logs(self, datadir: Option<&str>) -> Option<FileSet> {
         let is_off = self.settings.and_then(|settings| settings.get("log_bin")).is_some_and(|log| log.is_negated);
@@ -232,9 +243,7 @@ impl Host {
             outside_files,
             complete_binary_logs: binary_logs.filter(|_| logs_write_sets).map(without_indexes),
             bootstrap_settings,
-            tls_files: Vec::from_iter(
-                TLS_FILES.into_iter().filter_map(|(name, fact)| Some((name, usable_directory(log.facts.get(fact)?)?))),
-            ),
+            tls_files: options.tls_files(log),
             provider: log.facts.get(LogFact::Provider).and_then(usable_directory),
             may_have_provider_plugin: version.is_none_or(|version| version >= Version(11, 0, 0)),
         }

@@ -98,7 +98,8 @@ pub struct Step {
     /// The state that the preceding steps have established, and that this step requires.
     pub precondition: Precondition,
     pub text: String,
-    /// The commands to run on each of `nodes`, in order and in one shell. Empty if a person must carry out `text`.
+    /// The commands to run on each of `nodes`, in order. Each works in a new shell. Empty if a person must carry out
+    /// `text`.
     pub run: Vec<String>,
     /// Suggested text for an option file, or a suggested command, to review before use.
     #[serde(default, skip_serializing_if = "String::is_empty")]

@@ -11,7 +11,7 @@ use galera_rca_text::prose::capitalized;
 use super::fault::{Basis, Check, Fault, Remedy, Requirement};
 use super::state::{ClusterState, Condition, LastTransfer, Node, Origin, Position, Side, Suspicion, UniqueData};
 use super::steps::{Steps, list};
-use super::{Action, NodeRole, Plan, Repairs, Step, placeholders, safety};
+use super::{Action, NodeRole, Plan, Precondition, Repairs, Step, placeholders, safety};
 use galera_rca_text::quote::node_argument;
 
 /// Returns the shortest safe plan for the cluster, or `None` if there is nothing to repair.
@@ -50,6 +50,7 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
         online_fixes: Vec::new(),
         fixes_after_saving: Vec::new(),
         arbitrator_fixes: Vec::new(),
+        offline_fixes: Vec::new(),
         obstacles: Vec::new(),
     };
     planner.isolate();
@@ -275,6 +276,8 @@ struct Planner<'a> {
     fixes_after_saving: Vec<Step>,
     /// The fixes on arbitrators, which must wait until the data nodes have rejoined.
     arbitrator_fixes: Vec<Step>,
+    /// The fixes for which a member must be stopped, each on one node. They wait until the other nodes have rejoined.
+    offline_fixes: Vec<Step>,
     obstacles: Vec<String>,
 }
 
@@ -520,12 +523,15 @@ impl Planner<'_> {
             let changed: Vec<String> = fixes.iter().flat_map(|fix| fix.nodes.clone()).collect();
             for fix in fixes {
                 let is_arbitrator = |name: &String| state.arbitrators.iter().any(|node| node.name == *name);
-                // Such a fix may include the start of garbd, which has no cluster to join before the bootstrap.
-                if !fix.nodes.is_empty() && fix.nodes.iter().all(is_arbitrator) && self.situation == Situation::Stopped
-                {
+                let repairs_arbitrator =
+                    fix.action == Action::Fix && !fix.nodes.is_empty() && fix.nodes.iter().all(is_arbitrator);
+                // garbd has no cluster to join before the bootstrap.
+                if repairs_arbitrator && self.situation == Situation::Stopped {
                     self.arbitrator_fixes.push(Step { stage: RunbookStage::Rejoin, ..fix });
                 } else if self.endangers_unique_data(fix.risk, &fix.nodes) {
                     self.fixes_after_saving.push(Step { stage: RunbookStage::Rejoin, ..fix });
+                } else if fix.precondition == Precondition::NodeStopped {
+                    self.push_offline_fix(fix);
                 } else {
                     self.push_fix(fix);
                 }
@@ -550,6 +556,27 @@ impl Planner<'_> {
             self.stop_diverged_nodes(RunbookStage::Fix, Condition::may_connect);
         }
         self.push(fix);
+    }
+
+    /// Appends a repair of files that a server uses, after the stop of that server. On a member, it is postponed.
+    fn push_offline_fix(&mut self, fix: Step) {
+        let mut remaining = fix.nodes.clone();
+        for node in self.select(|node| fix.nodes.contains(&node.name)) {
+            match node.condition {
+                Condition::Member | Condition::PresumedMember if is_trusted(&node) => {
+                    remaining.retain(|name| *name != node.name);
+                    self.offline_fixes
+                        .push(Step { stage: RunbookStage::Rejoin, ..fix.clone() }.on(fix.role, &[node.name]));
+                }
+                Condition::Unknown => {}
+                Condition::Down => self.ensure_stopped(&node, RunbookStage::Fix),
+                Condition::Joining => self.push(self.steps.stop_starting(&node, RunbookStage::Fix, "")),
+                _ => self.push(self.steps.stop(&node, RunbookStage::Fix, "")),
+            }
+        }
+        if fix.nodes.is_empty() || !remaining.is_empty() {
+            self.push_fix(fix.clone().on(fix.role, &remaining));
+        }
     }
 
     /// Stops the nodes in the given conditions that may have writes that the cluster lacks.
@@ -592,8 +619,22 @@ impl Planner<'_> {
                     Some(fix) => fixes.push(fix.with_alternative(as_steps())),
                     None => fixes.extend(as_steps()),
                 },
-                _ if self.lacks_nodes_for(remedy) && remedy.risk == Risk::DataLoss => {
-                    let last_resort = steps.rebuild_unknown_node(remedy);
+                RemedyKind::Stop => {
+                    if let Some(stop) = self.stop_of_member(&remedy.nodes)
+                        && let Some(fix) = fixes.pop()
+                    {
+                        fixes.push(fix.unless(CONTINUE_WITHOUT_MEMBER, vec![stop, steps.collect()]));
+                    }
+                }
+                RemedyKind::StopArbitrator if self.arbitrators.is_empty() => {
+                    fixes.push(Steps::stop_unknown_arbitrator())
+                }
+                RemedyKind::StopArbitrator => {
+                    let running = self.arbitrators.iter().filter(|node| node.condition != Condition::Down);
+                    fixes.extend(running.map(|node| Step { stage: RunbookStage::Fix, ..steps.stop_arbitrator(node) }));
+                }
+                _ if self.lacks_nodes_for(remedy) && remedy.kind.is_left_to_planner(remedy.risk) => {
+                    let last_resort = Steps::defer_to_complete_plan(remedy);
                     match fixes.pop() {
                         Some(fix) => fixes.push(fix.unless("If that does not help:", vec![last_resort])),
                         None => fixes.push(last_resort),
@@ -605,6 +646,13 @@ impl Planner<'_> {
             }
         }
         fixes
+    }
+
+    /// Returns the stop of the only node in `names`, if it is a member and the primary component has another one.
+    fn stop_of_member(&self, names: &[String]) -> Option<Step> {
+        let donors = self.donors();
+        let node = self.nodes.iter().find(|node| names == [node.name.as_str()] && donors.contains(&node.name))?;
+        (donors.len() > 1).then(|| self.steps.stop_member(node, RunbookStage::Fix))
     }
 
     /// Returns whether the planner cannot generate the steps for a remedy, because the evidence does not name its nodes
@@ -803,7 +851,7 @@ impl Planner<'_> {
             return self
                 .ask_for_source(&format!("{} is the most advanced node, but its data may be wrong.", chosen.name));
         }
-        for arbitrator in state.arbitrators.iter().filter(|node| node.condition != Condition::Down) {
+        for arbitrator in self.arbitrators.clone().iter().filter(|node| node.condition != Condition::Down) {
             self.push(steps.stop_arbitrator(arbitrator));
         }
         for node in &state.nodes {
@@ -990,21 +1038,36 @@ impl Planner<'_> {
         for fix in std::mem::take(&mut self.arbitrator_fixes) {
             self.push(fix);
         }
-        for arbitrator in self.arbitrators.clone().iter().filter(|node| is_absent(node)) {
-            self.push(self.steps.start_arbitrator(arbitrator, ""));
+        for arbitrator in self.arbitrators.clone() {
+            if is_absent(&arbitrator) {
+                self.push(self.steps.start_arbitrator(&arbitrator, ""));
+            } else if arbitrator.needs.restart {
+                self.push(self.steps.restart_arbitrator(&arbitrator));
+            }
         }
     }
 
     /// Restarts the members on which a fix has not taken effect yet, each while another member is known to run.
     fn apply_pending_changes(&mut self) {
         let steps = self.steps;
-        for node in self.select(|node| node.needs.has_pending_change && node.condition.is_member()) {
-            let has_other_member =
-                self.nodes.iter().any(|other| other.name != node.name && other.condition == Condition::Member);
-            if has_other_member {
-                self.remove_bootstrap_flag(&node, RunbookStage::Rejoin);
+        for node in self.select(|node| node.condition.is_member()) {
+            let fixes = Vec::from_iter(self.offline_fixes.extract_if(.., |fix| fix.nodes.contains(&node.name)));
+            if fixes.is_empty() && !node.needs.has_pending_change {
+                continue;
             }
-            self.push_join(if has_other_member { steps.restart(&node) } else { Steps::restart_later(&node) });
+            if self.nodes.iter().all(|other| other.name == node.name || other.condition != Condition::Member) {
+                let later = Steps::restart_later(&node);
+                self.push(if fixes.is_empty() { later } else { later.unless("During that restart:", fixes) });
+                continue;
+            }
+            self.remove_bootstrap_flag(&node, RunbookStage::Rejoin);
+            if fixes.is_empty() {
+                self.push_join(steps.restart(&node));
+            } else {
+                self.push(steps.stop_member(&node, RunbookStage::Rejoin));
+                fixes.into_iter().for_each(|fix| self.push(fix));
+                self.push_join(steps.start(&node, None));
+            }
         }
     }
 
@@ -1100,6 +1163,8 @@ const RESOLVE_DIFFERENCES: &str = "Synced does not prove that the data is equal.
 
 const START_UNKNOWN_NODE: &str = "If a server is not running, do not start it yet, because these logs do not show whether that \
                                   is safe. A plan from the evidence of all nodes starts it:";
+
+const CONTINUE_WITHOUT_MEMBER: &str = "If that takes too long, the other members can continue without this node:";
 
 const REBUILD_IF_START_FAILS: &str = "If the start fails with the same error, rebuild the node:";
 

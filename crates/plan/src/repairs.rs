@@ -77,6 +77,12 @@ impl Repairs {
                 remedy.text.clone_from(&then.fix_text);
             }
         }
+        for remedy in fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Restart || remedy.then.is_some())
+        {
+            for arbitrator in self.state.arbitrators.iter_mut().filter(|node| remedy.nodes.contains(&node.name)) {
+                arbitrator.needs.restart = true;
+            }
+        }
         for advice in &fault.prevention {
             if !self.prevention.contains(advice) {
                 self.prevention.push(advice.clone());

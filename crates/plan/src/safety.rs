@@ -168,10 +168,13 @@ impl<'a> Simulation<'a> {
             return Err(format!("The data of {name} cannot be moved aside, because it is in use."));
         }
         let is_in_main_component = target.node.condition.is_member() && !target.node.is_contested();
+        let is_last_member = || self.members().all(|member| member.node.name == *name);
         let takes_out_of_service = match action {
+            // A clean shutdown gives up the member's vote, so the others keep their quorum.
+            Action::Stop if step.precondition == Precondition::PrimaryComponent => is_last_member(),
             Action::Stop | Action::MoveDataAside => true,
             Action::StopWrites => contested.is_none(),
-            Action::Restart => !self.members().any(|member| member.node.name != *name),
+            Action::Restart => is_last_member(),
             _ => false,
         };
         if is_in_main_component && takes_out_of_service && !is_decided {

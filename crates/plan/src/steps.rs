@@ -7,6 +7,7 @@ use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::history::Reason;
 use galera_rca_model::cluster::runs::LastRun;
 use galera_rca_model::log::UNNAMED_NODE;
+use galera_rca_rules::command::platform::chain;
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::Operation;
@@ -21,9 +22,6 @@ use crate::sizes::describe_progress;
 use galera_rca_text::fill::CommandValues;
 use galera_rca_text::prose::format_name_list;
 use galera_rca_text::quote::node_argument;
-
-/// The end of the name of the file that receives the output of a recovery in a container, for a check of its position.
-const POSITION_SUFFIX: &str = "position.log";
 
 /// Formats node names as in `db1, db2 and db3`.
 pub(crate) fn list<S: AsRef<str>>(names: &[S]) -> String {
@@ -86,6 +84,24 @@ impl Step {
         self.run.extend(shell.commands_with(operation, "", values));
         self.needs_open_volume |= shell.host.platform.needs_open_volume(operation);
         self.with_note(shell, operation)
+    }
+
+    /// Joins the commands into one, so that none of them runs after an earlier one has failed.
+    fn chained(self) -> Self {
+        if self.run.len() > 1 { Self { run: vec![chain(&self.run)], ..self } } else { self }
+    }
+
+    /// Joins guards and the change after them into one command, which names its `requirements` if it fails. These are
+    /// a phrase without quotes or untrusted text.
+    fn guarded(self, requirements: &str) -> Self {
+        let run = format!("{} || {{ echo 'Not done. This needs {requirements}.'; false; }}", chain(&self.run));
+        Self { run: vec![run], ..self }
+    }
+
+    /// Adds the command of an operation on the server's files, which refuses to run unless the server is stopped.
+    fn performing_while_stopped(self, shell: &Shell, operation: Operation) -> Self {
+        let guard = self.performing(shell, Operation::RequireStopped, Risk::Low);
+        guard.then(shell, operation, CommandValues::new()).guarded("a stopped server")
     }
 
     /// Requires that an operation prints `word`. Its last command is the postcondition, and the others prepare that.
@@ -313,6 +329,12 @@ impl<'a> Steps<'a> {
         offer_to_give_up(step, node)
     }
 
+    /// Stops a member cleanly while another one keeps the primary component alive.
+    pub(crate) fn stop_member(self, node: &Node, stage: RunbookStage) -> Step {
+        let step = self.stop(node, stage, ", but only while another node is Synced");
+        step.on_node(NodeRole::Member, node).requiring(Precondition::PrimaryComponent)
+    }
+
     /// Stops a server that may be starting. While it waits for a primary component, or after a failed SST, a server can
     /// ignore SIGTERM (seen on 10.11 and 11.8). `systemctl stop` then blocks for 15 minutes and leaves it running.
     pub(crate) fn stop_starting(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {
@@ -374,6 +396,17 @@ impl<'a> Steps<'a> {
         let step = Step::new(Rejoin, Action::Stop, text).on_node(NodeRole::Member, node);
         let step = step.performing(&shell, Operation::Stop, Risk::Low);
         Step { check: "garbd is not running".to_owned(), postcondition: shell.is_stopped(), ..step }
+    }
+
+    /// Stops a garbd whose host the evidence does not show.
+    pub(crate) fn stop_unknown_arbitrator() -> Step {
+        let text = "Stop garbd on its host, and start it again only when the servers are Synced.";
+        Step::new(RunbookStage::Fix, Action::Stop, text).running(None, Risk::Low)
+    }
+
+    pub(crate) fn restart_arbitrator(self, node: &Node) -> Step {
+        let step = Step::new(Rejoin, Action::Restart, "Restart garbd, so that it joins the running cluster.");
+        step.on_node(NodeRole::Member, node).performing(&self.shell(&node.name), Operation::Restart, Risk::Low)
     }
 
     /// Starts garbd. `reason` is a further sentence, or empty.
@@ -460,20 +493,22 @@ impl<'a> Steps<'a> {
         };
         let text = "Check that the position of the data has not moved since the evidence ended.";
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
-        let step =
-            step.printing(&shell, operation, &arguments, paths([("file", &shell.file_name(POSITION_SUFFIX))]), &word);
+        let step = step.printing(&shell, operation, &arguments, CommandValues::new(), &word);
         step.postcondition.is_some().then(|| Step { check, ..step }.requiring(Precondition::NodeStopped))
     }
 
-    /// Replaces a remedy that overwrites the data of a node which the evidence does not identify. Only a plan for that
+    /// Replaces the restart or rebuild of a node whose name or state the evidence does not show. Only a plan for that
     /// node checks for a primary component and saves the data first.
-    pub(crate) fn rebuild_unknown_node(self, remedy: &Remedy) -> Step {
+    pub(crate) fn defer_to_complete_plan(remedy: &Remedy) -> Step {
+        let need = match remedy.kind {
+            RemedyKind::Restart => "The server needs a restart, but these logs do not show whether that is safe.",
+            _ => "The node needs a full SST, which replaces its data. Do not empty a data directory by hand.",
+        };
         let text = format!(
-            "{} Do not empty a data directory by hand. With the logs of all nodes, `galera-rca runbook` checks that \
-             another node is Primary and saves the data first.",
-            remedy.text
+            "{need} With the logs of all nodes, `galera-rca runbook` checks that another node is Primary and saves the \
+             data first."
         );
-        Step::new(RunbookStage::Fix, Action::Decide, text)
+        Step::new(RunbookStage::Fix, Action::Decide, text).on(remedy.role, &remedy.nodes)
     }
 
     /// Ends a plan whose nodes would otherwise join a cluster of which nothing is known.
@@ -537,7 +572,8 @@ impl<'a> Steps<'a> {
     pub(crate) fn remedy(self, remedy: &Remedy, stage: RunbookStage, action: Action) -> Vec<Step> {
         // The restart is a step of its own.
         let risk = if remedy.risk == Risk::Restart && action == Action::Fix { Risk::Low } else { remedy.risk };
-        let step = Step { paste: remedy.paste.clone(), ..Step::new(stage, action, remedy.text.clone()) };
+        let precondition = if remedy.is_offline { Precondition::NodeStopped } else { Precondition::None };
+        let step = Step { paste: remedy.paste.clone(), precondition, ..Step::new(stage, action, remedy.text.clone()) };
         let step_on = |nodes: &[String]| {
             let shell = self.shell(nodes.first().map_or("", String::as_str));
             let step = step.clone().on(remedy.role, nodes).running(shell.remedy(&remedy.run, &remedy.values), risk);
@@ -873,7 +909,10 @@ impl<'a> Steps<'a> {
         for node in recovered {
             let (name, file) = (node_argument(&node.name), self.shell(&node.name).file_name(RECOVERY_FILE_SUFFIX));
             files = format!("{files} --node {name}={file}");
-            downloads.extend(self.ssh_login(node).map(|login| format!("ssh {login} cat {file} > {file}")));
+            downloads.extend(
+                self.ssh_login(node)
+                    .map(|login| format!("ssh {login} cat {file} > {file}.new && mv {file}.new {file}")),
+            );
         }
         if self.platform().is_remote {
             text.push_str(" Run these commands on your workstation.");
@@ -916,7 +955,7 @@ impl<'a> Steps<'a> {
     pub(crate) fn mark_safe(self, node: &Node) -> Step {
         let text = "Set safe_to_bootstrap: 1 in grastate.dat, on this node only.";
         let step = Step::new(Rejoin, Action::MarkSafe, text).on_node(NodeRole::MostAdvanced, node);
-        step.performing(&self.shell(&node.name), Operation::MarkSafe, Risk::Low).requiring(Precondition::AllStopped)
+        step.performing_while_stopped(&self.shell(&node.name), Operation::MarkSafe).requiring(Precondition::AllStopped)
     }
 
     /// Writes the recovered UUID into a state file that has lost it. A bootstrap would otherwise begin a new history, and
@@ -924,7 +963,8 @@ impl<'a> Steps<'a> {
     pub(crate) fn restore_state_uuid(self, node: &Node) -> Step {
         let text = "Write the recovered UUID into grastate.dat, so that the other nodes can join without an SST.";
         let step = Step::new(Rejoin, Action::MarkSafe, text).on_node(NodeRole::MostAdvanced, node);
-        step.performing(&self.shell(&node.name), Operation::SetStateUuid, Risk::Low).requiring(Precondition::AllStopped)
+        step.performing_while_stopped(&self.shell(&node.name), Operation::SetStateUuid)
+            .requiring(Precondition::AllStopped)
     }
 
     pub(crate) fn bootstrap(self, node: &Node) -> Step {

@@ -130,10 +130,10 @@ fn write_step(out: &mut dyn Write, marker: &str, step: &ListedStep<'_>) -> io::R
     let on = if step.on.is_empty() { String::new() } else { format!("On {}: ", escape_untrusted(&step.on)) };
     writeln!(out, "{marker}{on}{}{}", escape_untrusted(step.text), risk_suffix(step.risk))?;
     write_code(out, &margin, &step.run.join("\n"))?;
-    write_code(out, &margin, step.paste)?;
+    write_code(out, &margin, &step.paste)?;
     if let Some(check) = &step.check {
         writeln!(out, "{margin}- {} {}.", check.lead_in, escape_untrusted(&check.condition))?;
-        write_code(out, &format!("{margin}  "), check.run.unwrap_or_default())?;
+        write_code(out, &format!("{margin}  "), check.run.as_deref().unwrap_or_default())?;
     }
     for branch in &step.branches {
         writeln!(out, "{margin}- {}", escape_untrusted(&branch.text))?;

@@ -390,7 +390,7 @@ impl TextWriter<'_> {
             let (label, prefix) = if index == 0 { (label, marker) } else { ("", margin.as_str()) };
             self.write_labeled_line(label, &format!("{prefix}{line}"))?;
         }
-        for command in step.run.iter().map(String::as_str).chain(step.paste.lines()) {
+        for command in step.run.iter().chain([&step.paste]) {
             self.write_step_command(&margin, command)?;
         }
         if let Some(check) = &step.check {
@@ -407,10 +407,13 @@ impl TextWriter<'_> {
         Ok(())
     }
 
-    /// Writes a command on one line, so that it can be copied and run unchanged.
+    /// Writes the lines of a command without wrapping them, so that it can be copied and run unchanged.
     fn write_step_command(&mut self, margin: &str, command: &str) -> io::Result<()> {
-        let command = self.paint(AnsiColor::Cyan.on_default(), command);
-        self.write_labeled_line("", &format!("{margin}  {command}"))
+        for line in command.lines() {
+            let line = self.paint(AnsiColor::Cyan.on_default(), line);
+            self.write_labeled_line("", &format!("{margin}  {line}"))?;
+        }
+        Ok(())
     }
 
     pub(super) fn write_section_title(&mut self, title: &str) -> io::Result<()> {

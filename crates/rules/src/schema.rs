@@ -593,13 +593,16 @@ pub struct Remedy {
     /// The purpose of the step, which determines its place in a recovery plan.
     #[serde(default)]
     pub kind: RemedyKind,
-    /// The start or restart that follows the step. Reports append it as a sentence. A recovery plan decides itself
-    /// when each node is started.
+    /// The start or restart that the step needs in order to take effect. Only a recovery plan starts a server, after it
+    /// has saved any data that the start could replace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub then: Option<FollowUp>,
     /// Whether the step is SQL that needs a primary component. A recovery plan restores one first.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub online: bool,
+    /// Whether the step changes files that a running server uses. A recovery plan stops that server first.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub offline: bool,
     /// Commands that carry out the step as root on a systemd host. They are printed in a recovery plan, and never run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub run: Vec<String>,
@@ -627,20 +630,48 @@ pub enum ServerKind {
 impl Remedy {
     /// Creates a fix for the node at fault.
     pub fn fix(step: String, risk: Risk) -> Self {
-        let (run, example) = Default::default();
-        Self { step, on: None, risk, kind: RemedyKind::Fix, then: None, online: false, run, example, only: None }
+        let (run, example, online, offline) = Default::default();
+        Self { step, on: None, risk, kind: RemedyKind::Fix, then: None, online, offline, run, example, only: None }
     }
 
-    /// Returns the text of the step, followed by the sentence for `then`. Placeholders are not filled in.
+    /// Returns the text of the step, with the sentence for `offline`. Placeholders are not filled in.
+    pub fn instruction(&self) -> String {
+        let condition = if self.offline { " The server must not be running." } else { "" };
+        format!("{}{condition}", self.step)
+    }
+
+    /// Returns the [instruction](Self::instruction), followed by the sentence for `then`.
     pub fn text(&self) -> String {
-        let sentence = match self.then {
-            None => "",
-            Some(FollowUp::Start) => " Then start the node.",
-            Some(FollowUp::Restart) => " Then restart the node.",
-            Some(FollowUp::StartJoiner) => " Then start the joiner again.",
-            Some(FollowUp::RollingRestart) => " Then restart the nodes one at a time.",
-        };
-        format!("{}{sentence}", self.step)
+        match self.then {
+            Some(then) => format!("{} {}", self.instruction(), then.describe()),
+            None => self.instruction(),
+        }
+    }
+}
+
+impl FollowUp {
+    /// Returns a sentence that states the need. It is no instruction, because a start can replace the node's data.
+    pub fn describe(self) -> &'static str {
+        match self {
+            Self::Start => "This takes effect at the next start.",
+            Self::Restart => "This needs a restart.",
+            Self::StartJoiner => "This takes effect at the joiner's next start.",
+            Self::RollingRestart => "This needs a rolling restart.",
+        }
+    }
+}
+
+impl RemedyKind {
+    /// Returns whether a step of this kind and `risk` only describes a start, stop, bootstrap or rebuild. The planner
+    /// decides whether that is safe, and generates the steps.
+    pub fn is_left_to_planner(self, risk: Risk) -> bool {
+        match self {
+            Self::Start | Self::Restart | Self::Stop | Self::StopArbitrator | Self::Bootstrap | Self::Rebuild => true,
+            // The harmless steps say how to protect and compare the data.
+            Self::Discard => risk >= Risk::Restart,
+            Self::Fix | Self::Alternative | Self::Protect | Self::Investigate | Self::Prevention => false,
+            Self::ReloadTls | Self::ResetDesync => false,
+        }
     }
 }
 
@@ -682,6 +713,10 @@ pub enum RemedyKind {
     Start,
     /// Starts the step's node, or restarts it if it is still running.
     Restart,
+    /// Stops the step's member if the preceding fix does not help, so that the other members can continue.
+    Stop,
+    /// Stops garbd until the data nodes have joined.
+    StopArbitrator,
     /// Restores the primary component, by a bootstrap or with `pc.bootstrap`.
     Bootstrap,
     /// Replaces the damaged data of the step's node by an SST. After a fix or a restart, this is only the fallback.

@@ -222,11 +222,10 @@ impl<'a> Operator<'a> {
         self.provide(step)?;
         let runs_once = step.role == NodeRole::Operator;
         for host in step.nodes.iter().take(if runs_once { 1 } else { usize::MAX }) {
-            if !step.run.is_empty() {
-                self.commands += step.run.len();
-                // The commands of a step share one shell.
-                let command = step.run.join("\n");
-                let result = self.lab.run_as_admin(host, &format!("(set -e\n{command}\n)"));
+            // Each command gets a new shell, as if it were pasted into another terminal.
+            for command in &step.run {
+                self.commands += 1;
+                let result = self.lab.run_as_admin(host, &format!("(\n{command}\n)"));
                 self.note(&format!("{host}$ {command}\n{}", result.as_ref().unwrap_or_else(|output| output)));
                 match result {
                     // A check that finds the fault often has a nonzero exit status.

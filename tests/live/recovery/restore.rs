@@ -37,7 +37,7 @@ pub(super) fn both_restores_lose_no_write(lab: &Lab) {
     run("check_cluster; check_disks; clear_spare");
 }
 
-/// Runs the steps of a procedure as root. Consecutive steps on the restored node share one shell.
+/// Runs the steps of a procedure as root. Each command has a shell of its own.
 fn follow(lab: &Lab, id: &str) {
     let json = lab.run_as_admin("desk", &format!("galera-rca runbook --json {id}")).expect("the procedure");
     let procedure: Procedure = serde_json::from_str(&json).expect("a procedure");
@@ -50,7 +50,7 @@ fn follow(lab: &Lab, id: &str) {
         // The text of that step says to run this query on a member.
         let commands = steps.iter().flat_map(|step| &step.run).filter(|command| !command.contains("cached_downto"));
         // `set -e` ignores a failure before `&&`.
-        let script: String = commands.map(|command| format!("{{ {command}; }} || exit\n")).collect();
+        let script: String = commands.map(|command| format!("( {command} ) || exit\n")).collect();
         let script = VALUES.iter().fold(script, |script, (placeholder, value)| script.replace(placeholder, value));
         for host in hosts {
             lab.run(r#"on "$1" "$2""#, &[host, &script]).unwrap_or_else(|output| panic!("{host}: {script}\n{output}"));

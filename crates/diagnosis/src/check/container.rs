@@ -13,7 +13,6 @@ use galera_rca_node::container::command::recovers_position;
 use galera_rca_node::container::{
     Container, ContainerState, DescriptionLine, Mount, MountSource, OperatorKind, STOP_IMAGE,
 };
-use galera_rca_rules::schema::RemedyKind;
 
 use super::{CheckFinding, NodeConfig};
 use galera_rca_text::printable::sanitize;
@@ -123,12 +122,6 @@ fn missing_pods(members: &[Member<'_>]) -> Option<CheckFinding> {
     let involved = Vec::from_iter(blocker.into_iter().chain(missing.iter().copied()));
     let mut finding = finding_for(check_id, &involved, |member| Some(&member.container.state_line))?;
     finding.prevents_start = is_deadlock;
-    // A pod without a log may be serving, if it is Ready.
-    if is_deadlock
-        || (is_scaled_down && !is_any_serving && members.iter().all(|pod| is_missing(pod) || is_unready(pod)))
-    {
-        finding.remedy_kind = RemedyKind::Bootstrap;
-    }
     if let Some(blocker) = blocker {
         finding = finding.with_text("blocker", blocker.node.name);
     }

@@ -8,7 +8,7 @@ use galera_rca_document::node_names::NodeNames;
 use galera_rca_node::configuration::ServerSetting;
 use galera_rca_node::configuration::load::FileLine;
 use galera_rca_rules::command::platform::Platform;
-use galera_rca_rules::schema::{CaptureType, RemedyKind, Severity};
+use galera_rca_rules::schema::{CaptureType, Severity};
 use galera_rca_rules::tables::{StartupOutcome, config_check};
 
 /// One violation of a configuration check. The message texts belong to the check, and their `{name}` placeholders are
@@ -41,8 +41,6 @@ pub struct CheckFinding {
     pub needs_decision: bool,
     /// Whether the problem keeps the server from running at all, so that it explains what the peers log about the node.
     pub prevents_start: bool,
-    /// What the check's step does. A plan has its own steps for any kind but a fix.
-    pub remedy_kind: RemedyKind,
 }
 
 /// A change to one key of `wsrep_provider_options`.

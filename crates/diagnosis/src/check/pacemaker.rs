@@ -8,7 +8,7 @@ use galera_rca_model::platform::detect_platform;
 use galera_rca_model::state::OperationalState;
 use galera_rca_node::container::DescriptionLine;
 use galera_rca_node::supervision::{Hold, PacemakerResource, Supervision};
-use galera_rca_rules::schema::{CaptureType, RemedyKind};
+use galera_rca_rules::schema::CaptureType;
 use galera_rca_text::prose::format_name_list;
 
 use super::CheckFinding;
@@ -49,10 +49,7 @@ pub(super) fn findings(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
     }
     for ((check_id, hold), members) in groups {
         let mut finding = finding_for(check_id, model, &members, |member| member.supervision.cite(&hold));
-        if members.iter().all(|member| member.node.live.is_not_running()) {
-            // A plan decides when a server may start, and ends the hold only then.
-            (finding.prevents_start, finding.remedy_kind) = (true, RemedyKind::Start);
-        }
+        finding.prevents_start = members.iter().all(|member| member.node.live.is_not_running());
         findings.push(finding.with_text("reason", describe(hold)));
     }
     findings

@@ -6,7 +6,7 @@ use galera_rca_log::parse::version::Version;
 use galera_rca_model::ids::LogId;
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::placeholder::{TemplateSegment, parse_template};
-use galera_rca_rules::schema::{self, CaptureType, Role, RunOn, Severity};
+use galera_rca_rules::schema::{CaptureType, Role, RunOn, Severity};
 use galera_rca_rules::tables::{ConfigCheck, config_check};
 
 use super::finding::CheckFinding;
@@ -60,9 +60,7 @@ struct CheckText {
 impl FindingText for CheckText {
     fn write(&self, observed: ObservedFault) -> Diagnosis {
         let ConfigCheck { id, title, category, cause, why, impact, verify, sources, .. } = self.check;
-        let fix =
-            schema::Remedy { then: self.check.then, ..schema::Remedy::fix(self.check.step.clone(), self.check.risk) };
-        let (alternatives, remedy) = (&[], &[schema::Remedy { kind: self.values.remedy_kind, ..fix }]);
+        let (alternatives, remedy) = (&[], &[self.check.remedy()]);
         let template =
             DiagnosisTemplate { id, title, category, cause, why, impact, alternatives, verify, remedy, sources };
         let mut diagnosis = build_diagnosis(&template, observed, &self.values);

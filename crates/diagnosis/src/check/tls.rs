@@ -63,7 +63,10 @@ impl From<std::io::Error> for TlsFileReadError {
 /// A certificate, key or CA file, with what is known about its permissions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TlsFile {
+    /// The path on the node, which commands use.
     pub path: String,
+    /// The path from which the file was read. It may be that of a copy inside an archive.
+    pub input: String,
     /// The content, or the reason why it could not be read.
     pub content: Result<Vec<u8>, TlsFileReadError>,
     /// The option file line that names this file.
@@ -168,6 +171,7 @@ impl TlsFile {
     pub fn new(path: &std::path::Path, content: Result<Vec<u8>, TlsFileReadError>) -> Self {
         Self {
             path: path.display().to_string(),
+            input: path.display().to_string(),
             content,
             setting_line: None,
             access_denied: None,
@@ -178,7 +182,7 @@ impl TlsFile {
     /// Adds a line of this file to the evidence of `finding`. The line itself is base64, so `text` describes it
     /// instead.
     fn cite(&self, finding: CheckFinding, line: usize, text: &str) -> CheckFinding {
-        finding.with_evidence(&self.path, line as u64, text)
+        finding.with_evidence(&self.input, line as u64, text)
     }
 
     fn setting_evidence(&self) -> Option<CitedFileLine> {

@@ -12,7 +12,6 @@ mod report;
 pub mod rows;
 pub mod sql;
 pub mod table;
-pub mod texts;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -16,10 +16,10 @@ use galera_rca_plan::host::{Host, usable_directory};
 use galera_rca_plan::state::Node as PlannedNode;
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{CaptureType, RemedyKind, Role, RunOn, Severity, StepTarget};
+use galera_rca_rules::tables::{CompareRule, compare_rules};
 
 use super::finding::{Blame, Finding, Node};
 use super::sql::in_container;
-use super::texts::{CompareRule, compare_rules};
 use super::{Comparison, distinct_nodes};
 use crate::diagnose::commands::checks::{CommandTarget, Placeholders};
 use crate::diagnose::matching::finding::{self, FindingText, ObservedFault, Scope};

@@ -294,7 +294,7 @@ fn correction(difference: &Difference) -> RemedyStep {
         ..RemedyDetail::default()
     };
     RemedyStep {
-        step: format!("{step} Then restart the node."),
+        step: format!("{step} {}", FollowUp::Restart.describe()),
         detail,
         risk: Risk::Restart,
         paste: sanitize(&correction.line),

@@ -8,16 +8,13 @@ use galera_rca_rules::tables::platform::Operation;
 use galera_rca_text::fill::{CommandValues, fill_with};
 
 use super::{Steps, role_of};
-use crate::shell::{Shell, paths};
+use crate::shell::Shell;
 use crate::state::{Condition, Node, Position};
 use crate::{Action, NodeRole, Postcondition, Precondition, Step};
 use galera_rca_text::quote::shell_word;
 
 /// The end of the name of the file that keeps the log of a container that is recreated.
 const OLD_LOG_SUFFIX: &str = "before.log";
-
-/// The end of the name of the file that receives the path of a container's volume.
-const VOLUME_SUFFIX: &str = "volume.txt";
 
 impl Step {
     /// Marks a step whose commands affect `nodes`, but are run once and not for each of them.
@@ -44,9 +41,7 @@ impl Steps<'_> {
             Supervisor::Docker => "on the host of the containers",
             Supervisor::Kubernetes => "where you run kubectl",
         };
-        Some(format!(
-            "Run all commands {place}, in one shell and one directory. Each step names the node that it concerns."
-        ))
+        Some(format!("Run all commands {place}, in one directory. Each step names the node that it concerns."))
     }
 
     /// Says where the commands are run if each container has a host of its own.
@@ -248,8 +243,7 @@ impl Steps<'_> {
         let text = "Check that no other container uses the same volume, because these steps would also change that \
                     container's files.";
         let step = Step::new(Confirm, Action::Inspect, text).on_node(role_of(node), node);
-        let file = paths([("file", &shell.file_name(VOLUME_SUFFIX))]);
-        let step = step.printing(&shell, Operation::CheckOwnVolume, "", file, "1");
+        let step = step.printing(&shell, Operation::CheckOwnVolume, "", CommandValues::new(), "1");
         let own_volume = Step::new(RunbookStage::Fix, Action::Fix, "Give this container a new volume of its own.");
         let own_volume = own_volume.on_node(role_of(node), node);
         let recreate = Step { text: "Apply that change.".to_owned(), ..own_volume.clone() };
@@ -270,7 +264,7 @@ impl Steps<'_> {
             Step::new(Rejoin, Action::Fix, text).on_node(NodeRole::Joiner, node).requiring(Precondition::NodeStopped);
         shell
             .supports(Operation::RemoveSstPidFile)
-            .then(|| step.performing(&shell, Operation::RemoveSstPidFile, Risk::Low))
+            .then(|| step.performing_while_stopped(&shell, Operation::RemoveSstPidFile))
     }
 
     /// Makes a step recreate the node's container before it starts it. On other platforms, every start applies changes.
@@ -292,7 +286,7 @@ impl Steps<'_> {
             }
             _ => [apply, step.run.clone()].concat(),
         };
-        Step { run, ..step }.with_note(&shell, operation)
+        Step { run, ..step }.chained().with_note(&shell, operation)
     }
 
     /// Surrounds the steps that use the volume of a stopped pod with those that start and delete a temporary pod on it.
@@ -376,7 +370,7 @@ impl Steps<'_> {
         let text = "Let Pacemaker manage the resource again, unless somebody is still working on the cluster. The servers \
                     that are out of service stay stopped until their own steps.";
         let step = Step::new(Isolate, Action::Fix, text).on_node(NodeRole::Member, held?);
-        Some(step.running(bans.chain(releases), Risk::Low))
+        Some(step.running(bans.chain(releases), Risk::Low).chained())
     }
 
     /// Checks that a manager runs and monitors every server. Returns `None` if the platform cannot show that.

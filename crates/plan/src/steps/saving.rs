@@ -16,9 +16,6 @@ use crate::sizes::SaveTarget;
 use crate::state::Node;
 use crate::{Action, NodeRole, Precondition, Step};
 
-/// The end of the name of the file that receives the size of a stopped container's data.
-const SIZE_SUFFIX: &str = "size.txt";
-
 /// What to do if the copy of data that an SST would replace cannot be made or verified.
 const KEEP_ORIGINAL: &str = "If this fails, delete nothing from the original and do not start the server.";
 
@@ -69,11 +66,7 @@ impl Saver<'_> {
 
     /// Checks that the target has room for `copies` times the data. `text` is the first sentence.
     fn check_space(&self, stage: RunbookStage, operation: Operation, text: &str, copies: usize) -> Step {
-        let mut values = paths([
-            ("target_directory", &self.target.directory),
-            ("file", &self.shell.file_name(SIZE_SUFFIX)),
-            ("directory", &self.target.datadir),
-        ]);
+        let mut values = paths([("target_directory", &self.target.directory), ("directory", &self.target.datadir)]);
         // `du` counts a file once, however often it is named, unless it is told otherwise.
         let mut arguments =
             if copies > 1 { format!("-l{}", " {directory}".repeat(copies)) } else { "{directory}".to_owned() };
@@ -100,10 +93,7 @@ impl Saver<'_> {
         if !sets.is_empty() {
             let mut kinds = Vec::from_iter(sets.iter().map(|(set, _)| set.kind.noun()));
             kinds.dedup();
-            text = format!(
-                "{text} The commands also copy these files from outside the data directory: {}.",
-                kinds.join(", ")
-            );
+            text = format!("{text} That includes these files from outside the data directory: {}.", kinds.join(", "));
         }
         text = match self.node.unique {
             Some(_) => format!(
@@ -118,27 +108,68 @@ impl Saver<'_> {
         for (set, values) in sets {
             step = step.then(shell, self.operation_on(set, Operation::CopyFiles, Operation::CopyDirectory), values);
         }
-        Step { risk: Risk::Low, ..step.then(shell, Operation::CopyRemoteTablespaces, data) }
+        Step { risk: Risk::Low, ..step.then(shell, Operation::CopyRemoteTablespaces, data).chained() }
+    }
+
+    /// Returns the name of each part of the copy, and the operation that compares it with the original.
+    fn comparisons(&self) -> Vec<(&'static str, Operation, CommandValues)> {
+        let mut parts = vec![("data directory", Operation::VerifyDirectory, self.data_values("saved"))];
+        for (set, values) in self.outside_files("saved") {
+            let operation = self.operation_on(set, Operation::VerifyFiles, Operation::VerifyDirectory);
+            parts.push((set.kind.noun(), operation, values));
+        }
+        parts
     }
 
     /// Returns one step for each part of the copy, which compares that part with the original.
     fn verify(&self) -> Vec<Step> {
-        let verify = |noun: &str, operation, values| {
+        let mut steps = Vec::new();
+        for (noun, operation, values) in self.comparisons() {
             let step = self.step(Rejoin, Action::VerifyCopy, format!("Verify the copy of the {noun}."));
-            step.printing(&self.shell, operation, "", values, VERIFIED)
-        };
-        let mut steps = vec![verify("data directory", Operation::VerifyDirectory, self.data_values("saved"))];
-        for (set, values) in self.outside_files("saved") {
-            let operation = self.operation_on(set, Operation::VerifyFiles, Operation::VerifyDirectory);
-            steps.push(verify(set.kind.noun(), operation, values));
+            steps.push(step.printing(&self.shell, operation, "", values, VERIFIED));
         }
         steps
     }
 
-    /// Deletes the data of the server. `reason` is a sentence that says why nothing is lost.
-    fn delete(&self, reason: &str) -> Step {
+    /// Appends the guards that fail if a server uses the data.
+    fn requiring_unused_data(&self, step: Step) -> Step {
+        let step = step.then(&self.shell, Operation::RequireStopped, CommandValues::new());
+        step.then(&self.shell, Operation::RequireUnused, self.data_values("saved"))
+    }
+
+    /// Deletes the data of the server if the copy still matches it.
+    fn delete_saved_data(&self) -> Step {
+        let text =
+            "Delete the data, to force an SST. The command refuses if a server uses the data or the copy differs.";
+        let mut step = self.step(Rejoin, Action::MoveDataAside, text.to_owned());
+        for (_, operation, values) in self.comparisons() {
+            step = step.then(&self.shell, operation, values);
+        }
+        self.deleting(step).guarded("a stopped server and an identical copy")
+    }
+
+    /// Deletes data that is not worth a copy. `reason` is a sentence that says why, and `proof` tests that it still holds.
+    fn delete_unsaved_data(&self, reason: &str, proof: Option<Operation>) -> Step {
+        let (shell, platform) = (&self.shell, &self.shell.host.platform);
+        let text =
+            format!("Delete the data, to force an SST. {reason} The command works only once, and only for this node.");
+        let host_name = platform.ssh_login.as_deref().and_then(|login| login.rsplit('@').next());
+        let mut values = paths([("marker", &self.target.path("deleted"))]);
+        values.insert("host_name".to_owned(), (host_name.unwrap_or(&self.node.name).to_owned(), CaptureType::Node));
+        // Elsewhere, the name of the container or pod identifies the node.
+        let host_guard = (shell.is_host() || platform.is_remote).then_some(Operation::RequireHost);
+        let mut step = self.step(Rejoin, Action::MoveDataAside, text);
+        for guard in [host_guard, Some(Operation::RequireFirstDeletion), proof].into_iter().flatten() {
+            step = step.then(shell, guard, values.clone());
+        }
+        let step = self.deleting(step).then(shell, Operation::RecordDeletion, values);
+        step.guarded("the right host, a stopped server, and the state in which the plan found the data")
+    }
+
+    /// Appends the deletion of the data. A comparison can take hours, so the test for a server comes directly before it.
+    fn deleting(&self, step: Step) -> Step {
         let shell = &self.shell;
-        let mut step = self.step(Rejoin, Action::MoveDataAside, format!("Delete the data, to force an SST. {reason}"));
+        let mut step = self.requiring_unused_data(step);
         step = step.then(shell, Operation::EmptyDirectory, self.data_values("saved"));
         // The SST deletes the binary logs together with their index, which may be elsewhere. A start fails if the index
         // lists a file that is gone.
@@ -164,9 +195,11 @@ impl Saver<'_> {
         };
         let mut step =
             self.step(Rejoin, Action::MoveDataAside, format!("Move the data to {save}, to force an SST. {advice}"));
+        step = self.requiring_unused_data(step);
         for operation in [Operation::CreateSave, Operation::MoveDirectory, Operation::CopyRemoteTablespaces] {
             step = step.then(shell, operation, values.clone());
         }
+        let step = step.guarded("a stopped server and no earlier save of that name");
         let step = Step { risk: Risk::DataLoss, ..step.printing(shell, Operation::VerifyMove, "", values, VERIFIED) };
         step.summarized(REBUILD_SUMMARY).requiring(Precondition::NodeStopped)
     }
@@ -247,9 +280,8 @@ impl<'a> Steps<'a> {
     pub(crate) fn clear_data(self, node: &Node, may_skip_save: bool) -> Vec<Step> {
         let saver = self.saver(node);
         if node.has_only_partial_sst() {
-            return vec![
-                saver.delete("The failed SST has left only incomplete files, with which no start can succeed."),
-            ];
+            let reason = "The failed SST has left only incomplete files, with which no start can succeed.";
+            return vec![saver.delete_unsaved_data(reason, Some(Operation::RequireNoState))];
         }
         let target = &saver.target;
         let mut text = match target.can_rename {
@@ -268,22 +300,19 @@ impl<'a> Steps<'a> {
         } else {
             let outcome = format!("{KEEP_ORIGINAL} If the disk is full, delete the incomplete copy.");
             let copy = saver.copy().requiring(Precondition::NodeStopped).or_else(outcome, vec![self.collect()]);
-            [copy].into_iter().chain(saver.verify().into_iter().map(keep_original)).collect()
+            let verifications = saver.verify().into_iter().map(keep_original);
+            [copy].into_iter().chain(verifications).chain([saver.delete_saved_data()]).collect()
         };
         let check = if may_skip_save && node.is_expendable() {
             let outcome = "If it prints nothing, do without a copy, because the cluster has all of this data.";
-            let instead = Vec::from_iter(target.can_rename.then(|| saver.delete("The cluster has all of it.")));
+            // A flag that the evidence already shows is known to be outdated.
+            let proof = (!node.is_marked_safe).then_some(Operation::RequireNotLastMember);
+            let instead = vec![saver.delete_unsaved_data("The cluster has all of it.", proof)];
             check.or_skip(outcome, instead, steps.len())
         } else {
             check.or_else(self.describe_other_target(), vec![self.collect()])
         };
         steps.insert(0, check);
-        if !target.can_rename {
-            let is_optional = may_skip_save && node.is_expendable();
-            let reason =
-                if is_optional { "The cluster has all of it." } else { "Do this only if the copy was verified." };
-            steps.push(saver.delete(reason));
-        }
         steps
     }
 
@@ -349,7 +378,7 @@ impl<'a> Steps<'a> {
         }
         let outcome =
             format!("If the disk is full, delete the incomplete copy. After any failure, skip the dump. {consolation}");
-        let copy = Step { risk: Risk::Low, ..copy }.or_skip(outcome, Vec::new(), 1);
+        let copy = Step { risk: Risk::Low, ..copy.chained() }.or_skip(outcome, Vec::new(), 1);
 
         let text = "Dump the copy. The commands start a temporary server on it, and stop that server again.".to_owned();
         let mut dump = saver.step(Isolate, Action::Dump, text).then(shell, Operation::StartOnCopy, values.clone());

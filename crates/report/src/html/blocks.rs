@@ -175,11 +175,11 @@ fn render_step(step: &ListedStep<'_>) -> Markup {
     html! {
         @if !step.on.is_empty() { "On " b { (step.on) } ": " }
         (step.text) (risk_badge(step.risk))
-        @for run in step.run { (command_block(run)) }
-        @if !step.paste.is_empty() { (command_block(step.paste)) }
+        @for run in &step.run { (command_block(run)) }
+        @if !step.paste.is_empty() { (command_block(&step.paste)) }
         @if let Some(check) = &step.check {
             p.check { b { (check.lead_in) " " } (check.condition) "." }
-            @if let Some(run) = check.run { (command_block(run)) }
+            @if let Some(run) = &check.run { (command_block(run)) }
         }
         @for branch in &step.branches { (render_branch(branch)) }
     }

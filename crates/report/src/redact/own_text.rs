@@ -7,8 +7,8 @@
 use std::ops::Range;
 use std::sync::LazyLock;
 
-use galera_rca_diagnosis::compare::texts::compare_rules;
 use galera_rca_rules::tables::advice_sources;
+use galera_rca_rules::tables::compare_rules;
 use memchr::memmem;
 
 /// The number of neighboring words that must also agree.

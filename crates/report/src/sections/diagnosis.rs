@@ -36,6 +36,8 @@ pub(super) fn details<'a>(document: &Document, diagnosis: &'a Diagnosis, detail:
     blocks.push(field("EVIDENCE", [Item::Evidence(diagnosis, lines)]));
     blocks.extend(diagnosis.verify.iter().map(check_field));
     let steps = diagnosis.remedy.iter().zip(1..).flat_map(|(remedy, number)| step_items(remedy, Some(number)));
+    let needs_plan = diagnosis.remedy.iter().any(|remedy| remedy.detail.kind.is_left_to_planner(remedy.risk));
+    let steps = steps.chain(needs_plan.then(|| Item::Text(USE_PLAN.to_owned())));
     let sources = Item::Sources(if is_condensed { &[] } else { &diagnosis.references });
     // The remedies of a rule are written for any cluster, and the next step is the one for this cluster.
     match document.fix.as_ref().filter(|_| document.headline.diagnosis == Some(diagnosis.rank)) {
@@ -100,6 +102,9 @@ fn cause_and_result(diagnosis: &Diagnosis) -> [Block<'_>; 2] {
     let result = diagnosis.verified.as_ref().map(|answer| answer.summary());
     [text_field("CAUSE", Some(&diagnosis.cause)), text_field("RESULT", result)]
 }
+
+/// Follows general remedies that mention an operation on a server.
+const USE_PLAN: &str = "Start, stop or rebuild a server only as galera-rca runbook says, because it protects the data.";
 
 fn step_items(remedy: &RemedyStep, number: Option<usize>) -> [Item<'_>; 2] {
     [Item::Step(number, remedy.step.clone(), remedy.risk), Item::Command(remedy.paste.clone())]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use galera_rca_plan::{Action, Branch, Plan, Step, default_branch};
+use galera_rca_rules::placeholder::ends_inside_quotes;
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::{Placeholder, Procedure, RunbookStage};
 
@@ -29,21 +30,22 @@ pub(crate) struct ListedStep<'a> {
     pub on: String,
     pub text: &'a str,
     pub risk: Risk,
-    pub run: &'a [String],
+    /// The commands, each of which may have several lines.
+    pub run: Vec<String>,
     /// Option lines that the user copies unchanged. Empty if there are none.
-    pub paste: &'a str,
-    pub check: Option<StepCheck<'a>>,
+    pub paste: String,
+    pub check: Option<StepCheck>,
     pub branches: Vec<ListedBranch<'a>>,
 }
 
 /// What must be true after a step.
-pub(crate) struct StepCheck<'a> {
+pub(crate) struct StepCheck {
     /// The start of the sentence, such as "Continue when".
     pub lead_in: &'static str,
     /// The rest of the sentence, without a period.
     pub condition: String,
     /// The read-only command that shows the condition.
-    pub run: Option<&'a str>,
+    pub run: Option<String>,
 }
 
 /// A possible outcome of a step, and the steps that follow from it.
@@ -95,18 +97,19 @@ impl<'a> Lister<'a> {
         if let Some(run) = step.postcondition.as_ref().map(|postcondition| postcondition.run.as_str()) {
             match self.printed.get(run).filter(|_| run.len() > MAX_REPEATED_COMMAND_CHARS) {
                 Some(number) => check.condition = format!("{}. Use the check from step {number}", check.condition),
-                None => check.run = Some(run),
+                None => check.run = Some(break_chain(run)),
             }
             self.printed.entry(run).or_insert(self.number);
         }
+        let paste = if step.paste.is_empty() { &step.example } else { &step.paste };
         ListedStep {
             stage: stage_heading(step.stage),
             // The text of a rule may begin with its node.
             on: if step.text.starts_with(&format!("On {}, ", step.on)) { String::new() } else { step.on.clone() },
             text: &step.text,
             risk: step.risk,
-            run: &step.run,
-            paste: if step.paste.is_empty() { &step.example } else { &step.paste },
+            run: step.run.iter().map(|command| break_chain(command)).collect(),
+            paste: Vec::from_iter(paste.lines().map(break_chain)).join("\n"),
             check: (!check.condition.is_empty() || check.run.is_some()).then_some(check),
             branches: step.own_branches().map(|branch| self.branch(branch)).collect(),
         }
@@ -136,14 +139,30 @@ impl<'a> Lister<'a> {
                 on,
                 text: COLLECT_AGAIN,
                 risk,
-                run: &[],
-                paste: "",
+                run: Vec::new(),
+                paste: String::new(),
                 check,
                 branches,
             });
         }
         listed
     }
+}
+
+/// Puts each part of a command in parentheses on a line of its own. A shell continues a line that ends with `&&` or `||`.
+fn break_chain(command: &str) -> String {
+    if !command.starts_with("( ") {
+        return command.to_owned();
+    }
+    let mut text = String::new();
+    for word in command.split_inclusive(' ') {
+        text.push_str(word);
+        if (word == "&& " || text.ends_with(" ) || ")) && !ends_inside_quotes(&text) {
+            text.pop();
+            text.push_str("\n  ");
+        }
+    }
+    text
 }
 
 const COLLECT_AGAIN: &str = "Get a new plan, as described after the last step.";
@@ -196,8 +215,8 @@ pub(crate) fn procedure_page(procedure: &Procedure) -> Section<'_> {
             on: describe_location(&step.on),
             text: &step.text,
             risk: step.risk,
-            run: &step.run,
-            paste: "",
+            run: step.run.iter().map(|command| break_chain(command)).collect(),
+            paste: String::new(),
             check: (!step.check.is_empty()).then_some(check),
             branches: Vec::new(),
         });

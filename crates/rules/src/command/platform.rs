@@ -176,6 +176,13 @@ const WORKSTATION_PROGRAMS: &[&str] = &["docker", "galera-rca", "kubectl", "podm
 /// Programs that show the processes or the network of a running container.
 const PROCESS_PROGRAMS: &[&str] = &["fuser", "getent", "ip", "pgrep", "ps", "ss"];
 
+/// Joins commands into one that stops at the first failure. A part that contains `;` or `||` must be in braces.
+///
+/// The subshell keeps the variables to itself, and makes the last line a syntax error if it is pasted alone.
+pub fn chain(parts: &[String]) -> String {
+    format!("( {} )", parts.join(" && "))
+}
+
 impl Platform {
     /// Returns whether the server runs directly on a host.
     pub fn is_host(&self) -> bool {
@@ -244,8 +251,10 @@ impl Platform {
     /// Returns the command templates for an operation, or none if the platform has no command for it. `command` is the
     /// template that replaces `{command}`, and must not contain untrusted text.
     pub fn templates(&self, operation: Operation, command: &str) -> Vec<String> {
-        let templates = self.operation(operation).into_iter().flat_map(|spec| &spec.run);
-        templates.map(|template| self.insert_names(template).replace("{command}", command)).collect()
+        let Some(spec) = self.operation(operation) else { return Vec::new() };
+        let templates = spec.run.iter().map(|template| self.insert_names(template).replace("{command}", command));
+        let templates = Vec::from_iter(templates);
+        if spec.is_chained { vec![chain(&templates)] } else { templates }
     }
 
     /// Returns what a person must know about an operation on this platform. May be empty.

@@ -10,6 +10,7 @@ mod fragments;
 mod origins;
 mod placeholders;
 mod references;
+mod repairs;
 mod roles;
 mod stalls;
 mod step_targets;
@@ -20,6 +21,7 @@ mod titles;
 pub use conditions::is_compilable;
 use diagnostic::RuleLintContext;
 pub use diagnostic::{LintDiagnostic, LintSource};
+pub use repairs::find_server_operation;
 pub use stalls::lint_stalls;
 pub use tables::lint_tables;
 
@@ -42,6 +44,7 @@ pub fn lint_rules(rules: &[LoadedRule], shared_files: &[FragmentFile]) -> Result
         origins::check(&mut context);
         titles::check(&mut context);
         step_targets::check(&mut context);
+        repairs::check_remedies(&mut context.output, "remedy", &loaded.rule.remedy);
         placeholders::check(&mut context);
         commands::check(&mut context);
         fragments::check(&mut context, &fragments);

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use super::commands;
 use super::diagnostic::{FileDiagnostics, LintDiagnostic, LintSource};
+use super::{commands, repairs};
 use crate::nearest::hint;
 use crate::placeholder::{TemplateSegment, parse_template};
 use crate::tables::condition::{Comparison, ConditionKind, Metric, StallCondition};
@@ -22,6 +22,8 @@ pub fn lint_stalls(source: LintSource, file: &StallRuleSet, merged: &StallRuleSe
         }
         check_rule(&mut output, &key_path, rule, merged);
         check_placeholders(&mut output, &key_path, rule);
+        repairs::check_remedies(&mut output, &key_path("remedy"), &rule.remedy);
+        repairs::check_command(&mut output, &key_path("command"), &rule.command);
     }
     for id in file.disabled.iter().filter(|id| crate::tables::stalls().stall.iter().all(|rule| rule.id != **id)) {
         output.report("disabled", id, &format!("unknown built-in rule '{id}'"));

@@ -3,7 +3,7 @@
 //! Otherwise the runbook places it on the node at fault, and may tell the user to start the joiner on the donor.
 
 use super::diagnostic::RuleLintContext;
-use crate::schema::{RemedyKind, StepTarget};
+use crate::schema::StepTarget;
 
 /// Words that can refer to a node other than the one at fault.
 const OTHER_NODES: [&str; 12] = [
@@ -21,23 +21,12 @@ const OTHER_NODES: [&str; 12] = [
     "all members",
 ];
 
-/// Returns whether a lowercase text ends with a clause such as `, then start the node again.`
-fn ends_with_start(text: &str) -> bool {
-    let text = text.trim_end_matches('.').trim_end_matches(" again");
-    let mut objects = ["start the node", "start {node}", "start the joiner", "start the server"].into_iter();
-    let before = objects.find_map(|object| text.strip_suffix(object)).map(|before| before.trim_end_matches("re"));
-    before.is_some_and(|before| before.ends_with(" and ") || before.ends_with(" then "))
-}
-
-/// Reports remedy steps whose `on` is missing or contradicts their text, and fixes that end with a start.
+/// Reports remedy steps whose `on` is missing or contradicts their text.
 pub(crate) fn check(checked: &mut RuleLintContext<'_>) {
     let rule = checked.rule;
     for (index, remedy) in rule.remedy.iter().enumerate() {
         let text = remedy.step.to_lowercase();
         let place = format!("remedy.{index}.step");
-        if matches!(remedy.kind, RemedyKind::Fix | RemedyKind::Alternative) && ends_with_start(&text) {
-            checked.report(&place, "", "a plan would start the node twice: use a key such as then = \"start\" instead");
-        }
         let Some(targets) = &remedy.on else {
             if let Some(words) = OTHER_NODES.iter().find(|words| text.contains(**words)) {
                 let problem = format!("the step mentions '{words}': specify where it runs, such as on = [\"joiner\"]");

@@ -6,17 +6,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use galera_rca_log::parse::event::Event;
 use serde::de::DeserializeOwned;
 
-use super::commands;
 use super::diagnostic::{FileDiagnostics, LintDiagnostic, LintSource};
 use super::roles::is_locatable;
 use super::stalls::lint_stalls;
+use super::{commands, repairs};
 use crate::command::parse_read_only;
 use crate::nearest::hint;
 use crate::read::LoadedRule;
 use crate::schema::Risk;
 use crate::tables::read::{
-    CONFIG_CHECKS, DOCKER, EVENTS, KUBERNETES, MANAGERS, PREVENTION, PROCEDURES, PROGRAMS, PROVIDER_OPTIONS, RELEASES,
-    SETTINGS, STALLS, SYSTEMD, TableFile, VARIABLES,
+    COMPARE, CONFIG_CHECKS, DOCKER, EVENTS, KUBERNETES, MANAGERS, PREVENTION, PROCEDURES, PROGRAMS, PROVIDER_OPTIONS,
+    RELEASES, SETTINGS, STALLS, SYSTEMD, TableFile, VARIABLES,
 };
 use crate::tables::stall::StallRuleSet;
 use crate::tables::{ConfigCheck, EventDescription, Procedure, ProviderOptionSpec, Release, RunbookStage};
@@ -38,6 +38,11 @@ pub fn lint_tables(rules: &[LoadedRule]) -> Vec<LintDiagnostic> {
     for file in &CONFIG_CHECKS {
         diagnostics.extend(lint_file(file, |output, table| check_config_checks(output, &table.check, &mut names)));
     }
+    diagnostics.extend(lint_file(&COMPARE, |output, table| {
+        for (index, rule) in table.rule.iter().enumerate() {
+            repairs::check_remedies(output, &format!("rule.{index}.remedy"), &rule.remedy);
+        }
+    }));
     diagnostics.extend(lint_file(&PREVENTION, |_, _| {}));
     diagnostics.extend(lint_file(&PROCEDURES, |output, table| check_procedures(output, &table.procedure, &names)));
     diagnostics.extend(
@@ -93,6 +98,8 @@ fn check_config_checks<'a>(output: &mut FileDiagnostics, checks: &'a [ConfigChec
         for rule in &check.explains {
             check_exists(output, &key_path("explains"), "rule", rule, &names.rules);
         }
+        repairs::check_remedy(output, &format!("check.{index}"), &check.remedy());
+        repairs::check_command(output, &key_path("command"), &check.command);
         if !(0.0..=1.0).contains(&check.confidence) {
             output.report(&key_path("confidence"), "", "the confidence is not between 0 and 1");
         }

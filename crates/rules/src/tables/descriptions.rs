@@ -4,7 +4,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::schema::{FollowUp, Risk, Severity, Source, Verify};
+use crate::schema::{FollowUp, Remedy, RemedyKind, Risk, Severity, Source, Verify};
 
 /// The text of a configuration check. `{name}` placeholders are filled in from the values of a finding.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -33,6 +33,12 @@ pub struct ConfigCheck {
     /// The restart that a plan adds after the remedy, even on a member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub then: Option<FollowUp>,
+    /// The purpose of the remedy, which determines its place in a recovery plan.
+    #[serde(default)]
+    pub kind: RemedyKind,
+    /// Whether the server must be stopped for the remedy.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub offline: bool,
     /// The line to paste into an option file.
     #[serde(default)]
     pub fix: String,
@@ -58,6 +64,29 @@ pub struct ConfigCheck {
     /// the text of this check. Otherwise the finding only supports them.
     #[serde(default)]
     pub is_root_cause: bool,
+}
+
+impl ConfigCheck {
+    /// Returns the remedy in the form that log rules use.
+    pub fn remedy(&self) -> Remedy {
+        Remedy { then: self.then, kind: self.kind, offline: self.offline, ..Remedy::fix(self.step.clone(), self.risk) }
+    }
+}
+
+/// One kind of difference between nodes, or of a definition that is unsafe in a cluster. `compare.toml` lists
+/// the placeholders that the texts may use.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct CompareRule {
+    pub id: String,
+    pub title: String,
+    pub severity: Severity,
+    pub confidence: f64,
+    pub cause: String,
+    pub why: String,
+    pub impact: String,
+    /// The generated commands are attached to the first step of the kind `fix`.
+    pub remedy: Vec<Remedy>,
 }
 
 /// What happens when a node starts with its option files. Later variants are worse.

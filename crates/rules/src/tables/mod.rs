@@ -15,12 +15,14 @@ mod step;
 pub mod value;
 mod variable;
 
-pub use descriptions::{ConfigCheck, EventDescription, FixPlacement, GlossaryEntry, Normality, StartupOutcome};
+pub use descriptions::{
+    CompareRule, ConfigCheck, EventDescription, FixPlacement, GlossaryEntry, Normality, StartupOutcome,
+};
 pub use option::{OptionRestriction, ProviderOptionSpec, Uniformity};
 pub use prevention::{PreventedEffect, PreventionTable};
 pub use read::{
-    advice_sources, config_check, config_checks, event_description, glossary, glossary_entry, prevention, procedures,
-    procedures_against, provider_option_specs, releases, settings, stalls, variable_notes,
+    advice_sources, compare_rules, config_check, config_checks, event_description, glossary, glossary_entry,
+    prevention, procedures, procedures_against, provider_option_specs, releases, settings, stalls, variable_notes,
 };
 pub use release::{Release, UpgradeObstacle};
 pub use setting::{EqualSetting, SettingClass, SettingEffect, SettingTable};

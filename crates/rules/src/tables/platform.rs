@@ -131,6 +131,20 @@ pub enum Operation {
     CopyDirectory,
     /// Prints `verified` if `{copy}` is identical to `{directory}`.
     VerifyDirectory,
+    /// Succeeds only if the supervisor says that the server is stopped. Like the other guards, it fails if it cannot run.
+    RequireStopped,
+    /// Succeeds only if no other server or container uses `{directory}`.
+    RequireUnused,
+    /// Succeeds only on the host that has the name, address or `wsrep_node_name` `{host_name}`.
+    RequireHost,
+    /// Succeeds only if `{state_file}` is missing, is empty or has the all-zero UUID.
+    RequireNoState,
+    /// Fails if `{state_file}` says that the node was the last member of its cluster.
+    RequireNotLastMember,
+    /// Fails after [`Self::RecordDeletion`].
+    RequireFirstDeletion,
+    /// Creates the empty file `{marker}`.
+    RecordDeletion,
     /// Deletes the contents of `{directory}`, except for the files that an SST does not replace.
     EmptyDirectory,
     /// Moves those contents to the new `{copy}`, which is on the same file system.
@@ -220,10 +234,14 @@ pub struct ManagerTable {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OperationSpec {
-    /// The command templates, in order and for one shell. Empty if a person must follow `note`. Of an operation that
-    /// prints a result, the last command prints it and uses no variable of the others.
+    /// The command templates, in order. Empty if a person must follow `note`. Of an operation that prints a result, the
+    /// last command prints it.
     #[serde(default)]
     pub run: Vec<String>,
+    /// Whether the templates are the parts of one command, because a later one needs a variable or the success of an
+    /// earlier one.
+    #[serde(default)]
+    pub is_chained: bool,
     /// Sentences that a step adds to its own text on this platform.
     #[serde(default)]
     pub note: String,

@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use super::descriptions::{ConfigCheck, EventDescription, GlossaryEntry};
+use super::descriptions::{CompareRule, ConfigCheck, EventDescription, GlossaryEntry};
 use super::option::ProviderOptionSpec;
 use super::platform::{Manager, ManagerTable, PlatformTable, ProgramNames};
 use super::prevention::PreventionTable;
@@ -85,6 +85,8 @@ pub(crate) static CONFIG_CHECKS: [TableFile<ConfigChecksFile>; 11] = [
 /// The stall indicators and the stall rules.
 pub(crate) static STALLS: [TableFile<StallRuleSet>; 2] =
     [table!("tables/stalls/indicators.toml"), table!("tables/stalls/rules.toml")];
+/// The texts and remedies of the diagnoses of `compare`.
+pub(crate) static COMPARE: TableFile<CompareRulesFile> = table!("tables/compare.toml");
 /// Step-by-step procedures for planned work.
 pub(crate) static PROCEDURES: TableFile<ProceduresFile> = table!("tables/procedures.toml");
 /// The lasting measures against causes and effects.
@@ -129,6 +131,18 @@ pub(crate) static RELEASES: [TableFile<Release>; 8] = [
 #[serde(deny_unknown_fields)]
 pub(crate) struct ConfigChecksFile {
     pub check: Vec<ConfigCheck>,
+}
+
+/// The content of the file with the rules of `compare`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct CompareRulesFile {
+    pub rule: Vec<CompareRule>,
+}
+
+/// Returns the rules of `compare`.
+pub fn compare_rules() -> &'static [CompareRule] {
+    &COMPARE.expect_valid().rule
 }
 
 /// The content of the procedures file.

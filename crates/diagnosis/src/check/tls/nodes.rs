@@ -31,7 +31,11 @@ pub(crate) fn load_file_sets(
     read: impl Fn(&str) -> Option<TlsFile>,
 ) -> Vec<Result<TlsFileSet, MissingEvidence>> {
     let file = |configured: &ConfiguredPath| {
-        Some(TlsFile { setting_line: configured.setting_line.clone(), ..read(&configured.path)? })
+        Some(TlsFile {
+            path: configured.path.clone(),
+            setting_line: configured.setting_line.clone(),
+            ..read(&configured.path)?
+        })
     };
     let files = |settings: &TlsSettings| {
         Some(TlsFileSet {
@@ -80,7 +84,7 @@ pub(crate) fn inputs(files: &[TlsFileSet]) -> Vec<InputSummary> {
     let mut inputs: Vec<InputSummary> = Vec::new();
     for set in files {
         for file in [Some(&set.certificate), set.key.as_ref(), set.ca_file.as_ref()].into_iter().flatten() {
-            let name = printable(file.path.as_bytes());
+            let name = printable(file.input.as_bytes());
             let Some(text) = file.content.as_ref().ok().filter(|_| !inputs.iter().any(|input| input.name == name))
             else {
                 continue;

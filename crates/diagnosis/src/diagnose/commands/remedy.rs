@@ -26,10 +26,11 @@ pub(crate) fn remedy_detail(remedy: &Remedy, values: &dyn Placeholders) -> Remed
         kind: remedy.kind,
         then: remedy.then.map(|action| FollowUpDetail {
             action,
-            fix_text: values.render_text(&remedy.step),
+            fix_text: values.render_text(&remedy.instruction()),
             joiners: values.command_target(RunOn::Joiner).nodes,
         }),
         is_online: remedy.online,
+        is_offline: remedy.offline,
         // Without a log, only captures are filled in. The planner inserts the data directory of each node.
         values: bind(&[remedy.run.as_slice(), &example].concat(), &|name| values.get(name, None)),
         example,

@@ -1,0 +1,58 @@
+//! What must hold for the steps and commands of every plan. `suite::incident_table` applies it to all labeled incidents.
+
+use std::process::Command;
+use std::sync::LazyLock;
+
+use galera_rca_plan::{Action, Plan, Step};
+use galera_rca_rules::lint::find_server_operation;
+use regex::Regex;
+
+fn compile(expression: &str) -> Regex {
+    Regex::new(expression).expect("a regex")
+}
+
+static OPERATES_SERVER: LazyLock<Regex> =
+    LazyLock::new(|| compile(r"(systemctl|docker|podman) (start|stop|restart|kill) |galera_new_cluster|pc.bootstrap="));
+static REMOVES_DATA: LazyLock<Regex> = LazyLock::new(|| compile(r"-exec (rm|mv) |-type f .* -delete"));
+static REQUIRES_STOP: LazyLock<Regex> =
+    LazyLock::new(|| compile(r"pgrep|\.State\.Status|\.state\.running|sleep-forever &&"));
+static VARIABLE: LazyLock<Regex> = LazyLock::new(|| compile(r"\$\{?([a-z_]+)"));
+
+/// Returns a sentence for each property that `plan` lacks.
+pub(crate) fn violations(plan: &Plan) -> Vec<String> {
+    let branch_steps = plan.steps.iter().flat_map(|step| &step.branches).flat_map(|branch| &branch.steps);
+    let (mut problems, mut script) = (Vec::new(), String::new());
+    for step in plan.steps.iter().chain(branch_steps) {
+        if let Some(clause) =
+            find_server_operation(&step.text).filter(|_| matches!(step.action, Action::Fix | Action::Inspect))
+        {
+            problems.push(format!("the safety check cannot see '{clause}'"));
+        }
+        let commands = step.run.iter().chain(step.postcondition.iter().map(|check| &check.run));
+        script.extend(commands.clone().map(|command| format!("{command}\n")));
+        for command in commands.map(String::as_str).chain(step.paste.lines()).chain(step.example.lines()) {
+            problems.extend(check_command(step, command).err().map(|problem| format!("{problem}: {command}")));
+        }
+    }
+    let syntax = Command::new("sh").args(["-nc", &script]).output().expect("sh");
+    problems.extend(String::from_utf8_lossy(&syntax.stderr).lines().map(str::to_owned));
+    problems
+}
+
+fn check_command(step: &Step, command: &str) -> Result<(), &'static str> {
+    use Action::{Bootstrap, ForcePrimary, MoveDataAside, Restart, Start, Stop};
+    if OPERATES_SERVER.is_match(command) && !matches!(step.action, Start | Stop | Restart | Bootstrap | ForcePrimary) {
+        return Err("the safety check cannot see this operation");
+    }
+    if let Some(removal) = REMOVES_DATA.find(command)
+        && !(step.action == MoveDataAside && REQUIRES_STOP.is_match(&command[..removal.start()]))
+    {
+        return Err("data is removed without a guard");
+    }
+    let is_set = |name: &str| command.contains(&format!("{name}=")) || command.contains(&format!("for {name} in"));
+    let lacks_arguments = command.contains("\"$@\"") && !command.contains("set -- ") && !command.contains("bash -c");
+    if lacks_arguments || VARIABLE.captures_iter(command).any(|variable| !is_set(&variable[1])) {
+        return Err("this needs the shell of an earlier command");
+    }
+    if command.contains(".node/") { Err("this has a path of the archive") } else { Ok(()) }
+}
