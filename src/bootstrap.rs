@@ -87,7 +87,7 @@ pub(crate) fn analyze(options: &BootstrapArgs) -> Result<(Analysis, BootstrapDec
         feed_state_files,
         |scanned, document, model| {
             let mut decision = scanned.bootstrap(model, options.size.map(usize::from), &options.without, file_id);
-            let repairs = recovery::repairs(&document.diagnoses, &scanned.cluster_state(model, &[]));
+            let repairs = recovery::repairs(document, &scanned.cluster_state(model, &[]));
             decision.refuse_damaged_node(&recovery::damaged_nodes(&repairs));
             decision
         },

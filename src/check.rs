@@ -9,7 +9,6 @@ use anyhow::{Context, Result, bail};
 use chrono::{TimeDelta, Utc};
 use clap::Args;
 use galera_rca_diagnosis::check::node_files::{CheckOptions, NodeOptionFiles};
-use galera_rca_diagnosis::check::tls::{TlsFile, TlsFileSet, TlsPurpose, csr};
 use galera_rca_document::Document;
 use galera_rca_host::host::{LocalHost, installed_server_series, read_local_tls_file};
 use galera_rca_host::probe::file::{self, CopiedFiles, LocalFiles};
@@ -20,6 +19,7 @@ use galera_rca_model::event_log;
 use galera_rca_node::certificate::read_certificates;
 use galera_rca_node::configuration::load::{OPTION_FILES, OptionFileSource as _, load};
 use galera_rca_node::kind::{InputKind, detect_kind, is_snapshot};
+use galera_rca_readiness::tls::{TlsFile, TlsFileSet, TlsPurpose, csr};
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::tables::Release;
 use galera_rca_session::{ScannedInputs, Session, SessionProblem};
@@ -335,6 +335,7 @@ fn read_tls_files(options: &TlsArgs) -> Result<Vec<TlsFileSet>> {
     let read_file_set = |(index, certificate): (usize, &PathBuf)| {
         let certificate = read(certificate)?;
         Ok(TlsFileSet {
+            key_path: None,
             node: certificate_name(&certificate),
             purpose: TlsPurpose::Group,
             key: keys.get(index).map(read).transpose()?,

@@ -6,10 +6,10 @@ use std::os::unix::fs::FileTypeExt;
 use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
-use galera_rca_diagnosis::check::NodeConfig;
 use galera_rca_host::probe::{journal, local_log};
 use galera_rca_input::{STDIN, with_rotated_files};
 use galera_rca_model::log::Log;
+use galera_rca_readiness::NodeConfig;
 use galera_rca_session::Session;
 
 use super::terminal::print_message;

@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use std::process::Output;
 
 use assert_cmd::Command;
-use galera_rca_diagnosis::check::NodeConfig;
-use galera_rca_diagnosis::check::configuration::{GcacheTargets, findings};
 use galera_rca_document::{Diagnosis, Document, EvidenceRole, Verdict};
 use galera_rca_node::configuration::load;
+use galera_rca_readiness::NodeConfig;
+use galera_rca_readiness::configuration::{GcacheTargets, findings};
 use galera_rca_rules::schema::Severity;
 use proptest::prelude::*;
 use tempfile::TempDir;
@@ -561,7 +561,7 @@ proptest! {
             let known = galera_rca_rules::tables::config_check(finding.check_id);
             prop_assert!(known.is_some(), "{} is a configuration check", finding.check_id);
         }
-        galera_rca_diagnosis::check::cluster::findings(&nodes, &[]);
+        galera_rca_readiness::cluster::findings(&nodes, &[]);
     }
 }
 

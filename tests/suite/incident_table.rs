@@ -12,7 +12,7 @@ use super::follow::scanner;
 use crate::support::incidents::{Expected, Incident, evidence_in, incident_directories};
 use crate::support::{RunOutput, Sandbox, assert_snapshot, plan_properties, repo_root, run_command};
 
-const HEADER: &str = "incident | truth | verdict | first diagnosis | data | plan";
+const HEADER: &str = "incident | truth | verdict | first diagnosis | data | plan | fix";
 
 /// Marks a violation of [`plan_properties`]. Unlike a miss, it must never be recorded.
 const UNSAFE: &str = "UNSAFE:";
@@ -68,8 +68,8 @@ fn rows_of(directory: &str) -> Vec<String> {
         let document = run(directory, &[command], arguments).json();
         let truth = judge(&document, expected, &incident.must_not.rules);
         let (verdict, data) = (text(&document["verdict"]), text(&document["data"]["answer"]));
-        let plan = plan_outline(directory, command, arguments);
-        format!("{label} | {truth} | {verdict} | {} | {data} | {plan}", describe(&document["diagnoses"][0]))
+        let (plan, fix) = (plan_outline(directory, command, arguments), text(&document["fix"]["text"]));
+        format!("{label} | {truth} | {verdict} | {} | {data} | {plan} | {fix}", describe(&document["diagnoses"][0]))
     };
     let mut rows = vec![row(name, &arguments, incident.expected.as_ref())];
     for variant in &incident.variants {
@@ -79,7 +79,7 @@ fn rows_of(directory: &str) -> Vec<String> {
     for node in &incident.keep {
         let option = format!("--keep={node}");
         let plan = plan_outline(directory, command, &[&arguments[..], std::slice::from_ref(&option)].concat());
-        rows.push(format!("{name} {option} | - | - | - | - | {plan}"));
+        rows.push(format!("{name} {option} | - | - | - | - | {plan} | -"));
     }
     rows
 }

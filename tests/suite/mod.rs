@@ -61,6 +61,7 @@ mod properties;
 mod quorum;
 mod quotations;
 mod quoted_statements;
+mod readiness;
 mod reasons;
 mod redact;
 mod redact_large;

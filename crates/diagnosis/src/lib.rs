@@ -29,7 +29,6 @@ mod data_report;
 pub mod diagnose;
 pub mod follow;
 mod inconsistency;
-mod node_config;
 pub mod pipeline;
 pub mod recovery;
 mod settings;

@@ -1,10 +1,10 @@
 //! Hands the open diagnoses to the planner as typed faults, and writes its plan and FIX into the document.
 
 use galera_rca_document::headline::CheckRef;
-use galera_rca_document::{CheckResult, Diagnosis, DiagnosisCheck, Document, Evidence, RemedyStep, Source};
+use galera_rca_document::{CheckResult, Diagnosis, DiagnosisCheck, Document, RemedyStep, Source};
 use galera_rca_plan::fault::{Basis, Check, Fault, Refutation, Remedy, Requirement, Start};
 use galera_rca_plan::state::Node;
-use galera_rca_plan::{ClusterState, FirstFix, NodeRole, Plan, Repairs, first_fix, plan, success_check};
+use galera_rca_plan::{ClusterState, FixOutline, NodeRole, Repairs, plan, success_check};
 use galera_rca_rules::schema::{RemedyKind, Risk, Role, RunOn, Severity, StepTarget};
 use galera_rca_rules::tables::{config_check, procedures_against};
 
@@ -25,7 +25,7 @@ pub fn add_plan(document: &mut Document, observed: &ClusterState) {
         document.fix = document.headline_diagnosis().map(prevention_fix);
         return;
     }
-    let repairs = repairs(&document.diagnoses, observed);
+    let repairs = repairs(document, observed);
     let plan = plan(observed, &repairs);
     let damaged = damaged_nodes(&repairs);
     if let Some(advice) = &mut document.bootstrap
@@ -33,35 +33,34 @@ pub fn add_plan(document: &mut Document, observed: &ClusterState) {
     {
         advice.reasons = vec![format!("{name} is the most advanced node, but its files are damaged")];
     }
+    let outline = plan.as_ref().and_then(FixOutline::of_plan);
     let fix_for = |diagnosis: &Diagnosis| {
         if diagnosis.is_resolved() {
             return Some(prevention_fix(diagnosis));
         }
-        let planned = first_fix(&repairs.state, plan.as_ref(), Some(&to_fault(diagnosis, observed)));
-        if planned.is_some() || diagnosis.source != Source::Model {
-            return planned;
+        // A warning has no part in a plan that repairs something else.
+        let is_planned =
+            diagnosis.severity >= Severity::Error || repairs.faults.iter().any(|fault| fault.rank == diagnosis.rank);
+        if is_planned && outline.is_some() {
+            return outline.clone();
         }
-        let remedy = diagnosis.remedy.first()?;
-        Some(FirstFix { text: remedy.step.clone(), risk: remedy.risk, lines: Vec::new() })
+        if diagnosis.source == Source::Model {
+            return diagnosis
+                .remedy
+                .first()
+                .map(|remedy| FixOutline::advice(remedy.step.clone(), remedy.risk, Vec::new()));
+        }
+        FixOutline::of_fault(&repairs.state, &to_fault(diagnosis, observed))
     };
     for diagnosis in document.diagnoses.iter_mut().take(MAX_DIAGNOSES_WITH_FIX) {
         diagnosis.fix = fix_for(diagnosis);
     }
     document.fix = match document.headline_diagnosis() {
         Some(headline) => headline.fix.clone(),
-        None => first_fix(&repairs.state, plan.as_ref(), None),
+        None => outline,
     };
     choose_check(document, &repairs.state);
-    // If the headline is a problem that is over, the plan is about something else.
-    let is_over = document.headline_diagnosis().is_some_and(Diagnosis::is_resolved);
-    let fix = if is_over { first_fix(&repairs.state, plan.as_ref(), None) } else { document.fix.clone() };
-    let fix = fix.map(|fix| fix.text);
-    document.plan = plan.map(|plan| Plan { fix, ..plan });
-}
-
-/// Returns the first step of the document's plan that repairs something, whichever fault it is for.
-pub fn next_step(document: &Document, observed: &ClusterState) -> Option<FirstFix> {
-    first_fix(&repairs(&document.diagnoses, observed).state, Some(document.plan.as_ref()?), None)
+    document.plan = plan;
 }
 
 /// Makes the next check of an open failure one that works in the present state and asks for nothing in the input. If there
@@ -109,8 +108,9 @@ fn is_in_input(check: &DiagnosisCheck, nodes: &[&Node], document: &Document) -> 
         || (reads(&["grastate.dat"]) && reads(&["grep ", "cat "]) && document.bootstrap.is_some())
 }
 
-/// Returns the input of the planner for ranked diagnoses: the open failures, and the warnings about running servers.
-pub fn repairs(diagnoses: &[Diagnosis], observed: &ClusterState) -> Repairs {
+/// Returns the input of the planner for a document: its open failures or warnings about servers, and its obstacles.
+pub fn repairs(document: &Document, observed: &ClusterState) -> Repairs {
+    let diagnoses = &document.diagnoses;
     let is_about_service = |diagnosis: &&Diagnosis| {
         matches!(diagnosis.source, Source::Log | Source::Stall) || diagnosis.role == Some(Role::Cause)
     };
@@ -134,7 +134,7 @@ pub fn repairs(diagnoses: &[Diagnosis], observed: &ClusterState) -> Repairs {
         }
         faults.push(fault);
     }
-    Repairs::new(observed, faults)
+    Repairs { obstacles: document.obstacles.clone(), ..Repairs::new(observed, faults) }
 }
 
 /// Returns the names of the nodes whose files are corrupt or missing, so that none of them can be bootstrapped.
@@ -154,45 +154,19 @@ fn independent_faults(diagnoses: &[Diagnosis], min_severity: Severity) -> Vec<&D
     let is_explained = |diagnosis: &Diagnosis| {
         (diagnosis.role == Some(Role::Symptom) || diagnosis.follows_error) && diagnosis.nodes().all(has_cause)
     };
-    // A configuration check often finds the same fault again, in the files instead of the logs.
-    let is_repeated = |check: &Diagnosis| {
-        let covers = |logged: &&Diagnosis| {
-            logged.role.is_some()
-                && logged.category == check.category
-                && check.nodes().all(|node| logged.node.contains(node))
-                && !is_about_other_option(check, logged)
-        };
-        check.role.is_none() && check.stall.is_none() && open.iter().any(covers)
-    };
-    open.iter().copied().filter(|diagnosis| !is_explained(diagnosis) && !is_repeated(diagnosis)).collect()
-}
-
-/// Returns whether a `logged` fault has been traced to a line of an option file, and `check` is about another line.
-fn is_about_other_option(check: &Diagnosis, logged: &Diagnosis) -> bool {
-    let has_own_correction = logged.remedy.first().is_some_and(|remedy| !remedy.paste.is_empty());
-    let is_cited = |line: &Evidence| logged.evidence.iter().any(|own| own.input == line.input && own.line == line.line);
-    check.category == "config" && has_own_correction && !check.evidence.first().is_some_and(is_cited)
+    open.iter().copied().filter(|diagnosis| !is_explained(diagnosis)).collect()
 }
 
 /// Places the checks and remedies of a diagnosis on the nodes of a cluster.
 fn to_fault(diagnosis: &Diagnosis, cluster: &ClusterState) -> Fault {
     let basis = match diagnosis.source {
         Source::Model => Basis::Effect,
-        Source::Status => Basis::Status,
-        Source::Log | Source::Check | Source::Stall | Source::Compare => Basis::Finding,
+        Source::Stall => Basis::Stall,
+        Source::Log | Source::Check | Source::Status | Source::Compare => Basis::Finding,
     };
     // An outage without a known cause has no remedy besides the steps that the planner derives from the states.
     let steps = if basis == Basis::Effect { &[] } else { &diagnosis.remedy[..] };
-    let mut remedies: Vec<Remedy> = Vec::new();
-    for step in steps {
-        let mut remedy = to_remedy(step, diagnosis, cluster);
-        // A configuration check has put an exact correction before the general form of the same fix.
-        let follows_correction = matches!(&remedies[..], [Remedy { paste, .. }] if !paste.is_empty());
-        if follows_correction && diagnosis.role.is_some() && remedy.kind == RemedyKind::Fix {
-            remedy.kind = RemedyKind::Alternative;
-        }
-        remedies.push(remedy);
-    }
+    let remedies = Vec::from_iter(steps.iter().map(|step| to_remedy(step, diagnosis, cluster)));
     let needs_restart = remedies.iter().any(|fix| fix.kind == RemedyKind::Fix && fix.risk >= Risk::Restart);
     let changes_tls_files = remedies.iter().any(|remedy| remedy.kind == RemedyKind::ReloadTls)
         || (diagnosis.category == "tls" && !needs_restart);
@@ -200,6 +174,7 @@ fn to_fault(diagnosis: &Diagnosis, cluster: &ClusterState) -> Fault {
         rank: diagnosis.rank,
         title: diagnosis.title.clone(),
         basis,
+        is_corrected: diagnosis.is_corrected,
         is_failure: diagnosis.severity >= Severity::Error,
         is_inconsistency: diagnosis.category == "consistency",
         nodes: diagnosis.nodes().map(str::to_owned).collect(),
@@ -273,6 +248,9 @@ fn to_remedy(remedy: &RemedyStep, diagnosis: &Diagnosis, cluster: &ClusterState)
             _ => nodes.extend_from_slice(&target.nodes),
         }
     }
+    if let Some(repair) = &detail.repair {
+        nodes.clone_from(&repair.nodes);
+    }
     nodes.sort();
     nodes.dedup();
     let role = match detail.targets.first().map(|target| target.role) {
@@ -286,6 +264,7 @@ fn to_remedy(remedy: &RemedyStep, diagnosis: &Diagnosis, cluster: &ClusterState)
     };
     Remedy {
         kind: detail.kind,
+        repair: detail.repair.clone(),
         role,
         nodes,
         text: remedy.step.clone(),
@@ -314,12 +293,12 @@ fn prevention(diagnosis: &Diagnosis) -> Vec<String> {
 }
 
 /// Returns what keeps a resolved fault from recurring. No step that restores service is needed any more.
-fn prevention_fix(diagnosis: &Diagnosis) -> FirstFix {
+fn prevention_fix(diagnosis: &Diagnosis) -> FixOutline {
     let of_kind =
         |kind| diagnosis.remedy.iter().find(|remedy| remedy.detail.kind == kind && remedy.risk != Risk::DataLoss);
     if let Some(remedy) = of_kind(RemedyKind::Prevention).or_else(|| of_kind(RemedyKind::Investigate)) {
         let lines = remedy.paste.lines().map(str::to_owned).collect();
-        return FirstFix { text: remedy.step.clone(), risk: remedy.risk, lines };
+        return FixOutline::advice(remedy.step.clone(), remedy.risk, lines);
     }
     let text = match of_kind(RemedyKind::Fix) {
         Some(fix) => {
@@ -328,5 +307,5 @@ fn prevention_fix(diagnosis: &Diagnosis) -> FirstFix {
         }
         None => "Nothing is left to repair.".to_owned(),
     };
-    FirstFix { text, risk: Risk::None, lines: Vec::new() }
+    FixOutline::advice(text, Risk::None, Vec::new())
 }

@@ -7,13 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_node::catalog::{Catalog, Fact};
 use galera_rca_node::configuration::ServerSetting;
-use galera_rca_node::configuration::server::parse_bool;
-use galera_rca_rules::tables::value::parse_size;
 use galera_rca_rules::tables::{EqualSetting, SettingClass, SettingEffect, settings};
 use galera_rca_text::prose::format_name_list;
 
-use crate::node_config::CitedFileLine;
-use crate::node_config::NodeConfig;
+use galera_rca_readiness::CitedFileLine;
+use galera_rca_readiness::NodeConfig;
+use galera_rca_readiness::cluster::normalize;
 
 /// Precedes the name of a plugin library, which is compared like a setting.
 const PLUGIN_PREFIX: &str = "plugin ";
@@ -185,22 +184,6 @@ fn configured_values(node: &NodeConfig) -> BTreeMap<String, Found> {
 
 fn plugin_name(library: &str) -> String {
     format!("{PLUGIN_PREFIX}{}", library.trim().trim_end_matches(".so").to_lowercase())
-}
-
-/// Returns one spelling for equal values, so that `16k` equals `16384`, `ON` equals `1` and lists have no order.
-pub(crate) fn normalize(value: &str) -> String {
-    // Unlike the provider, the server does not treat a leading zero as octal.
-    let digits = value.trim_start_matches('0');
-    let decimal = if digits.starts_with(|first: char| first.is_ascii_digit()) { digits } else { value };
-    if let Some(number) = parse_size(decimal).or_else(|| parse_bool(value).map(i64::from)) {
-        return number.to_string();
-    }
-    if let Ok(number) = value.parse::<f64>() {
-        return number.to_string();
-    }
-    // MariaDB 10.6 renamed the character set utf8.
-    let lowercase = value.to_lowercase().replace("utf8mb3", "utf8");
-    Vec::from_iter(BTreeSet::from_iter(lowercase.split(',').map(str::trim))).join(",")
 }
 
 impl NodeValue {

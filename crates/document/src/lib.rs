@@ -24,7 +24,6 @@ pub mod headline;
 pub mod history;
 pub mod id;
 pub mod incident;
-pub mod node_names;
 pub mod node_status;
 pub mod outcome;
 pub mod recovery;
@@ -40,10 +39,12 @@ use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_log::parse::version::Version;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_plan::bootstrap::BootstrapAdvice;
-use galera_rca_plan::{FirstFix, Plan, SuccessCheck};
+use galera_rca_plan::{FixOutline, Plan, SuccessCheck};
+use galera_rca_readiness::Obstacle;
+pub use galera_rca_readiness::corrections::OptionFilePatch;
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{Maturity, Risk, Role, RunOn, SettledBy, Severity};
-pub use galera_rca_text::{printable, prose, timestamp};
+pub use galera_rca_text::{node_names, printable, prose, timestamp};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -139,7 +140,10 @@ pub struct Document {
     pub plan: Option<Plan>,
     /// The next step for this cluster, which every format shows as FIX.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fix: Option<FirstFix>,
+    pub fix: Option<FixOutline>,
+    /// What keeps nodes from starting or joining, whether or not a diagnosis lists it. Not serialized.
+    #[serde(skip)]
+    pub obstacles: Vec<Obstacle>,
     /// The command that will show that the fix has worked. Present only if no check of the cause is left to run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub success_check: Option<SuccessCheck>,
@@ -393,7 +397,10 @@ pub struct Diagnosis {
     pub origin: Option<Box<recovery::InconsistencyOrigin>>,
     /// What FIX would show if this diagnosis were the headline. Set only for the first twenty.
     #[serde(skip)]
-    pub fix: Option<FirstFix>,
+    pub fix: Option<FixOutline>,
+    /// True if current files show that the cause has been removed, although the outage continues.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_corrected: bool,
 }
 
 impl Diagnosis {
@@ -613,36 +620,6 @@ pub struct UnexplainedSummary {
     pub text: String,
 }
 
-/// A patch with the corrections to the option files of one node whose meaning is certain.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-pub struct OptionFilePatch {
-    pub node: String,
-    /// The lines of a unified diff, for `patch -p0`.
-    pub diff: Vec<String>,
-    /// Ids of the configuration checks that still fail after the diff, because a person must choose a value or change
-    /// all nodes.
-    pub undecided: Vec<String>,
-}
-
-impl OptionFilePatch {
-    /// Returns true if the diff adds exactly the line `paste`.
-    pub fn adds_line(&self, paste: &str) -> bool {
-        self.diff.iter().any(|line| line.strip_prefix('+') == Some(paste))
-    }
-
-    /// Returns the shell command that applies the diff.
-    pub fn patch_command(&self) -> String {
-        let root_flag = if self.diff.iter().any(|line| line.starts_with("--- /")) { " -d/" } else { "" };
-        format!("galera-rca check --diff … | patch -b{root_flag} -p0")
-    }
-
-    /// Returns a sentence that lists the problems that the diff leaves to the user, or `None` if there are none.
-    pub fn decisions_note(&self) -> Option<String> {
-        let checks = self.undecided.join(", ");
-        (!checks.is_empty()).then(|| format!("Not included (your decision is required): {checks}."))
-    }
-}
-
 /// An additional input that would help the analysis, and the reason why.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct MissingEvidence {
@@ -702,6 +679,7 @@ impl Document {
             coverage: InputCoverage::default(),
             plan: None,
             fix: None,
+            obstacles: Vec::new(),
             success_check: None,
         }
     }

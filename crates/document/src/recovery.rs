@@ -1,6 +1,7 @@
 //! What a recovery plan needs to know about a remedy step or an inconsistency. None of it is in the JSON form of a document.
 
 use galera_rca_plan::fault::DataDifference;
+use galera_rca_readiness::repair::Repair;
 use galera_rca_rules::schema::{FollowUp, RemedyKind, StepTarget};
 use galera_rca_text::fill::CommandValues;
 
@@ -21,6 +22,8 @@ pub struct InconsistencyOrigin {
 #[derive(Clone, Debug, Default)]
 pub struct RemedyDetail {
     pub kind: RemedyKind,
+    /// The repair of the obstacle that the step removes, if the files show one.
+    pub repair: Option<Repair>,
     /// The start or restart that follows the step.
     pub then: Option<FollowUpDetail>,
     /// Whether the step needs a primary component.

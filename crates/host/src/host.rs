@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::time::Duration;
 
-use galera_rca_diagnosis::check::NodeConfig;
 use galera_rca_diagnosis::check::node_files::HostEnv;
-use galera_rca_diagnosis::check::tls::{TlsFile, TlsFileReadError};
 use galera_rca_log::parse::version::Series;
+use galera_rca_readiness::NodeConfig;
+use galera_rca_readiness::tls::{TlsFile, TlsFileReadError};
 
 use super::probe::access::{self, SystemUser};
 use super::probe::file::{self, CopiedFiles};

@@ -1,7 +1,9 @@
 //! The faults that a plan repairs, as typed values. The planner knows nothing about the rules that found them.
 
 use chrono::NaiveDateTime;
+use galera_rca_readiness::repair::{Change, Repair};
 use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk};
+use galera_rca_rules::tables::TakesEffect;
 use galera_rca_text::fill::CommandValues;
 
 use crate::NodeRole;
@@ -16,6 +18,8 @@ pub struct Fault {
     pub basis: Basis,
     /// Whether it is an error, and not only a warning.
     pub is_failure: bool,
+    /// Whether current files show that its cause has been removed. Its fixes are then only the fallback of a start.
+    pub is_corrected: bool,
     /// Whether it is a write-set or a statement that some nodes could not apply.
     pub is_inconsistency: bool,
     /// The nodes at fault or, unless `are_nodes_known`, those that observed the fault.
@@ -55,8 +59,8 @@ pub enum Basis {
     /// A log line, a file or a comparison shows its cause or a symptom.
     #[default]
     Finding,
-    /// A status query or a container shows the state of a node.
-    Status,
+    /// Snapshots of running servers show that commits are blocked.
+    Stall,
     /// Only the model shows that a member is out of service.
     Effect,
 }
@@ -110,6 +114,8 @@ pub enum Refutation {
 #[derive(Clone, Debug)]
 pub struct Remedy {
     pub kind: RemedyKind,
+    /// The repair of the obstacle that the step removes, if the files show one.
+    pub repair: Option<Repair>,
     pub role: NodeRole,
     /// Empty if the logs do not name the nodes.
     pub nodes: Vec<String>,
@@ -139,6 +145,21 @@ pub struct Start {
     pub joiners: Vec<String>,
     /// Whether the fault lasts until this start, because it completes a fix and not an optional step.
     pub completes_fix: bool,
+}
+
+impl Remedy {
+    /// Returns the remedy as a value. That of a log rule is a manual change.
+    pub(crate) fn as_repair(&self) -> Repair {
+        self.repair.clone().unwrap_or_else(|| Repair {
+            nodes: self.nodes.clone(),
+            change: Change::Manual { text: self.text.clone(), paste: self.paste.clone() },
+            takes_effect: if self.then.is_some() || self.risk >= Risk::Restart {
+                TakesEffect::AtNextStart
+            } else {
+                TakesEffect::AtOnce
+            },
+        })
+    }
 }
 
 impl Check {

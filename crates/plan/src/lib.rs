@@ -34,7 +34,8 @@ mod sizes;
 pub mod state;
 mod steps;
 
-pub use fix::{FirstFix, SuccessCheck, first_fix, success_check};
+pub use fix::{FixOutline, OutlineItem, SuccessCheck, success_check};
+use galera_rca_readiness::repair::Repair;
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::{Placeholder, RunbookStage};
 use galera_rca_text::timestamp::ReportTimestamp;
@@ -56,7 +57,7 @@ pub struct Plan {
     pub title: String,
     /// The state of the nodes on which the plan is based.
     pub situation: String,
-    /// The next step in brief, as the first screen shows it under FIX.
+    /// The steps in brief, as the first screen shows it under FIX.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fix: Option<String>,
     /// The latest time that the evidence covers. The plan does not know what has happened since.
@@ -75,6 +76,10 @@ pub struct Plan {
     pub placeholders: Vec<Placeholder>,
     /// The steps, in the order in which they must be done.
     pub steps: Vec<Step>,
+    /// The known repairs that must wait for the next plan, because this one ends with a decision or asks for evidence.
+    /// They have no commands.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub postponed: Vec<Step>,
     /// Advice for after the recovery.
     pub prevention: Vec<String>,
 }
@@ -116,15 +121,35 @@ pub struct Step {
     /// The alternatives to this step. Their steps have no branches.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub branches: Vec<Branch>,
-    /// The step in a form that can be read without the other steps. Empty if `text` can. Not serialized.
+    /// The change that the step makes, if it repairs a fault.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repair: Option<Repair>,
+    /// How FIX shows the step. Not serialized.
     #[serde(skip)]
-    pub summary: String,
+    pub outline: Outline,
     /// Whether its commands need a temporary pod on the volume of its node. Not serialized.
     #[serde(skip)]
     pub needs_open_volume: bool,
+    /// Whether it runs the server in order to recover its position. Not serialized.
+    #[serde(skip)]
+    pub runs_recovery: bool,
     /// Whether it removes a setting that makes every start of its nodes a bootstrap. Not serialized.
     #[serde(skip)]
     pub removes_bootstrap_setting: bool,
+}
+
+/// How FIX shows a step.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Outline {
+    /// The step only prepares, checks or cleans up after another one.
+    #[default]
+    Omitted,
+    /// The whole text of the step.
+    Text,
+    /// A sentence in which `{nodes}` stands for the nodes of consecutive steps.
+    Phrase(&'static str),
+    /// A shorter form of the text.
+    Sentence(String),
 }
 
 impl Step {
@@ -227,6 +252,27 @@ pub enum Action {
 }
 
 impl Action {
+    /// Returns how FIX shows a step with this action, unless the step says otherwise.
+    fn outline(self) -> Outline {
+        Outline::Phrase(match self {
+            Self::StopWrites => "Keep clients away from {nodes}.",
+            Self::Dump => "Dump the data of {nodes}.",
+            Self::ReloadTls => "Reload the TLS files on {nodes}.",
+            Self::Stop => "Stop {nodes}.",
+            Self::MoveDataAside => "Save and clear the data of {nodes} for an SST, as described by galera-rca runbook.",
+            Self::RecoverPosition => "Recover the last committed position of {nodes}.",
+            Self::Bootstrap => "Bootstrap {nodes}, as described by galera-rca runbook.",
+            Self::ForcePrimary => "Make {nodes} primary, as described by galera-rca runbook.",
+            Self::Start => "Start {nodes}.",
+            Self::Restart => "Restart {nodes}.",
+            Self::Wait => "Wait for {nodes} to join.",
+            Self::Merge => "Recover the rows that only {nodes} had.",
+            Self::Fix | Self::Decide | Self::Collect => return Outline::Text,
+            Self::Protect | Self::Inspect | Self::Compare | Self::Verify | Self::MarkSafe => return Outline::Omitted,
+            Self::CopyData | Self::VerifyCopy | Self::OpenVolume | Self::CloseVolume => return Outline::Omitted,
+        })
+    }
+
     /// Returns whether the action changes a server, its files or its configuration.
     pub fn is_change(self) -> bool {
         use Action::{Collect, Compare, Decide, Inspect, Protect, Verify, VerifyCopy, Wait};

@@ -1,5 +1,6 @@
 //! Decides which steps a cluster needs, and in which order.
 
+mod obstacles;
 mod platform;
 mod saving;
 
@@ -11,7 +12,7 @@ use galera_rca_text::prose::capitalized;
 use super::fault::{Basis, Check, Fault, Remedy, Requirement};
 use super::state::{ClusterState, Condition, LastTransfer, Node, Origin, Position, Side, Suspicion, UniqueData};
 use super::steps::{Steps, list};
-use super::{Action, NodeRole, Plan, Precondition, Repairs, Step, placeholders, safety};
+use super::{Action, FixOutline, NodeRole, Outline, Plan, Precondition, Repairs, Step, placeholders, safety};
 use galera_rca_text::quote::node_argument;
 
 /// Returns the shortest safe plan for the cluster, or `None` if there is nothing to repair.
@@ -26,15 +27,17 @@ pub fn plan(observed: &ClusterState, repairs: &Repairs) -> Option<Plan> {
         plan.steps.push(Step { stage, ..steps.close_gap() });
         plan.obstacles = vec![violation.missing];
     }
+    plan.postponed = obstacles::postponed_repairs(repairs, &plan.steps);
     let collect = steps.collect();
     plan.steps.iter_mut().for_each(|step| step.add_default_branch(&collect));
     plan.placeholders = placeholders::find(&plan.steps, &steps.cluster_shell());
+    plan.fix = FixOutline::of_plan(&plan).map(|outline| outline.text);
     Some(plan)
 }
 
 /// Returns the plan as it is before the safety check. It must not be printed.
 pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
-    let Repairs { state, faults, prevention } = repairs;
+    let Repairs { state, faults, prevention, .. } = repairs;
     if faults.is_empty() && !state.nodes.iter().any(must_rejoin) && !state.arbitrators.iter().any(is_absent) {
         return None;
     }
@@ -57,10 +60,11 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
     planner.dump_nodes();
     // Service comes first, so whatever its return does not need waits until the cluster runs again.
     let first = planner.node_that_restores_service();
-    let (urgent, later): (Vec<&Fault>, Vec<&Fault>) = faults.iter().partition(|fault| match &first {
-        Some(node) => planner.is_needed_to_bootstrap(fault, node),
-        None => !planner.can_wait_for_quorum(fault),
-    });
+    let (urgent, later): (Vec<&Fault>, Vec<&Fault>) =
+        faults.iter().filter(|fault| !fault.is_corrected).partition(|fault| match &first {
+            Some(node) => planner.is_needed_to_bootstrap(fault, node),
+            None => !planner.can_wait_for_quorum(fault),
+        });
     let is_urgent = |node: &Node| first.as_ref().is_none_or(|first| first.name == node.name);
     planner.check_primary_component();
     planner.confirm(&urgent);
@@ -96,7 +100,8 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
         workplace: planner.steps.describe_workplace().or_else(|| describe_unnamed_nodes(&planner.planned)),
         obstacles: planner.obstacles,
         placeholders: Vec::new(),
-        steps: planner.steps.with_open_volumes(planner.planned),
+        steps: planner.steps.with_open_volumes(obstacles::remove_before_starts(repairs, planner.planned)),
+        postponed: Vec::new(),
         prevention: prevention.clone(),
     })
 }
@@ -336,11 +341,19 @@ impl Planner<'_> {
             self.push(steps.keep_running(last));
         }
         if self.situation != Situation::Stopped {
-            for remedy in self.faults.iter().flat_map(|fault| &fault.remedies) {
-                if remedy.kind == RemedyKind::Protect {
-                    self.push(Step::new(RunbookStage::Isolate, Action::Protect, remedy.text.clone()));
+            for fault in self.faults {
+                for remedy in fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Protect) {
+                    // What to avoid in a stall has a section of its own.
+                    let outline = if fault.basis == Basis::Stall { Outline::Omitted } else { Outline::Text };
+                    self.push(Step {
+                        outline,
+                        ..Step::new(RunbookStage::Isolate, Action::Protect, remedy.text.clone())
+                    });
                 }
             }
+        }
+        for node in self.select(|node| self.has_stale_safe_flag(node)) {
+            self.push(Steps::distrust_safe_flag(&node));
         }
         if !state.choices.without.is_empty() {
             self.push(steps.give_up(&state.choices.without));
@@ -377,6 +390,17 @@ impl Planner<'_> {
         for node in self.select(must_stop_writes) {
             self.push(steps.stop_writes(&node));
         }
+    }
+
+    /// Returns whether a stopped node has `safe_to_bootstrap: 1`, although another node is running or has newer data.
+    fn has_stale_safe_flag(&self, node: &Node) -> bool {
+        let is_ahead = |other: &Node| {
+            other.condition == Condition::Member
+                || other.seqno().zip(node.seqno()).is_some_and(|(other, own)| other > own)
+        };
+        let is_chosen = self.state.choices.keep.as_ref().or(self.state.bootstrap.as_ref()) == Some(&node.name);
+        let is_flagged = node.is_marked_safe && node.condition == Condition::Down && node.unique.is_none();
+        is_flagged && !is_chosen && self.nodes.iter().any(is_ahead)
     }
 
     fn has_planned(&self, action: Action, node: &Node) -> bool {
@@ -455,7 +479,8 @@ impl Planner<'_> {
                 Situation::Stopped | Situation::HostsMissing => has_kind(RemedyKind::Bootstrap),
                 _ => false,
             };
-            if is_settled_by_plan && !has_kind(RemedyKind::Fix) {
+            let is_proven_by_files = fault.remedies.iter().any(|remedy| remedy.repair.is_some());
+            if is_proven_by_files || (is_settled_by_plan && !has_kind(RemedyKind::Fix)) {
                 continue;
             }
             let mut checks: Vec<&Check> = fault.checks.iter().collect();
@@ -783,7 +808,7 @@ impl Planner<'_> {
                 );
             }
         }
-        let wait = steps.wait(best, "Wait for the primary component to recover.");
+        let wait = steps.wait_for_quorum(best, absent.first().copied());
         let mut wait = if can_force {
             wait.or_else("If it is still non-Primary after a minute:", force)
         } else if self.state.has_unseen_members {
@@ -812,7 +837,7 @@ impl Planner<'_> {
         }
         self.push(wait);
         for node in absent {
-            self.push(steps.wait_for_join(node).joining(2));
+            self.push(steps.wait_for_join(node).joining(2).omitted_from_outline());
         }
         true
     }
@@ -901,7 +926,7 @@ impl Planner<'_> {
                 in_files.extend((!steps.shell(&node.name).is_host()).then_some(node));
             }
         }
-        self.push(steps.collect_with(&in_files));
+        self.push(steps.collect_positions(&in_files));
         false
     }
 

@@ -1,6 +1,7 @@
 //! Selects the faults that a plan addresses, and derives what they demand of each node.
 
 use chrono::SubsecRound;
+use galera_rca_readiness::Obstacle;
 use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk};
 
 use crate::NodeRole;
@@ -15,6 +16,8 @@ pub struct Repairs {
     pub state: ClusterState,
     /// Most important first.
     pub faults: Vec<Fault>,
+    /// What the files show to be in the way of a start, whether or not one of the faults reports it.
+    pub obstacles: Vec<Obstacle>,
     /// Advice for after the recovery.
     pub prevention: Vec<String>,
 }

@@ -1,12 +1,14 @@
 //! Builds the individual steps of a plan, with their wording. The planner decides which are needed, and in which order.
 
 mod platform;
+mod repair;
 mod saving;
 
 use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::history::Reason;
 use galera_rca_model::cluster::runs::LastRun;
 use galera_rca_model::log::UNNAMED_NODE;
+use galera_rca_readiness::repair::Change;
 use galera_rca_rules::command::platform::chain;
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Verify};
@@ -14,7 +16,7 @@ use galera_rca_rules::tables::platform::Operation;
 
 use super::fault::{Check, DataDifference, Refutation, Remedy};
 use super::state::{ClusterState, Condition, EvidenceGap, Node, Origin, Position};
-use super::{Action, Branch, NodeRole, Postcondition, Precondition, Step};
+use super::{Action, Branch, NodeRole, Outline, Postcondition, Precondition, Step};
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::host::{BootstrapSetting, BootstrapSettingKind};
 use crate::shell::{Shell, paths};
@@ -45,8 +47,10 @@ impl Step {
             check: String::new(),
             postcondition: None,
             branches: Vec::new(),
-            summary: String::new(),
+            repair: None,
+            outline: action.outline(),
             needs_open_volume: false,
+            runs_recovery: action == Action::RecoverPosition,
             removes_bootstrap_setting: false,
         }
     }
@@ -63,6 +67,9 @@ impl Step {
             NodeRole::Member => "another member".to_owned(),
             _ => "the affected node".to_owned(),
         };
+        if let Some(repair) = &mut self.repair {
+            repair.nodes = nodes.to_vec();
+        }
         Self { role, nodes: nodes.to_vec(), ..self }
     }
 
@@ -128,7 +135,16 @@ impl Step {
     }
 
     fn summarized(self, summary: impl Into<String>) -> Self {
-        Self { summary: summary.into(), ..self }
+        Self { outline: Outline::Sentence(summary.into()), ..self }
+    }
+
+    /// Sets the sentence for FIX, in which `{nodes}` stands for the nodes.
+    fn outlined(self, phrase: &'static str) -> Self {
+        Self { outline: Outline::Phrase(phrase), ..self }
+    }
+
+    pub(crate) fn omitted_from_outline(self) -> Self {
+        Self { outline: Outline::Omitted, ..self }
     }
 
     fn requiring(self, precondition: Precondition) -> Self {
@@ -209,20 +225,29 @@ impl Step {
         self.unless("Alternative:", steps)
     }
 
-    /// Returns whether `other` adds nothing to this step: it is the same, or makes the same inspection of the same nodes.
+    /// Returns what the step changes on each of its nodes, if it is a repair.
+    pub fn change(&self) -> Option<&Change> {
+        self.repair.as_ref().map(|repair| &repair.change)
+    }
+
+    /// Returns whether `other` adds nothing to this step: it is the same, or makes the same inspection or repair.
     pub(crate) fn covers(&self, other: &Self) -> bool {
         let is_same_inspection = [self.action, other.action] == [Action::Inspect; 2]
             && self.run == other.run
             && (!self.run.is_empty() || self.text == other.text);
         let has_nodes = !other.nodes.is_empty() && other.nodes.iter().all(|node| self.nodes.contains(node));
-        self == other || (is_same_inspection && has_nodes)
+        let is_same_repair = self.repair.is_some() && self.change() == other.change();
+        self == other || ((is_same_inspection || is_same_repair) && has_nodes)
     }
 
     /// Adds the nodes of `other` if it is the same step on other nodes, and returns whether it is. Starts are never
     /// combined, because nodes must join one at a time.
     pub(crate) fn absorb(&mut self, other: &Self) -> bool {
         let is_sequential = self.postcondition.is_some() && matches!(self.action, Action::Start | Action::Restart);
-        let is_same = Self { nodes: self.nodes.clone(), on: self.on.clone(), ..other.clone() } == *self;
+        let has_same_change = self.change() == other.change();
+        let placed =
+            Self { nodes: self.nodes.clone(), on: self.on.clone(), repair: self.repair.clone(), ..other.clone() };
+        let is_same = has_same_change && placed == *self;
         if is_sequential || !is_same || self.nodes.is_empty() {
             return false;
         }
@@ -289,7 +314,10 @@ impl<'a> Steps<'a> {
     pub(crate) fn keep_running(self, node: &Node) -> Step {
         let text = "Do not stop or restart the server until another node has joined. It is the last running member, and \
                     it cannot start again without a bootstrap.";
-        Step::new(Isolate, Action::Protect, text).on_node(NodeRole::Member, node).requiring(Precondition::NodeRunning)
+        Step::new(Isolate, Action::Protect, text)
+            .outlined("Keep {nodes} running.")
+            .on_node(NodeRole::Member, node)
+            .requiring(Precondition::NodeRunning)
     }
 
     pub(crate) fn keep_out(self, node: &Node) -> Step {
@@ -301,7 +329,10 @@ impl<'a> Steps<'a> {
     pub(crate) fn give_up(self, lost: &[String]) -> Step {
         let text = "Make sure that the server is stopped or the host is powered off. Transactions that exist only \
                     there will be lost. Before it starts again, move its data aside so that it receives an SST.";
-        Step::new(Isolate, Action::Protect, text).on(NodeRole::Faulty, lost).running(None, Risk::DataLoss)
+        Step::new(Isolate, Action::Protect, text)
+            .outlined("Make sure that {nodes} cannot start.")
+            .on(NodeRole::Faulty, lost)
+            .running(None, Risk::DataLoss)
     }
 
     pub(crate) fn stop_writes(self, node: &Node) -> Step {
@@ -316,7 +347,9 @@ impl<'a> Steps<'a> {
     /// Undoes [`Self::stop_writes`] of the plan that asked which data to keep.
     pub(crate) fn allow_writes(self, node: &Node) -> Step {
         let text = "If you made this node read-only for the decision, allow writes again and route the clients to it.";
-        let step = Step::new(Rejoin, Action::Fix, text).on_node(NodeRole::Member, node);
+        let step = Step::new(Rejoin, Action::Fix, text)
+            .outlined("Allow writes on {nodes} again.")
+            .on_node(NodeRole::Member, node);
         let command = self.shell(&node.name).sql("SET GLOBAL read_only=OFF");
         step.running([command], Risk::Low).requiring(Precondition::NodeRunning)
     }
@@ -373,7 +406,8 @@ impl<'a> Steps<'a> {
             }
         };
         let step =
-            Step::new(stage, Action::Fix, format!("{change}, because a start would otherwise form a new cluster."));
+            Step::new(stage, Action::Fix, format!("{change}, because a start would otherwise form a new cluster."))
+                .summarized(format!("{change}."));
         let mut step = Step { removes_bootstrap_setting: true, ..step.on_node(NodeRole::Faulty, node) };
         if shell.host.platform.is_bootstrap_file(place) {
             return step.performing(&shell, Operation::EndBootstrap, Risk::Low);
@@ -393,7 +427,8 @@ impl<'a> Steps<'a> {
     pub(crate) fn stop_arbitrator(self, node: &Node) -> Step {
         let shell = self.shell(&node.name);
         let text = "Stop garbd. It would keep the old primary component alive, and never join the new one.";
-        let step = Step::new(Rejoin, Action::Stop, text).on_node(NodeRole::Member, node);
+        let step =
+            Step::new(Rejoin, Action::Stop, text).outlined("Stop garbd on {nodes}.").on_node(NodeRole::Member, node);
         let step = step.performing(&shell, Operation::Stop, Risk::Low);
         Step { check: "garbd is not running".to_owned(), postcondition: shell.is_stopped(), ..step }
     }
@@ -401,17 +436,19 @@ impl<'a> Steps<'a> {
     /// Stops a garbd whose host the evidence does not show.
     pub(crate) fn stop_unknown_arbitrator() -> Step {
         let text = "Stop garbd on its host, and start it again only when the servers are Synced.";
-        Step::new(RunbookStage::Fix, Action::Stop, text).running(None, Risk::Low)
+        Step::new(RunbookStage::Fix, Action::Stop, text).outlined("Stop garbd.").running(None, Risk::Low)
     }
 
     pub(crate) fn restart_arbitrator(self, node: &Node) -> Step {
-        let step = Step::new(Rejoin, Action::Restart, "Restart garbd, so that it joins the running cluster.");
+        let step = Step::new(Rejoin, Action::Restart, "Restart garbd, so that it joins the running cluster.")
+            .outlined("Restart garbd on {nodes}.");
         step.on_node(NodeRole::Member, node).performing(&self.shell(&node.name), Operation::Restart, Risk::Low)
     }
 
     /// Starts garbd. `reason` is a further sentence, or empty.
     pub(crate) fn start_arbitrator(self, node: &Node, reason: &str) -> Step {
-        let step = Step::new(Rejoin, Action::Start, format!("Start garbd if it is not running.{reason}"));
+        let step = Step::new(Rejoin, Action::Start, format!("Start garbd if it is not running.{reason}"))
+            .outlined("Start garbd on {nodes}.");
         step.on_node(NodeRole::Member, node).performing(&self.shell(&node.name), Operation::Start, Risk::Low)
     }
 
@@ -432,7 +469,10 @@ impl<'a> Steps<'a> {
         }
         let nodes = Vec::from_iter(node.map(|node| node.name.clone()));
         let shell = self.shell(nodes.first().map_or("", String::as_str));
-        let step = Step::new(Confirm, Action::Inspect, text).on(NodeRole::Member, &nodes).until_synced(&shell);
+        let step = Step::new(Confirm, Action::Inspect, text)
+            .outlined("Check that {nodes} is Primary.")
+            .on(NodeRole::Member, &nodes)
+            .until_synced(&shell);
         let mut step = step.or_else("If no node is Primary, do not continue with this plan:", vec![self.collect()]);
         if let Some(node) = node {
             step = offer_to_give_up(step, node);
@@ -494,7 +534,8 @@ impl<'a> Steps<'a> {
         let text = "Check that the position of the data has not moved since the evidence ended.";
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
         let step = step.printing(&shell, operation, &arguments, CommandValues::new(), &word);
-        step.postcondition.is_some().then(|| Step { check, ..step }.requiring(Precondition::NodeStopped))
+        let runs_recovery = operation == Operation::PrintRecoveredPosition;
+        step.postcondition.is_some().then(|| Step { check, runs_recovery, ..step }.requiring(Precondition::NodeStopped))
     }
 
     /// Replaces the restart or rebuild of a node whose name or state the evidence does not show. Only a plan for that
@@ -502,7 +543,10 @@ impl<'a> Steps<'a> {
     pub(crate) fn defer_to_complete_plan(remedy: &Remedy) -> Step {
         let need = match remedy.kind {
             RemedyKind::Restart => "The server needs a restart, but these logs do not show whether that is safe.",
-            _ => "The node needs a full SST, which replaces its data. Do not empty a data directory by hand.",
+            RemedyKind::Rebuild | RemedyKind::Discard => {
+                "The node needs a full SST, which replaces its data. Do not empty a data directory by hand."
+            }
+            _ => "These logs do not show which server can safely be started or stopped.",
         };
         let text = format!(
             "{need} With the logs of all nodes, `galera-rca runbook` checks that another node is Primary and saves the \
@@ -515,7 +559,10 @@ impl<'a> Steps<'a> {
     pub(crate) fn collect_before_joining(self) -> Step {
         let collect = self.collect();
         let text = format!("Do not start or restart any server yet. {}", collect.text);
-        self.offer_single_node(Step { text, ..collect })
+        self.offer_single_node(
+            Step { text, ..collect }
+                .outlined("Do not start any server yet. Run `galera-rca runbook` on the logs of all nodes."),
+        )
     }
 
     /// Adds the way to continue if the evidence shows a single node, which may be the whole cluster.
@@ -570,10 +617,16 @@ impl<'a> Steps<'a> {
 
     /// Returns a rule's remedy as one step for each node, or as a single step if the nodes are unknown.
     pub(crate) fn remedy(self, remedy: &Remedy, stage: RunbookStage, action: Action) -> Vec<Step> {
+        if let Some(repair) = remedy.repair.as_ref().filter(|repair| !matches!(repair.change, Change::Manual { .. })) {
+            let risk = if remedy.risk == Risk::DataLoss { Risk::DataLoss } else { Risk::Low };
+            return vec![Step { risk, ..self.repair(repair, stage) }];
+        }
+        let repair = (action == Action::Fix).then(|| remedy.as_repair());
         // The restart is a step of its own.
         let risk = if remedy.risk == Risk::Restart && action == Action::Fix { Risk::Low } else { remedy.risk };
         let precondition = if remedy.is_offline { Precondition::NodeStopped } else { Precondition::None };
-        let step = Step { paste: remedy.paste.clone(), precondition, ..Step::new(stage, action, remedy.text.clone()) };
+        let step =
+            Step { paste: remedy.paste.clone(), precondition, repair, ..Step::new(stage, action, remedy.text.clone()) };
         let step_on = |nodes: &[String]| {
             let shell = self.shell(nodes.first().map_or("", String::as_str));
             let step = step.clone().on(remedy.role, nodes).running(shell.remedy(&remedy.run, &remedy.values), risk);
@@ -685,7 +738,7 @@ impl<'a> Steps<'a> {
         let summary = if best.is_contested() {
             format!("{name} has the good copy, so do not restart it yet. Run {command}.")
         } else {
-            format!("Then run {command}, which saves the data of {} and rebuilds by SST.", list(contested))
+            format!("Run {command}, which saves the data of {} and rebuilds by SST.", list(contested))
         };
         Step { text, ..choice }.summarized(summary)
     }
@@ -699,6 +752,7 @@ impl<'a> Steps<'a> {
             option.unwrap_or_default()
         );
         Step::new(Verify, Action::Compare, text)
+            .outlined("Run `galera-rca compare`, which prints the repair of any remaining difference.")
     }
 
     /// Says in brief what not to do to the nodes `at_risk`, and how to choose between `sides`.
@@ -724,17 +778,7 @@ impl<'a> Steps<'a> {
             );
         }
         let options = Vec::from_iter(sides.iter().map(|node| format!("`--keep {}`", node_argument(&node.name))));
-        let second = self.state.nodes.iter().filter(|node| node.condition.is_member() && node.unique.is_some());
-        let second = Vec::from_iter(second.map(|node| &node.name));
-        // Of two sides of equal size, the evidence does not say which one is right.
-        let stop = if !second.is_empty() && second.len() >= members.len() {
-            "Stop writes on one side. ".to_owned()
-        } else if second.is_empty() {
-            String::new()
-        } else {
-            format!("Keep clients away from {}. ", list(&second))
-        };
-        format!("{stop}{warning} Back up both sides, and run `galera-rca runbook` with {}.", options.join(" or "))
+        format!("{warning} Back up both sides, and run `galera-rca runbook` with {}.", options.join(" or "))
     }
 
     /// Says how to obtain the steps that rebuild Synced members from `donor`. Only `--keep` allows that.
@@ -843,7 +887,6 @@ impl<'a> Steps<'a> {
         let outcome = "If recovery fails because the data is corrupt, add `--without NODE` to the next `galera-rca \
                        runbook` command.";
         step.then(&shell, Operation::RecoverPosition, file)
-            .summarized("Recover the node's last committed position, to find out which node to bootstrap.")
             .requiring(Precondition::NodeStopped)
             .or_else(outcome, Vec::new())
     }
@@ -938,13 +981,44 @@ impl<'a> Steps<'a> {
                 Vec::new()
             }
         };
-        Step::new(Rejoin, Action::Collect, text).running(commands, Risk::None)
+        let step = Step::new(Rejoin, Action::Collect, text).running(commands, Risk::None);
+        step.outlined("Run `galera-rca runbook` on current logs of all nodes.")
+    }
+
+    /// Collects the positions from which the next plan chooses the node to bootstrap; see [`Self::collect_with`].
+    pub(crate) fn collect_positions(self, recovered: &[Node]) -> Step {
+        let known =
+            self.state.nodes.iter().filter_map(|node| Some((node.seqno().filter(|seqno| *seqno > 0)?, &node.name)));
+        let highest = known.max().map(|(seqno, name)| format!(" So far, {name} has the highest known seqno, {seqno}."));
+        let summary = "Let galera-rca runbook find the node to bootstrap.";
+        self.collect_with(recovered).summarized(format!("{summary}{}", highest.unwrap_or_default()))
+    }
+
+    /// Warns of a stopped node that `galera_new_cluster` would accept, although another node has newer data.
+    pub(crate) fn distrust_safe_flag(node: &Node) -> Step {
+        let text = "Do not bootstrap this node. It is behind, although it has safe_to_bootstrap: 1.";
+        let step = Step::new(Isolate, Action::Protect, text).on_node(NodeRole::Joiner, node);
+        step.outlined("Do not bootstrap {nodes}: it is behind, although it has safe_to_bootstrap: 1.")
+    }
+
+    /// Waits on `survivor` for the quorum, which may depend on the `absent` node.
+    pub(crate) fn wait_for_quorum(self, survivor: &Node, absent: Option<&Node>) -> Step {
+        let step = self.wait(survivor, "Wait for the primary component to recover.");
+        let mut summary = format!("Wait until {} is Primary.", survivor.name);
+        if let Some(Node { name, .. }) = absent {
+            summary =
+                format!("{summary} If {name} is lost, run `galera-rca runbook --without {}`.", node_argument(name));
+        }
+        step.summarized(summary)
     }
 
     pub(crate) fn check_stopped(self, node: &Node, role: NodeRole) -> Step {
         let shell = self.shell(&node.name);
         let text = "Check that no server has been started since the logs were collected.";
         let mut step = Step::new(Rejoin, Action::Inspect, text).on_node(role, node);
+        if role == NodeRole::Every {
+            step = step.outlined("Check that all servers are stopped.");
+        }
         (step.check, step.postcondition) = ("no server is running".to_owned(), shell.is_stopped());
         if step.postcondition.is_none() {
             step = step.on_node(NodeRole::Member, node).running(shell.commands(Operation::ServiceStatus), Risk::None);
@@ -972,12 +1046,12 @@ impl<'a> Steps<'a> {
         let is_kept = self.state.choices.keep.is_some();
         let reason = if is_kept { "You chose to keep its data" } else { "No other node has newer data" };
         let text = format!("Bootstrap the cluster from this node. {reason}.");
-        let step = Step::new(Rejoin, Action::Bootstrap, text.clone()).on_node(NodeRole::MostAdvanced, node);
+        let step = Step::new(Rejoin, Action::Bootstrap, text).on_node(NodeRole::MostAdvanced, node);
         let mut step = step.performing(&shell, Operation::Bootstrap, Risk::Restart);
         if let Some(end) = self.end_bootstrap(node) {
             step = step.or_else("If the bootstrap fails, undo it:", vec![end, self.collect()]);
         }
-        step.summarized(text).requiring(Precondition::AllStopped).until_synced(&shell)
+        step.requiring(Precondition::AllStopped).until_synced(&shell)
     }
 
     pub(crate) fn force_primary(self, node: &Node) -> Step {
@@ -992,7 +1066,9 @@ impl<'a> Steps<'a> {
     pub(crate) fn start_for_quorum(self, node: &Node) -> Step {
         let text = "Start the server, but do not wait for the startup to finish. The primary component recovers when \
                     its members reconnect.";
-        let step = Step::new(Rejoin, Action::Start, text).on_node(NodeRole::Joiner, node);
+        let step = Step::new(Rejoin, Action::Start, text)
+            .outlined("Start {nodes} to restore the quorum.")
+            .on_node(NodeRole::Joiner, node);
         let step = step.performing(&self.shell(&node.name), Operation::StartInBackground, Risk::Restart);
         step.requiring(Precondition::NoPrimaryComponent)
     }
@@ -1006,7 +1082,9 @@ impl<'a> Steps<'a> {
         let progress =
             node.transfer.as_ref().and_then(describe_progress).filter(|_| node.condition == Condition::Joining);
         let text = "Wait for the node to join. Do not interrupt its state transfer.";
-        let Some(progress) = progress else { return self.wait(node, text) };
+        let Some(progress) = progress else {
+            return self.wait(node, text).outlined("Wait for {nodes} to join. Do not interrupt a state transfer.");
+        };
         let step = self.wait(node, &format!("{text} {progress} To see how far it is, run `galera-rca collect` again."));
         step.summarized(format!("{text} {progress}"))
     }
@@ -1015,7 +1093,7 @@ impl<'a> Steps<'a> {
     /// stopped, and would send its backup into the next transfer.
     pub(crate) fn wait_for_donor(self, member: &Node) -> Step {
         let text = "Wait until the donor has ended the failed SST, so that it does not interfere with the next one.";
-        let step = Step::new(Rejoin, Action::Wait, text).on_node(NodeRole::Member, member);
+        let step = Step::new(Rejoin, Action::Wait, text).omitted_from_outline().on_node(NodeRole::Member, member);
         step.until_synced(&self.shell(&member.name))
     }
 
@@ -1028,7 +1106,12 @@ impl<'a> Steps<'a> {
         };
         let mut step = Step::new(Rejoin, Action::Start, format!("{action}{}", describe_sst(donors)));
         if let Some(warning) = describe_unknown_data(node).filter(|_| donors.is_none()) {
-            step = Step { text: format!("{action} {warning}"), ..step.summarized(action) };
+            step.text = format!("{action} {warning}");
+        }
+        if self.state.choices.keep.is_none()
+            && self.state.nodes.iter().any(|other| other.condition == Condition::Member)
+        {
+            step = step.outlined("Start {nodes}. Do not bootstrap: the cluster is running.");
         }
         let mut step = step.on_node(role_of(node), node).performing(&shell, Operation::Start, Risk::Restart);
         if donors.is_some() && shell.is_host() && self.save_target(node).has_large_data() {
@@ -1043,7 +1126,7 @@ impl<'a> Steps<'a> {
         let action = "Restart the server.";
         let mut step = Step::new(Rejoin, Action::Restart, action).on_node(role_of(node), node);
         if let Some(warning) = describe_unknown_data(node).filter(|_| !node.condition.is_member()) {
-            step = Step { text: format!("{action} {warning}"), ..step.summarized(action) };
+            step.text = format!("{action} {warning}");
         }
         let step = step.performing(&shell, Operation::Restart, Risk::Restart);
         step.requiring(Precondition::PrimaryComponent).until_synced(&shell)

@@ -121,8 +121,10 @@ impl TextWriter<'_> {
             self.write_command("CHECK", &super::summary::introduce_success_check(check), &check.run)?;
         }
         if let Some(fix) = &details.fix {
-            self.write_field("FIX", &super::screen::describe_fix(fix))?;
-            self.write_verbatim("", &fix.lines.join("\n"))?;
+            for (index, (text, lines)) in super::screen::fix_paragraphs(fix, true).into_iter().enumerate() {
+                self.write_field(if index == 0 { "FIX" } else { "" }, &text)?;
+                self.write_verbatim("", &lines.join("\n"))?;
+            }
         }
         Ok(())
     }

@@ -41,6 +41,16 @@ pub struct Rule {
     /// What shows that the fault is over. Every built-in cause and symptom declares it; the default is `rejoin`.
     #[serde(default)]
     pub resolved_by: Option<ResolvedBy>,
+    /// The id of the prerequisite that the line shows to have been unmet. Collected files then decide which node is at
+    /// fault, and whether it still is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fails: Option<String>,
+    /// What fails that prerequisite, if several things can at once, such as `{variable|}`. Empty text means unknown.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub subject: String,
+    /// True if the diagnosis blames a CA file for a lack of trust, and not a certificate.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub blames_ca_file: bool,
     /// True if the line is about an SST or IST, so that "the peer" is the other end of that transfer.
     #[serde(default)]
     pub transfer: bool,

@@ -8,13 +8,11 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use galera_rca_diagnosis::check::NodeConfig;
 use galera_rca_diagnosis::check::gaps::CollectionGap;
 use galera_rca_diagnosis::check::live::{
     collection_observation, container_observation, supervision_observation, unit_observation,
 };
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles, NodeOptionFiles, UnknownHost};
-use galera_rca_diagnosis::check::tls::TlsFile;
 use galera_rca_input::{NodeDir, open, read_small_file};
 use galera_rca_model::log::Log;
 use galera_rca_node::catalog::{Catalog, MAX_CATALOG_BYTES};
@@ -23,6 +21,8 @@ use galera_rca_node::layout::{CLOCK_FILE, DISK_FILE, FileKind, NOT_COLLECTED_FIL
 use galera_rca_node::pod::is_description;
 use galera_rca_node::storage::Storage;
 use galera_rca_node::supervision::SUPERVISION_FILE;
+use galera_rca_readiness::NodeConfig;
+use galera_rca_readiness::tls::TlsFile;
 
 use super::text_files::TextFiles;
 

@@ -7,12 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use chrono::NaiveDateTime;
-use galera_rca_diagnosis::check::NodeConfig;
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles};
 use galera_rca_diagnosis::follow::observed::{ObservedIncident, observe};
 use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
 use galera_rca_diagnosis::pipeline::{self, AnalysisInputs, AnalysisOptions, Detail, NodeEvidence, ReadSummary};
-use galera_rca_diagnosis::recovery::{add_plan, next_step};
+use galera_rca_diagnosis::recovery::add_plan;
 use galera_rca_document::printable::printable;
 use galera_rca_document::{Diagnosis, Document, InputSummary, Verdict};
 use galera_rca_input::rotation_number;
@@ -37,7 +36,8 @@ use galera_rca_plan::bootstrap::decision::{BootstrapDecision, decide};
 use galera_rca_plan::bootstrap::evidence::{self, FileId, NodeStateFile, gather_evidence};
 use galera_rca_plan::bootstrap::excluded::excluded_nodes;
 use galera_rca_plan::from_model::Sources;
-use galera_rca_plan::{ClusterState, OperatorChoices};
+use galera_rca_plan::{ClusterState, FixOutline, OperatorChoices};
+use galera_rca_readiness::NodeConfig;
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
 
@@ -223,7 +223,7 @@ impl ScannedInputs {
             if document.incidents.iter().any(|incident| incident.is_open) || document.diagnoses.iter().any(is_open) {
                 let state = self.cluster_state(model, configurations);
                 add_plan(document, &state);
-                step = next_step(document, &state);
+                step = document.plan.as_ref().and_then(FixOutline::of_plan);
             }
             (followed_nodes(document, model), observe(table, model, document, step.as_ref()))
         };

@@ -6,13 +6,13 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use galera_rca_diagnosis::check::NodeConfig;
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles, NodeOptionFiles, StatusInput};
-use galera_rca_diagnosis::check::tls::TlsFile;
 use galera_rca_node::configuration::load::{Configuration, FileAccessError, OptionFileSource, find_copy, load};
 use galera_rca_node::kind::{InputKind, MAX_SMALL_FILE_BYTES, detect_kind};
 use galera_rca_node::state_file::{self, StateFile};
 use galera_rca_plan::bootstrap::evidence::NodeStateFile;
+use galera_rca_readiness::NodeConfig;
+use galera_rca_readiness::tls::TlsFile;
 
 /// Non-log files in the order of their arrival, which matters because the second status snapshot of a node is taken to
 /// be the later one.

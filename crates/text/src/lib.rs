@@ -13,6 +13,7 @@
 //! ```
 
 pub mod fill;
+pub mod node_names;
 pub mod printable;
 pub mod prose;
 pub mod quote;

@@ -86,6 +86,12 @@ issue() {
     [ "${3:-30}" != 0 ] || sleep 2
 }
 
+# sign_certificate HOST CERTIFICATE KEY: lets the cluster's CA issue that file for the existing key.
+sign_certificate() {
+    openssl req -new -subj "/CN=$1" -key "$lab/$1/root$3" |
+        openssl x509 -req -CA "$lab/cluster-ca.pem" -CAkey "$lab/cluster-ca.key" -days 30 -out "$lab/$1/root$2"
+}
+
 # configure HOST [LINE]: replaces the host's additional server option.
 configure() { printf '[galera]\n%s\n' "${2:-}" >"$lab/$1/root/etc/mysql/mariadb.conf.d/99-local.cnf"; }
 

@@ -8,6 +8,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use galera_rca_plan::{Action, NodeRole, Plan, Step};
+use galera_rca_readiness::repair::Change;
 use regex::Regex;
 use serde::Deserialize;
 
@@ -256,12 +257,31 @@ impl<'a> Operator<'a> {
         serde_json::from_str(&json).expect("a step")
     }
 
-    /// Supplies what `step` asks a person for, on the hosts on which it asks for it.
+    /// Runs a script of the lab for each node of `step`, whose name precedes the `arguments`.
+    fn on_nodes_of(&self, step: &Step, script: &str, arguments: &[&str]) -> Result<(), String> {
+        step.nodes.iter().try_for_each(|node| self.lab.run(script, &[&[node.as_str()], arguments].concat()).map(drop))
+    }
+
+    /// Supplies what `step` asks a person for, on the hosts on which it asks for it. A typed change is made exactly as the
+    /// step names it, whether or not that is the right repair.
     fn provide(&mut self, step: &Step) -> Result<(), String> {
+        match step.change() {
+            // The printed command must make the change.
+            Some(Change::SetOption(_)) if !step.run.is_empty() => return Ok(()),
+            Some(Change::ReplaceCertificate { certificate, key, .. }) => {
+                return self.on_nodes_of(step, r#"sign_certificate "$@""#, &[certificate, key]);
+            }
+            Some(Change::CopyCaFile { ca_file, peer, source, .. }) => {
+                return self.on_nodes_of(step, r#"cp "$lab/$2/root$3" "$lab/$1/root$4""#, &[peer, source, ca_file]);
+            }
+            _ => {}
+        }
         let scenario: &'a Scenario = self.scenario;
         for (index, provision) in scenario.provide.iter().enumerate() {
             let is_asked = matches!(step.action, Action::Fix | Action::Merge)
-                && Regex::new(&provision.when_asked).expect("a regex").is_match(&step.text);
+                && Regex::new(&provision.when_asked)
+                    .expect("a regex")
+                    .is_match(&format!("{} {}", step.text, step.paste));
             for host in
                 provision.hosts.iter().filter(|host| is_asked && (step.nodes.contains(host) || step.on.is_empty()))
             {

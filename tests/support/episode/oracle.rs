@@ -33,6 +33,9 @@ pub(crate) enum Outcome {
 /// The results of all checks for one episode.
 pub(crate) struct Judgment {
     pub status: Outcome,
+    /// Whether the first diagnosis is a fault in force, and blames no other node.
+    pub first_cause: Outcome,
+    /// Whether, in addition, all other faults are diagnosed and none is invented.
     pub cause: Outcome,
     pub chain: Outcome,
     pub history: Outcome,
@@ -78,12 +81,18 @@ struct ReportedDiagnosis {
     #[serde(default)]
     confidence_level: String,
     in_service_since: Option<Value>,
+    role: Option<String>,
+    effect: Option<Value>,
+    /// The findings that are folded under it.
+    #[serde(default)]
+    explains: Vec<ReportedDiagnosis>,
 }
 
 /// Runs `program` on the evidence of `episode`, which is in `directory`, and applies all checks.
 pub(crate) fn judge(episode: &Episode, directory: &Path, program: &str) -> Judgment {
     let mut judgment = Judgment {
         status: Outcome::NotApplicable,
+        first_cause: Outcome::NotApplicable,
         cause: Outcome::NotApplicable,
         chain: Outcome::NotApplicable,
         history: Outcome::NotApplicable,
@@ -107,7 +116,11 @@ pub(crate) fn judge(episode: &Episode, directory: &Path, program: &str) -> Judgm
         };
         let is_incident = index == 0;
         if is_incident {
-            judgment.cause = check_cause(&answer, &round.truth, &episode.faults);
+            judgment.first_cause = check_first_cause(&answer, &round.truth, &episode.faults);
+            judgment.cause = match &judgment.first_cause {
+                Outcome::Passed => check_other_causes(&answer, &episode.faults),
+                other => other.clone(),
+            };
             judgment.chain = chain::check(episode, &answer.incidents, answer.totals.as_ref().map(|totals| totals.to));
             judgment.is_confident = answer.diagnoses.first().is_some_and(|first| first.confidence_level == "high");
         }
@@ -188,12 +201,12 @@ fn is_failure(truth: &Truth) -> Option<bool> {
     Some(!truth.is_one_component)
 }
 
-fn check_cause(answer: &Answer, truth: &Truth, faults: &[Fault]) -> Outcome {
+fn check_first_cause(answer: &Answer, truth: &Truth, faults: &[Fault]) -> Outcome {
     if is_failure(truth) != Some(true) && answer.verdict != "failure" && !truth.objects_differ {
         return Outcome::NotApplicable;
     }
     let first = answer.diagnoses.first().filter(|first| first.in_service_since.is_none());
-    if first.is_some_and(|first| faults.iter().any(|fault| first.describes(fault))) {
+    if first.is_some_and(|first| first.is_justified_by(faults)) {
         return Outcome::Passed;
     }
     if !faults.is_empty() && faults.iter().all(|fault| !fault.is_shown) {
@@ -202,6 +215,22 @@ fn check_cause(answer: &Answer, truth: &Truth, faults: &[Fault]) -> Outcome {
     let first = first.map_or("nothing open".to_owned(), |first| format!("{} on {}", first.rule, first.node));
     let names: Vec<&str> = faults.iter().map(|fault| fault.name.as_str()).collect();
     Outcome::Failed(format!("{first} is first, with [{}] in force", names.join(", ")))
+}
+
+/// Requires that every fault which the evidence shows is diagnosed, and that no failure has an invented cause.
+fn check_other_causes(answer: &Answer, faults: &[Fault]) -> Outcome {
+    let open = || answer.diagnoses.iter().filter(|diagnosis| diagnosis.in_service_since.is_none());
+    if let Some(missed) =
+        faults.iter().find(|fault| fault.is_shown && !open().any(|diagnosis| diagnosis.mentions(fault)))
+    {
+        return Outcome::Failed(format!("{} on {} is not diagnosed", missed.name, missed.nodes.join(" or ")));
+    }
+    let is_cause_of_failure =
+        |diagnosis: &&ReportedDiagnosis| diagnosis.role.as_deref() == Some("cause") && diagnosis.effect.is_some();
+    match open().filter(is_cause_of_failure).find(|diagnosis| !diagnosis.is_justified_by(faults)) {
+        Some(invented) => Outcome::Failed(format!("no fault in force is {} on {}", invented.rule, invented.node)),
+        None => Outcome::Passed,
+    }
 }
 
 fn check_history(answer: &Answer, truth: &Truth) -> Outcome {
@@ -240,6 +269,17 @@ impl Answer {
 }
 
 impl ReportedDiagnosis {
+    /// Returns whether each node that it blames has a fault that it describes.
+    fn is_justified_by(&self, faults: &[Fault]) -> bool {
+        let described =
+            Vec::from_iter(faults.iter().filter(|fault| self.describes(fault)).flat_map(|fault| &fault.nodes));
+        self.node.split(", ").all(|node| described.iter().any(|name| *name == node))
+    }
+
+    fn mentions(&self, fault: &Fault) -> bool {
+        self.describes(fault) || self.explains.iter().any(|folded| folded.describes(fault))
+    }
+
     fn describes(&self, fault: &Fault) -> bool {
         let rules = Regex::new(&format!("^(?x:{})$", fault.rules)).expect("a regex for the rules");
         rules.is_match(&self.rule)

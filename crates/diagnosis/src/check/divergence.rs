@@ -5,8 +5,8 @@
 use galera_rca_node::configuration::ServerSetting;
 use galera_rca_node::configuration::server::parse_bool;
 
-use super::finding::CheckFinding;
-use crate::node_config::NodeConfig;
+use super::CheckFinding;
+use galera_rca_readiness::NodeConfig;
 
 /// The bit of `wsrep_ignore_apply_errors` that makes a node ignore all DDL errors (`sql/wsrep_mysqld.h`).
 const IGNORE_DDL_ERRORS: u32 = 4;

@@ -5,7 +5,7 @@ use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::live::{Citation, LiveFact, LiveObservation};
 use galera_rca_model::state::OperationalState;
 
-use super::finding::CheckFinding;
+use super::CheckFinding;
 
 /// Prefix of the line that says that the node could not be reached at all.
 pub const UNREACHABLE_PREFIX: &str = "not reached: ";

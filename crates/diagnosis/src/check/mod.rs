@@ -1,14 +1,11 @@
-//! Configuration checks: finds problems in option files, certificates and status snapshots without needing a log.
+//! Configuration checks: runs those of `galera_rca_readiness`, and finds problems in status snapshots, containers and
+//! planned upgrades without needing a log.
 //!
 //! The checks take parsed inputs, perform no I/O, and return `CheckFinding` values. They become findings of the
 //! pipeline, so that they have the same output formats as the results of `analyze`.
 
-pub mod cluster;
-pub mod configuration;
 mod container;
-mod corrections;
 mod divergence;
-pub mod finding;
 pub mod gaps;
 mod layout;
 pub mod live;
@@ -19,10 +16,7 @@ pub(crate) mod settings;
 mod startup;
 pub mod status;
 mod text;
-pub mod tls;
 pub mod upgrade;
-mod volumes;
 
-pub use finding::CheckFinding;
-
-pub use crate::node_config::NodeConfig;
+pub(crate) use galera_rca_readiness::{CheckFinding, NodeConfig};
+pub(crate) use text::to_finding;

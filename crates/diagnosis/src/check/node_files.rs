@@ -27,17 +27,13 @@ use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::tables::stall::StallRuleSet;
 use galera_rca_rules::tables::{Release, StartupOutcome};
 
-use super::configuration::{self, GcacheTargets, required_files};
-use super::corrections::build_patch;
 use super::gaps::{CollectionGap, POD_NOT_CREATED, UNREACHABLE_PREFIX};
 use super::status::attribution::StatusByNode;
 pub use super::status::attribution::StatusInput;
 use super::status::names::KnownNode;
 use super::status::{self, NodePosition, STATUS_FORMAT};
-use super::tls::{self, TlsFile, TlsFileSet, ValidityWindow};
 use super::{
-    CheckFinding, NodeConfig, cluster, container, divergence, layout, live, pacemaker, settings, startup, upgrade,
-    volumes,
+    CheckFinding, NodeConfig, container, divergence, layout, live, pacemaker, settings, startup, to_finding, upgrade,
 };
 use crate::diagnose::matching::finding::Finding;
 use crate::diagnose::text::history::node_name;
@@ -45,6 +41,10 @@ use crate::settings::Difference;
 use galera_rca_model::platform::container_platforms;
 use galera_rca_plan::bootstrap::Refusal;
 use galera_rca_plan::bootstrap::evidence::NodeStateFile;
+use galera_rca_readiness::configuration::{self, GcacheTargets, required_files};
+use galera_rca_readiness::corrections::build_patch;
+use galera_rca_readiness::tls::{self, TlsFile, TlsFileSet, ValidityWindow};
+use galera_rca_readiness::{Readiness, cluster, volumes};
 
 /// Access to the host files and programs that a configuration refers to. Implementations only return bytes and facts,
 /// which keeps I/O out of the analysis.
@@ -133,7 +133,8 @@ pub struct NodeFiles {
 }
 
 impl NodeFiles {
-    /// Runs all checks and returns their findings. The inputs, corrections, startup forecasts and missing evidence are
+    /// Runs all checks and returns their findings with what these say about the prerequisites of each node.
+    /// The inputs, corrections, startup forecasts and missing evidence are
     /// added to `document`. `nodes` and `by_node` are the parsed option files and status inputs, and
     /// `differences` are the settings that differ and explain no fault.
     pub(crate) fn check(
@@ -144,7 +145,7 @@ impl NodeFiles {
         model: &ClusterModel<'_>,
         host_env: &dyn HostEnv,
         document: &mut Document,
-    ) -> Vec<Finding<'static>> {
+    ) -> (Vec<Finding<'static>>, Readiness) {
         let CheckOptions { now, min_validity: ahead, downtime, interval, .. } = self.options;
         let (logs, snapshots) = (model.logs(), &by_node.snapshots);
         let targets = GcacheTargets { downtime, write_rate: status::write_rate(snapshots, interval) };
@@ -211,7 +212,7 @@ impl NodeFiles {
         }
         missing.dedup();
 
-        let inputs = nodes.iter().flat_map(NodeConfig::inputs).chain(tls::nodes::inputs(&files));
+        let inputs = nodes.iter().flat_map(option_file_inputs).chain(tls_inputs(&files));
         for input in inputs {
             document.coverage.has_server_data |= input.lines > 0;
             document.inputs.push(input);
@@ -231,8 +232,10 @@ impl NodeFiles {
         for finding in findings.iter_mut().chain(&mut observed) {
             finding.containers.clone_from(&platforms);
         }
-        let configured = findings.into_iter().filter_map(|finding| finding.into_finding(Source::Check));
-        configured.chain(observed.into_iter().filter_map(|finding| finding.into_finding(Source::Status))).collect()
+        let readiness = Readiness::evaluate(&mut findings, nodes, &files, model);
+        let configured = findings.into_iter().filter_map(|finding| to_finding(finding, Source::Check));
+        let observed = observed.into_iter().filter_map(|finding| to_finding(finding, Source::Status));
+        (configured.chain(observed).collect(), readiness)
     }
 
     /// Iterates over the nodes that have the description of a container or pod.
@@ -357,7 +360,7 @@ impl NodeFiles {
             }) {
                 match files {
                     Ok(files) => tls_files.push(files),
-                    Err(unavailable) => missing.push(unavailable),
+                    Err(certificate) => missing.push(missing_files_note(node, &certificate)),
                 }
             }
         }
@@ -461,5 +464,48 @@ fn missing_includes(node: &NodeConfig) -> impl Iterator<Item = MissingEvidence> 
     node.configuration.not_provided.iter().map(|path| MissingEvidence {
         what: printable(format!("all files in {path} on {}", node.name).as_bytes()),
         why: "an option file loads them, so they may override the settings found so far".to_owned(),
+    })
+}
+
+fn missing_files_note(node: &NodeConfig, certificate: &str) -> MissingEvidence {
+    let what = format!("the TLS files of {}", node.name);
+    let why = format!(
+        "{certificate} is not on this host; copy it next to the option file, or run galera-rca check on the node"
+    );
+    MissingEvidence { what: printable(what.as_bytes()), why: printable(why.as_bytes()) }
+}
+
+/// Returns the readable TLS files, each once, as entries for the document's list of inputs.
+fn tls_inputs(files: &[TlsFileSet]) -> Vec<InputSummary> {
+    let mut inputs: Vec<InputSummary> = Vec::new();
+    for set in files {
+        for file in [Some(&set.certificate), set.key.as_ref(), set.ca_file.as_ref()].into_iter().flatten() {
+            let name = printable(file.input.as_bytes());
+            let Some(text) = file.content.as_ref().ok().filter(|_| !inputs.iter().any(|input| input.name == name))
+            else {
+                continue;
+            };
+            inputs.push(InputSummary {
+                name,
+                node: printable(set.node.as_bytes()),
+                format: "PEM".to_owned(),
+                lines: text.iter().filter(|byte| **byte == b'\n').count() as u64,
+                bytes: text.len() as u64,
+                ..InputSummary::default()
+            });
+        }
+    }
+    inputs
+}
+
+/// Returns the option files of a node as entries for the document's list of inputs.
+fn option_file_inputs(node: &NodeConfig) -> impl Iterator<Item = InputSummary> {
+    node.configuration.files.iter().map(|file| InputSummary {
+        name: printable(file.path.as_bytes()),
+        node: printable(node.name.as_bytes()),
+        format: "option file".to_owned(),
+        lines: file.lines,
+        bytes: file.bytes,
+        ..InputSummary::default()
     })
 }

@@ -1,10 +1,9 @@
 //! Reports the settings that differ between nodes or are harmful on any node, and have not caused a fault yet.
 
-use galera_rca_document::Effect;
 use galera_rca_rules::tables::SettingEffect;
 use galera_rca_text::prose::format_name_list;
 
-use super::finding::CheckFinding;
+use super::CheckFinding;
 use crate::settings::Difference;
 
 /// Returns one finding for each setting that the table knows, and one note for all others.
@@ -21,7 +20,7 @@ pub(crate) fn findings(differences: &[Difference]) -> Vec<CheckFinding> {
         let mut finding = describe(check_id, difference);
         // The same filter on all nodes may be meant for a database that no node needs from another.
         let is_at_risk = difference.effect().is_some_and(SettingEffect::keeps_rows_local) && difference.differs();
-        finding.effect = is_at_risk.then_some(Effect::DataAtRisk);
+        finding.endangers_data = is_at_risk;
         findings.push(finding);
     }
     let unknown = Vec::from_iter(differences.iter().filter(|difference| difference.spec.is_none()));

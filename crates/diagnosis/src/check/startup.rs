@@ -5,9 +5,9 @@ use galera_rca_document::startup::StartupForecast;
 use galera_rca_node::configuration::table::{OptionTable, tables_for};
 use galera_rca_rules::tables::{StartupOutcome, config_check};
 
-use super::configuration::options::join_series;
 use super::{CheckFinding, NodeConfig};
 use crate::diagnose::commands::checks::Placeholders;
+use galera_rca_readiness::configuration::options::join_series;
 
 /// Returns the forecast for one node. `findings` may include those of other nodes.
 ///

@@ -15,8 +15,8 @@ use galera_rca_node::status::StatusSnapshot;
 use galera_rca_rules::pattern::FieldFilter;
 use galera_rca_rules::tables::{Release, UpgradeObstacle, releases, variable_notes};
 
-use super::configuration::options;
 use super::{CheckFinding, NodeConfig};
+use galera_rca_readiness::configuration::options;
 
 /// What the inputs show about one node before the upgrade.
 #[derive(Default)]

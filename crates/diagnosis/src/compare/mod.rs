@@ -21,7 +21,7 @@ use galera_rca_node::catalog::Catalog;
 use rows::RowSource;
 use table::TableSelector;
 
-use crate::node_config::NodeConfig;
+use galera_rca_readiness::NodeConfig;
 
 /// The number of readings in which a difference between catalogs must be the same. Two are enough for a single schema
 /// change; the others guard against an object that is created and dropped in a loop.

@@ -12,8 +12,8 @@ use super::finding::{
     Blame, Citation, Finding, Gap, Node, Reading, check_access, describe_values, object_names, objects,
 };
 use super::sql::{client_command, identifier, qualified};
-use crate::node_config::CitedFileLine;
 use crate::settings::{self, NodeSettings};
+use galera_rca_readiness::CitedFileLine;
 
 /// Finds the nodes that do not replicate their writes, or are outside the primary component.
 pub(super) fn find_unreplicated_nodes(reading: &mut Reading<'_>) {

@@ -10,7 +10,7 @@ use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{DiagnosisCheck, Evidence, RemedyStep};
 use galera_rca_log::keyword_enum;
 use galera_rca_model::state::OperationalState;
-use galera_rca_plan::{FirstFix, SuccessCheck};
+use galera_rca_plan::{FixOutline, SuccessCheck};
 use galera_rca_rules::schema::Severity;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -154,7 +154,7 @@ pub struct IncidentDetails {
     /// The command that will show that the fix has worked. Present only if no check of the cause is left to run.
     pub success_check: Option<SuccessCheck>,
     /// The next step, which text output shows as FIX.
-    pub fix: Option<FirstFix>,
+    pub fix: Option<FixOutline>,
     /// True if the server logs nothing when the failure ends.
     pub is_end_unlogged: bool,
     /// The duration so far, as far as the logs show it.

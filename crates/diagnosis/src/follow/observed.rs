@@ -11,7 +11,7 @@ use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::{
     INCIDENT_GAP, MAX_ABSENCE_WAIT, MAX_ROUTINE_STALL, NEXT_STEP_DELAY, QUIET_PERIOD, TRANSIENT_WARNING,
 };
-use galera_rca_plan::FirstFix;
+use galera_rca_plan::FixOutline;
 use galera_rca_rules::schema::{ResolvedBy, Severity, TimeRelation};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_text::printable::sanitize;
@@ -124,7 +124,7 @@ pub fn observe(
     table: &RuleTable,
     model: &ClusterModel<'_>,
     document: &Document,
-    next_step: Option<&FirstFix>,
+    next_step: Option<&FixOutline>,
 ) -> Vec<ObservedIncident> {
     let observer = Observer { table, model, document, next_step };
     // The findings of `--live` belong to no incident of the logs.
@@ -154,7 +154,7 @@ struct Observer<'a> {
     table: &'a RuleTable,
     model: &'a ClusterModel<'a>,
     document: &'a Document,
-    next_step: Option<&'a FirstFix>,
+    next_step: Option<&'a FixOutline>,
 }
 
 impl<'a> Observer<'a> {

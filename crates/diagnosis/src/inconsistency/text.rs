@@ -53,7 +53,7 @@ impl FindingText for TracedText<'_> {
 pub(super) fn explain<'a>(trace: &Trace<'_>, root: Option<Finding<'a>>, sources: &Sources<'_>) -> Option<Finding<'a>> {
     let check = choose_check(trace).map(|check| CheckFinding { containers: sources.platforms.clone(), ..check });
     let replaces_text = check.is_some();
-    let finding = match (check.and_then(|check| check.into_finding(Source::Check)), root) {
+    let finding = match (check.and_then(|check| check::to_finding(check, Source::Check)), root) {
         (Some(check), Some(root)) => replace_text(trace, root, check),
         (check, root) => check.or(root)?,
     };

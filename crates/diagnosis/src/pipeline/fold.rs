@@ -9,8 +9,10 @@ use chrono::NaiveDateTime;
 use galera_rca_document::id::{cluster_key, short_hash};
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck, Effect, FoldedSymptom, Source};
+use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck, Effect, Source};
 use galera_rca_model::thresholds::MAX_CAUSE_TO_STALL_GAP;
+use galera_rca_readiness::repair::Change;
+use galera_rca_readiness::{Obstacle, Readiness, Stage, Status};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 
 use crate::diagnose::matching::finding::Finding;
@@ -33,12 +35,14 @@ pub(super) struct Fault<'a> {
     pub effect: Option<Effect>,
     /// The combined result of the checks that `galera-rca verify` has run.
     pub verified: Option<CheckOutcome>,
+    /// Whether current files prove that the prerequisite which the logs show to have failed is met.
+    pub is_corrected: bool,
 }
 
 impl<'a> Fault<'a> {
     pub(super) fn new(root: Finding<'a>) -> Self {
         let (id, confirmations, symptoms, effect, verified) = Default::default();
-        Self { id, root, confirmations, symptoms, effect, verified }
+        Self { id, root, confirmations, symptoms, effect, verified, is_corrected: false }
     }
 
     /// Returns whether the executed checks have this combined result.
@@ -57,6 +61,15 @@ impl<'a> Fault<'a> {
         self.confirmations.push(check);
     }
 
+    /// Gives the fault the nodes, the cause and the repair of a check. Its times and its log lines remain.
+    fn replace_cause(&mut self, mut check: Finding<'a>) {
+        let root = &mut self.root;
+        (root.rule, root.role, root.observed.confidence) = (check.rule, Some(Role::Cause), check.observed.confidence);
+        root.observed.node.clone_from(&check.observed.node);
+        check.scope.is_root_cause = true;
+        self.add_confirmation(check);
+    }
+
     fn add_symptom(&mut self, symptom: Self) {
         if !symptom.root.scope.is_state {
             self.root.severity = self.root.severity.max(symptom.root.severity);
@@ -69,7 +82,11 @@ impl<'a> Fault<'a> {
 
 /// Folds `findings` into faults. The findings of the logs must come first. A fault that was resolved only after `until`
 /// counts as open.
-pub(super) fn fold(findings: Vec<Finding<'_>>, until: Option<NaiveDateTime>) -> Vec<Fault<'_>> {
+pub(super) fn fold<'a>(
+    findings: Vec<Finding<'a>>,
+    readiness: &Readiness,
+    until: Option<NaiveDateTime>,
+) -> Vec<Fault<'a>> {
     let mut faults: Vec<Fault<'_>> = Vec::new();
     for mut finding in findings {
         if let Some(until) = until
@@ -84,18 +101,23 @@ pub(super) fn fold(findings: Vec<Finding<'_>>, until: Option<NaiveDateTime>) -> 
             faults.push(fault);
             continue;
         }
-        let misattributed = Vec::from_iter(faults.extract_if(.., |other| blames_wrong_side(&finding, other)));
-        if !misattributed.is_empty() {
-            finding.role = Some(Role::Cause);
-            let mut fault = Fault::new(finding);
-            misattributed.into_iter().for_each(|symptom| fault.add_symptom(symptom));
-            faults.push(fault);
-            continue;
-        }
+        let is_overruled = |other: &mut Fault<'_>| {
+            finding.scope.obstacle.as_ref().is_some_and(|obstacle| overrules(obstacle, other, readiness))
+        };
+        let mut overruled = Vec::from_iter(faults.extract_if(.., is_overruled));
+        let is_same_fault = |root: &Finding<'_>| confirms(&finding, root) && (root.is_open() || overruled.is_empty());
         if !finding.scope.prevents_start
-            && let Some(confirmed) = most_current(&mut faults, |root| confirms(&finding, root))
+            && let Some(confirmed) = most_current(&mut faults, is_same_fault)
         {
             confirmed.add_confirmation(finding);
+            overruled.into_iter().for_each(|symptom| confirmed.add_symptom(symptom));
+            continue;
+        }
+        overruled.sort_by_key(|fault| (fault.root.severity, fault.root.observed.last_seen));
+        if let Some(mut fault) = overruled.pop() {
+            fault.replace_cause(finding);
+            overruled.into_iter().for_each(|symptom| fault.add_symptom(symptom));
+            faults.push(fault);
             continue;
         }
         let mut fault = Fault::new(finding);
@@ -108,6 +130,11 @@ pub(super) fn fold(findings: Vec<Finding<'_>>, until: Option<NaiveDateTime>) -> 
             Some(cause) => cause.add_symptom(fault),
             None => faults.push(fault),
         }
+    }
+    for fault in faults.iter_mut().filter(|fault| fault.root.is_open() && fault.confirmations.is_empty()) {
+        let (Some(requirement), Some(nodes)) = (&fault.root.scope.fails, &fault.root.observed.node) else { continue };
+        fault.is_corrected =
+            until.is_none() && nodes.iter().all(|node| readiness.status(node, requirement) == Status::Met);
     }
     faults
 }
@@ -143,26 +170,34 @@ fn most_current<'f, 'a>(
 
 /// Returns whether a check of files or settings shows the same cause as a finding in the logs.
 fn confirms(check: &Finding<'_>, logged: &Finding<'_>) -> bool {
-    let is_same_cause = check.rule == logged.rule || check.scope.explains.iter().any(|rule| rule == logged.rule);
+    let has_same_subject = match (&check.scope.obstacle, &logged.scope.fails) {
+        (Some(obstacle), Some(failed)) => obstacle.fails.overlaps(failed),
+        _ => check.rule == logged.rule,
+    };
+    let is_same_cause = has_same_subject || check.scope.explains.iter().any(|rule| rule == logged.rule);
     matches!(check.source, Source::Check | Source::Status)
         && logged.source == Source::Log
         && is_same_cause
         && check.nodes().any(|node| logged.involves(node))
 }
 
-/// Returns whether an open fault in the logs blames one end of a connection, while `check` has found its cause in the
-/// files of the other end. The logs of a failed TLS handshake look the same whichever node has the wrong file.
-fn blames_wrong_side(check: &Finding<'_>, fault: &Fault<'_>) -> bool {
+/// Returns whether an open fault in the logs blames a node or a file that is correct, while `obstacle` shows which one
+/// is not. The logs of a refused connection look the same whichever end has the wrong file.
+fn overrules(obstacle: &Obstacle, fault: &Fault<'_>, readiness: &Readiness) -> bool {
     let logged = &fault.root;
-    let is_explained = |rule: &str| check.scope.explains.iter().any(|explained| explained == rule);
-    let is_on_checked_node = |symptom: &FoldedSymptom| check.nodes().any(|node| node == symptom.node);
-    (check.source, logged.source) == (Source::Check, Source::Log)
-        && check.is_open_error()
-        && logged.is_open_error()
-        && fault.confirmations.is_empty()
-        && is_explained(logged.rule)
-        && !confirms(check, logged)
-        && logged.observed.explains.iter().any(|symptom| is_explained(&symptom.rule) && is_on_checked_node(symptom))
+    let Some(failed) = logged.scope.fails.as_ref().filter(|failed| failed.overlaps(&obstacle.fails)) else {
+        return false;
+    };
+    let is_about_group = failed.prerequisite().is_mutual && obstacle.blocks != Stage::Transfer;
+    if !is_about_group || !logged.is_open() || !fault.confirmations.is_empty() || logged.observed.node.is_none() {
+        return false;
+    }
+    let blames_other_file = match obstacle.repair.change {
+        Change::ReplaceCertificate { .. } => logged.scope.blames_ca_file,
+        Change::CopyCaFile { .. } => !logged.scope.blames_ca_file,
+        Change::SetOption(_) | Change::Manual { .. } => false,
+    };
+    logged.nodes().any(|node| readiness.has_correct_files(node, failed) || (blames_other_file && obstacle.is_on(node)))
 }
 
 /// Returns whether a stall is the cause of an open finding on one of its nodes.

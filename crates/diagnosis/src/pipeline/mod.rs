@@ -33,6 +33,7 @@ use galera_rca_model::cluster::incidents::Incidents;
 use galera_rca_model::log::Log;
 use galera_rca_plan::from_model::Sources;
 use galera_rca_plan::{ClusterState, OperatorChoices};
+use galera_rca_readiness::Readiness;
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
 pub use nodes::NodeEvidence;
@@ -190,7 +191,7 @@ pub(crate) fn conclude(document: Document, findings: Vec<Finding<'_>>, options: 
     let model = ClusterModel::without_logs();
     let incidents = model.incidents();
     let effects = ClusterEffects::new(&model, &incidents, ReadSummary::default(), &options.without);
-    with_headline(decide_and_write(document, findings, &effects, options))
+    with_headline(decide_and_write(document, findings, &Readiness::default(), &effects, options))
 }
 
 /// Adds the findings of the checks and stall rules to those of the logs, and writes all of them into `document`.
@@ -217,20 +218,17 @@ fn analyze_nodes(
         &mut differences,
         &inconsistency::Sources { model, nodes: &node_settings, platforms },
     );
-    findings.extend(nodes.files.check(
-        &nodes.configurations,
-        &differences,
-        &nodes.statuses,
-        model,
-        nodes.host_env,
-        &mut document,
-    ));
+    let (checked, readiness) =
+        nodes.files.check(&nodes.configurations, &differences, &nodes.statuses, model, nodes.host_env, &mut document);
+    findings.extend(checked);
+    document.obstacles.clone_from(&readiness.obstacles);
+    document.obstacles.retain(|obstacle| options.ignored_rules.iter().all(|ignored| ignored != obstacle.check_id));
     findings.extend(stalls.findings(&mut document));
 
     let mut effects = ClusterEffects::new(model, incidents, inputs.read, &options.without);
     effects.is_configuration_check = nodes.files.options.forecasts_startup;
     effects.detail = inputs.detail;
-    let mut document = decide_and_write(document, findings, &effects, options);
+    let mut document = decide_and_write(document, findings, &readiness, &effects, options);
 
     let mut missing = coverage::missing_log_evidence(model, &document);
     if document.verdict == Verdict::Unknown {
@@ -249,10 +247,11 @@ fn with_headline(document: Document) -> Document {
 fn decide_and_write(
     document: Document,
     findings: Vec<Finding<'_>>,
+    readiness: &Readiness,
     effects: &ClusterEffects<'_>,
     options: &AnalysisOptions,
 ) -> Document {
-    let mut faults = fold::fold(findings, effects.read.until);
+    let mut faults = fold::fold(findings, readiness, effects.read.until);
     fold::assign_ids(&mut faults, &document.cluster);
     fold::apply_executed_checks(&mut faults, &options.executed_checks);
     effects.assess(&mut faults);

@@ -183,7 +183,7 @@ fn to_fault<'a>(
     check.platform = own_platform.or_else(peer_platform).unwrap_or_default();
     let containers = Vec::from_iter(effects.model.nodes().filter_map(|node| Some((node.name, node.live.container?))));
     check.containers = container_platforms(effects.model.logs(), &containers, false);
-    let mut finding = check.into_finding(Source::Model)?;
+    let mut finding = crate::check::to_finding(check, Source::Model)?;
     let starts = members.iter().filter_map(|member| member.node.current()).map(|current| current.start.at);
     let began = starts.min().flatten();
     finding.role = Some(Role::Symptom);

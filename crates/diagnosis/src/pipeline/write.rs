@@ -5,14 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::NaiveDateTime;
 use galera_rca_document::data::{DataAnswer, DataReport};
 use galera_rca_document::node_status::NodeStatus;
+use galera_rca_document::recovery::RemedyDetail;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
-    CheckResult, Diagnosis, Document, Evidence, EvidenceRole, FoldedSymptom, InputSummary, Verdict,
+    CheckResult, Diagnosis, Document, Evidence, EvidenceRole, FoldedSymptom, InputSummary, RemedyStep, Verdict,
 };
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::IncidentId;
 use galera_rca_model::thresholds::INCIDENT_GAP;
-use galera_rca_rules::schema::Severity;
+use galera_rca_readiness::repair::Change;
+use galera_rca_rules::schema::{RemedyKind, Risk, Severity};
 use galera_rca_rules::table::RuleTable;
 
 use super::effect::ClusterEffects;
@@ -242,8 +244,21 @@ fn set_verdict(document: &mut Document, faults: &[Fault<'_>], effects: &ClusterE
 /// is more specific than that of a log rule, so it becomes the first remedy. A check that has found a deeper cause
 /// also replaces the explanation, the checks and the nodes at fault, and the remedies for the symptom are dropped.
 fn write_fault(fault: Fault<'_>) -> Diagnosis {
-    let mut diagnosis =
-        Diagnosis { id: fault.id, effect: fault.effect, verified: fault.verified, ..write_finding(fault.root) };
+    let Fault { id, effect, verified, is_corrected, .. } = fault;
+    let rule = fault.root.rule.to_owned();
+    // An obstacle has no effect only while its nodes are in service.
+    let awaits_restart =
+        effect.is_none() && fault.root.scope.obstacle.as_ref().is_some_and(|obstacle| obstacle.is_certain);
+    let mut diagnosis = Diagnosis { id, rule, effect, verified, is_corrected, ..write_finding(fault.root) };
+    if awaits_restart && diagnosis.severity == Severity::Warning {
+        diagnosis.title = format!("{} will not rejoin after a restart: {}", diagnosis.node, diagnosis.title);
+    }
+    if is_corrected {
+        let (cause, nodes) = (&diagnosis.cause, &diagnosis.node);
+        diagnosis.cause =
+            format!("At the time of the failure: {cause} The current files of {nodes} no longer show this.");
+        diagnosis.verify.clear();
+    }
     for finding in fault.confirmations {
         let is_root_cause = finding.scope.is_root_cause;
         let check = write_finding(finding);
@@ -255,7 +270,7 @@ fn write_fault(fault: Fault<'_>) -> Diagnosis {
             diagnosis.alternatives.clear();
             diagnosis.remedy.clear();
         }
-        diagnosis.remedy.splice(0..0, check.remedy);
+        check.remedy.into_iter().for_each(|fix| prefer_fix(&mut diagnosis.remedy, fix));
     }
     for symptom in fault.symptoms.into_iter().map(write_fault) {
         let Diagnosis { rule, title, node, count, evidence, explains, .. } = symptom;
@@ -264,6 +279,34 @@ fn write_fault(fault: Fault<'_>) -> Diagnosis {
         diagnosis.explains.extend(explains);
     }
     diagnosis
+}
+
+/// Puts the `fix` of a check before the `remedies` of a log rule. The repair of an obstacle replaces the rule's fix, which
+/// was written without the files.
+fn prefer_fix(remedies: &mut Vec<RemedyStep>, mut fix: RemedyStep) {
+    let is_guess = |remedy: &RemedyStep| {
+        remedy.detail.repair.is_none() && matches!(remedy.detail.kind, RemedyKind::Fix | RemedyKind::Alternative)
+    };
+    // The rule knows whether the server has run in a way that makes this change a risk to its data.
+    if fix.detail.repair.is_some()
+        && remedies.iter().find(|remedy| is_guess(remedy)).is_some_and(|guess| guess.risk == Risk::DataLoss)
+    {
+        fix.risk = Risk::DataLoss;
+    }
+    let has_repair = remedies.iter().any(|remedy| remedy.detail.repair.is_some());
+    match (fix.detail.repair.as_ref().map(|repair| &repair.change), remedies.iter().position(is_guess)) {
+        (Some(Change::Manual { .. }), Some(index)) if !has_repair => {
+            let RemedyDetail { example, values, .. } = remedies.remove(index).detail;
+            (fix.detail.example, fix.detail.values) = (example, values);
+        }
+        (Some(Change::Manual { .. }), _) | (None, None) => {}
+        (Some(_), _) => remedies.retain(|remedy| !is_guess(remedy)),
+        (None, Some(_)) if fix.paste.is_empty() => {}
+        (None, Some(index)) => remedies[index].detail.kind = RemedyKind::Alternative,
+    }
+    if fix.detail.repair.is_none() || remedies.iter().all(|other| other.detail.repair != fix.detail.repair) {
+        remedies.insert(remedies.iter().take_while(|other| other.detail.repair.is_some()).count(), fix);
+    }
 }
 
 fn write_finding(finding: Finding<'_>) -> Diagnosis {

@@ -11,7 +11,6 @@ use std::io::{self, Read as _, Seek as _};
 use std::path::{Path, PathBuf};
 
 use galera_rca_diagnosis::check::gaps::NO_STATUS_PREFIX;
-use galera_rca_diagnosis::check::{NodeConfig, tls};
 use galera_rca_input::open_file;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_node::activity::Activity;
@@ -28,6 +27,7 @@ use galera_rca_node::layout::{self, is_safe_host_name};
 use galera_rca_node::status::parse_snapshots;
 use galera_rca_node::supervision::{Hold, PacemakerResource, SUPERVISION_FILE, ServerProcess, Supervision};
 use galera_rca_plan::RECOVERY_UNIT;
+use galera_rca_readiness::{NodeConfig, tls};
 use galera_rca_rules::command::check_read_only;
 
 use super::bundle::{CollectOptions, NodeBundle};

@@ -130,7 +130,8 @@ impl Steps<'_> {
         if !self.can_stop_cluster() {
             return None;
         }
-        let step = Step::new(stage, Action::Stop, format!("Scale the StatefulSet to zero{reason}."));
+        let step = Step::new(stage, Action::Stop, format!("Scale the StatefulSet to zero{reason}."))
+            .outlined("Scale the StatefulSet to zero.");
         let step = step.once_for(&self.state.nodes).with_note(&self.cluster_shell(), Operation::StopCluster);
         Some(step.running(self.cluster_commands(Operation::StopCluster), Risk::Restart))
     }
@@ -165,7 +166,8 @@ impl Steps<'_> {
             Rejoin,
             Action::Start,
             format!("Scale the StatefulSet up, so that the other pods join.{warning}"),
-        );
+        )
+        .outlined("Scale the StatefulSet up.");
         let commands = self.cluster_shell().commands_with(Operation::StartCluster, "", values);
         step.once_for(pods).running(commands, Risk::Restart).requiring(Precondition::PrimaryComponent)
     }
@@ -178,7 +180,9 @@ impl Steps<'_> {
     /// Returns `None` if the StatefulSet had no rollouts before the plan.
     pub(crate) fn allow_rollouts(self) -> Option<Step> {
         let shell = self.cluster_shell();
-        let step = Step::new(Rejoin, Action::Fix, "Turn rollouts on again.").once_for(self.state.nodes.get(..1)?);
+        let step = Step::new(Rejoin, Action::Fix, "Turn rollouts on again.")
+            .omitted_from_outline()
+            .once_for(self.state.nodes.get(..1)?);
         let is_needed = shell.supports(Operation::AllowRollouts) && !shell.host.platform.updates_on_delete;
         is_needed.then(|| step.performing(&shell, Operation::AllowRollouts, Risk::Low))
     }
@@ -194,7 +198,7 @@ impl Steps<'_> {
     pub(crate) fn end_bootstrap(self, node: &Node) -> Option<Step> {
         let shell = self.shell(&node.name);
         let text = "Remove the bootstrap setting immediately; otherwise, a later start would form a second cluster.";
-        let step = Step::new(Rejoin, Action::Fix, text).on_node(NodeRole::MostAdvanced, node);
+        let step = Step::new(Rejoin, Action::Fix, text).omitted_from_outline().on_node(NodeRole::MostAdvanced, node);
         shell.supports(Operation::EndBootstrap).then(|| step.performing(&shell, Operation::EndBootstrap, Risk::Low))
     }
 
@@ -207,7 +211,7 @@ impl Steps<'_> {
             return None;
         }
         let text = "Remove the position at once, or a later start would apply transactions a second time.";
-        let remove = Step::new(Rejoin, Action::Fix, text).on_node(NodeRole::Joiner, node);
+        let remove = Step::new(Rejoin, Action::Fix, text).omitted_from_outline().on_node(NodeRole::Joiner, node);
         let remove = remove.performing(&shell, Operation::EndBootstrap, Risk::Low);
         let start = self.start(node, None).performing(&shell, Operation::StartAtPosition, Risk::Restart);
         Some([start.or_else("If the start fails, undo it:", vec![remove.clone(), self.collect()]), remove])
@@ -223,7 +227,9 @@ impl Steps<'_> {
                 "If the container's command includes --wsrep-new-cluster, remove it. The last start was a bootstrap."
             }
         };
-        let step = Step::new(stage, Action::Fix, text).on_node(NodeRole::Faulty, node);
+        let step = Step::new(stage, Action::Fix, text)
+            .outlined("Remove --wsrep-new-cluster from the command of {nodes}.")
+            .on_node(NodeRole::Faulty, node);
         Step { removes_bootstrap_setting: true, ..step.performing(&shell, Operation::RemoveBootstrapFlag, Risk::Low) }
     }
 
@@ -231,7 +237,9 @@ impl Steps<'_> {
         let text = "Do not restart this container. As long as its command includes --wsrep-new-cluster, every start \
                     bootstraps a new cluster. When you run `galera-rca runbook` again, the new plan will remove that \
                     flag and recreate the container.";
-        Step::new(Confirm, Action::Protect, text).on_node(role_of(node), node)
+        Step::new(Confirm, Action::Protect, text)
+            .outlined("Do not restart {nodes} with --wsrep-new-cluster.")
+            .on_node(role_of(node), node)
     }
 
     /// Returns `None` if the container is known to have a volume of its own, or the platform has no such check.
@@ -260,8 +268,10 @@ impl Steps<'_> {
         let shell = self.shell(&node.name);
         let text = "Remove wsrep_sst.pid, which an interrupted SST leaves behind. Process IDs are reused in a \
                     container, so the next SST script could mistake itself for the interrupted one and wait forever.";
-        let step =
-            Step::new(Rejoin, Action::Fix, text).on_node(NodeRole::Joiner, node).requiring(Precondition::NodeStopped);
+        let step = Step::new(Rejoin, Action::Fix, text)
+            .outlined("Remove wsrep_sst.pid on {nodes}.")
+            .on_node(NodeRole::Joiner, node)
+            .requiring(Precondition::NodeStopped);
         shell
             .supports(Operation::RemoveSstPidFile)
             .then(|| step.performing_while_stopped(&shell, Operation::RemoveSstPidFile))
@@ -369,7 +379,9 @@ impl Steps<'_> {
         let bans = outside.flat_map(|node| self.shell(&node.name).commands(Operation::Ban));
         let text = "Let Pacemaker manage the resource again, unless somebody is still working on the cluster. The servers \
                     that are out of service stay stopped until their own steps.";
-        let step = Step::new(Isolate, Action::Fix, text).on_node(NodeRole::Member, held?);
+        let step = Step::new(Isolate, Action::Fix, text)
+            .outlined("Let Pacemaker manage the resource again.")
+            .on_node(NodeRole::Member, held?);
         Some(step.running(bans.chain(releases), Risk::Low).chained())
     }
 
@@ -395,7 +407,9 @@ impl Steps<'_> {
         let shell = self.shell(&node.name);
         let text =
             "End what is left of the interrupted SST. Its script outlives the server, and would block the next one.";
-        let step = Step::new(Rejoin, Action::Fix, text).on_node(NodeRole::Joiner, node);
+        let step = Step::new(Rejoin, Action::Fix, text)
+            .outlined("End the interrupted SST on {nodes}.")
+            .on_node(NodeRole::Joiner, node);
         let step = step.requiring(Precondition::NodeStopped).performing(&shell, Operation::StopSstScripts, Risk::Low);
         shell.supports(Operation::StopSstScripts).then_some(step)
     }
@@ -407,7 +421,10 @@ impl Steps<'_> {
             let step = Step::new(stage, action, shell.host.platform.note(operation)).once_for(first);
             step.running(shell.commands(operation), Risk::Low)
         };
-        let steps = (step(Isolate, Action::Protect, Operation::Suspend), step(Rejoin, Action::Fix, Operation::Resume));
+        let steps = (
+            step(Isolate, Action::Protect, Operation::Suspend).outlined("Suspend the operator."),
+            step(Rejoin, Action::Fix, Operation::Resume).outlined("Resume the operator."),
+        );
         shell.supports(Operation::Suspend).then_some(steps)
     }
 

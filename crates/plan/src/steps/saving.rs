@@ -163,6 +163,7 @@ impl Saver<'_> {
             step = step.then(shell, guard, values.clone());
         }
         let step = self.deleting(step).then(shell, Operation::RecordDeletion, values);
+        let step = step.outlined("Clear the data of {nodes} for an SST, as described by galera-rca runbook.");
         step.guarded("the right host, a stopped server, and the state in which the plan found the data")
     }
 
@@ -180,7 +181,7 @@ impl Saver<'_> {
         if shell.host.datadir.is_none() && shell.host.state_dir.is_some() {
             step = step.then(shell, Operation::RemoveStateFile, CommandValues::new());
         }
-        Step { risk: Risk::DataLoss, ..step }.summarized(REBUILD_SUMMARY).requiring(Precondition::DataExpendable)
+        Step { risk: Risk::DataLoss, ..step }.requiring(Precondition::DataExpendable)
     }
 
     /// Renames the contents of the data directory, which takes no time at any size.
@@ -201,7 +202,7 @@ impl Saver<'_> {
         }
         let step = step.guarded("a stopped server and no earlier save of that name");
         let step = Step { risk: Risk::DataLoss, ..step.printing(shell, Operation::VerifyMove, "", values, VERIFIED) };
-        step.summarized(REBUILD_SUMMARY).requiring(Precondition::NodeStopped)
+        step.requiring(Precondition::NodeStopped)
     }
 
     /// Returns the file into which the node is dumped.
@@ -243,8 +244,6 @@ impl Saver<'_> {
 
 /// What the check of a save prints. A failed check prints the path of the save, so this word must not be part of it.
 const VERIFIED: &str = "verified";
-
-const REBUILD_SUMMARY: &str = "Stop the server, save its data directory, and let it rejoin with an SST.";
 
 fn file_values(set: &FileSet, copy: &str) -> CommandValues {
     let mut values = paths([("directory", &set.directory), ("copy", copy)]);
@@ -333,6 +332,8 @@ impl<'a> Steps<'a> {
              the data directory, which an SST empties. This command lists the free space:"
         );
         let step = saver.step(Rejoin, Action::Decide, text).running(["df -h".to_owned()], Risk::None);
+        let step = step
+            .outlined("Find room for a copy of the data of {nodes}, and run `galera-rca runbook --save-to DIRECTORY`.");
         let keep = self.state.choices.keep.as_ref().map_or("", |_| ", and keep your other options");
         step.unless(format!("Then run `galera-rca runbook` again with `--save-to DIRECTORY`{keep}."), Vec::new())
             .unless(format!("If you make room in {place} instead:"), vec![self.collect()])

@@ -16,7 +16,7 @@ use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, EvidenceRole, UnexplainedSummary, Verdict};
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::state::OperationalState;
-use galera_rca_plan::{FirstFix, SuccessCheck};
+use galera_rca_plan::{FixOutline, SuccessCheck};
 use galera_rca_rules::schema::{Risk, Severity};
 use layout::LayoutPriority::{Always, High, Higher, Highest, Important, Low, Lowest, Medium, VeryHigh};
 use layout::{MAX_ROWS, ScreenLayout, wrap_truncated};
@@ -74,9 +74,17 @@ pub fn write(out: &mut dyn Write, document: &Document, options: TextOptions) -> 
     screen.layout.into_lines().iter().try_for_each(|line| writeln!(out, "{line}"))
 }
 
-/// Returns the text of a fix with its risk. A low risk is omitted, so that the risks that call for caution stand out.
-pub(crate) fn describe_fix(fix: &FirstFix) -> String {
-    if fix.risk == Risk::Low { fix.text.clone() } else { format!("{}{}", fix.text, risk_suffix(fix.risk)) }
+/// Returns the items of a fix as paragraphs, each with the lines to copy after it. With `is_compact`, only such lines end
+/// a paragraph. A low risk is omitted, so that the risks that call for caution stand out.
+pub(crate) fn fix_paragraphs(fix: &FixOutline, is_compact: bool) -> Vec<(String, &[String])> {
+    let mut paragraphs: Vec<(String, &[String])> = Vec::new();
+    for (number, item) in fix.numbered() {
+        let earlier = paragraphs.pop_if(|(_, lines)| is_compact && lines.is_empty());
+        let earlier = earlier.map_or_else(String::new, |(text, _)| format!("{text} "));
+        let risk = risk_suffix(if item.risk == Risk::Low { Risk::None } else { item.risk });
+        paragraphs.push((format!("{earlier}{number}{}{risk}", item.text), &item.lines));
+    }
+    paragraphs
 }
 
 /// Collects the sections of the first screen for one document.
@@ -375,17 +383,29 @@ impl<'a> SummaryScreen<'a> {
         self.layout.add_section("CHECK", [(Medium, command)]);
     }
 
-    /// Adds the first step of the recovery plan that repairs something, with its commands. `lead_in` precedes its text.
+    /// Adds the outline of the recovery plan, as a list if there is room. `lead_in` precedes it.
     fn add_fix(&mut self, lead_in: &str) {
-        let Some(fix) = self.document.fix.clone() else { return };
-        let step = self.layout.wrap(&format!("{lead_in}{}", describe_fix(&fix)));
-        let too_long = self.layout.wrap(TOO_LONG);
-        self.layout.add_section("FIX", [(Always, too_long.clone())]);
+        let Some(fix) = &self.document.fix else { return };
+        let layout = &self.layout;
+        let rows = |is_compact| {
+            let mut rows = layout.wrap(lead_in.trim_end());
+            rows.retain(|row| !row.is_empty());
+            let margin = if is_compact || fix.items.len() == 1 { "" } else { "   " };
+            for (text, lines) in fix_paragraphs(fix, is_compact) {
+                let mut wrapped =
+                    wrap_truncated(&text, layout.text_width().saturating_sub(margin.len()), usize::MAX).into_iter();
+                rows.extend(wrapped.next());
+                let rest = wrapped.chain(lines.iter().map(|line| layout.paint_command(line)));
+                rows.extend(rest.map(|row| format!("{margin}{row}")));
+            }
+            rows
+        };
+        let mut variants = vec![(Always, layout.wrap(TOO_LONG))];
         if !fix.lines.is_empty() {
-            self.layout.extend_last_section(Highest, [step.clone(), too_long].concat());
+            variants.push((Highest, [layout.wrap(&format!("{lead_in}{}", fix.text)), layout.wrap(TOO_LONG)].concat()));
         }
-        let lines = fix.lines.iter().map(|line| self.layout.paint_command(line));
-        self.layout.extend_last_section(Highest, step.into_iter().chain(lines).collect());
+        variants.extend([(Highest, rows(true)), (Medium, rows(false))]);
+        self.layout.add_section("FIX", variants);
     }
 
     /// Adds the log line that shows a node's state.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use galera_rca_document::{CheckResult, Diagnosis, DiagnosisCheck, Document, Evidence, EvidenceRole, RemedyStep};
 use galera_rca_model::template::template;
-use galera_rca_plan::FirstFix;
+use galera_rca_plan::FixOutline;
 
 use super::{Block, Detail, Item, field, text_field};
 use crate::labels::describe_faulty_node;
@@ -94,8 +94,13 @@ pub(super) fn command_on<'a>(location: &str, command: &str) -> [Item<'a>; 2] {
     [Item::Lead(format!("On {}:", describe_location(location))), Item::Command(command.to_owned())]
 }
 
-fn fix_field<'a>(fix: &FirstFix) -> Block<'a> {
-    field("FIX", [Item::Step(None, fix.text.clone(), fix.risk), Item::Command(fix.lines.join("\n"))])
+fn fix_field<'a>(fix: &FixOutline) -> Block<'a> {
+    let mut items = Vec::new();
+    for (item, number) in fix.items.iter().zip(1..) {
+        items.push(Item::Step((fix.items.len() > 1).then_some(number), item.text.clone(), item.risk));
+        items.push(Item::Command(item.lines.join("\n")));
+    }
+    field("FIX", items)
 }
 
 fn cause_and_result(diagnosis: &Diagnosis) -> [Block<'_>; 2] {

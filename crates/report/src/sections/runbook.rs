@@ -101,7 +101,8 @@ impl<'a> Lister<'a> {
             }
             self.printed.entry(run).or_insert(self.number);
         }
-        let paste = if step.paste.is_empty() { &step.example } else { &step.paste };
+        // A command makes the change itself, and a line after it could be taken for another command.
+        let paste = if step.paste.is_empty() || !step.run.is_empty() { &step.example } else { &step.paste };
         ListedStep {
             stage: stage_heading(step.stage),
             // The text of a rule may begin with its node.
@@ -190,10 +191,17 @@ pub(crate) fn plan_blocks(plan: &Plan) -> Vec<Block<'_>> {
         steps.outline(),
         placeholder_field(&plan.placeholders),
         Block::Steps(steps),
+        field("NEXT PLAN", plan.postponed.iter().flat_map(postponed_items)),
         field("PREVENT", plan.prevention.iter().cloned().map(Item::Entry)),
     ];
     blocks.retain(Block::has_content);
     blocks
+}
+
+/// Describes a repair that the next plan will make.
+fn postponed_items(step: &Step) -> [Item<'static>; 2] {
+    let on = if step.on.is_empty() { String::new() } else { format!("On {}: ", step.on) };
+    [Item::Entry(format!("{on}{}", step.text)), Item::Command(step.paste.clone())]
 }
 
 /// Returns a plan as the only section of a page.

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use galera_rca_diagnosis::check::NodeConfig;
 use galera_rca_diagnosis::check::node_files::UnknownHost;
 use galera_rca_document::Document;
 use galera_rca_document::printable::{printable, truncate_chars};
@@ -14,6 +13,7 @@ use galera_rca_model::log::Log;
 use galera_rca_node::configuration::server::parse_bool;
 use galera_rca_node::layout::{Grouping, node_dir};
 use galera_rca_node::status::parse_snapshots;
+use galera_rca_readiness::NodeConfig;
 use galera_rca_session::ScannedInputs;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

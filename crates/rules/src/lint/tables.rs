@@ -15,8 +15,8 @@ use crate::nearest::hint;
 use crate::read::LoadedRule;
 use crate::schema::Risk;
 use crate::tables::read::{
-    COMPARE, CONFIG_CHECKS, DOCKER, EVENTS, KUBERNETES, MANAGERS, PREVENTION, PROCEDURES, PROGRAMS, PROVIDER_OPTIONS,
-    RELEASES, SETTINGS, STALLS, SYSTEMD, TableFile, VARIABLES,
+    COMPARE, CONFIG_CHECKS, DOCKER, EVENTS, KUBERNETES, MANAGERS, PREREQUISITES, PREVENTION, PROCEDURES, PROGRAMS,
+    PROVIDER_OPTIONS, RELEASES, SETTINGS, STALLS, SYSTEMD, TableFile, VARIABLES,
 };
 use crate::tables::stall::StallRuleSet;
 use crate::tables::{ConfigCheck, EventDescription, Procedure, ProviderOptionSpec, Release, RunbookStage};
@@ -43,6 +43,7 @@ pub fn lint_tables(rules: &[LoadedRule]) -> Vec<LintDiagnostic> {
             repairs::check_remedies(output, &format!("rule.{index}.remedy"), &rule.remedy);
         }
     }));
+    diagnostics.extend(lint_file(&PREREQUISITES, |_, _| {}));
     diagnostics.extend(lint_file(&PREVENTION, |_, _| {}));
     diagnostics.extend(lint_file(&PROCEDURES, |output, table| check_procedures(output, &table.procedure, &names)));
     diagnostics.extend(
@@ -87,6 +88,12 @@ fn check_exists(output: &mut FileDiagnostics, key_path: &str, kind: &str, name: 
     }
 }
 
+/// Reports the id of a prerequisite that the table lacks.
+pub(super) fn check_prerequisite(output: &mut FileDiagnostics, key_path: &str, id: Option<&str>) {
+    let (Some(id), Ok(table)) = (id, PREREQUISITES.parse()) else { return };
+    check_exists(output, key_path, "prerequisite", id, &table.keys().map(String::as_str).collect());
+}
+
 /// Lints configuration checks and adds their ids to `names`.
 fn check_config_checks<'a>(output: &mut FileDiagnostics, checks: &'a [ConfigCheck], names: &mut KnownNames<'a>) {
     for (index, check) in checks.iter().enumerate() {
@@ -98,6 +105,7 @@ fn check_config_checks<'a>(output: &mut FileDiagnostics, checks: &'a [ConfigChec
         for rule in &check.explains {
             check_exists(output, &key_path("explains"), "rule", rule, &names.rules);
         }
+        check_prerequisite(output, &key_path("fails"), check.fails.as_deref());
         repairs::check_remedy(output, &format!("check.{index}"), &check.remedy());
         repairs::check_command(output, &key_path("command"), &check.command);
         if !(0.0..=1.0).contains(&check.confidence) {

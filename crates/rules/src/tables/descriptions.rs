@@ -16,6 +16,12 @@ pub struct ConfigCheck {
     /// A rule area, such as `tls` or `config`.
     pub category: String,
     pub severity: Severity,
+    /// The id of the prerequisite to which a finding is an obstacle. A plan removes it before it starts the node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fails: Option<String>,
+    /// What fails that prerequisite, if several things can at once, such as `{variable|}`. Empty text means unknown.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub subject: String,
     /// What the problem means for the node's next startup. If it is not set, an error may keep the node from joining,
     /// and a warning is only advice.
     #[serde(default)]

@@ -6,6 +6,7 @@ pub mod condition;
 mod descriptions;
 mod option;
 pub mod platform;
+mod prerequisite;
 mod prevention;
 pub(super) mod read;
 mod release;
@@ -19,10 +20,12 @@ pub use descriptions::{
     CompareRule, ConfigCheck, EventDescription, FixPlacement, GlossaryEntry, Normality, StartupOutcome,
 };
 pub use option::{OptionRestriction, ProviderOptionSpec, Uniformity};
+pub use prerequisite::{Prerequisite, Proof, TakesEffect};
 pub use prevention::{PreventedEffect, PreventionTable};
 pub use read::{
     advice_sources, compare_rules, config_check, config_checks, event_description, glossary, glossary_entry,
-    prevention, procedures, procedures_against, provider_option_specs, releases, settings, stalls, variable_notes,
+    prerequisites, prevention, procedures, procedures_against, provider_option_specs, releases, settings, stalls,
+    variable_notes,
 };
 pub use release::{Release, UpgradeObstacle};
 pub use setting::{EqualSetting, SettingClass, SettingEffect, SettingTable};

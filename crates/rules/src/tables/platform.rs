@@ -111,6 +111,18 @@ pub enum Operation {
     PrintSavedSeqno,
     /// Recovers the position of the stopped server, and prints it as `Recovered position: UUID:SEQNO`.
     PrintRecoveredPosition,
+    /// Applies the `sed` command `{edit}` to `{file}` if its line number `{line}` contains `{old}`, and keeps the old file.
+    ReplaceOptionLine,
+    /// Appends the line `{new}` to `{file}`, in a group that the server reads, and keeps the old file.
+    AppendOptionLine,
+    /// Prints `changed` if `{file}` has the line `{new}`.
+    VerifyOptionLine,
+    /// Shows how the cluster's CA issues a new `{certificate}` for `{key}`.
+    ReplaceCertificate,
+    /// Shows how `{ca_file}` is replaced by the file `{source}` of `{peer}`.
+    CopyCaFile,
+    /// Prints `OK` if `{ca_file}` verifies `{certificate}`.
+    VerifyCertificate,
     /// Sets `safe_to_bootstrap: 1` in `{state_file}`.
     MarkSafe,
     /// Writes `{uuid}` into `{state_file}`.

@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use super::descriptions::{CompareRule, ConfigCheck, EventDescription, GlossaryEntry};
 use super::option::ProviderOptionSpec;
 use super::platform::{Manager, ManagerTable, PlatformTable, ProgramNames};
+use super::prerequisite::Prerequisite;
 use super::prevention::PreventionTable;
 use super::release::Release;
 use super::setting::SettingTable;
@@ -89,6 +90,8 @@ pub(crate) static STALLS: [TableFile<StallRuleSet>; 2] =
 pub(crate) static COMPARE: TableFile<CompareRulesFile> = table!("tables/compare.toml");
 /// Step-by-step procedures for planned work.
 pub(crate) static PROCEDURES: TableFile<ProceduresFile> = table!("tables/procedures.toml");
+/// What a node needs in order to start and join.
+pub(crate) static PREREQUISITES: TableFile<BTreeMap<String, Prerequisite>> = table!("tables/prerequisites.toml");
 /// The lasting measures against causes and effects.
 pub(crate) static PREVENTION: TableFile<PreventionTable> = table!("tables/prevention.toml");
 /// The glossary of Galera terms.
@@ -138,6 +141,11 @@ pub(crate) struct ConfigChecksFile {
 #[serde(deny_unknown_fields)]
 pub(crate) struct CompareRulesFile {
     pub rule: Vec<CompareRule>,
+}
+
+/// Returns the prerequisites of a node by their id.
+pub fn prerequisites() -> &'static BTreeMap<String, Prerequisite> {
+    PREREQUISITES.expect_valid()
 }
 
 /// Returns the rules of `compare`.

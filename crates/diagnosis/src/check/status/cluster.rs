@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use galera_rca_document::Effect;
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::status::StatusSnapshot;
 use galera_rca_rules::schema::CaptureType;
@@ -76,7 +75,7 @@ pub(crate) fn check_nil_state_uuid(snapshots: &[StatusSnapshot]) -> Option<Check
     };
     let members: Vec<&StatusSnapshot> = latest.into_values().filter(is_affected).collect();
     (!members.is_empty()).then(|| CheckFinding {
-        effect: Some(Effect::DataAtRisk),
+        endangers_data: true,
         ..joint_finding("status-cluster-without-history", &members, name)
     })
 }

@@ -24,6 +24,7 @@ pub(crate) fn remedy_detail(remedy: &Remedy, values: &dyn Placeholders) -> Remed
         if remedy.example.is_empty() { Vec::from_iter(search_for_option(remedy)) } else { remedy.example.clone() };
     RemedyDetail {
         kind: remedy.kind,
+        repair: None,
         then: remedy.then.map(|action| FollowUpDetail {
             action,
             fix_text: values.render_text(&remedy.instruction()),

@@ -11,7 +11,7 @@ use galera_rca_rules::command::platform::AdaptedCommand;
 use galera_rca_rules::schema::{CaptureType, RunOn};
 use galera_rca_text::fill::CommandValues;
 
-use crate::node_config::NodeConfig;
+use galera_rca_readiness::NodeConfig;
 use galera_rca_text::fill::fill_with;
 use galera_rca_text::sudo::with_sudo;
 

@@ -21,6 +21,7 @@ use galera_rca_model::log::Log;
 use galera_rca_model::process::ServerProcess;
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::{INCIDENT_GAP, QUIET_PERIOD};
+use galera_rca_readiness::Requirement;
 use galera_rca_rules::placeholder::generic_title;
 use galera_rca_rules::schema::{Maturity, Remedy, RemedyKind, ResolvedBy, Role, Rule, Severity};
 use galera_rca_rules::table::{CompiledRule, MatchId, RuleTable};
@@ -32,6 +33,7 @@ use super::progress::{self, Progress};
 use super::recovery::{self, FaultScope};
 use super::rule_match::{RuleMatch, RuleMatchId};
 use super::simultaneous::{self, LastOccurrence, NodeFinding};
+use crate::diagnose::commands::checks::Placeholders;
 use crate::diagnose::text::coverage;
 use crate::diagnose::text::diagnosis::MAX_EVIDENCE_LINES;
 use crate::diagnose::text::highlight;
@@ -238,6 +240,8 @@ impl<'a> FindingBuilder<'a> {
             resolved_by: Some(rule.resolved_by.unwrap_or_default()),
             is_retried: matches!(progress, Progress::Retrying),
             prevents_bootstrap: rule.prevents_bootstrap,
+            fails: rule.fails.as_ref().and_then(|id| Requirement::new(id, &values.render_text(&rule.subject))),
+            blames_ca_file: rule.blames_ca_file,
             ..Scope::default()
         };
         let last_occurrence = LastOccurrence::from_match(self.model, newest, is_silent_end);

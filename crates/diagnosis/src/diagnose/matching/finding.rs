@@ -8,6 +8,7 @@ use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Effect, Evidence, FoldedSymptom, Resolution, Source};
 use galera_rca_model::cluster::incidents::IncidentId;
+use galera_rca_readiness::{Obstacle, Requirement};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 
 /// One problem that one source has found.
@@ -101,6 +102,12 @@ pub(crate) struct Scope<'a> {
     pub is_silent_end: bool,
     /// The fault keeps a stopped cluster from forming a primary component.
     pub prevents_bootstrap: bool,
+    /// The prerequisite that the lines of a log rule show to have been unmet.
+    pub fails: Option<Requirement>,
+    /// The rule blames a CA file for a lack of trust, and not a certificate.
+    pub blames_ca_file: bool,
+    /// The obstacle that a check has found in the files.
+    pub obstacle: Option<Obstacle>,
     /// The ids of the rules from other sources whose findings this one confirms or causes.
     pub explains: &'a [String],
     /// The finding is a deeper cause than those that it explains, so its text replaces theirs.

@@ -103,6 +103,7 @@ pub(crate) fn build_diagnosis(
         evidence: observed.evidence,
         explains: observed.explains,
         verified: None,
+        is_corrected: false,
     }
 }
 

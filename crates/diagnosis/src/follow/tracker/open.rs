@@ -250,9 +250,9 @@ impl OpenIncident {
     }
 }
 
-/// Returns the first sentence of FIX. The others outline the rest of the plan.
+/// Returns the first repair in FIX. The precautions around it change with every state of a node.
 fn first_step(observed: &ObservedIncident) -> Option<&str> {
-    observed.details.fix.as_ref()?.text.trim_end_matches('.').split(". ").next()
+    Some(&observed.details.fix.as_ref()?.first_repair()?.text)
 }
 
 /// Describes an effect that is no worse than an earlier one.

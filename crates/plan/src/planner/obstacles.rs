@@ -1,0 +1,121 @@
+//! Removes whatever would stop a start before that start, whether or not a log has reported it yet.
+
+use galera_rca_readiness::{Obstacle, Stage};
+use galera_rca_rules::schema::{RemedyKind, Risk};
+use galera_rca_rules::tables::{RunbookStage, TakesEffect};
+
+use super::{append, must_rejoin};
+use crate::fault::Fault;
+use crate::state::Node;
+use crate::steps::Steps;
+use crate::{Action, Repairs, Step};
+
+/// Returns `planned` with the repair of each obstacle before the first step that it would make fail, also in branches.
+pub(super) fn remove_before_starts(repairs: &Repairs, planned: Vec<Step>) -> Vec<Step> {
+    if repairs.obstacles.is_empty() && !repairs.faults.iter().any(|fault| fault.is_corrected) {
+        return planned;
+    }
+    insert_repairs(repairs, &[], planned).into_iter().map(|step| with_fallback(repairs, step)).collect()
+}
+
+/// Completes `planned`, which follows the steps `earlier`.
+fn insert_repairs(repairs: &Repairs, earlier: &[Step], planned: Vec<Step>) -> Vec<Step> {
+    let (steps, mut result) = (Steps::new(&repairs.state), earlier.to_vec());
+    for mut step in planned {
+        // The repair may have been moved before an earlier start.
+        if step.repair.is_some() && is_done(&step, &result) {
+            continue;
+        }
+        for obstacle in &repairs.obstacles {
+            let is_serving = |node: &&Node| {
+                obstacle.is_on(&node.name) && !step.nodes.contains(&node.name) && is_member(node, &result)
+            };
+            let members = Vec::from_iter(repairs.state.nodes.iter().filter(is_serving));
+            if !is_in_the_way(obstacle, &step, !members.is_empty()) {
+                continue;
+            }
+            let repair = steps.repair(&obstacle.repair, step.stage);
+            if is_done(&repair, &result) {
+                continue;
+            }
+            result.push(repair);
+            for member in members.into_iter().filter(|_| obstacle.repair.takes_effect == TakesEffect::AfterTlsReload) {
+                result.push(Step { stage: step.stage, ..steps.reload_tls(member) });
+            }
+        }
+        for branch in &mut step.branches {
+            branch.steps = insert_repairs(repairs, &result, std::mem::take(&mut branch.steps));
+        }
+        result.push(step);
+    }
+    result.split_off(earlier.len())
+}
+
+/// Returns whether `obstacle` would make `step` fail. `is_on_member` says whether another node, which serves, has it.
+fn is_in_the_way(obstacle: &Obstacle, step: &Step, is_on_member: bool) -> bool {
+    let is_own = step.nodes.iter().any(|node| obstacle.is_on(node));
+    let is_mutual = obstacle.fails.prerequisite().is_mutual;
+    let needs_restart = obstacle.repair.takes_effect == TakesEffect::AtNextStart;
+    match step.action {
+        // A member does not use an option that was changed after its start, so that does not keep a joiner out.
+        Action::Start | Action::Restart => is_own || (is_on_member && is_mutual && !needs_restart),
+        // The first member cannot be restarted until another has joined, so it must be able to accept one.
+        Action::Bootstrap => is_own && (obstacle.blocks == Stage::Start || (is_mutual && needs_restart)),
+        _ => step.runs_recovery && is_own && obstacle.blocks == Stage::Start,
+    }
+}
+
+/// Returns whether a node is in the primary component after the steps `earlier`.
+fn is_member(node: &Node, earlier: &[Step]) -> bool {
+    for step in earlier.iter().rev().filter(|step| step.nodes.contains(&node.name)) {
+        match step.action {
+            Action::Stop => return false,
+            Action::Start | Action::Restart | Action::Bootstrap | Action::ForcePrimary | Action::Wait => return true,
+            _ => {}
+        }
+    }
+    node.condition.is_member()
+}
+
+/// Returns whether the steps `earlier` make the change of `repair` on all of its nodes.
+fn is_done(repair: &Step, earlier: &[Step]) -> bool {
+    let same = Vec::from_iter(earlier.iter().filter(|step| step.change() == repair.change()));
+    !same.is_empty() && repair.nodes.iter().all(|node| same.iter().any(|step| step.nodes.contains(node)))
+}
+
+fn fixes_of(repairs: &Repairs, fault: &Fault, stage: RunbookStage) -> Vec<Step> {
+    let fixes = fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Fix && remedy.risk != Risk::DataLoss);
+    fixes.flat_map(|fix| Steps::new(&repairs.state).remedy(fix, stage, Action::Fix)).collect()
+}
+
+/// Offers the fixes of the faults that seem to be corrected, in case the start of their node fails after all.
+fn with_fallback(repairs: &Repairs, step: Step) -> Step {
+    let is_start = matches!(step.action, Action::Start | Action::Restart | Action::Bootstrap);
+    let is_own =
+        |fault: &&Fault| is_start && fault.is_corrected && fault.nodes.iter().any(|node| step.nodes.contains(node));
+    let fixes =
+        Vec::from_iter(repairs.faults.iter().filter(is_own).flat_map(|fault| fixes_of(repairs, fault, step.stage)));
+    if fixes.is_empty() {
+        return step;
+    }
+    step.unless("If the start fails with the same error, do this and repeat it:", fixes)
+}
+
+/// Returns the repairs that `planned` leaves undone because it ends early, without their commands.
+pub(super) fn postponed_repairs(repairs: &Repairs, planned: &[Step]) -> Vec<Step> {
+    if planned.iter().any(|step| step.action == Action::Verify) {
+        return Vec::new();
+    }
+    let (steps, stage, mut postponed) = (Steps::new(&repairs.state), RunbookStage::Fix, Vec::new());
+    let open = repairs.faults.iter().filter(|fault| !fault.is_corrected);
+    let is_needed =
+        |obstacle: &&Obstacle| repairs.state.nodes.iter().any(|node| obstacle.is_on(&node.name) && must_rejoin(node));
+    let removals = repairs.obstacles.iter().filter(is_needed).map(|obstacle| steps.repair(&obstacle.repair, stage));
+    for step in open.flat_map(|fault| fixes_of(repairs, fault, stage)).chain(removals) {
+        if !is_done(&step, planned) && !is_done(&step, &postponed) {
+            let (run, example, check) = Default::default();
+            append(&mut postponed, Step { run, example, check, postcondition: None, ..step });
+        }
+    }
+    postponed
+}

@@ -1,0 +1,53 @@
+//! Builds the step for a typed repair, with its command and its postcondition.
+//!
+//! Only hosts have commands. The files of a container come from a mount or a ConfigMap, whose source a person must edit.
+
+use galera_rca_readiness::repair::{Change, OptionEdit, Repair};
+use galera_rca_rules::schema::{CaptureType, Risk};
+use galera_rca_rules::tables::RunbookStage;
+use galera_rca_rules::tables::platform::Operation;
+
+use super::Steps;
+use crate::shell::{Shell, paths};
+use crate::{Action, NodeRole, Step};
+
+impl Steps<'_> {
+    pub(crate) fn repair(self, repair: &Repair, stage: RunbookStage) -> Step {
+        let (change, shell) = (&repair.change, self.shell(repair.nodes.first().map_or("", String::as_str)));
+        let step = Step::new(stage, Action::Fix, change.describe()).on(NodeRole::Faulty, &repair.nodes);
+        let step = Step { repair: Some(repair.clone()), paste: change.paste().to_owned(), risk: Risk::Low, ..step };
+        let (operation, values) = match change {
+            Change::Manual { .. } => return step,
+            Change::SetOption(edit) => return editing(step, &shell, edit),
+            Change::ReplaceCertificate { certificate, key, ca_file } => (
+                Operation::ReplaceCertificate,
+                paths([("certificate", certificate), ("key", key), ("ca_file", ca_file)]),
+            ),
+            Change::CopyCaFile { ca_file, peer, source, certificate } => {
+                let mut values = paths([("certificate", certificate), ("source", source), ("ca_file", ca_file)]);
+                values.insert("peer".to_owned(), (peer.clone(), CaptureType::Node));
+                (Operation::CopyCaFile, values)
+            }
+        };
+        let example = shell.commands_with(operation, "", values.clone()).join("\n");
+        Step { example, ..step }.printing(&shell, Operation::VerifyCertificate, "", values, "OK")
+    }
+}
+
+/// Adds the command that edits an option file, if the platform has one.
+fn editing(step: Step, shell: &Shell, edit: &OptionEdit) -> Step {
+    let OptionEdit { file, line, old, new } = edit;
+    let operation = if line.is_some() { Operation::ReplaceOptionLine } else { Operation::AppendOptionLine };
+    // Such a word would be taken for an option of the program.
+    if !shell.supports(operation) || old.starts_with('-') {
+        return step;
+    }
+    let (mut values, line) = (paths([("file", file)]), line.unwrap_or_default());
+    for (name, value) in
+        [("line", line.to_string()), ("old", old.clone()), ("new", new.clone()), ("edit", format!("{line}c {new}"))]
+    {
+        values.insert(name.to_owned(), (value, CaptureType::Text));
+    }
+    let step = step.then(shell, operation, values.clone()).guarded("the file as it was collected");
+    step.printing(shell, Operation::VerifyOptionLine, "", values, "changed")
+}

@@ -1,0 +1,206 @@
+//! Says for each node and prerequisite whether it is met, unmet or unknown.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use galera_rca_model::cluster::ClusterModel;
+use galera_rca_node::configuration::option_file::normalize_option_name;
+use galera_rca_rules::tables::{
+    ConfigCheck, Prerequisite, Proof, StartupOutcome, TakesEffect, config_check, prerequisites,
+};
+use galera_rca_text::printable::sanitize;
+
+use crate::corrections::exact_change;
+use crate::finding::fix_text;
+use crate::node_config::collected_path;
+use crate::repair::{Change, Repair};
+use crate::tls::{TlsFileSet, TlsPurpose};
+use crate::{CheckFinding, NodeConfig};
+
+/// A prerequisite, which may be narrowed to one option or one aspect of a file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Requirement {
+    id: &'static str,
+    /// Empty if it is not narrowed.
+    subject: String,
+}
+
+impl Requirement {
+    /// Returns `None` if the table has no prerequisite `id`. An empty `subject` stands for any.
+    pub fn new(id: &str, subject: &str) -> Option<Self> {
+        // The server logs an option as it would be written on the command line.
+        let name = subject.trim_start_matches('-').split('=').next().unwrap_or_default();
+        Some(Self { id: prerequisites().get_key_value(id)?.0, subject: normalize_option_name(name).into_owned() })
+    }
+
+    /// Returns its entry in the table of prerequisites.
+    pub fn prerequisite(&self) -> &'static Prerequisite {
+        &prerequisites()[self.id]
+    }
+
+    /// Returns whether both can be about the same fault.
+    pub fn overlaps(&self, other: &Self) -> bool {
+        self.id == other.id && (self.subject == other.subject || self.subject.is_empty() || other.subject.is_empty())
+    }
+}
+
+/// The first thing that an obstacle prevents.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stage {
+    /// The server does not start with Galera.
+    Start,
+    /// The server starts, but does not connect to its peers or receive their state.
+    Join,
+    /// Only an SST fails.
+    Transfer,
+}
+
+/// Something in the files of the nodes of `repair` that fails a prerequisite.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Obstacle {
+    /// The configuration check whose finding has the proof.
+    pub check_id: &'static str,
+    pub fails: Requirement,
+    pub blocks: Stage,
+    /// Whether the next start is certain to fail.
+    pub is_certain: bool,
+    pub repair: Repair,
+}
+
+impl Obstacle {
+    /// Returns whether the obstacle is on the node with this escaped name.
+    pub fn is_on(&self, node: &str) -> bool {
+        self.repair.nodes.iter().any(|own| own == node)
+    }
+
+    /// Returns `None` if the finding's check names no prerequisite.
+    fn of(finding: &CheckFinding, nodes: &[NodeConfig]) -> Option<Self> {
+        use StartupOutcome::{DoesNotJoin, DoesNotStart, MayNotStart, Standalone};
+        let check = config_check(finding.check_id)?;
+        let fails = Requirement::new(check.fails.as_deref()?, &finding.render(&check.subject))?;
+        let outcome = finding.startup_outcome();
+        let blocks = match outcome {
+            _ if finding.tls_purpose == Some(TlsPurpose::Sst) => Stage::Transfer,
+            Some(DoesNotStart | MayNotStart | Standalone) => Stage::Start,
+            _ => Stage::Join,
+        };
+        let node = nodes.iter().find(|node| finding.node.single() == Some(&node.name));
+        let change = finding.change.clone().or_else(|| exact_change(node?, check, finding));
+        let repair = Repair {
+            nodes: finding.node.iter().map(sanitize).collect(),
+            change: change.unwrap_or_else(|| manual_change(node, check, finding)),
+            takes_effect: fails.prerequisite().takes_effect,
+        };
+        Some(Self { check_id: finding.check_id, fails, blocks, is_certain: outcome >= Some(DoesNotJoin), repair })
+    }
+}
+
+/// Returns the text of a check's repair. If that is about a line of `node` in a collection, it says which.
+fn manual_change(node: Option<&NodeConfig>, check: &ConfigCheck, finding: &CheckFinding) -> Change {
+    let (mut text, paste) = (finding.render(&check.remedy().instruction()), fix_text(check, finding));
+    let pasted_option = normalize_option_name(paste.split('=').next().unwrap_or_default().trim());
+    let setting =
+        node.and_then(|node| node.server.get(&pasted_option).or(node.server.get(&finding.render(&check.subject))));
+    if let Some(position) = setting.map(|setting| &setting.position)
+        && let Some(file) = collected_path(&position.file)
+    {
+        text = format!("{text} The line in effect is {}:{}.", sanitize(file), position.line);
+    }
+    Change::Manual { text, paste }
+}
+
+/// Whether a node meets a prerequisite now.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Status<'a> {
+    /// Complete and current files prove it.
+    Met,
+    Unmet(Vec<&'a Obstacle>),
+    Unknown,
+}
+
+/// The obstacles on all nodes, and what is known about the nodes that have none.
+#[derive(Clone, Debug, Default)]
+pub struct Readiness {
+    pub obstacles: Vec<Obstacle>,
+    /// The facts about each data node, by escaped name.
+    nodes: BTreeMap<String, NodeFacts>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct NodeFacts {
+    /// All option files were provided.
+    has_options: bool,
+    /// The files were fetched together with the log, and no container adds options to them.
+    is_current: bool,
+    is_stopped: bool,
+    /// The certificate and the CA file for group communication were read.
+    has_tls_files: bool,
+    /// The names of all options in its files, and of its provider options.
+    option_names: BTreeSet<String>,
+}
+
+impl Readiness {
+    /// Evaluates the `findings` of all checks on these option files and TLS files, and gives each finding its obstacle.
+    pub fn evaluate(
+        findings: &mut [CheckFinding],
+        configurations: &[NodeConfig],
+        tls_files: &[TlsFileSet],
+        model: &ClusterModel<'_>,
+    ) -> Self {
+        let mut readiness = Self::default();
+        for finding in findings {
+            finding.obstacle = Obstacle::of(finding, configurations);
+            readiness.obstacles.extend(finding.obstacle.clone());
+        }
+        for node in model.nodes().filter(|node| !node.is_arbitrator && !configurations.is_empty()) {
+            let facts = readiness.nodes.entry(sanitize(node.name)).or_default();
+            let Some(own) = configurations.iter().find(|own| own.name == node.name) else { continue };
+            let is_collected = own.configuration.files.iter().all(|file| collected_path(&file.path).is_some());
+            let names = own.configuration.options.iter().map(|option| &option.name);
+            let names = names.chain(own.provider.options.iter().map(|option| &option.key));
+            *facts = NodeFacts {
+                has_options: own.configuration.not_provided.is_empty() && own.is_galera_enabled(),
+                is_current: (is_collected || own.is_local) && node.live.container.is_none(),
+                is_stopped: node.live.is_not_running(),
+                has_tls_files: tls_files
+                    .iter()
+                    .any(|set| set.node == own.name && set.purpose == TlsPurpose::Group && set.is_readable()),
+                option_names: names.map(|name| normalize_option_name(name).into_owned()).collect(),
+            };
+        }
+        readiness
+    }
+
+    /// Returns whether the node with this escaped name meets a requirement.
+    pub fn status(&self, node: &str, requirement: &Requirement) -> Status<'_> {
+        let related = || self.obstacles.iter().filter(|obstacle| obstacle.fails.overlaps(requirement));
+        let own = Vec::from_iter(related().filter(|obstacle| obstacle.is_on(node)));
+        if !own.is_empty() {
+            return Status::Unmet(own);
+        }
+        let Prerequisite { is_mutual, met_when, .. } = requirement.prerequisite();
+        let (Some(facts), Some(proof)) = (self.nodes.get(node), met_when) else { return Status::Unknown };
+        let is_known = |facts: &NodeFacts| facts.has_options && facts.is_current;
+        let will_load_known_files = |facts: &NodeFacts| is_known(facts) && facts.is_stopped && facts.has_tls_files;
+        let subject = &requirement.subject;
+        let is_proven = match proof {
+            // The server accepts prefixes and abbreviations, and may log the name without them.
+            Proof::OptionRemoved => {
+                let is_set = facts.option_names.iter().any(|name| name.ends_with(subject) || subject.starts_with(name));
+                is_known(facts) && facts.is_stopped && !is_set
+            }
+            Proof::SettingsAgree => self.nodes.len() > 1 && self.nodes.values().all(is_known),
+            Proof::OwnTlsFiles => will_load_known_files(facts),
+            Proof::AllTlsFiles => self.nodes.len() > 1 && self.nodes.values().all(will_load_known_files),
+        };
+        let is_blocked_by_peer = *is_mutual && related().next().is_some();
+        if is_proven && !is_blocked_by_peer { Status::Met } else { Status::Unknown }
+    }
+
+    /// Returns whether the files of a node were checked for a requirement, and have no obstacle to it. Unlike
+    /// [`Status::Met`], this says nothing about its peers or about what its running server has loaded.
+    pub fn has_correct_files(&self, node: &str, requirement: &Requirement) -> bool {
+        let needs_tls_files = requirement.prerequisite().takes_effect == TakesEffect::AfterTlsReload;
+        let is_checked = |facts: &NodeFacts| facts.has_options && (facts.has_tls_files || !needs_tls_files);
+        self.nodes.get(node).is_some_and(is_checked) && !matches!(self.status(node, requirement), Status::Unmet(_))
+    }
+}

@@ -1,0 +1,27 @@
+//! Finds what keeps each node from starting and joining, from its files. It does no IO and cannot fail.
+//!
+//! Logs say what happened, and files say what is true now. The checks in [`configuration`], [`cluster`], [`tls`] and
+//! [`volumes`] return a [`CheckFinding`] for each problem. [`Readiness`] turns those whose check names a prerequisite
+//! into an [`Obstacle`] with a typed [`repair::Repair`], and says whether a node meets a prerequisite. It never decides
+//! about data.
+//!
+//! ```
+//! use galera_rca_readiness::{Readiness, Requirement, Status};
+//!
+//! let requirement = Requirement::new("server-options", "max_conections").expect("a prerequisite");
+//! assert_eq!(Readiness::default().status("db1", &requirement), Status::Unknown);
+//! ```
+
+pub mod cluster;
+pub mod configuration;
+pub mod corrections;
+mod evaluate;
+pub mod finding;
+mod node_config;
+pub mod repair;
+pub mod tls;
+pub mod volumes;
+
+pub use evaluate::{Obstacle, Readiness, Requirement, Stage, Status};
+pub use finding::CheckFinding;
+pub use node_config::{CitedFileLine, NodeConfig};

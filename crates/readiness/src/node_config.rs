@@ -1,0 +1,132 @@
+//! The effective configuration of one node, derived from its option files.
+
+use std::collections::BTreeSet;
+
+use galera_rca_log::parse::version::Series;
+use galera_rca_node::configuration::address::{ClusterAddress, HostAndPort, is_wildcard};
+use galera_rca_node::configuration::table::{OptionKind, OptionTable, tables_for};
+use galera_rca_node::configuration::{Configuration, ProviderOptionSet, ServerSetting, ServerSettings};
+use galera_rca_node::layout::NODE_DIR_SUFFIX;
+
+/// The parsed settings of one node. This is the input of the configuration checks.
+#[derive(Clone, Debug, Default)]
+pub struct NodeConfig {
+    pub name: String,
+    /// All lines of the option files.
+    pub configuration: Configuration,
+    /// The server's release series, such as `10.11`, which determines the option groups that it reads.
+    pub version: Option<String>,
+    /// The server variables that are in effect.
+    pub server: ServerSettings,
+    /// The parsed `wsrep_provider_options`.
+    pub provider: ProviderOptionSet,
+    /// The parsed `wsrep_cluster_address`.
+    pub cluster: ClusterAddress,
+    /// Whether the node is on the local host, so that its paths can be inspected.
+    pub is_local: bool,
+    /// Required files and programs that are missing on the node's host. Empty if the node is not local.
+    pub missing_files: BTreeSet<String>,
+}
+
+/// A line of an input file that proves a finding.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CitedFileLine {
+    /// Name of the input file.
+    pub input: String,
+    /// Line number, starting at 1.
+    pub line: u64,
+    pub text: String,
+}
+
+impl CitedFileLine {
+    /// Returns the path that the file has on its node, without the archive and the node directory of a collection.
+    pub fn path_on_node(&self) -> &str {
+        collected_path(&self.input).unwrap_or(&self.input)
+    }
+}
+
+/// Returns the path that a file of a collection has on its node, or `None` if `input` is not in a collection.
+pub(crate) fn collected_path(input: &str) -> Option<&str> {
+    Some(&input[input.find(&format!("{NODE_DIR_SUFFIX}/"))? + NODE_DIR_SUFFIX.len()..])
+}
+
+impl NodeConfig {
+    /// Derives the effective settings from `configuration`.
+    ///
+    /// The node's name is `given_name`, else `wsrep_node_name`, else "this node". `version` is the server's release
+    /// series, such as `10.11`, if known.
+    pub fn new(given_name: Option<&str>, configuration: Configuration, version: Option<&str>) -> Self {
+        let server = ServerSettings::new(&configuration, version);
+        let name = given_name.or(server.value("wsrep_node_name")).unwrap_or("this node").to_owned();
+        let provider = ProviderOptionSet::parse(server.value("wsrep_provider_options").unwrap_or_default());
+        let cluster = ClusterAddress::parse(server.value("wsrep_cluster_address").unwrap_or_default());
+        let version = version.map(str::to_owned);
+        Self {
+            name,
+            configuration,
+            version,
+            server,
+            provider,
+            cluster,
+            is_local: false,
+            missing_files: BTreeSet::new(),
+        }
+    }
+
+    /// Returns whether `wsrep_on` is enabled. An unset or invalid value counts as off.
+    pub fn is_wsrep_on(&self) -> bool {
+        self.server.is_on("wsrep_on")
+    }
+
+    /// Returns the server's release series, if known.
+    pub fn series(&self) -> Option<Series> {
+        self.version.as_deref()?.parse().ok()
+    }
+
+    /// Returns whether `wsrep_provider` names a library.
+    pub fn has_provider(&self) -> bool {
+        self.server.value("wsrep_provider").is_some_and(|path| !path.is_empty() && !path.eq_ignore_ascii_case("none"))
+    }
+
+    /// Returns whether the server will load the provider, so that the cluster checks apply.
+    pub fn is_galera_enabled(&self) -> bool {
+        self.is_wsrep_on() && self.has_provider()
+    }
+
+    /// Returns whether group communication is encrypted. If `socket.ssl` is unset, the provider enables TLS as soon as
+    /// a key or certificate is configured.
+    pub fn has_tls(&self) -> bool {
+        let has_key_or_cert =
+            || ["socket.ssl_key", "socket.ssl_cert"].iter().any(|key| self.provider.get(key).is_some());
+        match self.provider.get("socket.ssl") {
+            Some(value) => galera_rca_rules::tables::value::parse_bool(value).unwrap_or(false),
+            None => has_key_or_cert(),
+        }
+    }
+
+    /// Returns the node's own address from `wsrep_node_address`, or else from a non-loopback `bind_address`. Wildcard
+    /// addresses are ignored.
+    pub fn address(&self) -> Option<HostAndPort> {
+        let address_from =
+            |name| self.server.value(name).and_then(HostAndPort::parse).filter(|member| !is_wildcard(&member.host));
+        address_from("wsrep_node_address")
+            .or_else(|| address_from("bind_address").filter(|member| !member.is_loopback()))
+    }
+
+    /// Returns whether all cluster addresses are loopback addresses, as in a test setup.
+    pub fn is_single_host_cluster(&self) -> bool {
+        !self.cluster.members.is_empty() && self.cluster.members.iter().all(HostAndPort::is_loopback)
+    }
+
+    /// Returns whether the value of an option is a number, a switch or a choice, and therefore cannot be a secret.
+    pub fn is_plain_value(&self, name: &str, value: &str) -> bool {
+        let mut options = tables_for(self.series()).iter().flat_map(OptionTable::options);
+        let is_switch = matches!(value.to_lowercase().as_str(), "0" | "1" | "on" | "off");
+        is_switch || options.any(|option| option.name == name && option.kind != OptionKind::Text)
+    }
+
+    /// Returns the effective `wsrep_provider_options` setting, if any.
+    pub fn provider_options_setting(&self) -> Option<&ServerSetting> {
+        self.server.get("wsrep_provider_options")
+    }
+}

@@ -1,0 +1,109 @@
+//! A repair as a value. Equal repairs are made only once, whichever diagnoses ask for them.
+
+use galera_rca_node::configuration::load::FileLine;
+use galera_rca_rules::tables::TakesEffect;
+use galera_rca_text::printable::is_invisible;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::node_config::{NodeConfig, collected_path};
+
+/// One change on some nodes. It never starts or stops a server. All text is escaped, and has no secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Repair {
+    /// Empty if the evidence does not name the nodes.
+    pub nodes: Vec<String>,
+    pub change: Change,
+    pub takes_effect: TakesEffect,
+}
+
+/// What a repair changes. Paths are those on the node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(tag = "kind", rename_all = "kebab-case")]
+pub enum Change {
+    /// An edit whose meaning is certain.
+    SetOption(OptionEdit),
+    /// The cluster's CA must issue a new certificate for the node.
+    ReplaceCertificate { certificate: String, key: String, ca_file: String },
+    /// The file `source` of `peer` replaces `ca_file`, which must then verify `certificate`.
+    CopyCaFile { ca_file: String, peer: String, source: String, certificate: String },
+    /// A person follows the text of the step, which may ask for a value or a decision.
+    Manual {
+        #[serde(skip)]
+        text: String,
+        #[serde(skip)]
+        paste: String,
+    },
+}
+
+/// The replacement or addition of one line in an option file.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct OptionEdit {
+    pub file: String,
+    /// The number of the line that is in effect, starting at 1. Absent if no file sets the option.
+    pub line: Option<u64>,
+    /// The text of that line, or empty.
+    pub old: String,
+    pub new: String,
+}
+
+impl Change {
+    /// Returns the edit that replaces the line at `position` by `new`.
+    ///
+    /// Returns `None` if the path on the node is unknown, or if either line has a masked secret or cannot be printed.
+    pub(crate) fn replace_line(node: &NodeConfig, position: &FileLine, new: &str) -> Option<Self> {
+        Self::edit(node, &position.file, Some(position.line), &position.text, new)
+    }
+
+    /// Returns the edit that makes `new` the line in effect for the option `name`; see [`Self::replace_line`].
+    pub(crate) fn set_option(node: &NodeConfig, name: &str, new: &str) -> Option<Self> {
+        match node.server.get(name) {
+            Some(setting) => Self::replace_line(node, &setting.position, new),
+            None => Self::edit(node, &node.server.get("wsrep_provider")?.position.file, None, "", new),
+        }
+    }
+
+    fn edit(node: &NodeConfig, input: &str, line: Option<u64>, old: &str, new: &str) -> Option<Self> {
+        let file = collected_path(input).or(node.is_local.then_some(input))?;
+        let is_literal = |text: &str| {
+            !text.contains("***") && !text.contains(|letter| is_invisible(letter) || matches!(letter, '\\' | '…'))
+        };
+        let edit = || OptionEdit { file: file.to_owned(), line, old: old.to_owned(), new: new.to_owned() };
+        [file, old, new].into_iter().all(is_literal).then(|| Self::SetOption(edit()))
+    }
+
+    /// Returns the instruction, without its nodes.
+    pub fn describe(&self) -> String {
+        match self {
+            Self::SetOption(OptionEdit { file, line: Some(line), old, new }) if self.paste().is_empty() => {
+                format!("In {file}:{line}, change `{}` to `{new}`.", collapse_spaces(old))
+            }
+            Self::SetOption(OptionEdit { file, line: Some(line), .. }) => format!("Correct {file}:{line} as follows."),
+            Self::SetOption(OptionEdit { file, line: None, new, .. }) => {
+                format!("Add `{new}` to a [mysqld] group in {file}.")
+            }
+            Self::ReplaceCertificate { certificate, .. } => {
+                format!("Replace {certificate} with a new certificate from the cluster's CA.")
+            }
+            Self::CopyCaFile { ca_file, peer, .. } => format!("Replace {ca_file} with the CA file of {peer}."),
+            Self::Manual { text, .. } => text.clone(),
+        }
+    }
+
+    /// Returns the lines that follow the instruction, and that a person copies. May be empty.
+    pub fn paste(&self) -> &str {
+        match self {
+            Self::SetOption(edit) if edit.line.is_some() && edit.new.len() > MAX_INLINE_BYTES => &edit.new,
+            Self::Manual { paste, .. } => paste,
+            _ => "",
+        }
+    }
+}
+
+/// A longer option line is not quoted inside a sentence, where it would be wrapped.
+const MAX_INLINE_BYTES: usize = 60;
+
+/// Removes the padding with which option files align their values.
+fn collapse_spaces(line: &str) -> String {
+    Vec::from_iter(line.split_whitespace()).join(" ")
+}

@@ -1,0 +1,194 @@
+//! Checks the TLS files of one node on their own: readability, format, chain, expiry, names, and whether the key
+//! matches.
+
+use std::collections::BTreeMap;
+
+use galera_rca_node::certificate::{
+    CertError, Certificate, PemError, build_path, certificate_lines, key_matches_certificate, read_certificates,
+    read_key, validate_chain,
+};
+use galera_rca_rules::schema::CaptureType;
+
+use super::{ParsedTlsFiles, TlsFile, TlsFileSet, ValidityWindow, names};
+use crate::finding::CheckFinding;
+
+/// Returns the findings for one file set. The chain, expiry and names are checked only if peers verify the certificate.
+pub(super) fn findings(files: &TlsFileSet, window: ValidityWindow) -> Vec<CheckFinding> {
+    let mut findings: Vec<CheckFinding> = [Some(&files.certificate), files.ca_file.as_ref()]
+        .into_iter()
+        .flatten()
+        .filter_map(|file| pem_error_finding(files, file, read_certificates(file.content.as_deref().ok()?).err()?))
+        .collect();
+    findings.extend(check_permissions(files));
+    findings.extend(
+        files.key.as_ref().and_then(|key| pem_error_finding(files, key, read_key(key.content.as_deref().ok()?).err()?)),
+    );
+    if let Some(parsed) = files.parse(window.now) {
+        if files.verifies_peer() {
+            findings.extend(check_chain(&parsed, window));
+            findings.extend(check_expires_soon(&parsed, window));
+            findings.extend(names::check_names(&parsed));
+            findings.extend(check_ca_count(&parsed));
+        }
+        findings.extend(check_key_matches(&parsed));
+    }
+    findings
+}
+
+/// Converts a parse error of `file` into a finding. Returns `None` for an encrypted key whose password is configured.
+fn pem_error_finding(files: &TlsFileSet, file: &TlsFile, error: PemError) -> Option<CheckFinding> {
+    let (check_id, line) = match error {
+        PemError::Encrypted { .. } if files.has_password => return None,
+        PemError::Encrypted { line } => ("certificate-key-encrypted", line),
+        PemError::Unterminated { line } | PemError::NotBase64 { line } | PemError::Invalid { line, .. } => {
+            ("certificate-file-damaged", line)
+        }
+        _ => ("certificate-file-damaged", 1),
+    };
+    Some(file_finding(files, check_id, file, &error.to_string(), line))
+}
+
+/// Builds a finding about one file, citing `line` with `reason` and the setting that names the file.
+fn file_finding(files: &TlsFileSet, check_id: &'static str, file: &TlsFile, reason: &str, line: usize) -> CheckFinding {
+    let finding = files.finding(check_id).with_value("path", &file.path, CaptureType::Path).with_value(
+        "reason",
+        reason,
+        CaptureType::Text,
+    );
+    let mut finding = file.cite(finding, line, reason);
+    finding.evidence.extend(file.setting_evidence());
+    finding
+}
+
+/// Reports files that are missing or that the server's user cannot read, and a key that all users can read.
+fn check_permissions(files: &TlsFileSet) -> Vec<CheckFinding> {
+    let all_files = [Some(&files.certificate), files.key.as_ref(), files.ca_file.as_ref()];
+    let unreadable = |file: &TlsFile| match (&file.access_denied, &file.content) {
+        (Some(reason), _) => Some(file_finding(files, "certificate-file-denied", file, reason, 1)),
+        (None, Err(error)) => Some(file_finding(files, "certificate-file-missing", file, &error.message, 1)),
+        _ => None,
+    };
+    let mut findings: Vec<CheckFinding> = all_files.into_iter().flatten().filter_map(unreadable).collect();
+    let exposed_key = files
+        .key
+        .as_ref()
+        .and_then(|key| Some(file_finding(files, "certificate-key-open", key, key.world_readable.as_ref()?, 1)));
+    findings.extend(exposed_key);
+    findings
+}
+
+/// Returns the ID of the check that reports a verification error, or `None` if the error is not reported.
+pub(super) fn check_id_for(error: &CertError) -> Option<&'static str> {
+    Some(match error {
+        // Being unable to verify something is not evidence of a problem.
+        CertError::NoCertificate | CertError::UncheckedSignature { .. } => return None,
+        CertError::Expired { .. } => "certificate-expired",
+        CertError::NotYetValid { .. } => "certificate-not-yet-valid",
+        CertError::SelfSigned { .. } | CertError::UnknownAuthority { .. } => "certificate-untrusted",
+        CertError::MissingIntermediate { .. } | CertError::MissingRoot { .. } => "certificate-chain-incomplete",
+        CertError::BadSignature { .. } => "certificate-signature-wrong",
+        CertError::NotAnAuthority { .. } | CertError::PathTooLong { .. } => "certificate-issuer-unfit",
+        CertError::WrongUsage { .. } => "certificate-usage",
+        CertError::WeakKey { .. } | CertError::WeakSignature { .. } => "certificate-weak",
+    })
+}
+
+/// Verifies the node's chain against its own CA file, and returns one finding per violated check.
+fn check_chain(parsed: &ParsedTlsFiles, window: ValidityWindow) -> Vec<CheckFinding> {
+    let mut by_check: BTreeMap<&'static str, Vec<CertError>> = BTreeMap::new();
+    for error in validate_chain(&parsed.presented_chain, &parsed.ca_certificates, window.now) {
+        if let Some(check_id) = check_id_for(&error) {
+            by_check.entry(check_id).or_default().push(error);
+        }
+    }
+    by_check.into_iter().map(|(check_id, errors)| chain_finding(parsed, check_id, &errors)).collect()
+}
+
+fn chain_finding(parsed: &ParsedTlsFiles, check_id: &'static str, errors: &[CertError]) -> CheckFinding {
+    let reasons: Vec<String> = errors.iter().map(CertError::to_string).collect();
+    let mut finding = parsed.files.finding(check_id).with_value("reason", reasons.join("; "), CaptureType::Text);
+    for (error, reason) in errors.iter().zip(&reasons) {
+        let (file, line) = parsed.locate(|certificate| Some(certificate.subject.as_str()) == error.certificate());
+        finding = finding.with_value("path", &file.path, CaptureType::Path);
+        finding = file.cite(finding, line, reason);
+    }
+    finding.evidence.extend(parsed.files.certificate.setting_evidence());
+    // With an intermediate certificate in the file, a new certificate alone would not be the whole content.
+    if let ([error @ CertError::Expired { .. }], [own]) = (errors, &parsed.chain[..])
+        && error.certificate() == Some(&own.subject)
+        && !own.is_self_signed()
+    {
+        finding.change = parsed.files.new_certificate();
+    }
+    finding
+}
+
+fn check_ca_count(parsed: &ParsedTlsFiles) -> Option<CheckFinding> {
+    let count = parsed.ca_certificates.len();
+    parsed.uses_public_ca_bundle().then(|| {
+        let finding =
+            parsed.files.finding("certificate-authorities-many").with_value("count", count, CaptureType::Number);
+        parsed.files.effective_ca_file().cite(finding, 1, &format!("{count} certificates"))
+    })
+}
+
+/// Reports the first certificate of the chain to expire, if it is still valid but expires within the minimum validity
+/// period.
+fn check_expires_soon(parsed: &ParsedTlsFiles, window: ValidityWindow) -> Option<CheckFinding> {
+    let path = build_path(&parsed.presented_chain, &parsed.ca_certificates, window.now);
+    let is_unexpired = |certificate: &&&Certificate| certificate.not_after >= window.now;
+    let first_to_expire =
+        path.certificates.iter().filter(is_unexpired).min_by_key(|certificate| certificate.not_after)?;
+    let remaining = first_to_expire.not_after - window.now;
+    (remaining < window.min_validity).then(|| {
+        let (file, line) = parsed.locate(|certificate| certificate == *first_to_expire);
+        let reason = format!("{} expires at {}", first_to_expire.subject, first_to_expire.not_after);
+        let finding = parsed.files.finding("certificate-ends-soon");
+        let finding = finding
+            .with_value("path", &file.path, CaptureType::Path)
+            .with_value("subject", &first_to_expire.subject, CaptureType::Text)
+            .with_value("date", first_to_expire.not_after.format("%Y-%m-%d %H:%M UTC"), CaptureType::Text)
+            .with_value("days", remaining.num_days(), CaptureType::Number);
+        file.cite(finding, line, &reason)
+    })
+}
+
+/// Reports a key that does not belong to the first certificate of the file. If it matches a later one, the certificates
+/// are in the wrong order.
+fn check_key_matches(parsed: &ParsedTlsFiles) -> Option<CheckFinding> {
+    let file = parsed.files.key.as_ref()?;
+    let key = read_key(file.content.as_deref().ok()?).ok()?;
+    let matches_key = |certificate: &Certificate| key_matches_certificate(certificate, &key);
+    if matches_key(parsed.chain.first()?) != Some(false) {
+        return None;
+    }
+    let matching_index = parsed.chain.iter().position(|certificate| matches_key(certificate) == Some(true));
+    let check_id = if matching_index.is_some() { "certificate-order" } else { "certificate-key-mismatch" };
+    let leaf = parsed.chain.first()?;
+    let reason = format!(
+        "a key of type {}; {} contains a different public key, of type {}",
+        key.key_type, leaf.subject, leaf.key
+    );
+    let finding = file_finding(parsed.files, check_id, file, &reason, 1);
+    let line = certificate_lines(parsed.files.certificate.content.as_deref().unwrap_or_default());
+    let line = line.get(matching_index.unwrap_or_default()).copied().unwrap_or(1);
+    let subject = &parsed.chain[matching_index.unwrap_or_default()].subject;
+    Some(parsed.files.certificate.cite(finding.with_value("subject", subject, CaptureType::Text), line, subject))
+}
+
+impl ParsedTlsFiles<'_> {
+    /// Returns the file and line of the first certificate that satisfies `predicate`, searching the certificate file
+    /// and then the CA file. Falls back to line 1 of the certificate file.
+    pub(super) fn locate(&self, predicate: impl Fn(&Certificate) -> bool) -> (&TlsFile, usize) {
+        let within = |file: &'_ TlsFile, certificates: &[Certificate]| {
+            let lines = certificate_lines(file.content.as_deref().unwrap_or_default());
+            certificates.iter().position(&predicate).and_then(|index| lines.get(index).copied())
+        };
+        let (certificate_file, ca_file) = (&self.files.certificate, self.files.effective_ca_file());
+        match (within(certificate_file, &self.chain), within(ca_file, &self.ca_certificates)) {
+            (Some(line), _) => (certificate_file, line),
+            (None, Some(line)) => (ca_file, line),
+            (None, None) => (certificate_file, 1),
+        }
+    }
+}

@@ -1,0 +1,45 @@
+//! The types of the table of prerequisites, which connects log rules, configuration checks and the recovery plan.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// One condition that a node must meet in order to start and join.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Prerequisite {
+    /// The condition, as a sentence.
+    pub requirement: String,
+    /// Whether it concerns both ends of a connection. A log then cannot show which end is at fault, and an obstacle on a
+    /// member also keeps other nodes out.
+    #[serde(default)]
+    pub is_mutual: bool,
+    /// When a running server notices a repair.
+    #[serde(default)]
+    pub takes_effect: TakesEffect,
+    /// The facts that prove the condition if no check finds an obstacle. `None` if the checks can miss one.
+    pub met_when: Option<Proof>,
+}
+
+/// When a repair takes effect on a running server.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum TakesEffect {
+    AtOnce,
+    AfterTlsReload,
+    #[default]
+    AtNextStart,
+}
+
+/// The facts that prove a prerequisite. All of them include the complete and current option files of the node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Proof {
+    /// The server is stopped, and no option file has the option in question.
+    OptionRemoved,
+    /// The option files of all nodes are known.
+    SettingsAgree,
+    /// The server is stopped, and its TLS files are known. A running server may have loaded other files.
+    OwnTlsFiles,
+    /// The same for all nodes.
+    AllTlsFiles,
+}

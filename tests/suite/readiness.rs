@@ -1,0 +1,253 @@
+//! Tests that collected files decide what is wrong now, and that one plan repairs all of it.
+
+use std::fs::{self, File};
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use galera_rca_plan::{Action, Plan, Step};
+use galera_rca_readiness::repair::{Change, OptionEdit};
+use serde_json::Value;
+
+use crate::support::incidents::{Incident, evidence_in, incident, incident_directories};
+use crate::support::{Sandbox, repo_root};
+
+const GALERA_OPTIONS: &str = "/etc/mysql/mariadb.conf.d/60-galera.cnf";
+const TYPO: &str = "table_open_cach = 400";
+
+/// An unpacked collection, whose files a test can change.
+struct Collection(Sandbox);
+
+impl Collection {
+    fn of(name: &str) -> Self {
+        Self::unpack(&repo_root().join(incident(name)))
+    }
+
+    fn unpack(archive: &Path) -> Self {
+        let (sandbox, file) = (Sandbox::new(), File::open(archive).expect("an archive"));
+        let reader: Box<dyn Read> = match archive.extension().is_some_and(|extension| extension == "xz") {
+            true => Box::new(liblzma::read::XzDecoder::new(file)),
+            false => Box::new(flate2::read::GzDecoder::new(file)),
+        };
+        tar::Archive::new(reader).unpack(sandbox.path("case")).expect("its files");
+        Self(sandbox)
+    }
+
+    fn path(&self, node: &str, file: &str) -> PathBuf {
+        self.0.path(&format!("case/{node}.node{file}"))
+    }
+
+    fn edit(&self, node: &str, file: &str, change: impl FnOnce(String) -> String) {
+        let path = self.path(node, file);
+        fs::write(&path, change(fs::read_to_string(&path).expect("a file"))).expect("written");
+    }
+
+    fn add_option(&self, node: &str, line: &str) {
+        self.edit(node, GALERA_OPTIONS, |text| format!("{text}\n[mysqld]\n{line}\n"));
+    }
+
+    fn apply(&self, node: &str, edit: &OptionEdit) {
+        self.edit(node, &edit.file, |text| {
+            let mut lines = Vec::from_iter(text.lines());
+            match edit.line {
+                Some(number) => lines[number as usize - 1] = &edit.new,
+                None => lines.extend(["[mysqld]", &edit.new]),
+            }
+            lines.join("\n") + "\n"
+        });
+    }
+
+    fn document(&self) -> Value {
+        self.0.run(&["analyze", "--json", "--year=2026", "case"]).json()
+    }
+
+    fn plan(&self) -> Option<Plan> {
+        serde_json::from_value(self.0.run(&["runbook", "--json", "--year=2026", "case"]).json()[0].take())
+            .expect("a plan")
+    }
+
+    fn steps(&self) -> Vec<Step> {
+        self.plan().map(|plan| plan.steps).unwrap_or_default()
+    }
+}
+
+fn runs_server(step: &Step) -> bool {
+    matches!(step.action, Action::Start | Action::Restart | Action::Bootstrap | Action::RecoverPosition)
+}
+
+/// Returns the exact edits among `steps`, each with its node.
+fn edits(steps: &[Step]) -> Vec<(&str, &OptionEdit)> {
+    let mut edits = Vec::new();
+    for step in steps {
+        if let Some(Change::SetOption(edit)) = step.change() {
+            edits.extend(step.nodes.iter().map(|node| (node.as_str(), edit)));
+        }
+    }
+    edits
+}
+
+/// Adds a typo to each node that the plan starts, and then applies the edits of the new plan. Returns false if the plan
+/// starts no node whose option files were collected.
+fn check_added_fault(collection: &Collection) -> Result<bool, String> {
+    let mut nodes = Vec::from_iter(collection.steps().into_iter().filter(runs_server).flat_map(|step| step.nodes));
+    nodes.retain(|node| {
+        fs::read_to_string(collection.path(node, GALERA_OPTIONS)).is_ok_and(|text| text.contains("wsrep"))
+    });
+    nodes.sort();
+    nodes.dedup();
+    if nodes.is_empty() {
+        return Ok(false);
+    }
+    nodes.iter().for_each(|node| collection.add_option(node, TYPO));
+    let plan = collection.plan().ok_or("the plan is gone")?;
+    for node in &nodes {
+        let start = plan.steps.iter().position(|step| runs_server(step) && step.nodes.contains(node));
+        let earlier = edits(&plan.steps[..start.ok_or(format!("{node} is no longer started"))?]);
+        if earlier.iter().filter(|(own, edit)| own == node && edit.old == TYPO).count() != 1 {
+            return Err(format!("the typo on {node} is not corrected once before its start"));
+        }
+    }
+    if !plan.fix.as_ref().is_some_and(|fix| fix.contains(TYPO)) {
+        return Err("FIX does not name the typo".to_owned());
+    }
+    let made = edits(&plan.steps);
+    made.iter().for_each(|(node, edit)| collection.apply(node, edit));
+    let (steps, count_repairs) = (collection.steps(), |steps: &[Step]| {
+        steps.iter().filter(|step| matches!(step.change(), Some(Change::Manual { .. }))).count()
+    });
+    // The text of a log rule must not take the place of an edit that has been made.
+    if edits(&steps).iter().any(|edit| made.contains(edit)) || count_repairs(&steps) > count_repairs(&plan.steps) {
+        return Err("a repair is asked for twice".to_owned());
+    }
+    Ok(true)
+}
+
+#[test]
+fn an_added_fault_is_repaired_before_the_start_and_no_repair_is_asked_for_twice() {
+    let (mut checked, mut problems) = (0, Vec::new());
+    for directory in incident_directories() {
+        let arguments = Incident::load(&directory).arguments.unwrap_or_default();
+        let named = arguments.first().map(String::as_str).filter(|file| file.contains(".tar."));
+        let Some(archive) = evidence_in(&directory).or(named) else { continue };
+        let collection = Collection::unpack(&repo_root().join(&directory).join(archive));
+        let mut nodes = fs::read_dir(collection.0.path("case")).expect("a directory").flatten();
+        if !nodes.any(|node| node.path().join("etc").exists()) {
+            continue;
+        }
+        match check_added_fault(&collection) {
+            Ok(is_checked) => checked += usize::from(is_checked),
+            Err(problem) => problems.push(format!("{directory}: {problem}")),
+        }
+    }
+    assert!(problems.is_empty() && checked >= 50, "{checked} archives pass, and these do not: {problems:#?}");
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs the GNU tools of a database host")]
+fn the_printed_command_edits_the_line_in_effect_once_and_keeps_the_old_file() {
+    let collection = Collection::of("later-file-overrides");
+    let steps = collection.steps();
+    let [("db3", edit)] = edits(&steps)[..] else { panic!("{steps:#?}") };
+    assert_eq!((&*edit.file, edit.line), ("/etc/mysql/mariadb.conf.d/99-site.cnf", Some(2)));
+    assert_eq!([&edit.old, &edit.new], ["wsrep_cluster_name = template", "wsrep_cluster_name = shop"]);
+
+    let step = steps.iter().find(|step| step.repair.is_some()).expect("a repair");
+    let succeeds = |node: &str, command: &str| {
+        let script = format!("sudo() {{ \"$@\"; }}; {}", command.replace(" /etc/", " etc/"));
+        Command::new("sh")
+            .args(["-c", &script])
+            .current_dir(collection.path(node, ""))
+            .output()
+            .expect("sh")
+            .status
+            .success()
+    };
+    let (command, check) = (&step.run[0], &step.postcondition.as_ref().expect("a postcondition").run);
+    assert!(!succeeds("db1", command) && !succeeds("db3", check));
+    assert!(succeeds("db3", command) && succeeds("db3", check) && !succeeds("db3", command));
+    assert!(
+        fs::read_to_string(collection.path("db3", &format!("{}.old", edit.file)))
+            .is_ok_and(|old| old.contains(&edit.old))
+    );
+}
+
+#[test]
+fn a_corrected_cluster_name_is_only_the_fallback_of_the_start() {
+    let collection = Collection::of("corrected-name-is-put-back");
+    let document = collection.document();
+    let mut diagnoses = Vec::from_iter(document["diagnoses"].as_array().expect("a list"));
+    diagnoses
+        .retain(|diagnosis| diagnosis["rule"] == "cluster-name-mismatch" && diagnosis["in_service_since"].is_null());
+    assert!(
+        !diagnoses.is_empty() && diagnoses.iter().all(|diagnosis| diagnosis["is_corrected"] == true),
+        "{diagnoses:#?}"
+    );
+    let steps = collection.steps();
+    assert!(steps.iter().all(|step| !step.text.contains("wsrep_cluster_name")), "{steps:#?}");
+}
+
+#[test]
+fn incomplete_files_do_not_prove_a_correction() {
+    let collection = Collection::of("later-file-overrides");
+    fs::remove_file(collection.path("db3", "/etc/mysql/mariadb.conf.d/99-site.cnf")).expect("removed");
+    assert_eq!(collection.document()["diagnoses"][0]["is_corrected"], true);
+    collection.add_option("db3", "!include /srv/not-collected.cnf");
+    assert_eq!(collection.document()["diagnoses"][0]["is_corrected"], Value::Null);
+}
+
+#[test]
+fn an_obstacle_on_a_serving_node_is_a_warning_and_no_step() {
+    let collection = Collection::of("later-file-overrides");
+    collection.add_option("db2", TYPO);
+    let document = collection.document();
+    let mut diagnoses = document["diagnoses"].as_array().expect("a list").iter();
+    let typo = diagnoses.find(|diagnosis| diagnosis["rule"] == "server-variable-unknown").expect("the typo");
+    assert_eq!(typo["severity"], "warning");
+    assert!(
+        typo["title"].as_str().is_some_and(|title| title.starts_with("db2 will not rejoin after a restart")),
+        "{typo}"
+    );
+    assert!(edits(&collection.steps()).iter().all(|(node, _)| *node == "db3"));
+}
+
+#[test]
+fn the_files_decide_whether_the_certificate_or_the_ca_file_is_wrong() {
+    const CERTIFICATE: &str = "/etc/mysql/ssl/server-cert.pem";
+    let collection = Collection::of("archive-paths-in-commands");
+    let only_repair = || {
+        let mut repairs = Vec::from_iter(collection.steps().into_iter().filter_map(|step| step.repair));
+        assert!(repairs.len() == 1 && repairs[0].nodes == ["db3"], "{repairs:#?}");
+        assert_eq!(collection.document()["diagnoses"][0]["node"], "db3");
+        repairs.remove(0).change
+    };
+    assert!(matches!(only_repair(), Change::ReplaceCertificate { certificate, .. } if certificate == CERTIFICATE));
+
+    // The logs stay the same.
+    fs::rename(collection.path("db3", CERTIFICATE), collection.path("db3", "/etc/mysql/ssl/ca.pem")).expect("moved");
+    fs::copy(collection.path("db2", CERTIFICATE), collection.path("db3", CERTIFICATE)).expect("copied");
+    assert!(matches!(only_repair(), Change::CopyCaFile { peer, .. } if peer == "db1"));
+}
+
+#[test]
+fn a_full_root_file_system_is_an_obstacle_if_it_has_the_data() {
+    let collection = Collection::of("later-file-overrides");
+    let is_reported = |data_row: &str| {
+        let header = "$ df -P -k /var/lib/mysql /tmp\nFilesystem 1024-blocks Used Available Capacity Mounted on";
+        collection.edit("db3", "/disk.txt", |_| format!("{header}\n{data_row}\n/dev/sda1 9000000 9000000 0 100% /\n"));
+        let document = collection.document();
+        document["diagnoses"]
+            .as_array()
+            .expect("a list")
+            .iter()
+            .any(|diagnosis| diagnosis["rule"] == "data-volume-full")
+    };
+    assert!(is_reported("/dev/sda1 9000000 9000000 0 100% /"));
+    assert!(!is_reported("/dev/sdb1 9000000 900000 8100000 10% /var/lib/mysql"));
+}
+
+#[test]
+fn a_standalone_node_is_saved_before_galera_is_enabled() {
+    let steps = Collection::of("restart-before-save").steps();
+    let changes = Vec::from_iter(steps.iter().map(|step| step.action).filter(|action| action.is_change()));
+    assert_eq!(changes, [Action::MoveDataAside, Action::Fix, Action::Start, Action::Merge]);
+}
