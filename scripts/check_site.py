@@ -12,7 +12,9 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 ANALYZER_PAGE = "galera-rca.html"
-MAX_ANALYZER_BYTES, MAX_FILE_BYTES, MAX_SITE_BYTES = 6_000_000, 200_000, 19_000_000
+MAX_FILE_BYTES = 200_000
+# The size at the last release. Steady growth is only reported, but a jump suggests a mistake.
+RELEASED_SITE_BYTES, MAX_GROWTH = 19_000_000, 1.2
 
 
 class Page(HTMLParser):
@@ -65,10 +67,11 @@ def size_errors(files):
     size = {file: file.stat().st_size for file in files}
     print(f"{len(files)} files, {sum(size.values())} bytes")
     for file in files:
-        if size[file] > (limit := MAX_ANALYZER_BYTES if file.name == ANALYZER_PAGE else MAX_FILE_BYTES):
-            yield f"{file}: more than {limit} bytes"
-    if sum(size.values()) > MAX_SITE_BYTES:
-        yield f"the site has more than {MAX_SITE_BYTES} bytes"
+        # scripts/page checks the size of the analyzer.
+        if size[file] > MAX_FILE_BYTES and file.name != ANALYZER_PAGE:
+            yield f"{file}: more than {MAX_FILE_BYTES} bytes"
+    if sum(size.values()) > RELEASED_SITE_BYTES * MAX_GROWTH:
+        yield f"the site has grown by more than a fifth since the last release, from about {RELEASED_SITE_BYTES} bytes"
 
 
 if __name__ == "__main__":

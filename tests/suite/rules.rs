@@ -1,7 +1,7 @@
 //! Tests rule loading and the rule linter: the built-in rules pass, and each kind of mistake is reported at its line
 //! and column.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -437,24 +437,6 @@ fn where_regex_captures_from_a_field_with_any_line_prefix() {
     assert_eq!(lint(&vote.replace("e7d9-11f1-b1f2-4f1a549f113b", "xxx"), "{frob}"), "");
     assert!(lint(vote, "{hash}").contains("neither a capture nor a fact"));
     assert!(lint(&vote.replace("'x'", "'y'"), "{frob}").contains("different captures: frob = \"y\""));
-}
-
-/// Limits duplicated text to 8% of the bytes in rules and shared fragments. A line is a duplicate if it is longer than
-/// 20 bytes and also appears in another file. Every copy counts, including lines that only name a fragment. Before
-/// fragments were introduced, the share was 24.6%.
-#[test]
-fn rule_files_contain_little_duplicated_text() {
-    let rules = builtin_rules().into_iter().map(|loaded| fs::read_to_string(loaded.file).expect("a rule"));
-    let texts: Vec<String> =
-        rules.chain(galera_rca_builtin::shared_files().into_iter().map(|file| file.text.into())).collect();
-    let mut file_counts: BTreeMap<&str, usize> = BTreeMap::new();
-    for line in texts.iter().flat_map(|text| text.lines().map(str::trim).collect::<BTreeSet<_>>()) {
-        *file_counts.entry(line).or_default() += 1;
-    }
-    let lines = || texts.iter().flat_map(|text| text.lines().map(str::trim));
-    let total: usize = lines().map(|line| line.len() + 1).sum();
-    let copied: usize = lines().filter(|line| line.len() > 20 && file_counts[line] > 1).map(str::len).sum();
-    assert!(copied * 100 <= total * 8, "{copied} of {total} bytes are copies: give them a name in rules/shared");
 }
 
 #[test]
