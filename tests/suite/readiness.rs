@@ -62,7 +62,7 @@ impl Collection {
     }
 
     fn plan(&self) -> Option<Plan> {
-        serde_json::from_value(self.0.run(&["runbook", "--json", "--year=2026", "case"]).json()[0].take())
+        serde_json::from_value(self.0.run(&["runbook", "--json", "--year=2026", "case"]).json()[0].clone())
             .expect("a plan")
     }
 

@@ -62,8 +62,8 @@ impl FixOutline {
 
     /// Returns the first item that is more than a precaution.
     pub fn first_repair(&self) -> Option<&OutlineItem> {
-        use Action::{Dump, Inspect, Protect, Stop, StopWrites};
-        self.items.iter().find(|item| !matches!(item.action, Protect | Inspect | Stop | StopWrites | Dump))
+        use Action::{Inspect, Protect, Stop, StopWrites};
+        self.items.iter().find(|item| !matches!(item.action, Protect | Inspect | Stop | StopWrites))
     }
 
     /// Outlines a plan. Returns `None` if it only examines and protects the cluster.
@@ -112,7 +112,9 @@ fn outline(steps: &[Step]) -> Vec<OutlineItem> {
         nodes.dedup();
         let is_repair =
             matches!(step.change(), Some(Change::Manual { .. })) && step.precondition != Precondition::NodeStopped;
-        let is_first = Some(index) == first_change && step.repair.is_none() && step.action != Action::Bootstrap;
+        let is_first = Some(index) == first_change
+            && step.repair.is_none()
+            && !matches!(step.action, Action::Bootstrap | Action::Stop);
         let has_one_command = group.iter().all(|(_, other)| other.run == step.run);
         let mut lines = Vec::new();
         if (is_repair || is_first)

@@ -256,7 +256,6 @@ impl Action {
     fn outline(self) -> Outline {
         Outline::Phrase(match self {
             Self::StopWrites => "Keep clients away from {nodes}.",
-            Self::Dump => "Dump the data of {nodes}.",
             Self::ReloadTls => "Reload the TLS files on {nodes}.",
             Self::Stop => "Stop {nodes}.",
             Self::MoveDataAside => "Save and clear the data of {nodes} for an SST, as described by galera-rca runbook.",
@@ -269,7 +268,9 @@ impl Action {
             Self::Merge => "Recover the rows that only {nodes} had.",
             Self::Fix | Self::Decide | Self::Collect => return Outline::Text,
             Self::Protect | Self::Inspect | Self::Compare | Self::Verify | Self::MarkSafe => return Outline::Omitted,
-            Self::CopyData | Self::VerifyCopy | Self::OpenVolume | Self::CloseVolume => return Outline::Omitted,
+            Self::Dump | Self::CopyData | Self::VerifyCopy | Self::OpenVolume | Self::CloseVolume => {
+                return Outline::Omitted;
+            }
         })
     }
 

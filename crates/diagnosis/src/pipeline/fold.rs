@@ -136,7 +136,30 @@ pub(super) fn fold<'a>(
         fault.is_corrected =
             until.is_none() && nodes.iter().all(|node| readiness.status(node, requirement) == Status::Met);
     }
+    fold_other_ends(&mut faults);
     faults
+}
+
+/// Folds a node's complaint about an unknown peer under the fault that the files have placed on that node itself. Both
+/// ends of a connection log the same mismatch.
+fn fold_other_ends(faults: &mut Vec<Fault<'_>>) {
+    let is_other_end = |complaint: &Fault<'_>, decided: &Fault<'_>| {
+        let (Some(failed), Some(known)) = (&complaint.root.scope.fails, &decided.root.scope.fails) else {
+            return false;
+        };
+        let (None, Some(at_fault)) = (&complaint.root.observed.node, &decided.root.observed.node) else { return false };
+        let is_decided = decided.is_corrected || !decided.confirmations.is_empty();
+        let is_same = failed.prerequisite().is_mutual && failed.overlaps(known) && complaint.confirmations.is_empty();
+        is_decided && is_same && complaint.root.is_open() && complaint.root.nodes().all(|node| at_fault.contains(node))
+    };
+    for index in (0..faults.len()).rev() {
+        if faults[index].root.scope.fails.is_some()
+            && let Some(cause) = faults.iter().position(|decided| is_other_end(&faults[index], decided))
+        {
+            let complaint = faults.remove(index);
+            faults[cause - usize::from(cause > index)].add_symptom(complaint);
+        }
+    }
 }
 
 /// Removes the open faults that a check of files has found the `cause` of, and returns the worst of them with the others
@@ -164,7 +187,13 @@ fn most_current<'f, 'a>(
 ) -> Option<&'f mut Fault<'a>> {
     faults.iter_mut().filter(|fault| predicate(&fault.root)).max_by_key(|fault| {
         let root = &fault.root;
-        (root.is_open(), root.role == Some(Role::Cause), root.observed.last_seen, (root.precedence * 100.0) as i64)
+        (
+            root.is_open(),
+            root.role == Some(Role::Cause),
+            root.observed.node.is_some(),
+            root.observed.last_seen,
+            (root.precedence * 100.0) as i64,
+        )
     })
 }
 

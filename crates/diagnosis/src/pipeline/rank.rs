@@ -25,6 +25,8 @@ pub(super) struct RankKey {
     /// Another open fault of the same incident began long after the last line of this one.
     is_superseded: bool,
     role: RoleOrder,
+    /// The files show that the cause has been removed.
+    is_corrected: bool,
     /// The fault cut off single members, which were then shut down. Repairing it would not bring them back.
     is_on_stopped_nodes: bool,
     /// The fault is over, and another cause of its incident began earlier.
@@ -107,6 +109,7 @@ impl RankKey {
             (self.newer_incidents != next.newer_incidents, "a newer incident precedes an older one"),
             (self.is_superseded != next.is_superseded, "a much later fault of the same incident comes first"),
             (self.role != next.role, "a cause precedes a symptom, and both precede checks and unexplained effects"),
+            (self.is_corrected != next.is_corrected, "a cause that has been corrected comes later"),
             (
                 self.is_on_stopped_nodes != next.is_on_stopped_nodes,
                 "a fault on a node that was then shut down comes later",
@@ -212,6 +215,7 @@ fn rank_key(
         newer_incidents: newer_incidents.len(),
         is_superseded,
         role,
+        is_corrected: fault.is_corrected,
         is_on_stopped_nodes: root.scope.is_on_stopped_nodes && effect == Some(Effect::MemberOut),
         follows_first_cause,
         is_unconfirmed: !fault.has_check_result(CheckResult::Confirmed),

@@ -256,7 +256,7 @@ fn write_fault(fault: Fault<'_>) -> Diagnosis {
     if is_corrected {
         let (cause, nodes) = (&diagnosis.cause, &diagnosis.node);
         diagnosis.cause =
-            format!("At the time of the failure: {cause} The current files of {nodes} no longer show this.");
+            format!("The current files of {nodes} no longer have the fault that the log reports: {cause}");
         diagnosis.verify.clear();
     }
     for finding in fault.confirmations {

@@ -67,7 +67,13 @@ fn check_trusted_by_peers(
         return None;
     }
     let others = || nodes.iter().filter(|other| other.files.node != owner.files.node);
+    // A CA file that rejects its own node, although this one accepts that node, has a finding of its own.
+    let is_reported = |other: &ParsedTlsFiles| {
+        trust_error(&other.presented_chain, &other.ca_certificates, window).is_some()
+            && trust_error(&other.presented_chain, &owner.ca_certificates, window).is_none()
+    };
     let rejecting: Vec<(&ParsedTlsFiles, CertError)> = others()
+        .filter(|other| !is_reported(other))
         .filter_map(|other| Some((other, trust_error(&owner.presented_chain, &other.ca_certificates, window)?)))
         .collect();
     let (_, reason) = rejecting.first()?;

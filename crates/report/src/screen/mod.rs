@@ -404,7 +404,7 @@ impl<'a> SummaryScreen<'a> {
         if !fix.lines.is_empty() {
             variants.push((Highest, [layout.wrap(&format!("{lead_in}{}", fix.text)), layout.wrap(TOO_LONG)].concat()));
         }
-        variants.extend([(Highest, rows(true)), (Medium, rows(false))]);
+        variants.extend([(Highest, rows(true)), (High, rows(false))]);
         self.layout.add_section("FIX", variants);
     }
 
