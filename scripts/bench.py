@@ -32,7 +32,7 @@ from bench_logs import ROOT
 
 PERFORMANCE_DOC = ROOT / "docs" / "performance.md"
 SAMPLE = ROOT / "samples" / "tls-untrusted-ca"
-PARTS = ("start", "dense", "generated", "redact", "threads", "window", "incidents", "explainer", "rules", "many", "follow")
+PARTS = ("start", "dense", "generated", "redact", "threads", "incidents", "explainer", "rules", "many", "follow")
 WALL_CLOCK_PARTS = ("threads", "follow")
 
 # Wall-clock seconds, CPU seconds and peak memory in MiB.
@@ -183,15 +183,6 @@ class Bench:
         log = self.write_harmless_log(50)
         one, two = measure_alternately("12", lambda threads: run([self.binaries[0], "redact", "--threads", threads, log]).wall, self.runs)
         self.row(f"`redact`, wall time of two threads against one, {size_of(log)}", [ratios(two, one)], " ×")
-
-    def window(self):
-        """Measures `--since` for the last hundredth of a large log."""
-        log = self.options.generated or self.write_log(bench_logs.mostly_harmless(), 2000)
-        since = bench_logs.time_at(log, 0.99)
-        results = self.compare(f"`--since` for the last 1% of {size_of(log)}", lambda binary: analyze(binary, "--since", since, log))
-        times = [result.cpu for result in results[0]]
-        self.row("… against a full read", [[cpu / run(analyze(self.binaries[0], log)).cpu for cpu in times]], " ×")
-        self.row("… against `wc -l`", [[cpu / run(["wc", "-l", log]).cpu for cpu in times]], " ×")
 
     def incidents(self):
         """Measures `incidents` on a long history, and how its time grows."""

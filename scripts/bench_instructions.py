@@ -31,14 +31,12 @@ def write_workloads(directory):
     """Writes the inputs to the directory. Returns the arguments of galera-rca for each workload, relative to it."""
     bench_logs.write_daily_log(directory / "typical.log", bench_logs.mostly_harmless(), 10_000_000)
     bench_logs.write_daily_log(directory / "dense.log", bench_logs.real_logs(ROOT / "samples"), 10_000_000)
-    long_log = bench_logs.write_daily_log(directory / "long.log", bench_logs.mostly_harmless(), 60_000_000)
     history = [log.name for log in bench_logs.write_long_history(directory, repetitions=10)]
     sample = [shutil.copy(log, directory / f"sample-{log.name}").name for log in sorted(ROOT.glob("samples/tls-untrusted-ca/*.log"))]
     return {
         "start-up": ["analyze", *sample],
         "analysis of a typical log": ["analyze", "typical.log"],
         "analysis of a dense log": ["analyze", "dense.log"],
-        "since": ["analyze", "--since", bench_logs.time_at(long_log, 0.99), long_log.name],
         "incidents": ["incidents", *history],
         "redact": ["redact", "typical.log"],
         "report": ["report", "-o", "report.html", "typical.log"],

@@ -70,14 +70,6 @@ def write_long_history(directory, repetitions):
     return logs
 
 
-def time_at(log, fraction):
-    """Returns the first timestamp after this fraction of the log's bytes, as a value for --since."""
-    with open(log, "rb") as file:
-        file.seek(int(log.stat().st_size * fraction))
-        day, hour, rest = re.search(rb"\n(\d{4}-\d\d-\d\d)[ T]+(\d+)(:\d\d:\d\d)", file.read(1 << 20)).groups()
-    return f"{day.decode()}T{int(hour):02}{rest.decode()}"
-
-
 def real_logs(directory):
     """Returns the contents of the server logs that match */*.log in the directory."""
     texts = [log.read_bytes() for log in sorted(directory.glob("*/*.log"))]

@@ -100,6 +100,7 @@ pub struct AnalysisArgs {
     ///
     /// TIME is a date (2026-11-24), a date and time (2026-11-24T07:48), a time of day (07:48, meaning today), a
     /// relative time (3h, "2 hours ago"), 'today' or 'yesterday'. Dates and times are in the time zone of the log.
+    /// Only what was over by TIME is hidden. A failure that is still open is reported with its cause.
     #[arg(long, value_name = "TIME", allow_hyphen_values = true, help_heading = help::FILTER)]
     pub since: Option<String>,
     /// Stop at TIME (same formats as --since).
@@ -421,7 +422,7 @@ impl Analysis {
 
     /// Warns if no line falls within the time window, or if diagnoses were ignored.
     fn print_notes(&self) {
-        if self.scanned.is_outside_window && !self.document.coverage.has_server_data {
+        if self.scanned.is_outside_window {
             terminal::print_message("the logs have no lines in the time range selected by --since and --until");
         }
         match self.document.ignored {

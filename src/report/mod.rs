@@ -78,7 +78,7 @@ pub(crate) fn run(options: &ReportArgs) -> Result<u8> {
     };
     let bundle_format = options.bundle.as_deref().map(ArchiveFormat::from_path).transpose()?;
     options.check_output_paths()?;
-    let needs_second_pass = options.analysis.has_time_window()? && !options.analysis.logs.has_stream();
+    let needs_second_pass = options.analysis.until.is_some() && !options.analysis.logs.has_stream();
     let analysis = options.incident.restrict(&options.analysis).analyze_long_history()?;
     let status = options
         .fail_on
@@ -175,7 +175,7 @@ impl ReportArgs {
 }
 
 /// Builds the ticket and, unless `--redact=off` is set, redacts it and scans `node_files` for secrets. If `analysis`
-/// covers only a time window, the plan comes from `whole_logs`.
+/// ends at `--until`, the plan comes from `whole_logs`.
 fn build_ticket(
     analysis: Analysis,
     whole_logs: Option<Analysis>,

@@ -370,8 +370,8 @@ fn time_window_limits_findings() {
     let all = run(&[]);
     let until = run(&["--until", "2026-11-24T07:48:50"]);
     let since = run(&["--since", "2026-11-24 07:48:51"]);
-    assert_eq!(count(&until).zip(count(&since)).map(|(a, b)| a + b), count(&all));
-    assert!(count(&until) < count(&all) && count(&since) < count(&all));
+    assert!(count(&until) < count(&all));
+    assert_eq!(count(&since), count(&all), "an open failure keeps its earlier lines");
     let healthy = run(&["--until", "2026-11-24T07:48:35"]);
     assert_eq!((healthy.json()["verdict"].as_str(), healthy.code), (Some("healthy"), 0));
     let bad = sandbox.run_at_root(&[ERROR_SAMPLE, "--since", "soon"]);
@@ -385,9 +385,10 @@ fn time_window_limits_findings() {
 #[test]
 fn empty_time_window_is_not_healthy() {
     let sandbox = Sandbox::new();
-    for option in ["--until=2026-11-24T07:00", "--since=2026-11-25"] {
+    let recovered = "samples/kill9-one-restart";
+    for (input, option) in [(ERROR_SAMPLE, "--until=2026-11-24T07:00"), (recovered, "--since=2026-11-25")] {
         for format in FORMATS {
-            let ran = sandbox.run_at_root(&[ERROR_SAMPLE, option, "--format", format]);
+            let ran = sandbox.run_at_root(&[input, option, "--format", format]);
             assert_eq!(ran.code, 2, "{option}");
             assert!(ran.stderr.contains("the logs have no lines in the time range"), "{}", ran.stderr);
             let text = ran.text().to_lowercase();

@@ -321,7 +321,7 @@ fn node_that_failed_before_since_and_is_still_down_is_a_failure() {
     sandbox.write("db2.log", healthy() + &at("08:30:00", &["[ERROR] mariadbd got signal 11 ;"]));
     let output = sandbox.run(&["--brief", "--since=2026-11-24T09:00", "db1.log", "db2.log"]);
     let text = output.text().split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(text.starts_with("FAILURE db2 has been down") && text.contains("use an earlier --since"), "{text}");
+    assert!(text.starts_with("FAILURE") && text.contains("db2 crashed"), "{text}");
     assert_eq!(output.code, 1);
 }
 

@@ -1,28 +1,12 @@
-//! Finds the lines before a time window, and those of them that its analysis depends on, without parsing the text.
+//! Finds the lines before a period that its analysis depends on, without parsing the text.
 //!
-//! The scanner searches the text up to [`length_before`] only for events and errors. `collect` has to limit what it copies
-//! from another host, and keeps only the lines around the last occurrence of each marker of a [`ContextSearch`].
+//! `collect` has to limit what it copies from another host, and keeps only the lines around the last occurrence of each
+//! marker of a [`ContextSearch`].
 
 use chrono::NaiveDateTime;
 use memchr::memmem;
 
 use crate::parse::line_prefix::{Producer, parse_line_prefix};
-use crate::parse::timestamp::SortableTime;
-
-/// Returns the offset of the last record of the server in `text` if that record and the first one precede the server time
-/// `limit`, and 0 otherwise. The lines from that offset on may be later, because a script prints no date of the server.
-pub fn length_before(text: &[u8], limit: NaiveDateTime) -> usize {
-    let dated_line = |start: usize| {
-        // An entrypoint prints the offset of its zone here, which need not be the zone of the server.
-        let has_zone = matches!(text.get(start + SortableTime::BYTES), Some(b'+' | b'-'));
-        SortableTime::of_line(&text[start..]).filter(|_| !has_zone).map(|time| (start, time))
-    };
-    let starts = std::iter::once(0).chain(memchr::memchr_iter(b'\n', text).map(|newline| newline + 1));
-    let mut dated_lines = starts.filter_map(dated_line);
-    let Some(((_, first), (last_start, last))) = dated_lines.next().zip(dated_lines.next_back()) else { return 0 };
-    let limit = SortableTime::of_line(limit.format("%F %T").to_string().as_bytes());
-    if Some(first.max(last)) < limit { last_start } else { 0 }
-}
 
 /// Occurs in `Starting MariaDB … as process 812` and `mysqld (…) starting as process 812`.
 const SERVER_START: &str = " as process ";
@@ -78,24 +62,4 @@ pub fn server_time(line: &[u8]) -> Option<NaiveDateTime> {
     let prefix =
         parse_line_prefix(line).filter(|prefix| matches!(prefix.producer, Producer::Server | Producer::Garbd))?;
     Some(prefix.timestamp?.time)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_lines_above_an_early_record_precede_the_window() {
-        let early = "2026-11-24  7:00:00 0 [Note] a\n\tmore\nscript\n";
-        let limit = "2026-11-24T08:00:00".parse().expect("a time");
-        for (rest, length) in [
-            ("2026-11-24  7:59:59 0 [Note] b\nscript\n", early.len()),
-            ("2026-11-24T07:59:59.1Z 0 [Note] b\n2026-11-24 07:00:00+00:00 [Note] [Entrypoint]: c\n", early.len()),
-            ("2026-11-24  7:59:59 0 [Note] b\n2026-11-24  8:00:00 0 [Note] c\n", 0),
-        ] {
-            assert_eq!(length_before(format!("{early}{rest}").as_bytes(), limit), length, "{rest}");
-        }
-        assert_eq!(length_before(format!("2026-11-25  0:00:00 0 [Note] z\n{early}").as_bytes(), limit), 0);
-        assert_eq!(length_before(b"261124  7:00:00 [Note] a\n261124  7:00:01 [Note] b\n", limit), 0);
-    }
 }

@@ -57,8 +57,10 @@ const MAX_ADDRESSES: usize = 1_000;
 /// Number of the latest lines about positions and primary components kept per log. It covers the views in the event log.
 const MAX_HISTORY_LINES: usize = 400;
 
-/// The time range, with inclusive bounds, that findings are restricted to. Names and facts are still read from all
-/// lines.
+/// The time range of a report, with inclusive bounds.
+///
+/// Lines after `until` supply only names, facts and states. Lines before `since` are collected like any other, because
+/// only the analysis can tell whether their fault is over.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct TimeWindow {
     pub since: Option<NaiveDateTime>,
@@ -66,9 +68,9 @@ pub struct TimeWindow {
 }
 
 impl TimeWindow {
-    pub(crate) fn contains(&self, time: Option<Timestamp>) -> bool {
-        let Some(time) = time.map(|timestamp| timestamp.time) else { return true };
-        self.since.is_none_or(|since| time >= since) && self.until.is_none_or(|until| time <= until)
+    /// Returns whether a line with this time can be evidence of a fault.
+    pub(crate) fn admits(&self, time: Option<Timestamp>) -> bool {
+        time.zip(self.until).is_none_or(|(timestamp, until)| timestamp.time <= until)
     }
 }
 
@@ -238,7 +240,7 @@ impl<'a> Collector<'a> {
         let time = self.times.resolve_time(line.timestamp, text);
         let is_server_start = matches!(events, [Event::ServerStart { .. }, ..]);
         self.times.assign_time_to_undated(&mut self.log, line, time, is_server_start);
-        let in_window = self.log.window.contains(time);
+        let in_window = self.log.window.admits(time);
         if let Some(step) = self
             .times
             .detect_clock_step(&mut self.log, file, line, preceding_text, self.shares_files)
@@ -336,7 +338,6 @@ impl<'a> Collector<'a> {
             inner: record.inner,
         };
         self.log.identity.observe(event, &event_line);
-        // The replica's earlier position and a proxy's name are needed even if they precede the time window.
         let replica_fault = self.replica.observe(event, position, text);
         self.log.replica_resumed = self.replica.resumed;
         let blocked_host = self.blocked_hosts.observe(event, time.map(|time| time.time));
@@ -437,7 +438,7 @@ impl<'a> Collector<'a> {
             signatures: SmallVec::new(),
             events: 0..0,
         };
-        if self.log.window.contains(time) {
+        if self.log.window.admits(time) {
             self.match_event(position.0, &line, event, time, text);
         }
     }
@@ -500,14 +501,18 @@ impl<'a> Collector<'a> {
     fn add_unexplained(&mut self, file: usize, line: &HitLine, time: Option<Timestamp>, text: &[u8]) {
         let message = parse_line_prefix(text).map_or(text, |prefix| prefix.message);
         let mut message_template = template(message);
-        let is_full = self.log.unexplained.len() >= MAX_TEMPLATES;
+        // Messages that the report will hide must not displace those that it shows.
+        let is_after_since = time.zip(self.log.window.since).is_some_and(|(timestamp, since)| timestamp.time >= since);
+        let is_full = self.log.unexplained.len() >= if is_after_since { 2 * MAX_TEMPLATES } else { MAX_TEMPLATES };
         if is_full && !self.log.unexplained.contains_key(&message_template) {
             "(other messages)".clone_into(&mut message_template);
         }
         let level = if line.level == Some(Level::Error) { Level::Error } else { Level::Warning };
         let text = &text[..text.len().min(MAX_LINE_BYTES)];
-        let new = || UnexplainedGroup { level, count: 0, file, line: line.number, time, text: text.to_vec() };
-        self.log.unexplained.entry(message_template).or_insert_with(new).count += 1;
+        let new = || UnexplainedGroup { level, count: 0, file, line: line.number, time, last_time: time, text: text.to_vec() };
+        let group = self.log.unexplained.entry(message_template).or_insert_with(new);
+        group.count += 1;
+        group.last_time = time;
     }
 }
 

@@ -90,6 +90,8 @@ pub struct UnexplainedGroup {
     pub file: usize,
     pub line: u64,
     pub time: Option<Timestamp>,
+    /// The time of the latest message.
+    pub last_time: Option<Timestamp>,
     pub text: Vec<u8>,
 }
 

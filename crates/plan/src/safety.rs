@@ -290,7 +290,7 @@ fn describe_gap(gap: &EvidenceGap) -> String {
             )
         }
         EvidenceGap::TimeWindow => {
-            "--since or --until excludes a part of the logs, and a plan needs all of them.".to_owned()
+            "--until or --incident excludes a part of the logs, and a plan needs all of them.".to_owned()
         }
     }
 }

@@ -115,34 +115,21 @@ impl Scanner {
 
     /// Finds the matching lines and events of a block.
     pub fn scan(&self, block: Block, scratch: &mut ScanScratch) -> ScannedBlock {
-        self.scan_into(block, 0, scratch, ScannedBlock::default())
+        self.scan_into(block, scratch, ScannedBlock::default())
     }
 
     /// Works like `Scanner::scan`, but reuses the allocations of an earlier result.
-    ///
-    /// The first `early_bytes` of the text are whole lines that precede the time window. They are searched only for the
-    /// events and errors that the state of a node depends on, and not for signatures and warnings.
     pub fn scan_into(
         &self,
         block: Block,
-        early_bytes: usize,
         scratch: &mut ScanScratch,
         recycled: ScannedBlock,
     ) -> ScannedBlock {
         let mut literals = std::mem::take(&mut scratch.literals);
-        self.find_literals(&block.text, early_bytes, &mut literals);
+        self.literals.find_all(&block.text, &mut literals);
         let mut scan = BlockScan::new(self, &block, scratch, recycled);
-        scan.lines.ignore_warnings_before(early_bytes);
         let (mut candidates, mut remaining) = (LineCandidates::default(), literals.as_slice());
-        loop {
-            if scan.lines.line.end < early_bytes {
-                scan.lines.skip_lines_before(
-                    remaining.first().map_or(early_bytes, |next| early_bytes.min(next.offset as usize)),
-                );
-            }
-            if !scan.lines.advance() {
-                break;
-            }
+        while scan.lines.advance() {
             while let [literal, rest @ ..] = remaining
                 && literal.offset as usize <= scan.lines.line.end
             {
@@ -500,20 +487,6 @@ impl<'a> LineCursor<'a> {
         }
         (self.line, self.count) = (start..line_end(&self.block.text, start), self.count + 1);
         true
-    }
-
-    /// Moves to the end of the last line that ends before `offset`, unless that is the current line or an earlier one.
-    fn skip_lines_before(&mut self, offset: usize) {
-        let start = self.line.end + usize::from(self.count > 0);
-        let skipped = self.block.text.get(start..offset).unwrap_or_default();
-        let Some(end) = memchr::memrchr(b'\n', skipped) else { return };
-        self.count += memchr::memchr_iter(b'\n', skipped).count();
-        self.line = start + end..start + end;
-    }
-
-    /// Makes [`Self::has_warning`] return `false` for the lines before `offset`.
-    fn ignore_warnings_before(&mut self, offset: usize) {
-        self.next_warning = (offset > 0).then(|| self.find_warning(offset));
     }
 
     /// Returns the offset of the first warning marker from `start` on, or else the length of the text.

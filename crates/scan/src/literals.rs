@@ -83,7 +83,7 @@ impl LiteralSearcher {
     }
 
     /// Returns the gram counts of ordinary logs plus those of `sample`.
-    pub(crate) fn gram_counts_with(&self, sample: &[u8]) -> Vec<u8> {
+    fn gram_counts_with(&self, sample: &[u8]) -> Vec<u8> {
         let mut counts = self.gram_counts.to_vec();
         sample.array_windows().map(slot).for_each(|slot| counts[slot] = counts[slot].saturating_add(1));
         counts

@@ -2,14 +2,13 @@
 //! one pass.
 
 use std::collections::HashSet;
-use std::sync::OnceLock;
 
 use galera_rca_log::parse::errno::Errno;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::tls::TLS_MARKERS;
 use galera_rca_log::parse::trigger::TRIGGERS;
 use galera_rca_log::parse::{exit, syscall};
-use galera_rca_rules::grams::{GramIndex, LiteralError, LiteralHit};
+use galera_rca_rules::grams::{LiteralError, LiteralHit};
 use galera_rca_rules::literal::MIN_LITERAL_BYTES;
 use galera_rca_rules::schema::Role;
 use galera_rca_rules::table::{COUNT_ONLY_FLAG, RuleTable, SignatureMatcher};
@@ -50,8 +49,6 @@ pub struct Scanner {
     pub(super) literals: LiteralSearcher,
     /// The target of each built-in literal, starting at [`FIRST_BUILTIN_NUMBER`].
     builtin_targets: Vec<LiteralTarget>,
-    /// Index of the literals that matter before the time window, built on demand.
-    early_index: OnceLock<Option<GramIndex>>,
 }
 
 impl Scanner {
@@ -70,39 +67,12 @@ impl Scanner {
             texts.into_iter().zip(FIRST_BUILTIN_NUMBER..).collect(),
             table.gram_counts,
         )?;
-        Ok(Self { table, literals, builtin_targets, early_index: OnceLock::new() })
+        Ok(Self { table, literals, builtin_targets })
     }
 
     /// Returns the rule table and frees the search indexes.
     pub fn into_table(self) -> RuleTable {
         self.table
-    }
-
-    /// Replaces the contents of `out` with the literals in `text`. Of those in its first `early_bytes`, only the ones that
-    /// matter before the time window are found.
-    pub(super) fn find_literals(&self, text: &[u8], early_bytes: usize, out: &mut Vec<LiteralHit>) {
-        let (early, rest) = text.split_at(early_bytes);
-        let index = || self.early_index.get_or_init(|| self.index_early_literals(early).ok()).as_ref();
-        let Some(index) = (early_bytes > 0).then(index).flatten() else { return self.literals.find_all(text, out) };
-        let mut later = Vec::new();
-        self.literals.find_all(rest, &mut later);
-        out.clear();
-        index.find(early, out);
-        out.extend(later.into_iter().map(|hit| LiteralHit { offset: hit.offset + early_bytes as u32, ..hit }));
-    }
-
-    /// Indexes the literals of errors and of the events that have a lasting effect. `sample` is a part of the log.
-    fn index_early_literals(&self, sample: &[u8]) -> Result<GramIndex, LiteralError> {
-        let mut pairs = Vec::new();
-        for ((literal, target), number) in builtin_literals(&self.table).into_iter().zip(FIRST_BUILTIN_NUMBER..) {
-            let is_lasting = match target {
-                LiteralTarget::Trigger(index) => TRIGGERS[index as usize].on_demand_kind.is_none(),
-                LiteralTarget::Level | LiteralTarget::Tls(_) => true,
-                _ => false,
-            };
-            pairs.extend(is_lasting.then_some((literal, number)));
-        }
-        GramIndex::new(pairs, &self.literals.gram_counts_with(sample))
     }
 
     /// Returns what the literal of `hit` indicates.

@@ -290,12 +290,10 @@ impl<'a> Session<'a> {
         for source in &sources {
             self.add_log(feed::empty_log(source), "");
         }
-        // With an index, the user can scroll to any line.
-        let since = self.settings.window.since.filter(|_| self.block_store.is_none());
         let progress = |read| progress(read, &sources);
         let steps = steps::ReadSteps::new(&sources, self.scanner, &self.settings.decode_options, &progress);
         let sink = workers::StepSink { logs: &mut self.logs[first..], problems: &mut self.problems };
-        workers::ScanWorkers::run(self.scanner, steps, sink, since, threads.max(1));
+        workers::ScanWorkers::run(self.scanner, steps, sink, threads.max(1));
         for problem in &problems {
             if let galera_rca_input::InputProblem::Empty { path } = problem
                 && let Some(log) = feed::silent_node_log(path, named, &sources)

@@ -334,7 +334,7 @@ impl ScannedInputs {
             unreachable_hosts: self.node_files.unreachable_hosts(),
             attempted_hosts: self.node_files.gaps.iter().map(|gap| gap.node.as_str()).collect(),
             decision: decision.as_ref(),
-            has_time_window: self.window.since.or(self.window.until).is_some() || self.options.incident.is_some(),
+            has_time_window: self.window.until.is_some() || self.options.incident.is_some(),
         };
         ClusterState::from_model(model, &sources, choices)
     }

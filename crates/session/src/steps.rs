@@ -19,7 +19,7 @@ pub(crate) struct ReadSteps<'a> {
     sequential: BlockReader<'a>,
     merged: std::iter::Flatten<std::vec::IntoIter<LogMerger<'a>>>,
     /// The number of decoded bytes so far.
-    pub bytes_read: u64,
+    bytes_read: u64,
     progress: &'a (dyn Fn(u64) + Sync),
 }
 

@@ -8,9 +8,6 @@
 use std::collections::BTreeMap;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
-use chrono::NaiveDateTime;
-use galera_rca_log::context::length_before;
-use galera_rca_model::thresholds::INCIDENT_GAP;
 use galera_rca_scan::block::{ScanScratch, ScannedBlock};
 use galera_rca_scan::scanner::Scanner;
 
@@ -18,10 +15,6 @@ use super::feed::{FileEnd, ReadStep, to_problem};
 use super::log_stream::LogStream;
 use super::scanned_inputs::SessionProblem;
 use super::steps::ReadSteps;
-
-/// The first bytes of the inputs are scanned in full despite `--since`. That is cheap, and a fault in the window can have
-/// a history of harmless lines, such as the health checks of a proxy before the server blocked it.
-const FULLY_SCANNED_BYTES: u64 = 2 << 20;
 
 /// A read step whose block has been scanned.
 #[allow(clippy::large_enum_variant, reason = "there is one for each block, and only a few at a time")]
@@ -56,8 +49,6 @@ impl StepSink<'_, '_> {
 /// The state shared by the scanning threads.
 pub(crate) struct ScanWorkers<'a> {
     scanner: &'a Scanner,
-    /// Lines before this server time are searched only for events and errors.
-    full_scan_from: Option<NaiveDateTime>,
     /// Limits the scanned steps that may wait to be collected, which bounds memory.
     max_waiting: usize,
     /// The sequence number of the next step, and the source of steps.
@@ -83,17 +74,14 @@ struct ReorderQueue {
 
 impl<'a> ScanWorkers<'a> {
     /// Processes all steps on the calling thread and `threads - 1` additional threads. `threads` must be at least 1.
-    /// Lines long before `since` are searched only for what the state of a node depends on.
     pub(crate) fn run(
         scanner: &'a Scanner,
         steps: ReadSteps<'a>,
         mut sink: StepSink<'_, '_>,
-        since: Option<NaiveDateTime>,
         threads: usize,
     ) {
         let workers = &Self {
             scanner,
-            full_scan_from: since.and_then(|since| since.checked_sub_signed(INCIDENT_GAP)),
             max_waiting: threads,
             steps: Mutex::new((0, steps)),
             queue: Mutex::default(),
@@ -114,18 +102,16 @@ impl<'a> ScanWorkers<'a> {
         let mut scratch = ScanScratch::default();
         let step_count = loop {
             let mut buffer = lock(&self.spare[thread]).pop().unwrap_or_default();
-            let (number, step, bytes_read) = {
+            let (number, step) = {
                 let mut steps = lock(&self.steps);
                 steps.1.recycle(std::mem::take(&mut buffer.block.text));
                 let Some(step) = steps.1.next() else { break steps.0 };
                 steps.0 += 1;
-                (steps.0 - 1, step, steps.1.bytes_read)
+                (steps.0 - 1, step)
             };
             let done = match step {
                 ReadStep::Block { log, file, block } => {
-                    let limit = self.full_scan_from.filter(|_| bytes_read > FULLY_SCANNED_BYTES);
-                    let early_bytes = limit.map_or(0, |limit| length_before(&block.text, limit));
-                    let scanned = self.scanner.scan_into(block, early_bytes, &mut scratch, buffer);
+                    let scanned = self.scanner.scan_into(block, &mut scratch, buffer);
                     ScannedStep::Scanned { log, file, scanned }
                 }
                 ReadStep::End { log, file, end } => ScannedStep::End { log, file, end },

@@ -48,11 +48,7 @@ impl<'a> ClusterEffects<'a> {
         failing.retain(|name, node| {
             let since = node.current().and_then(|current| current.start.position.time);
             let is_after_range = since.zip(read.until).is_some_and(|(since, until)| since.time > until);
-            // The error that makes a disconnection a failure, such as a lost vote, is then outside the range as well.
-            let has_left_before_range = node.present_state() == Some(OperationalState::Disconnected)
-                && node.open_outage().is_some_and(|outage| !outage.is_planned)
-                && since.zip(read.since).is_some_and(|(since, start)| since.time < start);
-            (model.is_failing(node) || has_left_before_range) && !is_after_range && !without.contains(name)
+            model.is_failing(node) && !is_after_range && !without.contains(name)
         });
         let has_peers = model.nodes_of(ClusterId::MAIN).nth(1).is_some();
         // In logs alone, a cluster whose last member was shut down cleanly is stopped, whatever has failed before.

@@ -15,6 +15,7 @@ mod incidents;
 mod nodes;
 mod rank;
 mod service;
+mod since;
 #[cfg(test)]
 mod tests;
 mod unexplained;
@@ -73,7 +74,7 @@ pub struct ReadSummary {
     pub is_incomplete: bool,
     /// No log has a line in the requested time range.
     pub is_outside_window: bool,
-    /// The start of the requested time range, by the clock of the logs.
+    /// The start of the requested time range, by the clock of the report. It hides only what was over by then.
     pub since: Option<NaiveDateTime>,
     /// The end of that range. Later changes of a node's state are reported, but do not affect the verdict.
     pub until: Option<NaiveDateTime>,
@@ -127,7 +128,7 @@ pub fn analyze<'a>(table: &RuleTable, model: &mut ClusterModel<'a>, inputs: &Ana
     let mut incidents = model.incidents();
     let causality = Causality::new(table, model, &rule_matches);
     let findings = assemble::log_findings(&causality, &folding::fold(&causality, &topology), &mut incidents);
-    let has_server_data = summary::has_server_lines(logs) && !(read.is_outside_window && findings.is_empty());
+    let has_server_data = summary::has_server_lines(logs) && !read.is_outside_window;
     let mut document = summary::describe_logs(table, model);
     document.now = node_state::node_states(model, &exits);
     document.coverage = InputCoverage {
@@ -141,6 +142,7 @@ pub fn analyze<'a>(table: &RuleTable, model: &mut ClusterModel<'a>, inputs: &Ana
     let mut document = analyze_nodes(document, findings, model, &incidents, inputs);
     write::merge_inputs(&mut document.inputs, &inputs.other_inputs);
     write::write_details(&mut document, table, model, inputs);
+    since::hide_history(&mut document, read);
     with_headline(document)
 }
 
@@ -256,8 +258,8 @@ fn decide_and_write(
     fold::assign_ids(&mut faults, &document.cluster);
     fold::apply_executed_checks(&mut faults, &options.executed_checks);
     effects.assess(&mut faults);
-    let mut unexplained =
-        if document.coverage.has_server_data { unexplained::faults(effects, &faults, &document) } else { Vec::new() };
+    let has_states = document.coverage.has_server_data || effects.read.is_outside_window;
+    let mut unexplained = if has_states { unexplained::faults(effects, &faults, &document) } else { Vec::new() };
     fold::assign_ids(&mut unexplained, &document.cluster);
     faults.extend(unexplained);
     write::write(document, faults, effects, options)

@@ -95,7 +95,7 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
         let check = finding_for("member-out-of-service", &group)
             .with_text("node", format_name_list(&Vec::from_iter(group.iter().map(|member| member.node.name))))
             .with_text("state", describe_state(&group, document.end_time()))
-            .with_text("unexplained", describe_missing_cause(&group, effects));
+            .with_text("unexplained", describe_missing_cause(&group));
         result.extend(to_fault(check, Effect::MemberOut, &group, effects));
     }
     result
@@ -212,11 +212,8 @@ fn describe_state(group: &[FailingMember<'_>], logs_end: Option<ReportTimestamp>
 }
 
 /// Returns a sentence that says why there is no cause to report.
-fn describe_missing_cause(group: &[FailingMember<'_>], effects: &ClusterEffects<'_>) -> &'static str {
-    let began = group.iter().filter_map(|member| member.status.since).min();
-    if began.zip(effects.read.since).is_some_and(|(began, since)| began.truncated_to_second() < since) {
-        "This began before the requested time range; use an earlier --since to find the cause."
-    } else if group.iter().all(|member| member.node.log.is_none()) {
+fn describe_missing_cause(group: &[FailingMember<'_>]) -> &'static str {
+    if group.iter().all(|member| member.node.log.is_none()) {
         "The logs of the other members do not show why."
     } else if group[0].status.state == OperationalState::Stopped {
         "The logs show no later start."

@@ -21,7 +21,7 @@ use super::incidents::totals::totals;
 use super::incidents::{self, ListedIncident};
 use super::rank::rank;
 use super::service::service;
-use super::{AnalysisInputs, AnalysisOptions, Detail};
+use super::{AnalysisInputs, AnalysisOptions, Detail, since};
 use crate::data_report::data_report;
 use crate::diagnose::commands::answers::answer_checks;
 use crate::diagnose::commands::runnable::make_commands_runnable;
@@ -44,6 +44,7 @@ pub(super) fn write(
         document.startup.clear();
     }
     let mut listed = incidents::list(effects, &faults);
+    since::hide_faults(&mut document, &mut listed, &mut faults, effects);
     if let Some(index) = listed.iter().position(|incident| Some(incident.number) == options.incident) {
         let selected = listed.swap_remove(index);
         faults.retain(|fault| fault.root.scope.incident == Some(selected.id));

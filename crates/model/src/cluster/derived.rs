@@ -70,7 +70,7 @@ impl ClusterModel<'_> {
     pub(super) fn match_derived_events(&self, table: &RuleTable) -> DerivedBursts {
         let mut events = quorum::derive_events(self);
         events.extend(self.silent_death_events());
-        events.retain(|event| self.logs[event.log].window.contains(event.line.position.time));
+        events.retain(|event| self.logs[event.log].window.admits(event.line.position.time));
         // These cite only lines that were kept, which are within the time window.
         events.extend(data::derive_events(self));
 

@@ -87,6 +87,9 @@ pub fn build_timeline(model: &ClusterModel<'_>, document: &Document, selected_no
     let mut entries: Vec<Vec<TimelineEntry>> =
         selected.iter().map(|(id, _)| log_entries(model, *id, &columns)).collect();
     insert_diagnoses(&selected_logs, document, &mut entries);
+    for (log, entries) in selected_logs.iter().zip(&mut entries) {
+        entries.retain(|entry| entry.row.at.zip(log.window.since).is_none_or(|(at, since)| at.instant() >= since));
+    }
     let mut nodes: Vec<TimelineColumn> = selected_logs.iter().map(|log| column(log)).collect();
     nodes.dedup_by(|left, right| left.name == right.name);
     let forgotten = selected_logs.iter().map(|log| log.event_log.dropped).sum();

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use chrono::NaiveDateTime;
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
@@ -33,7 +34,7 @@ pub(crate) fn describe_logs(table: &RuleTable, model: &ClusterModel<'_>) -> Docu
         inputs: summarize_inputs(logs),
         cluster: summarize_cluster(model),
         cluster_outage: cluster_outage(model),
-        unexplained: collect_unexplained(logs),
+        unexplained: collect_unexplained(logs, None),
         benign: count_benign(table, logs),
         ..Document::empty(ToolInfo::with_rules(table.rules.len()))
     }
@@ -126,12 +127,15 @@ fn recent_uuids(log: &Log) -> Vec<String> {
     uuids[uuids.len().saturating_sub(MAX_UUIDS_PER_NODE)..].iter().map(|uuid| sanitize(uuid)).collect()
 }
 
-/// Collects the messages that no rule matched, sorted by level and then by descending count.
-fn collect_unexplained(logs: &[Log]) -> Vec<UnexplainedSummary> {
+/// Collects the messages that no rule matched, sorted by level and then by descending count. Those that were last
+/// logged before `since` are left out.
+pub(crate) fn collect_unexplained(logs: &[Log], since: Option<NaiveDateTime>) -> Vec<UnexplainedSummary> {
     let mut messages: Vec<UnexplainedSummary> = logs
         .iter()
         .flat_map(|log| {
-            log.unexplained.iter().map(|(template, message)| UnexplainedSummary {
+            let is_recent = move |time| Some(log.report_time(time).time) >= since;
+            let recent = log.unexplained.iter().filter(move |(_, message)| message.last_time.is_none_or(is_recent));
+            recent.map(|(template, message)| UnexplainedSummary {
                 level: message.level,
                 template: sanitize(template),
                 count: message.count,

@@ -97,12 +97,11 @@ impl ListedIncident<'_> {
         true
     }
 
-    /// Returns whether a member of the main cluster left service within the requested time range.
+    /// Returns whether a member of the main cluster left service before the end of the requested time range.
     fn has_reportable_outage(&self, effects: &ClusterEffects<'_>) -> bool {
-        let is_too_early = !self.is_open && self.to.zip(effects.read.since).is_some_and(|(end, since)| end < since);
         let is_too_late = self.from.zip(effects.read.until).is_some_and(|(start, until)| start > until);
         let has_left_service = self.outages.iter().any(|(_, outage)| outage.not_before.is_some() || outage.has_failure);
-        self.cluster == ClusterId::MAIN && has_left_service && !is_too_early && !is_too_late
+        self.cluster == ClusterId::MAIN && has_left_service && !is_too_late
     }
 
     fn kind(&self) -> IncidentKind {
