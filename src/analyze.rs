@@ -6,7 +6,9 @@ use clap::Args;
 use super::incidents::IncidentArgs;
 use super::logs::{Analysis, AnalysisArgs};
 use super::options::{DetailArgs, FailOnArgs, OutputArgs, OutputFormat};
+use super::report::bundle;
 use super::secrets::{self, RedactionArgs};
+use super::terminal;
 
 /// The end of `--help`, for both `analyze` and the program itself.
 pub(crate) const AFTER_HELP: &str = "\
@@ -66,7 +68,8 @@ pub(crate) fn run(options: &AnalyzeArgs) -> Result<u8> {
         options.redaction.is_requested().then(|| secrets::build_redactor(&analyses, &options.redaction)).transpose()?;
     let mut output = Vec::new();
     for (Analysis { document, .. }, number) in analyses.iter().zip(1..) {
-        let redacted = secrets.as_mut().map(|secrets| secrets::redact_document(secrets, document)).transpose()?;
+        let redacted =
+            secrets.as_mut().map(|secrets| secrets::redact_document(&mut secrets.redactor, document)).transpose()?;
         let document = redacted.as_ref().unwrap_or(document);
         // Stream the JSON, which takes megabytes for a long log. Only the leak check and the pager need the whole
         // output in memory.
@@ -77,7 +80,17 @@ pub(crate) fn run(options: &AnalyzeArgs) -> Result<u8> {
         output.extend(options.output.cluster_heading(&document.cluster, number, analyses.len()).bytes());
         options.output.write(document, options.detail, &mut output)?;
     }
-    secrets.iter().try_for_each(|secrets| options.redaction.verify_and_write_map(&output, secrets))?;
+    if let Some(redaction) = secrets {
+        redaction.finish(&output)?;
+    }
+    if let Some(note) =
+        analyses.first().and_then(|first| bundle::note_on_saved_cause(&options.analysis, &first.document))
+    {
+        match options.output.format.selected() {
+            OutputFormat::Text => output.extend(format!("\n{note}\n").bytes()),
+            _ => terminal::print_message(&Vec::from_iter(note.split_whitespace().skip(1)).join(" ")),
+        }
+    }
     options.output.print_rendered(&output)?;
     let status =
         analyses.iter().map(|analysis| options.exit_policy.exit_status(&analysis.document)).max().unwrap_or_default();

@@ -27,7 +27,7 @@ use super::incidents::IncidentArgs;
 use super::logs::{AnalysisArgs, InputArgs};
 use super::options::{DetailArgs, ExportSplitArgs, FailOnArgs, IgnoreArgs, OutputArgs, RuleDirArgs};
 use super::output::{FileVisibility, OutputFile};
-use super::secrets::{RedactionArgs, collection, read_pseudonym_map, write_pseudonym_map};
+use super::secrets::{RedactionArgs, collection, read_pseudonym_map};
 use super::{terminal, time_spec};
 
 /// Executable name under which kubectl runs this program as `kubectl galera-rca`.
@@ -317,10 +317,7 @@ fn redact_files(files: Vec<(PathBuf, File)>, redaction: &RedactionArgs) -> Resul
         &mut secrets,
     )?;
     problems.iter().for_each(|problem| terminal::print_message(&problem.to_string()));
-    redaction.continue_map(&mut secrets)?;
-    if let Some(path) = &redaction.redact_map {
-        write_pseudonym_map(path, &secrets.mapping())?;
-    }
+    let secrets = redaction.continue_map(secrets)?.save_map()?;
     let write_redacted = |(name, scanned): (String, collection::NodeFile)| {
         let mut out = BufWriter::new(tempfile::tempfile()?);
         scanned.write_redacted(&secrets, false, &mut out)?;

@@ -266,8 +266,9 @@ fn print(
     containers: &BTreeMap<String, Container>,
 ) -> Result<()> {
     let (mut document, mut plans) = (original.clone(), Vec::from_iter(original.plan.clone()));
-    let mut redactor = options.redaction.is_requested().then(|| Redactor::new(options.redaction.redact_uuids));
-    if let Some(redactor) = &mut redactor {
+    let mut redaction = None;
+    if options.redaction.is_requested() {
+        let mut redactor = Redactor::new(options.redaction.redact_uuids);
         comparison.sensitive_names().iter().for_each(|(kind, name)| redactor.add_name(*kind, name));
         original
             .inputs
@@ -282,7 +283,7 @@ fn print(
         }
         // These quote the servers' error messages.
         original.missing_evidence.iter().for_each(|missing| redactor.learn_from_platform_message(&missing.why));
-        options.redaction.continue_map(redactor)?;
+        let redactor = &mut redaction.insert(options.redaction.continue_map(redactor)?).redactor;
         document = redact_document(redactor, original)?;
         plans = redactor.redact_serializable(&plans).context("cannot redact the report")?;
         document.coverage = original.coverage;
@@ -296,7 +297,9 @@ fn print(
         output.extend((!options.runbook).then_some(b'\n'));
         write_plan(options, &plans, &mut output)?;
     }
-    redactor.iter().try_for_each(|redactor| options.redaction.verify_and_write_map(&output, redactor))?;
+    if let Some(redaction) = redaction {
+        redaction.finish(&output)?;
+    }
     options.output.print_rendered(&output)
 }
 

@@ -10,7 +10,7 @@ use galera_rca_report::incidents;
 
 use super::logs::AnalysisArgs;
 use super::options::{Format, FormatArgs};
-use super::secrets::{self, RedactionArgs};
+use super::secrets::{self, Redaction, RedactionArgs};
 use super::terminal::{self, TerminalArgs};
 use super::{help, pager};
 
@@ -72,9 +72,11 @@ impl IncidentArgs {
 pub(crate) fn run(options: &IncidentsArgs) -> Result<u8> {
     let analysis = options.analysis.analyze_long_history()?;
     let build_redactor = || secrets::build_redactor(std::slice::from_ref(&analysis), &options.redaction);
-    let mut redactor = options.redaction.is_requested().then(build_redactor).transpose()?;
-    let redacted =
-        redactor.as_mut().map(|redactor| secrets::redact_document(redactor, &analysis.document)).transpose()?;
+    let mut redaction = options.redaction.is_requested().then(build_redactor).transpose()?;
+    let redacted = redaction
+        .as_mut()
+        .map(|Redaction { redactor, .. }| secrets::redact_document(redactor, &analysis.document))
+        .transpose()?;
     let (document, format) = (redacted.as_ref().unwrap_or(&analysis.document), options.format.selected());
     let mut output = Vec::new();
     match format {
@@ -85,8 +87,8 @@ pub(crate) fn run(options: &IncidentsArgs) -> Result<u8> {
         ListFormat::Markdown => incidents::write_markdown(&mut output, document)?,
         ListFormat::Csv => incidents::write_csv(&mut output, document)?,
     }
-    if let Some(redactor) = &redactor {
-        options.redaction.verify_and_write_map(&output, redactor)?;
+    if let Some(redaction) = redaction {
+        redaction.finish(&output)?;
     }
     if format == ListFormat::Text {
         pager::show(&output)?

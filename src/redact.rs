@@ -17,15 +17,13 @@ use galera_rca_report::redact::map_file::Restorer;
 
 use super::options::ExportSplitArgs;
 use super::output::{FileVisibility, OutputFile, create_directory};
-use super::secrets::{
-    RedactableLog, collection, read_pseudonym_map, scan_log, write_pseudonym_map, write_redacted_log,
-};
+use super::secrets::{LockedMap, RedactableLog, collection, read_pseudonym_map, scan_log, write_redacted_log};
 use super::terminal::{self, EXIT_ERROR, EXIT_OK};
 
 const AFTER_HELP: &str = "\
 Exit status:
   0  All inputs were redacted
-  2  Usage error, or an input could not be read
+  2  Usage error, an input could not be read, or a name was not restored
 
 Examples:
   galera-rca redact error.log > shareable.log
@@ -53,7 +51,8 @@ pub(crate) struct RedactArgs {
     pub redact_map: Option<PathBuf>,
     /// Replace pseudonyms with the original values from --redact-map.
     ///
-    /// The inputs can be any text, such as a reply from support. The result is written to standard output.
+    /// The inputs can be any text, such as a reply from support. The result is written to standard output. A value
+    /// that a shell would interpret is never inserted.
     #[arg(long, requires = "redact_map", conflicts_with = "output")]
     pub reverse: bool,
     /// Also replace UUIDs.
@@ -113,11 +112,11 @@ pub(crate) fn run(options: &RedactArgs) -> Result<u8> {
             }
         }
     }
-    redactor.reuse_pseudonyms(&earlier_pseudonyms);
-    // Write the pseudonym map first, so that no redacted log is released without a way to interpret it later.
-    if let Some(path) = &options.redact_map {
-        write_pseudonym_map(path, &redactor.mapping())?;
+    if let Some((directory, map)) = options.output.as_ref().zip(options.redact_map.as_ref()) {
+        create_directory(directory)?;
+        warn_if_map_is_shared(map, directory);
     }
+    LockedMap::continue_with(options.redact_map.as_deref(), &mut redactor)?.save(&redactor.mapping())?;
     if let Some(directory) = &options.output {
         write_logs_to_directory(directory, logs, &redactor)?;
         for (name, file) in collection::assign_output_paths(collected, Some(&redactor)) {
@@ -161,11 +160,29 @@ fn restore(inputs: &[PathBuf], mut restorer: Restorer<'_>) -> Result<u8> {
             writeln!(out)?;
         }
     }
-    if !restorer.unknown.is_empty() {
-        let unknown = Vec::from_iter(restorer.unknown).join(", ");
-        terminal::print_message(&format!("not in the map, and therefore unchanged: {unknown}"));
+    for (pseudonyms, reason) in [
+        (restorer.unknown, "not in the map, and therefore unchanged"),
+        (restorer.withheld, "not restored, because the original value is not safe in a command; look it up in the map"),
+    ] {
+        if !pseudonyms.is_empty() {
+            terminal::print_message(&format!("{reason}: {}", Vec::from_iter(pseudonyms).join(", ")));
+            status = EXIT_ERROR;
+        }
     }
     Ok(status)
+}
+
+/// Warns if the map is written into the existing `directory`, which the user is going to share.
+fn warn_if_map_is_shared(map: &Path, directory: &Path) {
+    let map_in_cwd = Path::new(".").join(map);
+    let place = map_in_cwd.ancestors().find_map(|path| path.canonicalize().ok());
+    if place.zip(directory.canonicalize().ok()).is_some_and(|(place, shared)| place.starts_with(shared)) {
+        terminal::print_message(&format!(
+            "warning: the private map {} is in the output directory, and has the original names; move it before you share {}",
+            map.display(),
+            directory.display()
+        ));
+    }
 }
 
 /// Returns whether a file is a saved process list. Streams are not examined, because they can be read only once.

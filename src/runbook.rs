@@ -13,7 +13,7 @@ use galera_rca_rules::tables::procedures;
 
 use super::logs::{AnalysisArgs, NoInputError};
 use super::options::{Format, FormatArgs};
-use super::secrets::{RedactionArgs, build_redactor};
+use super::secrets::{Redaction, RedactionArgs, build_redactor};
 use super::terminal::{self, EXIT_OK, TerminalArgs};
 
 const INPUTS_HELP: &str = "Logs to analyze, or the name of a procedure";
@@ -127,12 +127,12 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
         result => result?,
     };
     let mut plans = Vec::from_iter(analysis.document.plan.clone());
-    let mut redactor = options
+    let mut redaction = options
         .redaction
         .is_requested()
         .then(|| build_redactor(std::slice::from_ref(&analysis), &options.redaction))
         .transpose()?;
-    if let Some(redactor) = &mut redactor {
+    if let Some(Redaction { redactor, .. }) = &mut redaction {
         plans = redactor.redact_serializable(&plans).context("cannot redact the runbook")?;
     }
     let mut output = Vec::new();
@@ -152,8 +152,8 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
             runbook::write_text(&mut output, plans.first(), terminal::text_options(&options.terminal))?
         }
     }
-    if let Some(redactor) = &redactor {
-        options.redaction.verify_and_write_map(&output, redactor)?;
+    if let Some(redaction) = redaction {
+        redaction.finish(&output)?;
     }
     io::stdout().lock().write_all(&output)?;
     Ok(analysis.exit_status(false))

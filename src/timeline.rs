@@ -15,7 +15,7 @@ use super::help;
 use super::incidents::IncidentArgs;
 use super::logs::{Analysis, AnalysisArgs, InputArgs};
 use super::options::{FormatArgs, RowsFormat};
-use super::secrets::{RedactionArgs, build_redactor};
+use super::secrets::{Redaction, RedactionArgs, build_redactor};
 use super::terminal::{self, TerminalArgs};
 
 const AFTER_HELP: &str = "\
@@ -89,12 +89,12 @@ pub(crate) fn run(options: &TimelineArgs) -> Result<u8> {
         history.retain_availability_changes();
     }
     let hidden_rows = total_rows - history.rows.len();
-    let mut redactor = options
+    let mut redaction = options
         .redaction
         .is_requested()
         .then(|| build_redactor(std::slice::from_ref(&analysis), &options.redaction))
         .transpose()?;
-    if let Some(redactor) = &mut redactor {
+    if let Some(Redaction { redactor, .. }) = &mut redaction {
         (history.nodes, history.rows) =
             redactor.redact_serializable(&(history.nodes, history.rows)).context("cannot redact the timeline")?;
     }
@@ -107,8 +107,8 @@ pub(crate) fn run(options: &TimelineArgs) -> Result<u8> {
     if hidden_rows > 0 {
         writeln!(output, "Other events not shown: {hidden_rows}. Use --all, or a filter such as --kind link.")?;
     }
-    if let Some(redactor) = &redactor {
-        options.redaction.verify_and_write_map(&output, redactor)?;
+    if let Some(redaction) = redaction {
+        redaction.finish(&output)?;
     }
     io::stdout().lock().write_all(&output)?;
     Ok(analysis.exit_status(false))

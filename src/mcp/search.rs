@@ -71,15 +71,14 @@ impl Search {
     /// been scanned. A file that cannot be read is reported, and does not end the search.
     pub(super) fn run(mut self, node_files: NodeFiles, name_part: &str, redactor: Option<&Redactor>) -> Value {
         let (mut searched, mut problems) = (Vec::new(), node_files.problems);
+        let mut removed_records = 0_u64;
         for (name, file) in assign_output_paths(node_files.files, redactor) {
             if !name.contains(name_part) {
                 continue;
             }
             (self.file, self.line_number, self.remaining_context) = (name.clone(), 0, 0);
-            let result = match redactor {
-                Some(redactor) => file.write_redacted(redactor, false, &mut self),
-                None => file.write_unredacted(&mut self),
-            };
+            let result = file.write_shared(redactor, &mut self);
+            removed_records += result.as_ref().unwrap_or(&0);
             if !self.pending.is_empty() {
                 self.end_line();
             }
@@ -91,6 +90,7 @@ impl Search {
             "matches": self.lines,
             "matches_not_returned": self.omitted_count,
             "searched": searched,
+            "records_of_other_programs_not_searched": removed_records,
             "missing": problems,
         })
     }

@@ -1,7 +1,7 @@
 //! The transport-independent MCP server. It runs each tool call in a worker process, serves resources, and holds the
 //! state that outlives a call: the assigned pseudonyms and the most recent documents.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::io::{self, Write};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -13,7 +13,7 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use galera_rca_report::brief::{budget, untrusted};
 use serde_json::Value;
 
-use super::super::secrets::{read_pseudonym_map, write_pseudonym_map};
+use super::super::secrets::LockedMap;
 use super::tools::{Tool, ToolArguments};
 use super::worker::{McpScope, WorkerReply, WorkerRequest};
 
@@ -71,8 +71,9 @@ impl McpServer {
     /// fails at startup.
     pub(crate) fn new(policy: McpPolicy) -> Result<Self> {
         let executable = std::env::current_exe().context("cannot locate the galera-rca executable")?;
-        let pseudonyms = read_pseudonym_map(policy.pseudonym_map_path.as_deref())?;
-        policy.pseudonym_map_path.iter().try_for_each(|path| write_pseudonym_map(path, &pseudonyms))?;
+        let map = LockedMap::open(policy.pseudonym_map_path.as_deref())?;
+        let pseudonyms = map.pairs.clone();
+        map.save(&pseudonyms)?;
         Ok(Self { policy, executable, pseudonyms: Mutex::new(pseudonyms), documents: Mutex::default() })
     }
 
@@ -102,10 +103,20 @@ impl McpServer {
     fn run_tool(&self, tool: Tool, arguments: ToolArguments, is_cancelled: &dyn Fn() -> bool) -> Result<String> {
         tool.validate(&arguments)?;
         let mut pseudonyms = self.pseudonyms.lock().unwrap_or_else(PoisonError::into_inner);
+        // Other runs may have extended the map since the last call.
+        let map = LockedMap::open(self.policy.pseudonym_map_path.as_deref())?;
+        if !map.pairs.is_empty() {
+            let saved = BTreeSet::from_iter(&map.pairs);
+            let is_extension = pseudonyms.iter().all(|pair| saved.contains(pair) || pair.1.contains(char::is_control));
+            ensure!(is_extension, "the pseudonym map was replaced by another one; restart the MCP server");
+            pseudonyms.clone_from(&map.pairs);
+        }
         let call = WorkerRequest { scope: self.policy.scope.clone(), key: pseudonyms.clone(), tool, arguments };
         let reply: WorkerReply = serde_json::from_str(&self.run_worker(&call.to_worker_input()?, is_cancelled)?)?;
-        pseudonyms.extend(reply.key.into_iter().filter(|(new, _)| !call.key.iter().any(|(known, _)| known == new)));
-        self.policy.pseudonym_map_path.iter().try_for_each(|path| write_pseudonym_map(path, &pseudonyms))?;
+        // A call that fails early returns no pairs.
+        let extended = if reply.key.is_empty() { call.key } else { reply.key };
+        map.save(&extended)?;
+        *pseudonyms = extended;
         let (mut page, document) = reply.answer.map_err(anyhow::Error::msg)?;
         page["document"] = self.cache_document(tool, document)?.into();
         Ok(budget::truncate_to_budget(&untrusted::mark_untrusted(page)))

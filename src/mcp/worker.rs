@@ -14,7 +14,7 @@ use galera_rca_input::{STDIN, roots};
 use galera_rca_plan::OperatorChoices;
 use galera_rca_report::brief::budget::paginate;
 use galera_rca_report::brief::{brief, is_hint, missing_inputs, remove_empty_fields};
-use galera_rca_report::redact::Redactor;
+use galera_rca_report::redact::{AmbiguousName, Redactor};
 use galera_rca_report::timeline::RowKind;
 use galera_rca_rules::tables::procedures;
 use serde::{Deserialize, Serialize};
@@ -24,7 +24,7 @@ use super::super::arguments::summarize_usage_error;
 use super::super::logs::{Analysis, AnalysisArgs};
 use super::super::report::bundle::find_node_files;
 use super::super::runbook::RunbookArgs;
-use super::super::secrets::{RedactionArgs, build_redactor};
+use super::super::secrets::{RedactionArgs, build_redactor, verify_output};
 use super::super::{bootstrap, check, explain, timeline};
 use super::search::Search;
 use super::tools::{self, Tool, ToolArguments};
@@ -203,7 +203,8 @@ impl ToolRunner<'_> {
     fn explain(&mut self) -> Result<(Vec<Value>, Value)> {
         let text = self.call.argument("text").context("nothing to explain: pass text")?;
         let explanation = explain::build_explanation(&self.call.parse_options(vec![text])?)?;
-        self.install_redactor(Redactor::new(self.call.scope.redact_uuids));
+        // The text is often a line of an earlier result, whose pseudonyms are no real names.
+        let _ = self.install_redactor(Redactor::new(self.call.scope.redact_uuids));
         let longest_list = if explanation.entries.len() > explanation.messages.len() { "entries" } else { "messages" };
         Ok(paginate_with_original(remove_empty_fields(json!(explanation)), longest_list))
     }
@@ -282,7 +283,8 @@ impl ToolRunner<'_> {
         self.collect_secrets(from_ref(&analysis))?;
         if let Some(redactor) = &mut self.redactor {
             node_files.scan(&options.logs.export_split, redactor)?;
-            redactor.reuse_pseudonyms(&call.key);
+            // The result is redacted once more, and its pseudonyms must not count as real names then.
+            redactor.reuse_pseudonyms(&redactor.mapping())?;
         }
         let result = search.run(node_files, &call.argument("file").unwrap_or_default(), self.redactor.as_ref());
         Ok(paginate_with_original(result, "matches"))
@@ -292,13 +294,13 @@ impl ToolRunner<'_> {
     fn collect_secrets(&mut self, analyses: &[Analysis]) -> Result<()> {
         if self.call.scope.redact {
             let redaction = RedactionArgs { redact_uuids: self.call.scope.redact_uuids, ..RedactionArgs::default() };
-            let mut redactor = build_redactor(analyses, &redaction)?;
+            let mut redactor = build_redactor(analyses, &redaction)?.redactor;
             for Analysis { document, scanned: reading } in analyses {
                 redactor.add_explicit_files(reading, document);
                 let certificates = document.inputs.iter().filter(|input| input.format == "PEM");
                 certificates.for_each(|input| redactor.learn_from_file(&file::read_head(Path::new(&input.name))));
             }
-            self.install_redactor(redactor);
+            self.install_redactor(redactor)?;
             self.nodes_by_path = self.call.paths().iter().map(|path| nodes_under_path(analyses, path)).collect();
         }
         if !analyses.iter().any(|analysis| analysis.document.coverage.has_server_data) {
@@ -314,21 +316,21 @@ impl ToolRunner<'_> {
 
     /// Adds the secrets in the `text` argument and the pseudonyms of earlier calls to `redactor`, and activates it.
     /// Does nothing if redaction is off.
-    fn install_redactor(&mut self, mut redactor: Redactor) {
+    fn install_redactor(&mut self, mut redactor: Redactor) -> Result<(), AmbiguousName> {
         if self.call.scope.redact {
             let text = self.call.argument("text").unwrap_or_default();
             redactor.learn_from_text(&text);
             redactor.learn_from_file(text.as_bytes());
-            redactor.reuse_pseudonyms(&self.call.key);
-            self.redactor = Some(redactor);
+            self.redactor.insert(redactor).reuse_pseudonyms(&self.call.key)?;
         }
+        Ok(())
     }
 
     /// Redacts `value` if a redactor is active. Fails if a secret remains in the result.
     fn redact(&mut self, value: Value) -> Result<Value> {
         let Some(redactor) = &mut self.redactor else { return Ok(value) };
         let value = redactor.redact_value(value);
-        RedactionArgs::default().verify_and_write_map(value.to_string().as_bytes(), redactor)?;
+        verify_output(value.to_string().as_bytes(), redactor)?;
         Ok(value)
     }
 }

@@ -3,7 +3,7 @@
 //! The node directories have the layout that `collect` and `redact` write, so the bundle is itself an input.
 
 use std::collections::BTreeSet;
-use std::io::{BufWriter, Read, Write};
+use std::io::{BufReader, BufWriter, Read};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
@@ -12,24 +12,43 @@ use galera_rca_document::printable::printable;
 use galera_rca_input::{NodeDir, checksum_reader, discover_all, is_archive_entry, is_stream, open};
 use galera_rca_log::decode::first_timestamp_millis;
 use galera_rca_node::kind::{SNIFF_BYTES, is_snapshot};
-use galera_rca_node::layout::{FileKind, NODE_DIR_SUFFIX};
+use galera_rca_node::layout::{DIAGNOSIS_FILE, FileKind, NODE_DIR_SUFFIX};
 use galera_rca_report::file_format::ReportFormat;
 use galera_rca_report::redact::Redactor;
 use galera_rca_report::ticket::Ticket;
 use galera_rca_report::ticket::excerpt::Excerpt;
 use galera_rca_report::ticket::settings::{VERSIONS, VERSIONS_FILE};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::archive::{ArchiveFormat, Content, Entry};
 use super::index::{self, Index};
 use super::{ensure_is_new, ensure_no_leaks};
-use crate::logs::{Analysis, InputArgs};
+use crate::logs::{Analysis, AnalysisArgs, InputArgs};
 use crate::output::{FileVisibility, OutputFile};
 use crate::progress::Progress;
 use crate::secrets::collection::{NodeFile, NodeFiles, assign_output_paths};
 
 /// Identifier and version of the manifest format.
 const MANIFEST_SCHEMA: &str = "galera-rca/bundle/1";
+
+/// Limits how much of the saved report is read from an untrusted bundle.
+const MAX_DIAGNOSIS_BYTES: u64 = 32 << 20;
+
+/// Returns a note if the input is a bundle whose saved report has another first cause than `document`, its own analysis.
+pub(crate) fn note_on_saved_cause(options: &AnalysisArgs, document: &Document) -> Option<&'static str> {
+    let [bundle] = &options.logs.inputs[..] else { return None };
+    let path = Some(bundle.join(DIAGNOSIS_FILE)).filter(|path| is_archive_entry(path) || path.is_file())?;
+    let saved: Value =
+        serde_json::from_reader(BufReader::new(open(&path).ok()?.reader.take(MAX_DIAGNOSIS_BYTES))).ok()?;
+    let saved = saved.get("redaction").and(saved["diagnoses"].get(0))?;
+    let is_same = document.selected_incident.is_some()
+        || document.diagnoses.first().is_some_and(|own| saved["rule"] == *own.rule && saved["title"] == *own.title);
+    (!is_same).then_some(
+        "NOTE      diagnosis.json in this bundle has another cause. Read report.md,\n          \
+         which was written from the original files. The bundle lacks their\n          \
+         statements, catalogs and certificates.",
+    )
+}
 
 /// Finds the files behind an analysis, grouped by node. A file that is in no node directory goes to the node that the
 /// analysis has attributed it to.
@@ -117,7 +136,7 @@ pub(super) fn write(
     mut node_files: NodeFiles,
     redactor: Option<&Redactor>,
 ) -> Result<bool> {
-    let (mut copies, mut kinds) = (Vec::new(), Vec::new());
+    let (mut copies, mut kinds, mut removed_records) = (Vec::new(), Vec::new(), Vec::new());
     for (mut name, file) in assign_output_paths(std::mem::take(&mut node_files.files), redactor) {
         // Unlike a file that the user names, one in an archive is recognized by its extension too.
         if file.kind == FileKind::ServerLog && ![".log", ".err"].iter().any(|extension| name.contains(extension)) {
@@ -125,7 +144,8 @@ pub(super) fn write(
         }
         let kind = file.kind;
         match copy_file(file, redactor) {
-            Ok(content) => {
+            Ok((content, removed)) => {
+                removed_records.extend((removed > 0).then(|| (name.clone(), removed)));
                 kinds.push((name.clone(), kind));
                 copies.push(Entry { name, content });
             }
@@ -137,7 +157,7 @@ pub(super) fn write(
         kinds.push((name.clone(), FileKind::HostInfo));
         written.push((name, text.into_bytes()));
     }
-    let index = Index { ticket, files: &kinds, inputs: &node_files, redactor };
+    let index = Index { ticket, files: &kinds, removed_records: &removed_records, inputs: &node_files, redactor };
     written.insert(0, (index::FILE_NAME.to_owned(), index.to_markdown().into_bytes()));
     let mut entries = Vec::new();
     for (name, bytes) in written {
@@ -154,21 +174,17 @@ pub(super) fn write(
     Ok(node_files.problems.is_empty())
 }
 
-/// Copies a file of a node. A log goes to a temporary file, because it can have any size.
-fn copy_file(file: NodeFile, redactor: Option<&Redactor>) -> Result<Content> {
-    let is_log = file.kind.is_log();
-    let write = |out: &mut dyn Write| match redactor {
-        Some(redactor) => file.write_redacted(redactor, false, out),
-        None => file.write_unredacted(out),
-    };
-    if is_log {
+/// Copies a file of a node, and counts the records that are left out. A log goes to a temporary file, because it can have
+/// any size.
+fn copy_file(file: NodeFile, redactor: Option<&Redactor>) -> Result<(Content, u64)> {
+    if file.kind.is_log() {
         let mut out = BufWriter::new(tempfile::tempfile().context("cannot create a temporary file for a log")?);
-        write(&mut out)?;
-        return Ok(Content::File(out.into_inner()?));
+        let removed = file.write_shared(redactor, &mut out)?;
+        return Ok((Content::File(out.into_inner()?), removed));
     }
     let mut bytes = Vec::new();
-    write(&mut bytes)?;
-    Ok(Content::Bytes(bytes))
+    let removed = file.write_shared(redactor, &mut bytes)?;
+    Ok((Content::Bytes(bytes), removed))
 }
 
 /// Returns the name and contents of the report in each format, and of one file of excerpts for each input.
@@ -176,7 +192,7 @@ fn report_files(ticket: &Ticket) -> Result<Vec<(String, Vec<u8>)>> {
     let formats = [
         ("report.html", ReportFormat::Html),
         ("report.md", ReportFormat::Markdown),
-        ("diagnosis.json", ReportFormat::Json),
+        (DIAGNOSIS_FILE, ReportFormat::Json),
     ];
     let mut files = Vec::new();
     for (name, report_format) in formats {

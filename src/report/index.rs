@@ -20,7 +20,8 @@ const EXPECTED_KINDS: [FileKind; 4] =
 const INTRODUCTION: &str = "\
 # Support bundle
 
-Start with `report.html` or `report.md`. To repeat the analysis, run `galera-rca` on this archive.
+Start with `report.html` or `report.md`. To repeat the analysis, run `galera-rca` on this archive. If that
+finds another cause, rely on the report, which was written from the original files.
 
 - `report.html`, `report.md`, `diagnosis.json`: the diagnosis, the versions and settings, and any crash reports.
 - `excerpts/`: the log lines around the evidence.
@@ -37,14 +38,16 @@ const NOT_REDACTED: &str = "\
 ";
 
 const WHOLE_LOGS: &str = "\
-Each log is copied in full. `--since`, `--until` and `--incident` limit only the report, so an analysis of this archive
-covers all incidents.";
+Each log is copied in full, except for the records of other programs in a journal or syslog. `--since`, `--until` and
+`--incident` limit only the report, so an analysis of this archive covers all incidents.";
 
 /// What the index is written from.
 pub(super) struct Index<'a> {
     pub ticket: &'a Ticket,
     /// The path in the bundle and the kind of each file that comes from the inputs.
     pub files: &'a [(String, FileKind)],
+    /// The path of each log that lacks the records of unrelated programs, and their number.
+    pub removed_records: &'a [(String, u64)],
     /// Says which inputs were left out, under their original paths.
     pub inputs: &'a NodeFiles,
     pub redactor: Option<&'a Redactor>,
@@ -94,6 +97,11 @@ impl Index<'_> {
             INTRODUCTION.to_owned(),
             if self.redactor.is_some() { REDACTED } else { NOT_REDACTED }.to_owned(),
             section("Files of the nodes", WHOLE_LOGS, contents),
+            section(
+                "Records of other programs",
+                "The analysis does not read these records. Each is left out, and empty lines keep the line numbers.",
+                self.removed_records.iter().map(|(name, count)| format!("{name}: {count} left out")).collect(),
+            ),
             section(
                 "Unreadable inputs",
                 "All or part of each is missing.",

@@ -94,10 +94,6 @@ pub(crate) fn run(options: &ReportArgs) -> Result<u8> {
         None => NodeFiles::default(),
     };
     let (ticket, redactor) = build_ticket(analysis, whole_logs, &mut node_files, options)?;
-    // Write the pseudonym map first, so that nothing is released without a way to interpret the reply.
-    if let Some((path, redactor)) = options.redaction.redact_map.as_ref().zip(redactor.as_ref()) {
-        secrets::write_pseudonym_map(path, &redactor.mapping())?;
-    }
     let default_path = uses_default_name.then(|| default_file_name(&ticket));
     if let Some(path) = options.output.as_ref().or(default_path.as_ref()) {
         let rendered = report_format.render(&ticket)?;
@@ -174,8 +170,8 @@ impl ReportArgs {
     }
 }
 
-/// Builds the ticket and, unless `--redact=off` is set, redacts it and scans `node_files` for secrets. If `analysis`
-/// ends at `--until`, the plan comes from `whole_logs`.
+/// Builds the ticket and, unless `--redact=off` is set, redacts it, scans `node_files` for secrets and saves the
+/// pseudonym map. If `analysis` ends at `--until`, the plan comes from `whole_logs`.
 fn build_ticket(
     analysis: Analysis,
     whole_logs: Option<Analysis>,
@@ -202,9 +198,9 @@ fn build_ticket(
     let scanned_logs = Vec::from_iter(node_files.files.iter().filter_map(NodeFile::scanned_log));
     secrets::scan_document_logs(&mut redactor, &ticket.document, &scanned_logs)?;
     index::learn_paths(node_files, &mut redactor);
-    redaction.continue_map(&mut redactor)?;
-    let ticket = gather::redact_ticket(ticket, &mut redactor).context("cannot redact the report")?;
-    Ok((ticket, Some(redactor)))
+    let mut redaction = redaction.continue_map(redactor)?;
+    let ticket = gather::redact_ticket(ticket, &mut redaction.redactor).context("cannot redact the report")?;
+    Ok((ticket, Some(redaction.save_map()?)))
 }
 
 /// Fails if `content` still contains a known secret. `path` is used only in the message.

@@ -18,8 +18,9 @@ use galera_rca_node::container::{self, CONTAINER_FILE, Container, DescriptionLin
 use galera_rca_node::layout::{FileKind, NODE_DIR_SUFFIX, is_safe_host_name, snapshot_node_name};
 use galera_rca_node::supervision::Supervision;
 use galera_rca_report::redact::Redactor;
+use galera_rca_report::redact::programs::ProgramFilter;
 
-use super::{RedactableLog, scan_log_lines, write_redacted_log};
+use super::{RedactableLog, scan_log_lines, write_redacted_lines, write_redacted_log};
 use crate::options::ExportSplitArgs;
 use crate::terminal;
 
@@ -80,6 +81,11 @@ impl NodeFile {
             Content::Text(text) if self.kind == FileKind::NotCollected => {
                 text.lines().for_each(|line| redactor.learn_from_platform_message(line));
             }
+            // A statement in an option ends with its line.
+            Content::Text(text) if self.kind == FileKind::OptionFile => {
+                redactor.learn_from_file(text.as_bytes());
+                text.lines().for_each(|line| redactor.learn_from_single_line(line.as_bytes()));
+            }
             Content::Text(text) => {
                 if let Some(supervision) = Supervision::parse("", text).filter(|_| self.kind == FileKind::Supervision) {
                     redactor.learn_from_supervision(&supervision);
@@ -104,21 +110,41 @@ impl NodeFile {
             Content::ScannedLog(log) => return write_redacted_log(log, redactor, is_terminal, &mut out),
             Content::Snapshot(text) => redactor.redact_snapshot(&text),
             Content::Container(container) => SavedContainer::new(redactor.redact_container(&container)).to_json(),
+            Content::Text(text) if self.kind == FileKind::OptionFile => {
+                text.lines().map(|line| redactor.redact(line) + "\n").collect()
+            }
             Content::Text(text) => redactor.redact(&text),
         };
         Ok(out.write_all(text.as_bytes())?)
     }
 
-    /// Writes the file with its names and statements. Option files and containers have lost their passwords anyway.
-    pub(crate) fn write_unredacted(self, out: &mut dyn Write) -> Result<()> {
-        match self.content {
-            Content::LogPath(path) => drop(io::copy(&mut open(&path)?.reader, out)?),
-            Content::ScannedLog(log) => drop(io::copy(&mut open(log.path())?.reader, out)?),
-            Content::Snapshot(text) | Content::Text(text) => out.write_all(text.as_bytes())?,
-            Content::Container(container) => out.write_all(SavedContainer::new(*container).to_json().as_bytes())?,
+    /// Writes the file as a bundle has it, and returns the number of records of unrelated programs that are left out.
+    /// Without a `redactor`, names and statements remain. Option files and containers have lost their passwords anyway.
+    pub(crate) fn write_shared(self, redactor: Option<&Redactor>, out: &mut dyn Write) -> Result<u64> {
+        match (self.content, redactor) {
+            (Content::ScannedLog(log), Some(redactor)) => {
+                let path = log.path().to_path_buf();
+                let mut filter = ProgramFilter::new(log.read_again(false)?);
+                write_redacted_lines(&mut filter, &path, redactor, false, out)?;
+                return Ok(filter.removed_records);
+            }
+            (content, Some(redactor)) => Self { content, ..self }.write_redacted(redactor, false, out)?,
+            (Content::LogPath(path), None) => return copy_shared_records(&path, out),
+            (Content::ScannedLog(log), None) => return copy_shared_records(log.path(), out),
+            (Content::Snapshot(text) | Content::Text(text), None) => out.write_all(text.as_bytes())?,
+            (Content::Container(container), None) => {
+                out.write_all(SavedContainer::new(*container).to_json().as_bytes())?
+            }
         }
-        Ok(())
+        Ok(0)
     }
+}
+
+/// Copies a log without the records of unrelated programs, and returns their number.
+fn copy_shared_records(path: &Path, out: &mut dyn Write) -> Result<u64> {
+    let mut filter = ProgramFilter::new(open(path)?.reader);
+    io::copy(&mut filter, out)?;
+    Ok(filter.removed_records)
 }
 
 /// The files of all node directories that can be shared, and what had to be left out.

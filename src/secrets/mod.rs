@@ -5,28 +5,29 @@
 //! beginning.
 
 pub(crate) mod collection;
+mod map;
 mod parallel;
 mod two_pass;
 
 use std::io::{self, Read, Seek, Write};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, bail};
 use clap::{Args, ValueEnum};
 use galera_rca_document::Document;
-use galera_rca_input::{InputProblem, is_stream, open, roots};
+use galera_rca_input::{InputProblem, is_stream, open};
 use galera_rca_log::decode::DecodeOptions;
 use galera_rca_report::redact::lines::{LineBlock, RawLineReader};
 use galera_rca_report::redact::normalize::NormalizingReader;
 use galera_rca_report::redact::scan::ScanState;
-use galera_rca_report::redact::{OpenStatement, Redactor, map_file};
+use galera_rca_report::redact::{OpenStatement, Redactor};
 use galera_rca_report::ticket::gather;
 use galera_rca_session::SessionProblem;
+pub(crate) use map::{LockedMap, read_pseudonym_map};
 use two_pass::TwoPassLog;
 
 use super::logs::Analysis;
 use super::options::ExportSplitArgs;
-use super::output::{FileVisibility, write_atomically};
 use super::progress::Progress;
 use super::threads;
 
@@ -69,23 +70,42 @@ impl RedactionArgs {
     }
 
     /// Makes `redactor` continue the map of `--redact-map`. Call this between learning and redacting.
-    pub(crate) fn continue_map(&self, redactor: &mut Redactor) -> Result<()> {
-        redactor.reuse_pseudonyms(&read_pseudonym_map(self.redact_map.as_deref())?);
-        Ok(())
+    pub(crate) fn continue_map(&self, mut redactor: Redactor) -> Result<Redaction> {
+        let map = LockedMap::continue_with(self.redact_map.as_deref(), &mut redactor)?;
+        Ok(Redaction { redactor, map })
+    }
+}
+
+/// A redactor with the map that it continues.
+pub(crate) struct Redaction {
+    pub redactor: Redactor,
+    map: LockedMap,
+}
+
+impl Redaction {
+    /// Saves the map. The redactor must learn nothing more.
+    pub(crate) fn save_map(self) -> Result<Redactor> {
+        self.map.save(&self.redactor.mapping())?;
+        Ok(self.redactor)
     }
 
-    /// Verifies that redacted output contains no known secret, and then writes the pseudonym map if one was requested.
-    /// Call this before printing the output.
-    pub(crate) fn verify_and_write_map(&self, output: &[u8], redactor: &Redactor) -> Result<()> {
-        let leaks = redactor.find_leaks(&String::from_utf8_lossy(output));
-        if !leaks.is_empty() {
-            bail!(
-                "output withheld because redaction missed the original value of {}; please report this bug",
-                leaks.join(", ")
-            );
-        }
-        self.redact_map.as_ref().map_or(Ok(()), |path| write_pseudonym_map(path, &redactor.mapping()))
+    /// Verifies that redacted output contains no known secret, and saves the map. Call this before printing the output.
+    pub(crate) fn finish(self, output: &[u8]) -> Result<()> {
+        verify_output(output, &self.redactor)?;
+        self.save_map().map(drop)
     }
+}
+
+/// Fails if redacted output still contains a known secret.
+pub(crate) fn verify_output(output: &[u8], redactor: &Redactor) -> Result<()> {
+    let leaks = redactor.find_leaks(&String::from_utf8_lossy(output));
+    if !leaks.is_empty() {
+        bail!(
+            "output withheld because redaction missed the original value of {}; please report this bug",
+            leaks.join(", ")
+        );
+    }
+    Ok(())
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -106,6 +126,13 @@ impl RedactableLog {
     pub(crate) fn path(&self) -> &Path {
         &self.source.path
     }
+
+    /// Returns the lines that were scanned. The progress is not shown if they go to a terminal.
+    fn read_again(self, is_terminal: bool) -> Result<impl Read> {
+        let total_bytes = self.source.bytes;
+        let progress = Progress::new("redacting").hidden_if(is_terminal);
+        Ok(NormalizingReader::new(progress.track(self.source.second_pass()?, Some(total_bytes)), &self.decode_options))
+    }
 }
 
 /// Returns a redacted copy of a document, from which every report can be rendered.
@@ -119,15 +146,14 @@ pub(crate) fn redact_document(redactor: &mut Redactor, original: &Document) -> R
 }
 
 /// Builds a redactor that knows every secret that the reports of these analyses could show.
-pub(crate) fn build_redactor(analyses: &[Analysis], redaction: &RedactionArgs) -> Result<Redactor> {
+pub(crate) fn build_redactor(analyses: &[Analysis], redaction: &RedactionArgs) -> Result<Redaction> {
     let mut redactor =
         Redactor::from_logs(analyses.iter().flat_map(|analysis| &analysis.scanned.logs), redaction.redact_uuids);
     analyses.iter().for_each(|analysis| redactor.add_discovered_files(&analysis.scanned));
     for analysis in analyses {
         scan_document_logs(&mut redactor, &analysis.document, &[])?;
     }
-    redaction.continue_map(&mut redactor)?;
-    Ok(redactor)
+    redaction.continue_map(redactor)
 }
 
 /// Scans the logs behind a document for secrets in the lines that the analysis did not keep. Of the logs that
@@ -222,10 +248,18 @@ pub(crate) fn write_redacted_log(
     out: &mut impl Write,
 ) -> Result<()> {
     let path = log.path().to_path_buf();
-    let total_bytes = log.source.bytes;
-    let progress = Progress::new("redacting").hidden_if(is_terminal);
-    let second_pass = progress.track(log.source.second_pass()?, Some(total_bytes));
-    let mut lines = RawLineReader::new(NormalizingReader::new(second_pass, &log.decode_options));
+    write_redacted_lines(log.read_again(is_terminal)?, &path, redactor, is_terminal, out)
+}
+
+/// Redacts the scanned lines of the log at `path` into `out`.
+fn write_redacted_lines(
+    lines: impl Read,
+    path: &Path,
+    redactor: &Redactor,
+    is_terminal: bool,
+    out: &mut dyn Write,
+) -> Result<()> {
+    let mut lines = RawLineReader::new(lines);
     parallel::process_blocks(
         std::iter::from_fn(|| lines.read_block()),
         threads::count(),
@@ -234,37 +268,4 @@ pub(crate) fn write_redacted_log(
         |redacted| out.write_all(&redacted),
     )?;
     lines.take_error().map_or(Ok(()), Err).with_context(|| format!("cannot redact the rest of {}", path.display()))
-}
-
-/// Reads the pairs of a pseudonym and its original value from a map. There are none if `path` is `None`, does not exist
-/// yet, or is a pipe or device.
-///
-/// # Errors
-/// The file is unreadable or damaged. The caller must then stop, so that the file is not overwritten.
-pub(crate) fn read_pseudonym_map(path: Option<&Path>) -> Result<Vec<(String, String)>> {
-    let Some(path) = path else { return Ok(Vec::new()) };
-    let failure = |reason: &dyn std::fmt::Display| {
-        anyhow!(
-            "cannot use the pseudonym map {}: {reason}; it was not changed, so restore it or name a new file",
-            path.display()
-        )
-    };
-    match path.metadata() {
-        // The standard streams may be redirected to a regular file, which holds other output.
-        Ok(_) if path.starts_with("/dev/fd") || ["/dev/stdout", "/dev/stderr"].map(Path::new).contains(&path) => {}
-        Ok(metadata) if metadata.is_file() => {
-            let mut bytes = Vec::new();
-            roots::open(path).and_then(|mut file| file.read_to_end(&mut bytes)).map_err(|error| failure(&error))?;
-            return map_file::parse(&bytes).map_err(|damage| failure(&damage));
-        }
-        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => return Err(failure(&error)),
-        // Writing reports a path that cannot hold a map.
-        Ok(_) | Err(_) => {}
-    }
-    Ok(Vec::new())
-}
-
-/// Writes a map with these pairs, which must include those of [`read_pseudonym_map`]. Only the owner can read the file.
-pub(crate) fn write_pseudonym_map(path: &Path, pairs: &[(String, String)]) -> Result<()> {
-    write_atomically(path, map_file::format(pairs).as_bytes(), FileVisibility::Owner)
 }

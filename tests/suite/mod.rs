@@ -78,6 +78,7 @@ mod split_brain;
 mod stall;
 mod tail;
 mod ticket;
+mod ticket_safety;
 mod time_window;
 mod timeline;
 mod tls;

@@ -68,7 +68,7 @@ fn collected_cluster() -> Sandbox {
     sandbox
 }
 
-fn unpack(path: &Path) -> BTreeMap<String, String> {
+pub(super) fn unpack(path: &Path) -> BTreeMap<String, String> {
     let mut archive = tar::Archive::new(fs::File::open(path).expect("a bundle"));
     let mut files = BTreeMap::new();
     for entry in archive.entries().expect("a tar archive") {
@@ -79,7 +79,7 @@ fn unpack(path: &Path) -> BTreeMap<String, String> {
     files
 }
 
-fn assert_nothing_private(files: &BTreeMap<String, String>) {
+pub(super) fn assert_nothing_private(files: &BTreeMap<String, String>) {
     for (name, text) in files {
         assert_eq!(text.lines().chain([name.as_str()]).find(|line| line.contains("acme")), None, "{name}");
     }

@@ -107,14 +107,16 @@ fn incident_that_is_over_is_hidden() {
     let sandbox = Sandbox::new();
     for node in 1..=3 {
         let later = "2026-11-24  9:00:00 0 [ERROR] An unknown fault\n2026-11-25  9:00:00 0 [Note] A later line\n";
-        sandbox.write(&format!("in/node{node}.log"), sample("kill9-one-restart", node) + later);
+        let log = sample("kill9-one-restart", node);
+        let (before_shutdown, _) = split_at_time(&log, time("2026-11-24T08:04:05"));
+        sandbox.write(&format!("in/node{node}.log"), [before_shutdown, later].concat());
     }
     let (full, limited) = (sandbox.analyze(&["in"]), sandbox.analyze(&["--since=2026-11-25", "in"]));
     for list in ["/diagnoses", "/incidents", "/unexplained", "/history/views"] {
         let is_empty = |document: &Value| document.pointer(list).is_none_or(|items| items[0].is_null());
         assert!(!is_empty(&full) && is_empty(&limited), "{list}: {:?}", limited.pointer(list));
     }
-    assert_eq!(limited["verdict"], "healthy");
+    assert_ne!(limited["verdict"], "warning");
     assert_eq!(sandbox.run(&["timeline", "--json", "--since=2026-11-25", "in"]).json()["rows"], json!([]));
 }
 

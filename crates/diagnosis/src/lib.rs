@@ -32,6 +32,6 @@ mod inconsistency;
 mod node_config;
 pub mod pipeline;
 pub mod recovery;
-mod settings;
+pub mod settings;
 pub mod stall;
 pub mod verify;

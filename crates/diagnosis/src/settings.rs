@@ -1,6 +1,6 @@
 //! Compares all settings of the nodes, except those that `rules/tables/settings.toml` allows to differ.
 //!
-//! `analyze`, `check` and `compare` all take their differences from [`compare`]. The running values decide where they
+//! `analyze`, `check` and `compare` all take their differences from one function. The running values decide where they
 //! were collected. The option files add the nodes that were not running, and what a restart would change.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -106,6 +106,35 @@ pub(crate) fn compare(nodes: &[NodeSettings<'_>]) -> Vec<Difference> {
     let place = |spec: &EqualSetting| settings().equal.iter().position(|entry| std::ptr::eq(entry, spec));
     differences.sort_by_key(|difference| difference.spec.and_then(place).unwrap_or(usize::MAX));
     differences
+}
+
+/// The value that one node has for a setting that differs between nodes. Nothing in it is escaped.
+#[derive(Clone, Debug)]
+pub struct DifferingValue {
+    pub node: String,
+    pub setting: String,
+    /// `None` if the setting is empty or has an unknown default. A possible secret is a numbered placeholder.
+    pub value: Option<String>,
+}
+
+/// Returns the values of all settings that differ between the nodes, given their option files and named catalogs.
+pub fn differing_values<'a>(
+    configurations: &'a [NodeConfig],
+    catalogs: impl Iterator<Item = (&'a str, &'a Catalog)>,
+) -> Vec<DifferingValue> {
+    let mut found = Vec::new();
+    for difference in compare(&of_nodes(configurations, catalogs)).into_iter().filter(Difference::differs) {
+        for own in &difference.values {
+            let first_equal = difference.values.iter().position(|other| other.key == own.key).unwrap_or_default();
+            let value = match difference.values[first_equal].text.as_str() {
+                "" | DEFAULT => None,
+                HIDDEN => Some(format!("<hidden value {}>", first_equal + 1)),
+                text => Some(text.to_owned()),
+            };
+            found.push(DifferingValue { node: own.node.clone(), setting: difference.name.clone(), value });
+        }
+    }
+    found
 }
 
 /// Chooses between the running values and the option files, or returns `None` if neither shows a problem.

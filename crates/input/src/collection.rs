@@ -119,7 +119,8 @@ impl<'a> FileCollection<'a> {
     fn add_archive(&mut self, root: &Path) {
         let (skipped, problems) = archive::walk(root, &mut |name, bytes| {
             let path = root.join(name);
-            self.add_file(root, &path, open_stream(bytes, &path, None))
+            // The report of a bundle is no input, but stays readable so that its cause can be compared.
+            self.add_file(root, &path, open_stream(bytes, &path, None)) || name == layout::DIAGNOSIS_FILE
         });
         self.skipped_files += skipped;
         self.problems.extend(problems);

@@ -509,7 +509,15 @@ impl<'a> Collector<'a> {
         }
         let level = if line.level == Some(Level::Error) { Level::Error } else { Level::Warning };
         let text = &text[..text.len().min(MAX_LINE_BYTES)];
-        let new = || UnexplainedGroup { level, count: 0, file, line: line.number, time, last_time: time, text: text.to_vec() };
+        let new = || UnexplainedGroup {
+            level,
+            count: 0,
+            file,
+            line: line.number,
+            time,
+            last_time: time,
+            text: text.to_vec(),
+        };
         let group = self.log.unexplained.entry(message_template).or_insert_with(new);
         group.count += 1;
         group.last_time = time;

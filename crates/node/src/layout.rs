@@ -101,6 +101,9 @@ pub enum Grouping {
     Server,
 }
 
+/// The report in a bundle, as JSON. It was written from the original files.
+pub const DIAGNOSIS_FILE: &str = "diagnosis.json";
+
 /// Returns whether the directory is worth searching. Subdirectories of a node directory always are, because they were
 /// collected on purpose.
 pub fn should_descend(directory: &str) -> bool {

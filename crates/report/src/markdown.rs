@@ -1,13 +1,19 @@
 //! Lays out the sections of a report as Markdown for an issue tracker, and escapes untrusted text for it.
 
 use std::io::{self, Write};
+use std::sync::LazyLock;
 
 use galera_rca_document::Document;
 use galera_rca_rules::schema::Risk;
+use regex::Regex;
 
 use super::labels::{diagnosis_label, risk_class_and_label, role_name, sentence_case};
 use super::sections::runbook::{ListedStep, StepList};
 use super::sections::{self, Block, Detail, Item, Section, SectionKind, Table};
+
+/// Matches inline code that touches no other backtick and cannot end a table cell, so that every tracker shows it literally.
+static INLINE_CODE: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"(?:^|[ (])(`[^`|<>\\\r\n]+`)[.,;:)]*(?: |$)").expect("a valid expression"));
 
 /// Writes the complete Markdown report.
 ///
@@ -179,8 +185,17 @@ fn indent(block: &str, margin: &str) -> String {
 }
 
 /// Escapes log text so that it cannot start a tag, link, table cell or emphasis. Words that issue trackers would turn
-/// into a link or mention are formatted as inline code.
-pub fn escape_untrusted(text: &str) -> String {
+/// into a link or mention are formatted as inline code, and so is a command in backticks.
+pub fn escape_untrusted(mut text: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    while let Some(code) = INLINE_CODE.captures(text).and_then(|found| found.get(1)) {
+        out.extend([&escape_words(&text[..code.start()]), code.as_str()]);
+        text = &text[code.end()..];
+    }
+    out + &escape_words(text)
+}
+
+fn escape_words(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for piece in text.split_inclusive(is_word_boundary) {
         let word = piece.trim_end_matches(is_word_boundary);
@@ -248,6 +263,8 @@ mod tests {
             ("(HTTP://link.invalid|x", "(`HTTP://link.invalid`\\|x"),
             ("'www.link.invalid'", "'`www.link.invalid`'"),
             ("ask @nobody, a@link.invalid", "ask `@nobody`, `a@link.invalid`"),
+            ("Run `galera-rca compare --rows`, or `a_b`.", "Run `galera-rca compare --rows`, or `a_b`."),
+            ("`a|b` `c`.`d` `", r"\`a\|b\` \`c\`.\`d\` \`"),
             ("tcp://10.0.0.1:4567", "tcp://10.0.0.1:4567"),
             ("'app'@'%' _x_", "'app'&#64;'%' \\_x\\_"),
         ] {

@@ -119,12 +119,7 @@ impl Scanner {
     }
 
     /// Works like `Scanner::scan`, but reuses the allocations of an earlier result.
-    pub fn scan_into(
-        &self,
-        block: Block,
-        scratch: &mut ScanScratch,
-        recycled: ScannedBlock,
-    ) -> ScannedBlock {
+    pub fn scan_into(&self, block: Block, scratch: &mut ScanScratch, recycled: ScannedBlock) -> ScannedBlock {
         let mut literals = std::mem::take(&mut scratch.literals);
         self.literals.find_all(&block.text, &mut literals);
         let mut scan = BlockScan::new(self, &block, scratch, recycled);

@@ -74,12 +74,7 @@ struct ReorderQueue {
 
 impl<'a> ScanWorkers<'a> {
     /// Processes all steps on the calling thread and `threads - 1` additional threads. `threads` must be at least 1.
-    pub(crate) fn run(
-        scanner: &'a Scanner,
-        steps: ReadSteps<'a>,
-        mut sink: StepSink<'_, '_>,
-        threads: usize,
-    ) {
+    pub(crate) fn run(scanner: &'a Scanner, steps: ReadSteps<'a>, mut sink: StepSink<'_, '_>, threads: usize) {
         let workers = &Self {
             scanner,
             max_waiting: threads,

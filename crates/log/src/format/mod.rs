@@ -31,6 +31,7 @@ mod origin;
 mod paste;
 mod prefix;
 mod python;
+pub mod sender;
 mod servers;
 pub mod spans;
 mod syslog;

@@ -61,7 +61,11 @@ fn host_heading_spans(line: &[u8]) -> Option<EnvelopeSpans> {
 
 /// Locates possible names in a file heading printed by `tail`, such as `==> db1/error.log <==`.
 fn file_heading_spans(line: &[u8]) -> Option<EnvelopeSpans> {
-    line.strip_prefix(b"==> ")?.trim_ascii_end().strip_suffix(b" <==")?;
+    let path = line.strip_prefix(b"==> ")?.trim_ascii_end().strip_suffix(b" <==")?;
+    // `collect` saves these files of the kernel, which every host has.
+    if path.starts_with(b"/proc/") || path.starts_with(b"/sys/") {
+        return None;
+    }
     let stem = |word: Range<usize>| {
         let length = line[word.clone()].iter().take_while(|byte| **byte != b'.').count();
         line[word.start].is_ascii_alphabetic().then_some(word.start..word.start + length)

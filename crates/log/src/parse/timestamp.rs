@@ -294,9 +294,6 @@ const fn to_signed(value: u32) -> i32 {
 pub(crate) struct SortableTime(u64, u64);
 
 impl SortableTime {
-    /// The length of the text.
-    pub(crate) const BYTES: usize = "2026-11-24 07:43:17".len();
-
     /// Reads the `2026-11-24  7:43:17` at the start of a line. This runs for every line, so it does not validate the digits.
     #[inline]
     pub(crate) fn of_line(line: &[u8]) -> Option<Self> {

@@ -84,6 +84,8 @@ pub(crate) struct SecretFinder {
     patterns: Vec<SecretPattern>,
     /// The index of each IPv4 address. A log can have a great many, which would make the automaton large and slow.
     addresses: HashMap<Box<[u8]>, usize, RandomState>,
+    /// The index of each name that differs only in case from one in `names`.
+    other_spellings: HashMap<Box<[u8]>, usize, RandomState>,
     pseudonyms: Vec<String>,
     /// The index of each lower-case name, sorted so that a truncated name can be found by its prefix.
     names: BTreeMap<String, usize>,
@@ -133,6 +135,7 @@ impl SecretFinder {
             shapes: build_automaton(shapes, None),
             patterns,
             addresses,
+            other_spellings: map.other_spellings().map(|(value, index)| (value.as_bytes().into(), index)).collect(),
             pseudonyms: map.pseudonyms(),
             names,
             texts,
@@ -216,7 +219,7 @@ impl SecretFinder {
         let is_match = is_at_word_boundaries(text, start, end)
             && (!is_common_word || is_used_as_name(text, start, end, kind))
             && !is_within_option_name(text, start, end);
-        is_match.then_some(name_index)
+        is_match.then(|| self.other_spellings.get(&text[start..end]).copied().unwrap_or(name_index))
     }
 
     /// Appends the names that follow one of `spans` and a dot, and the values that were cut off.
@@ -302,7 +305,8 @@ impl SecretFinder {
         let length = text[start..].iter().position(|byte| !is_part_of_name(*byte) || *byte == b'.');
         let end = length.map_or(text.len(), |length| start + length);
         let name = std::str::from_utf8(&text[start..end]).ok()?.to_lowercase();
-        self.names.get(&name).map(|name_index| Replacement { start, end, text: self.pseudonym(*name_index).into() })
+        let name_index = self.other_spellings.get(&text[start..end]).or_else(|| self.names.get(&name))?;
+        Some(self.replace_name(start..end, *name_index))
     }
 
     /// Matches the prefix of a known name at the end of the truncated `text`.

@@ -22,6 +22,7 @@ impl Redactor {
         secrets.add_own_names(&logs);
         logs.iter().for_each(|log| secrets.add_names(log));
         logs.iter().for_each(|log| secrets.add_hosts_and_paths(log));
+        logs.iter().for_each(|log| secrets.add_node_addresses(log));
         logs.iter().for_each(|log| secrets.add_retained_lines(log));
         logs.iter().for_each(|log| secrets.add_events(log));
         secrets
@@ -112,6 +113,18 @@ impl Redactor {
                 self.add(NameKind::Host, name.as_bytes());
             }
             self.add_path(&file.path);
+        }
+    }
+
+    /// Records which address belongs to which node, so that `node-3` has the address `ip-3`.
+    fn add_node_addresses(&mut self, log: &Log) {
+        for (_, address) in log.identity.addresses.iter() {
+            self.map.add_node_address(&address.value, log.name());
+        }
+        for (address, peer) in log.identity.peers.iter() {
+            for (_, name) in log.identity.names_for_id(&peer.value) {
+                self.map.add_node_address(address, &name.value);
+            }
         }
     }
 

@@ -75,13 +75,15 @@ pub struct Restorer<'a> {
     values: HashMap<&'a str, &'a str>,
     /// The pseudonyms that were met, but are not in the map.
     pub unknown: BTreeSet<String>,
+    /// The pseudonyms that were left unchanged, because their values are not safe in a command.
+    pub withheld: BTreeSet<String>,
 }
 
 impl<'a> Restorer<'a> {
     /// Creates a restorer from the result of [`parse`]. A node with several names gets the first.
     pub fn new(pairs: &'a [(String, String)]) -> Self {
         let values = pairs.iter().rev().map(|(pseudonym, value)| (pseudonym.as_str(), without_label(value))).collect();
-        Self { values, unknown: BTreeSet::new() }
+        Self { values, unknown: BTreeSet::new(), withheld: BTreeSet::new() }
     }
 
     /// Returns `text` with the original values. The case of a pseudonym is ignored, since it may start a sentence.
@@ -92,17 +94,22 @@ impl<'a> Restorer<'a> {
                 self.unknown.extend(NameKind::parse_pseudonym(&word).map(|_| word.clone()));
                 return found[0].to_vec();
             };
-            let is_placeholder = !found[1].is_empty() && !found[3].is_empty();
-            // A value comes from a log, so it is filled into a command only if the shell cannot interpret it.
-            let is_plain = value.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:/@".contains(c));
-            match (is_placeholder, is_plain) {
-                (true, true) => value.as_bytes().to_vec(),
-                (true, false) => found[0].to_vec(),
-                (false, _) => [&found[1], value.as_bytes(), &found[3]].concat(),
+            if !is_plain(value) {
+                self.withheld.insert(word);
+                return found[0].to_vec();
             }
+            let is_placeholder = !found[1].is_empty() && !found[3].is_empty();
+            if is_placeholder { value.as_bytes().to_vec() } else { [&found[1], value.as_bytes(), &found[3]].concat() }
         });
         restored.into_owned()
     }
+}
+
+/// Returns whether a shell takes `value` literally wherever it is, and a program takes it for neither an option nor a
+/// parent directory. A client can choose the value, and any line of a reply may be a command.
+fn is_plain(value: &str) -> bool {
+    let has_only_plain_characters = value.chars().all(|c| c.is_alphanumeric() || "-_.:/@%+".contains(c));
+    has_only_plain_characters && !value.starts_with('-') && !value.split('/').any(|part| matches!(part, "." | ".."))
 }
 
 #[cfg(test)]

@@ -19,8 +19,10 @@ pub mod normalize;
 mod numbering;
 mod own_text;
 mod platform;
+pub mod programs;
 mod pseudonym_map;
 pub mod scan;
+mod statement;
 
 use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
@@ -35,13 +37,14 @@ use galera_rca_log::format::json_strings::{JsonStringValue, find_strings, rewrit
 use galera_rca_log::format::spans::{EnvelopeSpans, envelope_spans, starts_with_envelope};
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_log::parse::sensitive::allowlist::is_allowlisted;
-use galera_rca_log::parse::sensitive::statement::SqlContinuation;
 use galera_rca_log::parse::sensitive::{SensitiveSpan, SpanKind, heuristics};
 use galera_rca_log::parse::timestamp;
 use galera_rca_model::identity::id;
 use line_plan::with_plan;
+pub use pseudonym_map::AmbiguousName;
 use pseudonym_map::{PseudonymMap, SecretTextKind};
 use scan::{FoundSecrets, ScanState};
+pub use statement::OpenStatement;
 
 use crate::ticket::ReplacementCount;
 
@@ -85,27 +88,6 @@ enum TextOrigin {
     Command,
 }
 
-/// Tracks whether a multi-line SQL statement is in progress while the lines of one log are redacted in order.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct OpenStatement {
-    continuation: SqlContinuation,
-    /// Whether the statement's lines have an envelope or are JSON strings.
-    is_wrapped: bool,
-}
-
-impl OpenStatement {
-    /// Returns whether all of `line` continues the statement, although it may look like a line with an envelope or like
-    /// JSON. A row such as `(1, '2026-11-24 8:00:00 1 [Note] …')` does.
-    fn includes_whole_line(mut self, line: &[u8], envelope_len: usize) -> bool {
-        (!self.is_wrapped || line[..envelope_len].contains(&b'\'')) && self.continuation.consume_line(line)
-    }
-
-    /// Records whether the last line had an envelope or was JSON, if a statement is open after it.
-    fn note_wrapping(&mut self, is_wrapped: bool) {
-        self.is_wrapped = self.continuation != SqlContinuation::default() && (self.is_wrapped || is_wrapped);
-    }
-}
-
 impl Redactor {
     /// Creates a redactor that knows no secrets yet. UUIDs identify cluster states and server processes but no people,
     /// so they are only redacted on request.
@@ -124,7 +106,7 @@ impl Redactor {
     }
 
     /// Learns from a line that is taken out of its log, so that it neither continues nor starts a statement.
-    fn learn_from_single_line(&mut self, line: &[u8]) {
+    pub fn learn_from_single_line(&mut self, line: &[u8]) {
         self.end_log();
         self.learn_from_lines(line);
         self.end_log();
@@ -223,7 +205,10 @@ impl Redactor {
     /// Redacts one raw log line without its line ending. All other bytes are preserved exactly. Pass the same
     /// `statement` for consecutive lines of a log.
     pub fn redact_line<'a>(&self, line: &'a [u8], statement: &mut OpenStatement) -> Cow<'a, [u8]> {
-        self.redact_nested(line, statement, MAX_NESTING_DEPTH)
+        statement.begin_line(line);
+        let redacted = self.redact_nested(line, statement, MAX_NESTING_DEPTH);
+        statement.end_line(line);
+        redacted
     }
 
     fn redact_nested<'a>(&self, line: &'a [u8], statement: &mut OpenStatement, depth: usize) -> Cow<'a, [u8]> {
@@ -377,9 +362,14 @@ impl Redactor {
 
     /// Continues from an earlier [`Self::mapping`]. Its values keep their pseudonyms, and no other value is given one
     /// of them. Call this after learning from the inputs.
-    pub fn reuse_pseudonyms(&mut self, mapping: &[(String, String)]) {
+    ///
+    /// # Errors
+    /// Fails if the inputs have a name that `mapping` uses as the pseudonym of something else. The pseudonyms are reused
+    /// nevertheless.
+    pub fn reuse_pseudonyms(&mut self, mapping: &[(String, String)]) -> Result<(), AmbiguousName> {
         self.map.reuse_pseudonyms(mapping, self.redact_uuids);
         self.finder.take();
+        self.map.check_ambiguity()
     }
 
     /// Returns the number of redacted values of each kind.

@@ -54,6 +54,14 @@ struct SecretName {
     value: String,
 }
 
+/// A name in the inputs that is also the pseudonym of something else.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "the input has the name {0}, which is already the pseudonym of another name, so a reply could not be translated; use a \
+     new file for --redact-map"
+)]
+pub struct AmbiguousName(String);
+
 /// All values that are known to be sensitive.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PseudonymMap {
@@ -61,6 +69,12 @@ pub(crate) struct PseudonymMap {
     /// The index in `names` for each value. Keys are in lower case because host names are case-insensitive. Several
     /// values may refer to the same name.
     by_value: HashMap<String, usize, RandomState>,
+    /// The index of each name that differs only in case from one in `by_value`, such as the table `orders` from `Orders`.
+    other_spellings: HashMap<String, usize, RandomState>,
+    /// Pairs of the index of an IP address and the index of a node that had it.
+    node_addresses: BTreeSet<(usize, usize)>,
+    /// The real names that look like pseudonyms, and are therefore not replaced.
+    kept_names: BTreeSet<String>,
     /// The known SQL statements, row values and passwords.
     texts: BTreeMap<String, SecretTextKind>,
     /// The total length of `texts`.
@@ -68,8 +82,8 @@ pub(crate) struct PseudonymMap {
     /// Pseudonyms that must not be assigned, because a real name in the logs looks like them or an earlier answer used
     /// them.
     reserved: BTreeSet<(NameKind, usize)>,
-    /// The pseudonyms from earlier answers to the same reader, by lower-case value.
-    previous_pseudonyms: HashMap<String, String>,
+    /// The pseudonyms from earlier answers to the same reader, by the index of their name.
+    previous_pseudonyms: HashMap<usize, String>,
     /// The complete mapping of those answers, which is only ever extended.
     previous_mapping: Vec<(String, String)>,
     /// The other names of nodes, each with the index of its node.
@@ -77,9 +91,28 @@ pub(crate) struct PseudonymMap {
 }
 
 impl PseudonymMap {
-    /// Returns whether the lower-case `value` is already known, with `kind` or a kind that takes precedence over it.
+    /// Returns whether `value` is already known, with `kind` or a kind that takes precedence over it.
     pub(crate) fn contains(&self, kind: NameKind, value: &str) -> bool {
-        self.by_value.get(value).is_some_and(|index| self.kind(*index) <= kind)
+        self.index_of(value).is_some_and(|index| self.kind(index) <= kind && !self.differs_in_case(index, kind, value))
+    }
+
+    /// Returns whether `value` is another spelling of the name at `index`, and case matters for one of the two.
+    fn differs_in_case(&self, index: usize, kind: NameKind, value: &str) -> bool {
+        let known = &self.names[index];
+        (kind.is_case_sensitive() || known.kind.is_case_sensitive())
+            && known.value != value
+            && lowercase(&known.value) == lowercase(value)
+    }
+
+    /// Returns the names that [`Self::values`] lacks because they differ from another one only in case.
+    pub(crate) fn other_spellings(&self) -> impl Iterator<Item = (&str, usize)> {
+        self.other_spellings.iter().map(|(value, index)| (value.as_str(), *index))
+    }
+
+    /// Records that a known address belongs to a known node, whose number it then gets.
+    pub(crate) fn add_node_address(&mut self, address: &str, node: &str) {
+        let address = self.index_of(address).filter(|index| self.kind(*index) == NameKind::Address);
+        self.node_addresses.extend(address.zip(self.index_of(node)));
     }
 
     /// Returns the kind of the name at `index`.
@@ -92,10 +125,16 @@ impl PseudonymMap {
         let Some((kind, value)) = normalize_secret(kind, value) else { return };
         if let Some(pseudonym) = NameKind::parse_pseudonym(value) {
             self.reserved.insert(pseudonym);
+            self.kept_names.insert(value.to_owned());
             return;
         }
         let key = value.to_lowercase();
-        if let Some(existing) = self.by_value.get(&key).and_then(|index| self.names.get_mut(*index)) {
+        if self.index_of(value).is_some_and(|index| self.differs_in_case(index, kind, value)) {
+            self.other_spellings.insert(value.to_owned(), self.names.len());
+            self.names.push(SecretName { kind, value: value.to_owned() });
+            return;
+        }
+        if let Some(existing) = self.index_of(value).and_then(|index| self.names.get_mut(index)) {
             // A node often has the same name as its host. Taking the minimum makes the kind independent of the reading
             // order.
             existing.kind = existing.kind.min(kind);
@@ -148,18 +187,23 @@ impl PseudonymMap {
     pub(crate) fn pseudonyms(&self) -> Vec<String> {
         let is_machine = |kind| matches!(kind, NameKind::Node | NameKind::Host);
         let mut numbers = vec![BTreeSet::new(); self.names.len()];
-        for (value, name) in self.values().filter(|(_, name)| is_machine(self.kind(*name))) {
+        for (value, name) in
+            self.values().chain(self.other_spellings()).filter(|(_, name)| is_machine(self.kind(*name)))
+        {
             numbers[name].extend(numbers_in(value));
         }
-        let previous = |name: &SecretName| self.previous_pseudonyms.get(&name.value.to_lowercase()).cloned();
-        let mut pseudonyms: Vec<Option<String>> = self.names.iter().map(previous).collect();
+        let mut pseudonyms =
+            Vec::from_iter((0..self.names.len()).map(|index| self.previous_pseudonyms.get(&index).cloned()));
         for (kind, prefix, _) in NameKind::ALL {
             let unnamed: Vec<usize> = (0..pseudonyms.len())
                 .filter(|&index| self.kind(index) == kind && pseudonyms[index].is_none())
                 .collect();
             let reserved = self.reserved.iter().filter(|taken| taken.0 == kind).map(|taken| taken.1).collect();
-            let in_other_names =
-                if is_machine(kind) { self.numbers_in_other_names(kind, &reserved) } else { BTreeSet::new() };
+            let in_other_names = match kind {
+                NameKind::Address => self.number_addresses(&pseudonyms, &mut numbers),
+                _ if is_machine(kind) => self.numbers_in_other_names(kind, &reserved),
+                _ => BTreeSet::new(),
+            };
             let subjects: Vec<_> = unnamed.iter().map(|&index| &numbers[index]).collect();
             for (index, number) in unnamed.into_iter().zip(assign(&subjects, &reserved, &in_other_names)) {
                 pseudonyms[index] = Some(format!("{prefix}-{number}"));
@@ -168,24 +212,40 @@ impl PseudonymMap {
         pseudonyms.into_iter().map(Option::unwrap_or_default).collect()
     }
 
+    /// Adds the number of each node to the `numbers` of its first address. Returns the numbers of the other nodes, which
+    /// no address should get.
+    fn number_addresses(&self, pseudonyms: &[Option<String>], numbers: &mut [BTreeSet<usize>]) -> BTreeSet<usize> {
+        if self.node_addresses.is_empty() {
+            return BTreeSet::new();
+        }
+        let node_number = |index: usize| match NameKind::parse_pseudonym(pseudonyms[index].as_deref()?)? {
+            (NameKind::Node, number) => Some(number),
+            _ => None,
+        };
+        let mut unused = BTreeSet::from_iter((0..pseudonyms.len()).filter_map(node_number));
+        for &(address, node) in self.node_addresses.iter().filter(|(address, _)| pseudonyms[*address].is_none()) {
+            numbers[address].extend(node_number(node).and_then(|number| unused.take(&number)));
+        }
+        unused
+    }
+
     /// Returns the numbers in real names that get no new pseudonym: names that already look like one, and names from
     /// earlier answers.
     fn numbers_in_other_names(&self, kind: NameKind, reserved: &BTreeSet<usize>) -> BTreeSet<usize> {
         let mut numbers = reserved.clone();
         let mut in_earlier_names = BTreeSet::new();
-        for (value, pseudonym) in &self.previous_pseudonyms {
+        for (index, pseudonym) in &self.previous_pseudonyms {
             if let Some((_, number)) = NameKind::parse_pseudonym(pseudonym).filter(|parsed| parsed.0 == kind) {
                 numbers.remove(&number);
-                in_earlier_names.extend(numbers_in(value));
+                in_earlier_names.extend(numbers_in(&self.names[*index].value));
             }
         }
         &numbers | &in_earlier_names
     }
 
-    /// Makes the values of an earlier [`Self::mapping`] keep their pseudonyms, unless a real name now looks like that
-    /// pseudonym. They also become known, so that they are replaced even if the new inputs do not show them to be names.
+    /// Makes the values of an earlier [`Self::mapping`] keep their pseudonyms. They also become known, so that they are
+    /// replaced even if the new inputs do not show them to be names.
     pub(crate) fn reuse_pseudonyms(&mut self, mapping: &[(String, String)], includes_uuids: bool) {
-        let real_names = self.reserved.clone();
         for (pseudonym, value) in mapping {
             let Some((kind, number)) = NameKind::parse_pseudonym(pseudonym) else { continue };
             self.reserved.insert((kind, number));
@@ -199,19 +259,25 @@ impl PseudonymMap {
                 self.by_value.remove(&key);
             }
             self.add(kind, value);
-            if !real_names.contains(&(kind, number)) {
-                // A UUID may be known in another of its forms.
-                let name = self.index_of(value).and_then(|index| self.names.get(index));
-                let key = name.map_or(key, |name| name.value.to_lowercase());
-                self.previous_pseudonyms.entry(key).or_insert_with(|| pseudonym.clone());
+            if let Some(index) = self.index_of(value) {
+                self.previous_pseudonyms.entry(index).or_insert_with(|| pseudonym.clone());
             }
         }
-        self.previous_mapping.extend_from_slice(mapping);
+        self.previous_mapping = mapping.to_vec();
     }
 
-    /// Returns the index of the name that `value` refers to, ignoring case.
+    /// Fails if a real name that is not replaced equals the earlier pseudonym of another name.
+    pub(crate) fn check_ambiguity(&self) -> Result<(), AmbiguousName> {
+        let mut replaced = self.previous_mapping.iter().filter(|(pseudonym, value)| pseudonym != value);
+        match replaced.find(|(pseudonym, _)| self.kept_names.contains(pseudonym)) {
+            Some((pseudonym, _)) => Err(AmbiguousName(pseudonym.clone())),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the index of the name that `value` refers to. Case is ignored unless that spelling is a name of its own.
     pub(crate) fn index_of(&self, value: &str) -> Option<usize> {
-        self.by_value.get(&*lowercase(value)).copied()
+        self.other_spellings.get(value).or_else(|| self.by_value.get(&*lowercase(value))).copied()
     }
 
     /// Returns the index of the name in a span of this `kind`, and the part of `span_text` that is the name.
@@ -236,12 +302,11 @@ impl PseudonymMap {
     pub(crate) fn mapping(&self) -> Vec<(String, String)> {
         let pseudonyms = self.pseudonyms();
         let names = self.names.iter().map(|name| &name.value).enumerate();
+        let names = names.filter(|(index, _)| !self.previous_pseudonyms.contains_key(index));
         let aliases = self.aliases.iter().map(|(index, alias)| (*index, alias));
         let mut mapping = self.previous_mapping.clone();
         for (index, value) in names.chain(aliases) {
-            if !self.previous_pseudonyms.contains_key(&value.to_lowercase()) {
-                mapping.push((pseudonyms[index].clone(), value.clone()));
-            }
+            mapping.push((pseudonyms[index].clone(), value.clone()));
         }
         // A real name that looks like a pseudonym stands for itself, so that no later run assigns it.
         let assigned = BTreeSet::from_iter(mapping.iter().filter_map(|pair| NameKind::parse_pseudonym(&pair.0)));

@@ -43,7 +43,9 @@ impl FoundSecrets {
 
     /// Scans one raw line without its line ending.
     pub(super) fn scan_line(&mut self, line: &[u8], state: &mut ScanState) {
+        state.statement.begin_line(line);
         self.scan_nested(line, state, MAX_NESTING_DEPTH);
+        state.statement.end_line(line);
     }
 
     /// Scans a line, descending through up to `depth` levels of quoted strings, such as those of JSON.

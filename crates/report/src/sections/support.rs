@@ -3,10 +3,16 @@
 use super::{Block, Cell, CellKind, Item, Section, SectionKind, Table, field};
 use crate::ticket::{Ticket, settings};
 
-/// Returns one row for each value of a setting, with the nodes that have it. A setting with several values is marked.
+/// Returns one row for each value of a setting, with the nodes that have it. The settings that differ come first.
 pub(crate) fn settings(ticket: &Ticket) -> Section<'_> {
-    let mut rows = Vec::new();
-    for name in settings::names() {
+    let mut names = Vec::from_iter(settings::names());
+    for (name, _) in ticket.settings.iter().flat_map(|node| &node.text).filter_map(|line| line.split_once(" = ")) {
+        if !names.contains(&name) {
+            names.push(name);
+        }
+    }
+    let (mut rows, mut equal_rows) = (Vec::new(), Vec::new());
+    for name in names {
         let mut values: Vec<(&str, Vec<&str>)> = Vec::new();
         for node in &ticket.settings {
             let Some(value) = node.value(name) else { continue };
@@ -15,12 +21,17 @@ pub(crate) fn settings(ticket: &Ticket) -> Section<'_> {
                 None => values.push((value, vec![&node.node])),
             }
         }
-        let label = if values.len() > 1 { format!("{name} (DIFFERS)") } else { name.to_owned() };
+        let (label, rows) = if values.len() > 1 {
+            (format!("{name} (DIFFERS)"), &mut rows)
+        } else {
+            (name.to_owned(), &mut equal_rows)
+        };
         for (value, nodes) in values {
             let nodes = Cell(nodes.join(", "), CellKind::Text);
             rows.push(vec![Cell(label.clone(), CellKind::Text), Cell(value.to_owned(), CellKind::Code), nodes]);
         }
     }
+    rows.append(&mut equal_rows);
     let table = Table { noun: "settings", header: vec!["setting", "value", "nodes"], rows, keeps_last_rows: false };
     Section::new(SectionKind::Settings, "Versions and settings", [Block::Table(table)])
 }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use galera_rca_document::printable::{printable, truncate_chars};
-use galera_rca_input::{is_stream, read_line_ranges};
+use galera_rca_input::is_stream;
 use galera_rca_log::decode::decode_to_text;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
@@ -11,7 +11,7 @@ use galera_rca_model::log::Log;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::gather::needs_normalizing;
+use super::gather::{needs_normalizing, read_shared_lines};
 
 const MAX_CRASHES: usize = 4;
 
@@ -108,7 +108,7 @@ fn read_report(log: &Log, crash: CrashLines) -> Option<CrashReport> {
         return None;
     }
     let range = crash.first.saturating_sub(LINES_BEFORE)..=crash.last.saturating_add(LINES_AFTER);
-    let lines = read_line_ranges(path, &[range], MAX_RAW_LINE_BYTES).ok()?;
+    let lines = read_shared_lines(path, &[range], MAX_RAW_LINE_BYTES)?;
     let start = lines.iter().position(|line| {
         line.number >= crash.first || contains_any(&String::from_utf8_lossy(&line.text), &CAUSE_MARKERS)
     })?;

@@ -1,12 +1,13 @@
 //! Reads the input files again to get what a ticket needs beyond the analysis: checksums, excerpts and the values to
 //! redact.
 
-use std::io::Read;
+use std::io::{BufRead, BufReader, Read};
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
 use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
-use galera_rca_input::{checksum, is_stream, open, read_line_ranges};
+use galera_rca_input::{NumberedLine, checksum, is_stream, open, read_line_ranges};
 use galera_rca_log::decode::decode_all;
 use galera_rca_log::format::HardWrap;
 use galera_rca_log::format::aggregator::EXPORT_SAMPLE_BYTES;
@@ -15,6 +16,7 @@ use galera_rca_session::{ScannedInputs, SessionSettings};
 use super::excerpt::{Excerpt, build_excerpts, required_line_ranges};
 use super::{RedactionSummary, StoredFile, Ticket, crash, settings};
 use crate::redact::Redactor;
+use crate::redact::programs::ProgramFilter;
 
 /// Longer lines are truncated in an excerpt. An SQL statement can be megabytes long.
 const MAX_EXCERPT_LINE_BYTES: usize = 2_000;
@@ -42,9 +44,26 @@ pub fn read_excerpts(document: &Document, inputs: &ScannedInputs, name: &str) ->
     // In a log that needs normalizing, adjacent raw lines are not the lines that the server wrote next to each other.
     let ranges =
         required_line_ranges(document).remove(name).filter(|_| inputs.is_log(name) && !needs_normalizing(path));
-    let lines =
-        ranges.and_then(|ranges| read_line_ranges(path, &ranges, MAX_EXCERPT_LINE_BYTES).ok()).unwrap_or_default();
+    let lines = ranges.and_then(|ranges| read_shared_lines(path, &ranges, MAX_EXCERPT_LINE_BYTES)).unwrap_or_default();
     build_excerpts(document, name, lines.into_iter().map(|line| (line.number, printable(&line.text))).collect())
+}
+
+/// Reads the lines in the sorted `ranges`, without those of unrelated programs. Returns `None` if the file cannot be read.
+pub(super) fn read_shared_lines(
+    path: &Path,
+    ranges: &[RangeInclusive<u64>],
+    max_line_bytes: usize,
+) -> Option<Vec<NumberedLine>> {
+    let mut lines = read_line_ranges(path, ranges, max_line_bytes).ok()?;
+    let filter = ProgramFilter::new(open(path).ok()?.reader);
+    if filter.is_system_log() {
+        // The program of a line can depend on any earlier line.
+        let mut filtered = (1..).zip(BufReader::new(filter).split(b'\n').map_while(Result::ok));
+        lines.retain(|line| {
+            filtered.find(|(number, _)| *number == line.number).is_some_and(|(_, text)| !text.is_empty())
+        });
+    }
+    Some(lines)
 }
 
 /// Adds the versions, settings and crash reports of the nodes to `ticket`.

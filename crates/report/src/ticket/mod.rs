@@ -18,6 +18,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use settings::NodeSettings;
 
+use crate::redact::programs::remove_from_checks;
+
 /// An analysis result with everything that a reader without access to the logs needs. In JSON, the document's fields
 /// are at the top level.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -41,7 +43,8 @@ pub struct Ticket {
 
 impl Ticket {
     /// Creates an unredacted ticket.
-    pub fn new(document: Document, files: Vec<StoredFile>, excerpts: Vec<Excerpt>) -> Self {
+    pub fn new(mut document: Document, files: Vec<StoredFile>, excerpts: Vec<Excerpt>) -> Self {
+        remove_from_checks(&mut document);
         let runbooks = Vec::from_iter(document.plan.clone());
         Self {
             runbooks,

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use galera_rca_diagnosis::check::NodeConfig;
 use galera_rca_diagnosis::check::node_files::UnknownHost;
+use galera_rca_diagnosis::settings::differing_values;
 use galera_rca_document::Document;
 use galera_rca_document::printable::{printable, truncate_chars};
 use galera_rca_input::read_small_file;
@@ -72,8 +73,8 @@ impl NodeSettings {
     }
 }
 
-/// Iterates over the names of all versions and settings, in the order in which they are shown.
-pub(crate) fn names() -> impl Iterator<Item = &'static str> {
+/// Iterates over the names of the versions and main settings, in the order in which they are shown.
+pub(crate) fn names<'a>() -> impl Iterator<Item = &'a str> {
     VERSIONS.into_iter().chain(SERVER_OPTIONS).chain(PROVIDER_OPTIONS)
 }
 
@@ -126,7 +127,8 @@ impl Values {
 /// Returns the versions and settings of each node for which the inputs show any.
 pub(crate) fn gather(document: &Document, inputs: &ScannedInputs) -> Vec<NodeSettings> {
     let mut nodes: BTreeMap<String, Values> = BTreeMap::new();
-    add_option_files(&mut nodes, &inputs.node_files.configured_nodes(&inputs.logs, &UnknownHost));
+    let configurations = inputs.node_files.configured_nodes(&inputs.logs, &UnknownHost);
+    add_option_files(&mut nodes, &configurations);
     for (node, container) in inputs.node_files.containers() {
         nodes.entry(printable(node.as_bytes())).or_default().add_options(|name| container.option(name));
     }
@@ -163,7 +165,19 @@ pub(crate) fn gather(document: &Document, inputs: &ScannedInputs) -> Vec<NodeSet
         };
         settings.push(NodeSettings { node, text: names().filter_map(line).collect() });
     }
+    add_other_differences(&mut settings, &configurations, inputs);
     settings
+}
+
+/// Adds the settings that differ between the nodes and are not among the main ones.
+fn add_other_differences(nodes: &mut [NodeSettings], configurations: &[NodeConfig], inputs: &ScannedInputs) {
+    let catalogs = inputs.node_files.catalogs.iter().map(|(name, catalog)| (name.as_str(), &**catalog));
+    for found in differing_values(configurations, catalogs) {
+        let node = nodes.iter_mut().find(|known| known.node == printable(found.node.as_bytes()));
+        let Some(node) = node.filter(|_| names().all(|name| name != found.setting)) else { continue };
+        let line = format!("{} = {}", found.setting, found.value.as_deref().unwrap_or(NOT_SET));
+        node.text.push(truncate_chars(&printable(line.as_bytes()), MAX_VALUE_CHARS));
+    }
 }
 
 fn add_option_files(nodes: &mut BTreeMap<String, Values>, configurations: &[NodeConfig]) {

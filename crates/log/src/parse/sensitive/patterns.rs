@@ -66,6 +66,47 @@ const PATTERNS: &[(&str, &str)] = &[
         r#"://(?<user>[^\s:/@'"]*):(?<password>\S+)@(?<host>[^\s:/@'"\[\]]+)(?::[0-9]+)?(?:/(?<schema>[^\s/?'"]+))?"#,
     ),
     ("://", r#"://(?<user>[^\s:/@'"]+)@(?<host>[^\s:/@'"\[\]]+)"#),
+    (
+        "pcs|ipmitool|fence_",
+        r#"\b(?:pcs|ipmitool|fence_\w+)\b[^|\n]* -[pP] (?:'(?<password>[^']+)|"(?<password2>[^"]+)|(?<password3>\S+))"#,
+    ),
+    (
+        "admin",
+        r#"(?:mysql|mariadb-)admin(?: [^|\n]*)? (?:old-)?password (?:'(?<password>[^']+)|"(?<password2>[^"]+)|(?<password3>[^\s'"]+))"#,
+    ),
+    // A parameter of a Pacemaker resource, as it is added to the CIB or changed in it.
+    ("nvpair", r#"(?i)nvpair[^>]*(?:passw|secret|token)[^>]*?(?: value="(?<password>[^"]+)|@value=(?<password2>.+))"#),
+    // The path of a webhook is its token. That of another URL can hold one too, unless it is as short as a probe's.
+    ("://", r#"(?i)https?://(?:[^\s/'"]*hook[^\s/'"]*/|[^\s'"]*?/(?:\w*hook\w*/|services/|bot))(?<password>[^\s'"]+)"#),
+    ("https://", r#"https://(?<host>[^\s:/@,;'"?()\[\]]+)(?::[0-9]+)?/(?<value>[^\s'"]+)"#),
+    ("http://", r#"http://(?<host>[^\s:/@,;'"?()\[\]]+)(?::[0-9]+)?/(?<value>[^\s'"]*[/?][^\s'"]+)"#),
+    // These options hold statements, which end with their line.
+    ("init_|init-", r#"(?i)\binit[-_](?:connect|slave|replica|command)(?:\s*=|\t| +\|)\s*(?<value>[^\s|].*?)[\s|]*$"#),
+    // Network file systems and object stores. An export is replaced together with its server, because its path alone may
+    // also be a local one.
+    (":/", r"^(?<folder>(?<host>[\w.-]+):/(?:[^\s/]\S*)?)(?:\s*$|\s+(?:\w+\s+)?[0-9-])"),
+    ("nfs|mount", r#"(?:^|[\s'"=(])(?<folder>(?:(?<host>[\w.-]+)|\[[0-9a-fA-F:]+\]):/[^\s/'",;:)][^\s'",;:)]*)"#),
+    (":/", r#"(?:^|[\s'"=(])(?<folder>[\w-]+(?:\.[\w-]+){2,}:/[^\s/'",;:)][^\s'",;:)]*)"#),
+    ("nfs: |lockd: ", r"(?i)(?:nfs|lockd): server (?<host>[^\s,:]+)"),
+    ("//", r"^(?<folder>//(?<host>[\w.-]+)/\S+)\s+(?:\w+\s+)?[0-9-]"),
+    (
+        "://",
+        r#"\b(?:s[0-9]a?|gs|gcs|swift|oss|az|abfss?|wasbs?|nfs|smb)://(?<folder>(?<folder2>[^\s/'",;]+)[^\s'",;]*)"#,
+    ),
+    (
+        "bucket",
+        r#"(?i)(?:bucket(?:[-_]?name)?(?:['"]?\s*[=:\t|]\s*['"]?| ['"])|--[\w-]*bucket )(?<folder>[a-z0-9][\w.-]*)"#,
+    ),
+    // LDAP and Kerberos
+    ("ldap", r#"(?i)\bldaps?://(?<host>[^\s:/,'"\[]+)"#),
+    ("cn=|ou=|dc=", r#"(?i)\b(?<subject>(?:(?:uid|cn|ou|dc|o)=[^,='"]+, ?)+(?-i:cn|ou|dc|o|c)=[\w.-]+)"#),
+    ("uid=|cn=|accountname=", r#"(?:\buid|\bcn|sAMAccountName)=(?<user>[A-Za-z][^,='"()]*)[,)]"#),
+    ("@", r"(?:^|[^\w./-])(?<user>[\w.$-]+)(?:/(?<host>[\w.-]+))?@(?<host2>[A-Z][A-Z0-9-]+(?:\.[A-Z0-9-]+)*)\b"),
+    ("principal", r#"(?i)principal(?:[-_ ]name)?(?:\s*[=\t|]\s*['"]?|:? ['"])(?<user>[^\s'"|]+)"#),
+    ("realm", r#"(?i)realm(?:\s*=\s*['"]?|:? ['"])(?<host>[\w.-]+)"#),
+    // The logins that systemd records
+    ("session |slice ", r"(?:Session \w+ of [Uu]ser|User Slice of(?: UID [0-9]+)?) ?(?<user>[\w-]+(?:\.[\w-]+)*)?"),
+    ("for user ", r"session (?:opened|closed) for user (?<user>[^\s(]+)(?:\S* by (?<user2>[^\s(]+))?"),
     // Settings and connection strings
     (
         "user",
@@ -269,6 +310,7 @@ fn span_kind_for_group(group: &str) -> SpanKind {
         "schema" => NameKind::Schema,
         "table" => NameKind::Table,
         "name" => NameKind::ColumnOrKey,
+        "folder" => NameKind::Directory,
         "subject" => NameKind::CertSubject,
         other => panic!("a group of the table is called {other}"),
     })

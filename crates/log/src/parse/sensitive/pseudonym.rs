@@ -34,6 +34,11 @@ impl NameKind {
         }
     }
 
+    /// Returns whether two names of this kind that differ only in case name different things.
+    pub fn is_case_sensitive(self) -> bool {
+        matches!(self, Self::Cluster | Self::User | Self::Schema | Self::Table)
+    }
+
     /// Parses a pseudonym such as `node-3` into its kind and number, or returns `None` for any other text. A real name
     /// of this form also matches, but it reveals no more than a pseudonym.
     pub fn parse_pseudonym(text: &str) -> Option<(Self, usize)> {

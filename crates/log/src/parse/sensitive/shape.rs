@@ -22,8 +22,8 @@ static DEPENDS_ON_DIGITS: LazyLock<Regex> = LazyLock::new(|| {
         r#"(?:^|[\s'"=])-p"#,
         // A match of a binary log name ends after one digit, and the next match starts there.
         r"-bin\.0",
-        // `tcp4:` and `Query (0x…)`
-        r"(?i:tcp0|query \()",
+        // `tcp4:`, `Query (0x…)` and `s3://`
+        r"(?i:tcp0|query \(|s0a?://)",
     ];
     Regex::new(&format!("(?-u){}", alternatives.join("|"))).expect("the alternatives are valid regexes")
 });

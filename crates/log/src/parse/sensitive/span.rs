@@ -14,9 +14,9 @@ pub enum NameKind {
     /// The name of a column, key or constraint.
     ColumnOrKey,
     Email,
-    /// One attribute of a certificate's subject.
+    /// One attribute of a certificate's subject, or a distinguished name in LDAP.
     CertSubject,
-    /// The directory of an input file.
+    /// The directory of an input file, an NFS export or a bucket.
     Directory,
     /// The name of an input file.
     File,
