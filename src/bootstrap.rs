@@ -83,7 +83,7 @@ pub(crate) fn run(options: &BootstrapArgs) -> Result<u8> {
 /// Reads and analyzes the state files and the logs, and decides which node can be bootstrapped.
 pub(crate) fn analyze(options: &BootstrapArgs) -> Result<(Analysis, BootstrapDecision)> {
     let (mut analysis, decision) = options.logs.clone().into_analysis_args().analyze_and_query(
-        event_log::TIMELINE_LIMITS,
+        event_log::DIAGNOSIS_LIMITS,
         feed_state_files,
         |scanned, document, model| {
             let mut decision = scanned.bootstrap(model, options.size.map(usize::from), &options.without, file_id);

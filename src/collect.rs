@@ -66,9 +66,8 @@ pub(crate) struct CollectArgs {
     pub names: Vec<String>,
     /// Start at TIME, such as 07:48, 3h or "2 hours ago".
     ///
-    /// Rotated logs, journal entries and Compose output from before TIME are skipped. TIME accepts the same formats
-    /// as in
-    /// 'galera-rca analyze'.
+    /// Rotated logs, journal entries and Compose output from before TIME are skipped, except for the end of each server's
+    /// last run. TIME accepts the same formats as in 'galera-rca analyze'.
     #[arg(long, value_name = "TIME", allow_hyphen_values = true, default_value = "7d")]
     pub since: String,
     /// Write the archive to FILE.

@@ -299,8 +299,7 @@ impl AnalysisArgs {
     pub fn analyze_for_plan(&self, choices: &OperatorChoices) -> Result<Analysis> {
         let started = SystemTime::now();
         let whole_logs = Self { since: None, until: None, ..self.clone() };
-        // Choosing a node to bootstrap needs as much of the history as `bootstrap` keeps.
-        let (mut scanned, table) = whole_logs.scan_inputs(event_log::TIMELINE_LIMITS, InputArgs::or_local_log)?;
+        let (mut scanned, table) = whole_logs.scan_inputs(event_log::DIAGNOSIS_LIMITS, InputArgs::or_local_log)?;
         scanned.choices.clone_from(choices);
         whole_logs.add_options_and_probes(&mut scanned, started);
         let check = |_: &Document, model: &ClusterModel<'_>| check_choices(choices, model, &scanned);

@@ -126,6 +126,21 @@ fn only_recent_logs_are_collected_from_files_and_journal() {
 }
 
 #[test]
+fn the_last_run_in_a_journal_is_collected_however_old_it_is() {
+    let sandbox = fake_hosts("tls-untrusted-ca");
+    let script = r#"case "$*" in *--since*) echo '-- No entries --';; *--lines*maria*) cat journal;; esac"#;
+    write_stub(&sandbox, "journalctl", script);
+    let path = sandbox.path("db3/it's $(touch pwned)/error.log");
+    let log = fs::read_to_string(&path).expect("a log");
+    let journal = log.lines().map(|line| format!("2026-11-24T07:48:40+0100 db3 mariadbd[9]: {line}\n"));
+    sandbox.write("db3/journal", journal.collect::<String>());
+    fs::remove_file(path).expect("the test owns the file");
+
+    run_collect(&sandbox, "db3 --since 30s");
+    assert!(open_archive(&sandbox).file("db3", "journal.log").contains("Starting MariaDB"));
+}
+
+#[test]
 fn running_and_stopped_compose_containers_are_collected() {
     let sandbox = fake_hosts("kill9-one-restart");
     let killed = json!({"Running": false, "OOMKilled": true, "ExitCode": 137, "FinishedAt": "2026-11-24T08:03:45.5Z"});

@@ -44,6 +44,7 @@ mod identity;
 mod incident_table;
 mod incidents;
 mod injection;
+mod long_incidents;
 mod matrix;
 mod membership_and_names;
 mod mixed_input;

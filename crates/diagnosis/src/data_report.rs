@@ -277,6 +277,10 @@ impl ReportWriter<'_> {
             incident.outages.iter().filter(move |outage| outage.node == name)
         };
         match doubt {
+            Doubt::DiscardedHistory => {
+                let from = incident.from.map(ReportTimestamp::instant);
+                self.history.doubt_lines.iter().any(|(known, end)| known == doubt && from <= end.at)
+            }
             Doubt::UnknownPosition(node) => incident.is_open && outages(node).next().is_some(),
             Doubt::UnexplainedPosition(node) => {
                 let lines = Vec::from_iter(self.history.doubt_lines.iter().filter(|(known, _)| known == doubt));
@@ -468,6 +472,7 @@ fn need_for(doubt: &Doubt, names: &[&str]) -> Need {
         }
         Doubt::UnexplainedPosition(_) => Need::Logs(format!("the earlier logs of {names}")),
         Doubt::MissingLog(_) => Need::Logs(format!("the complete {logs} of {names}")),
+        Doubt::DiscardedHistory => Need::Action("analyze the older part of the logs with --until".to_owned()),
         Doubt::UnknownMembers => Need::Logs("the logs of the other members".to_owned()),
         Doubt::UnloggedPeriod => Need::Logs("logs that cover the whole period".to_owned()),
     }

@@ -101,11 +101,12 @@ impl Availability {
     }
 
     /// Removes an old change. A change between Synced and Donor goes first, so that routine backups do not displace
-    /// the outages.
+    /// the outages. An outage that is over goes next, and keeps its end as long as it has a beginning.
     fn forget_one_change(&mut self) {
         let is_available = |index: usize| self.changes[index].state.is_available();
         let routine = (1..MAX_CHANGES - 2).find(|&index| is_available(index - 1) && is_available(index));
-        self.changes.remove(routine.unwrap_or(MAX_CHANGES / 4));
+        let past_outage = || (MAX_CHANGES / 4..MAX_CHANGES - 2).find(|&index| is_available(index + 1));
+        self.changes.remove(routine.or_else(past_outage).unwrap_or(MAX_CHANGES / 2));
     }
 
     /// Returns the state that `event` leads to and a description of the event, or `None` if it does not affect the

@@ -6,16 +6,22 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use crate::retention::RetentionFactor;
-use crate::thresholds::MAX_BURST_GAP_SECONDS;
+use crate::retention::{Place, RetentionFactor};
+use crate::thresholds::INCIDENT_GAP;
 use chrono::NaiveDateTime;
 use compact_str::CompactString;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::timestamp::{Timestamp, seconds_between};
 
-/// Maximum number of bursts kept per match ID and log. The first burst is kept because it shows when the problem began,
-/// and the latest ones because they describe the current incident.
+/// Maximum number of bursts kept per match ID and log. The middle of a loop is dropped first, so that a loop displaces
+/// neither its own beginning nor earlier incidents. The very first burst is always kept.
 const MAX_BURSTS: usize = 20;
+
+/// Number of bursts that are kept at the beginning of a loop.
+const LOOP_HEAD: usize = 2;
+
+/// Number of the latest bursts that are always kept.
+const LATEST_BURSTS: usize = 8;
 
 /// Maximum number of sample hits kept after the first hit of a burst.
 const MAX_SAMPLES: usize = 2;
@@ -140,9 +146,21 @@ pub struct Burst {
     /// A startup script printed the last hit just before the next server start, so the burst also belongs to the next
     /// process.
     pub precedes_next_start: bool,
+    /// The place of the first hit, or `None` for an event that the cluster model has derived.
+    pub place: Option<Place>,
+    /// Number of hits in the bursts that were dropped between the previous one and this one.
+    pub dropped_before: u64,
+    /// Since the previous burst that is kept, the log has only repeated itself, and the hits have never paused for
+    /// longer than [`INCIDENT_GAP`].
+    pub is_repetition: bool,
 }
 
 impl Burst {
+    /// Returns whether the log has only repeated itself between two of its bursts.
+    pub fn shares_loop(&self, other: &Self) -> bool {
+        self.place.zip(other.place).is_some_and(|(own, other)| own.epoch == other.epoch)
+    }
+
     /// Returns whether both bursts belong to the same server process.
     pub fn shares_process(&self, other: &Self) -> bool {
         let precedes = |burst: &Self, next: &Self| burst.precedes_next_start && burst.process + 1 == next.process;
@@ -200,13 +218,12 @@ pub struct Bursts {
     pub policy: RetentionPolicy,
     /// Hits were added since the last call of [`Bursts::finish`].
     needs_finish: bool,
-    /// The kept bursts. They are in chronological order only after [`Bursts::finish`].
+    /// The kept bursts in chronological order.
     pub list: Vec<Burst>,
-    /// Number of hits in bursts that were dropped to limit memory use.
-    pub dropped_hits: u64,
-    /// Offset of the oldest burst in `list[1..]`, which works as a ring buffer once the list is full. `list[0]` is
-    /// never replaced.
-    ring_start: usize,
+    /// Bursts were dropped to limit memory use.
+    pub has_dropped: bool,
+    /// No burst before this index is in the middle of a loop.
+    searched: usize,
     /// The phase of the latest burst.
     latest_phase: Phase,
     /// Times of the latest hits in the current server process, at most as many as the threshold requires.
@@ -236,6 +253,8 @@ pub struct RetentionPolicy {
     pub keep_samples: bool,
     /// Keep captured values, so that the report can name them.
     pub keep_captures: bool,
+    /// Keep the events around each burst, even if they are repetitions.
+    pub needs_events: bool,
     /// Multiplies the number of bursts that are kept.
     pub factor: RetentionFactor,
 }
@@ -247,18 +266,17 @@ impl Bursts {
     }
 
     /// Adds a hit to the latest burst, or starts a new burst. `captures` is called only if the captures are kept.
-    pub fn add(&mut self, phase: Phase, hit: BorrowedHit<'_>, captures: impl FnOnce() -> CaptureSource) {
-        self.add_at(phase, hit, hit.time.map(|timestamp| timestamp.utc_or_local()), captures);
-    }
-
-    /// Works like [`Self::add`] for a hit whose comparable time is `time`. After the clocks have been aligned, that is
-    /// the cluster time.
+    ///
+    /// `time` is the comparable time of the hit, which is the cluster time once the clocks have been aligned. A pause of
+    /// more than `max_gap_seconds` starts a new burst.
     #[inline(always)]
-    pub(crate) fn add_at(
+    pub(crate) fn add(
         &mut self,
         phase: Phase,
+        place: Option<Place>,
         hit: BorrowedHit<'_>,
         time: Option<NaiveDateTime>,
+        max_gap_seconds: i64,
         captures: impl FnOnce() -> CaptureSource,
     ) {
         let policy = self.policy;
@@ -268,7 +286,7 @@ impl Bursts {
         let phase = if is_split_by_losses { phase } else { Phase { loss_count: 0, ..phase } };
         let previous_phase = std::mem::replace(&mut self.latest_phase, phase);
         let meets_threshold = match self.latest_mut() {
-            Some(burst) if previous_phase == phase && is_within_gap(burst, time) => {
+            Some(burst) if previous_phase == phase && is_within_gap(burst, time, max_gap_seconds) => {
                 // Several signatures of one rule can match the same line, each with its own captures. Count the line
                 // only once.
                 burst.count += u64::from(burst.last().position() != (hit.file, hit.line));
@@ -287,7 +305,13 @@ impl Bursts {
                 if previous_phase.process != phase.process {
                     self.recent_times.clear();
                 }
-                self.allocate_burst().reset(phase.process, hit, time, captures());
+                let is_repetition = self.list.last().is_some_and(|last| {
+                    last.place.zip(place).is_some_and(|(old, new)| old.epoch == new.epoch)
+                        && is_within_gap(last, time, INCIDENT_GAP.num_seconds())
+                });
+                let burst = self.allocate_burst();
+                burst.reset(phase.process, hit, time, captures());
+                (burst.place, burst.is_repetition, burst.dropped_before) = (place, is_repetition, 0);
                 false
             }
         };
@@ -302,9 +326,11 @@ impl Bursts {
 
     /// Returns whether bursts were dropped from the period in which `other`, a burst of the same log, began.
     pub fn has_dropped_around(&self, other: &Burst) -> bool {
-        let [first, oldest_recent, ..] = &self.list[..] else { return false };
-        let (dropped_from, dropped_until) = (first.last().instant(), oldest_recent.first.instant());
-        self.dropped_hits > 0 && dropped_from < other.first.instant() && other.first.instant() < dropped_until
+        let began = other.first.instant();
+        self.has_dropped
+            && self.list.array_windows().any(|[before, after]| {
+                after.dropped_before > 0 && before.last().instant() < began && began < after.first.instant()
+            })
     }
 
     /// Sets the time of the latest burst's hits on line `line`. Used for a line without a timestamp that takes the time
@@ -326,28 +352,56 @@ impl Bursts {
 
     #[inline(always)]
     pub(crate) fn latest_mut(&mut self) -> Option<&mut Burst> {
-        if self.ring_start == 0 { self.list.last_mut() } else { self.list.get_mut(self.ring_start) }
+        self.list.last_mut()
     }
 
-    /// Returns the slot for a new burst. If the list is full, the oldest burst other than the first is dropped.
+    /// Returns the slot for a new burst, which reuses the buffers of a dropped one if there is one.
     #[inline(always)]
     fn allocate_burst(&mut self) -> &mut Burst {
-        let max_bursts = self.policy.factor.times(MAX_BURSTS);
-        let index = if self.list.len() < max_bursts {
-            if self.list.len() == self.list.capacity() {
+        let (count, max_bursts) = (self.list.len(), self.policy.factor.times(MAX_BURSTS));
+        let is_long_loop =
+            count > MAX_BURSTS && self.list[count - MAX_BURSTS..].iter().all(|burst| burst.is_repetition);
+        let burst = if is_long_loop {
+            self.remove_burst(count - MAX_BURSTS + LOOP_HEAD)
+        } else if count < max_bursts {
+            if count == self.list.capacity() {
                 // Spare capacity would add up over hundreds of match IDs.
-                let growth = self.list.len().clamp(1, MAX_BURSTS).max(self.list.len() / 4);
-                self.list.reserve_exact(growth.min(max_bursts - self.list.len()));
+                self.list.reserve_exact(count.clamp(1, MAX_BURSTS).max(count / 4).min(max_bursts - count));
             }
-            self.list.push(Burst::default());
-            self.list.len() - 1
+            Burst::default()
+        } else if let Some(index) = self.find_middle_of_loop() {
+            self.remove_burst(index)
         } else {
-            let index = 1 + self.ring_start;
-            self.dropped_hits += self.list[index].count;
-            self.ring_start = index % (max_bursts - 1);
-            index
+            // A long list drops several bursts at once, because all others have to be moved.
+            let further = self.policy.factor.times(1) - 1;
+            let hits: u64 = self.list.drain(2..2 + further).map(|burst| burst.dropped_before + burst.count).sum();
+            self.list[1].dropped_before += hits;
+            self.searched = self.searched.saturating_sub(further);
+            self.list[1].is_repetition = false;
+            self.remove_burst(1)
         };
+        let index = self.list.len();
+        self.list.push(burst);
         &mut self.list[index]
+    }
+
+    /// Returns the index of the oldest burst that is neither among the first of its loop nor the last.
+    fn find_middle_of_loop(&mut self) -> Option<usize> {
+        let end = self.list.len() - LATEST_BURSTS;
+        let is_in_middle = |index: &usize| self.list[index - LOOP_HEAD].shares_loop(&self.list[index + 1]);
+        let found = (self.searched.max(LOOP_HEAD)..end).find(is_in_middle);
+        self.searched = found.unwrap_or(end);
+        found
+    }
+
+    /// Removes a burst other than the last, and counts its hits.
+    fn remove_burst(&mut self, index: usize) -> Burst {
+        let burst = self.list.remove(index);
+        self.has_dropped = true;
+        self.searched -= usize::from(index < self.searched);
+        self.list[index].dropped_before += burst.dropped_before + burst.count;
+        self.list[index].is_repetition &= burst.is_repetition;
+        burst
     }
 
     /// Returns whether no hit was added since the last call of [`Bursts::finish`].
@@ -355,13 +409,9 @@ impl Bursts {
         !self.needs_finish
     }
 
-    /// Puts the bursts in chronological order and extracts deferred captures by calling `captures` with the text of
-    /// each hit.
+    /// Extracts deferred captures by calling `captures` with the text of each hit.
     pub fn finish(&mut self, mut captures: impl FnMut(PendingCaptures, &[u8]) -> Vec<(String, String)>) {
-        if let Some(latest) = self.list.get_mut(1..) {
-            latest.rotate_left(self.ring_start);
-        }
-        (self.ring_start, self.needs_finish) = (0, false);
+        self.needs_finish = false;
         let mut interned: Vec<Option<SharedCaptures>> = Vec::new();
         for burst in &mut self.list {
             // Free buffers that were kept only for reuse, to lower memory use during the analysis.
@@ -377,15 +427,10 @@ impl Bursts {
     }
 }
 
-/// Returns whether a hit at `time` is close enough to the burst's last hit to continue it. A missing time counts as
-/// close.
+/// Returns whether a hit at `time` is within `seconds` of the burst's last hit. A missing time counts as close.
 #[inline(always)]
-fn is_within_gap(burst: &Burst, time: Option<NaiveDateTime>) -> bool {
-    burst
-        .last()
-        .instant()
-        .zip(time)
-        .is_none_or(|(before, now)| seconds_between(before, now).abs() <= MAX_BURST_GAP_SECONDS)
+fn is_within_gap(burst: &Burst, time: Option<NaiveDateTime>, seconds: i64) -> bool {
+    burst.last().instant().zip(time).is_none_or(|(before, now)| seconds_between(before, now).abs() <= seconds)
 }
 
 #[cfg(test)]
@@ -405,9 +450,15 @@ mod tests {
             ..RetentionPolicy::default()
         });
         for (line, kiloseconds) in hits {
-            bursts.add(Phase::default(), hit_at(line, kiloseconds), || {
-                CaptureSource::Deferred(PendingCaptures::Signature(7))
-            });
+            let hit = hit_at(line, kiloseconds);
+            bursts.add(
+                Phase::default(),
+                Some(Place { step: line, epoch: line }),
+                hit,
+                hit.time.map(|time| time.time),
+                300,
+                || CaptureSource::Deferred(PendingCaptures::Signature(7)),
+            );
         }
         bursts.finish(|signal, text| vec![(format!("{signal:?}"), String::from_utf8_lossy(text).into_owned())]);
         bursts
@@ -421,8 +472,20 @@ mod tests {
             let lines: Vec<u64> = bursts.list.iter().map(|burst| burst.first.line).collect();
             let kept = hits.min(max);
             assert_eq!(lines, std::iter::once(1).chain(hits - kept + 2..=hits).collect::<Vec<_>>());
-            assert_eq!(bursts.dropped_hits, hits - kept);
+            assert_eq!(bursts.list.iter().map(|burst| burst.dropped_before).sum::<u64>(), hits - kept);
         }
+    }
+
+    #[test]
+    fn loops_keep_their_ends_and_displace_no_earlier_burst() {
+        let mut bursts = Bursts::default();
+        for line in 1..=900 {
+            let epoch = if line <= 5 { line } else { 6 + line / 500 };
+            bursts
+                .add(Phase::default(), Place { step: line, epoch }, hit_at(line, line as i64), || CaptureSource::None);
+        }
+        let lines = Vec::from_iter(bursts.list.iter().map(|burst| burst.first.line));
+        assert_eq!(lines, Vec::from_iter((1..=7).chain(499..=501).chain(891..=900)));
     }
 
     #[test]

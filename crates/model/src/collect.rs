@@ -22,7 +22,7 @@ use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::{ProcessEnding, ViewStatus};
-use galera_rca_rules::schema::Role;
+use galera_rca_rules::schema::{Role, Severity};
 use galera_rca_rules::table::{MatchId, RuleTable};
 use galera_rca_scan::block::{EventMatches, EventSignatureRef, HitLine, ScannedBlock};
 use galera_rca_scan::line::event_matches;
@@ -42,7 +42,8 @@ use super::log::{Log, LogFileStats, UnexplainedGroup};
 use super::process::{EvidenceLine, LinePosition, ServerProcess, SetupRun};
 use super::quorum_log::EventSource;
 use super::template::template;
-use crate::retention::RetentionFactor;
+use crate::retention::{Compactor, RetentionFactor};
+use crate::thresholds::MAX_BURST_GAP_SECONDS;
 
 /// Maximum number of bytes kept of a matching line.
 const MAX_LINE_BYTES: usize = 2 << 10;
@@ -53,9 +54,6 @@ const MAX_TEMPLATES: usize = 300;
 
 /// Maximum number of IST receiver addresses kept per log. A real cluster has only a few.
 const MAX_ADDRESSES: usize = 1_000;
-
-/// Number of the latest lines about positions and primary components kept per log. It covers the views in the event log.
-const MAX_HISTORY_LINES: usize = 400;
 
 /// The time range of a report, with inclusive bounds.
 ///
@@ -106,6 +104,9 @@ pub struct Collector<'a> {
     pub(crate) table: &'a RuleTable,
     /// How many events the event log keeps.
     event_limits: event_log::EventLimits,
+    compactor: Compactor,
+    /// A longer pause before the next hit starts a new burst.
+    max_burst_gap_seconds: i64,
     times: TimeTracker,
     votes: VoteTracker,
     vote_outcome: VoteOutcome,
@@ -128,6 +129,8 @@ impl<'a> Collector<'a> {
         Self {
             table,
             event_limits: event_log::DIAGNOSIS_LIMITS,
+            compactor: Compactor::default(),
+            max_burst_gap_seconds: MAX_BURST_GAP_SECONDS,
             times: TimeTracker::default(),
             votes: VoteTracker::default(),
             vote_outcome: VoteOutcome::default(),
@@ -143,7 +146,7 @@ impl<'a> Collector<'a> {
     /// Sets how much of the log is kept. It must be called before the first line is collected.
     pub fn set_limits(&mut self, limits: event_log::EventLimits) {
         let (log, factor) = (&mut self.log, limits.retention);
-        (log.retention, log.membership.retention, log.quorum.retention) = (factor, factor, factor);
+        (log.retention, log.quorum.retention) = (factor, factor);
         for facts in [&mut log.identity.names, &mut log.identity.peers, &mut log.identity.own_ids] {
             facts.retention = factor;
         }
@@ -265,7 +268,8 @@ impl<'a> Collector<'a> {
             self.process_event(file, line, event, time, record, in_window);
             if in_window {
                 let position = LinePosition { file, line: line.number, time };
-                self.log.event_log.record(event, self.current_process(), position, self.event_limits);
+                let step = self.compactor.place().step;
+                self.log.event_log.record(event, self.current_process(), step, position, self.event_limits);
             }
         }
         if !in_window {
@@ -317,13 +321,15 @@ impl<'a> Collector<'a> {
         } else if let Some(process) = self.log.processes.last_mut() {
             process.observe(event, position);
         }
+        self.compactor.observe(event, position, &mut self.log, self.event_limits.events);
+        let step = self.compactor.place().step;
         let process_index = self.current_process();
         let phase = self.log.current_phase();
         if let Some(process) = self.log.processes.last() {
-            self.log.membership.observe(event, position, process, process_index);
+            self.log.membership.observe(event, position, process, step);
             self.log.quorum.observe(event, EventSource { position, text, phase, process, is_in_window: in_window });
         }
-        self.log.event_log.record_anchor(event, time);
+        self.log.event_log.record_anchor(event, time, step);
         self.log.facts.observe(event);
         if let Event::GcommView { status: ViewStatus::Primary, .. } = event {
             self.log.last_primary_view = Some(EvidenceLine::new(position, text));
@@ -343,10 +349,11 @@ impl<'a> Collector<'a> {
         let blocked_host = self.blocked_hosts.observe(event, time.map(|time| time.time));
         if in_window {
             if is_history_line(event) {
-                self.log
-                    .history_lines
-                    .push(HistoryLine { process: process_index, line: EvidenceLine::new(position, text) });
-                self.log.history_lines.keep_last(self.log.retention.times(MAX_HISTORY_LINES));
+                self.log.history_lines.push(HistoryLine {
+                    process: process_index,
+                    line: EvidenceLine::new(position, text),
+                    step,
+                });
             }
             if let Some(inferred) = replica_fault.or(blocked_host) {
                 self.match_event(file, line, &inferred, time, text);
@@ -410,7 +417,7 @@ impl<'a> Collector<'a> {
 
     /// Returns the index of the current server process, counted from the start of the log.
     fn current_process(&self) -> usize {
-        self.log.dropped_processes + self.log.processes.len() - 1
+        self.log.process_count() - 1
     }
 
     /// Records that a source has accepted a GTID position that it had refused. Call it once, at the end of the log.
@@ -441,6 +448,18 @@ impl<'a> Collector<'a> {
         if self.log.window.admits(time) {
             self.match_event(position.0, &line, event, time, text);
         }
+    }
+
+    /// Records a state that lasts from `first_line` to the last line of the log as one burst, however long that is.
+    pub(crate) fn add_lasting_event(&mut self, event: &Event, first_line: Option<&EvidenceLine>) {
+        if let Some(EvidenceLine { position, text }) = first_line {
+            self.add_inferred_event(event, (position.file, position.line), position.time, text);
+            self.max_burst_gap_seconds = i64::MAX;
+        }
+        if let Some((file, line, text)) = self.log.last_line.clone() {
+            self.add_inferred_event(event, (file, line), self.log.last_time, &text);
+        }
+        self.max_burst_gap_seconds = MAX_BURST_GAP_SECONDS;
     }
 
     /// Records an inferred event under every match ID whose event signature it matches.
@@ -492,8 +511,12 @@ impl<'a> Collector<'a> {
             self.log.bursts.entry(match_id).or_insert_with(|| {
                 CopyOnWrite::Owned(Box::new(empty_bursts(self.table, match_id, self.log.retention)))
             });
-        bursts.add(phase, hit, captures);
         let is_cause = bursts.policy.is_cause;
+        if is_cause && bursts.list.is_empty() {
+            self.compactor.begin_epoch();
+        }
+        let at = time.map(|time| time.utc_or_local());
+        bursts.add(phase, Some(self.compactor.place()), hit, at, self.max_burst_gap_seconds, captures);
         self.times.record_undated(&self.log, match_id, line, text, is_cause);
     }
 
@@ -532,6 +555,7 @@ pub(crate) fn empty_bursts(table: &RuleTable, match_id: MatchId, factor: Retenti
         threshold: compiled.threshold,
         keep_samples: matches!(compiled.rule.role, Role::Cause | Role::Symptom),
         keep_captures: true,
+        needs_events: compiled.rule.severity >= Severity::Error || compiled.rule.transfer,
         factor,
     });
     Bursts::new(policy.unwrap_or(RetentionPolicy { factor, ..RetentionPolicy::default() }))

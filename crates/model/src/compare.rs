@@ -22,7 +22,7 @@ use crate::collect::{Collector, extract_captures};
 use crate::hash::HashMap;
 use crate::ids::ClusterId;
 use crate::log::Log;
-use crate::process::{EvidenceLine, LinePosition};
+use crate::process::EvidenceLine;
 use crate::thresholds::{CLOCK_SKEW, MAX_CONNECT_TIME};
 use alignment::align;
 use duplicate_bootstrap::{DuplicateBootstrap, find_duplicate_bootstraps};
@@ -137,38 +137,45 @@ fn infer_events(collectors: &mut [Collector<'_>]) {
     }
     let logs: Vec<&Log> = collectors.iter().map(|collector| &collector.log).collect();
     let lineages: Vec<DataLineage<'_>> = logs.iter().map(|log| DataLineage::from_log(log)).collect();
-    let mut divergences: Vec<(usize, Event, EvidenceLine)> = find_split_brains(&logs, &lineages)
+    let divergences: Vec<(usize, Event, EvidenceLine)> = find_split_brains(&logs, &lineages)
         .into_iter()
         .map(|SplitBrain { log, peer, seconds, proof }| {
             (log, Event::TwoPrimaries { peer: peer.into(), seconds: Some(seconds) }, proof)
         })
         .collect();
-    add_ongoing_splits(&logs, &ongoing_splits(&logs, &lineages), &mut divergences);
+    let ongoing = describe_ongoing_splits(&logs, &ongoing_splits(&logs, &lineages), &divergences);
     for (log, event, EvidenceLine { position, text }) in divergences {
         collectors[log].add_inferred_event(&event, (position.file, position.line), position.time, &text);
     }
+    // Such a split lasts until the log ends, so the node's becoming synced after its view must not count as a recovery.
+    for (log, event, first_line) in ongoing {
+        collectors[log].add_lasting_event(&event, first_line.as_ref());
+    }
 }
 
-/// Adds a [`Event::TwoPrimaries`] for each log of a younger component, unless `found` already reports that split.
-fn add_ongoing_splits(logs: &[&Log], ongoing: &[OngoingSplit], found: &mut Vec<(usize, Event, EvidenceLine)>) {
+/// Returns a [`Event::TwoPrimaries`] and the line of the view for each log of a younger component, unless `found` already
+/// reports that split.
+fn describe_ongoing_splits(
+    logs: &[&Log],
+    ongoing: &[OngoingSplit],
+    found: &[(usize, Event, EvidenceLine)],
+) -> Vec<(usize, Event, Option<EvidenceLine>)> {
+    let mut events: Vec<(usize, _, _)> = Vec::new();
     for split in ongoing {
         let log = logs[split.younger];
-        let is_reported = found.iter().any(|(index, _, proof)| {
-            *index == split.younger && log.cluster_time(proof.position.time) >= Some(split.since - MAX_CONNECT_TIME)
-        });
-        if is_reported {
+        let time_of = |line: &EvidenceLine| log.cluster_time(line.position.time);
+        let is_reported = found
+            .iter()
+            .any(|(index, _, proof)| *index == split.younger && time_of(proof) >= Some(split.since - MAX_CONNECT_TIME));
+        if is_reported || events.iter().any(|(index, ..)| *index == split.younger) {
             continue;
         }
+        let lines = log.last_primary_view.iter().chain(log.history_lines.iter().rev().map(|kept| &kept.line));
+        let view = lines.filter(|line| time_of(line) >= Some(split.since)).min_by_key(|line| time_of(line));
         let event = Event::TwoPrimaries { peer: logs[split.older].name().into(), seconds: None };
-        if let Some(view) = &log.last_primary_view {
-            found.push((split.younger, event.clone(), view.clone()));
-        }
-        // The split lasts until the log ends, so the node's becoming synced after that view must not count as a recovery.
-        if let Some((file, line, text)) = &log.last_line {
-            let position = LinePosition { file: *file, line: *line, time: log.last_time };
-            found.push((split.younger, event, EvidenceLine::new(position, text)));
-        }
+        events.push((split.younger, event, view.cloned()));
     }
+    events
 }
 
 /// Finds addresses that two nodes of one cluster advertise. The node that used the address later is assumed to have

@@ -113,6 +113,27 @@ impl<T: Clone> PagedQueue<T> {
         excess
     }
 
+    /// Removes the items for which `is_kept` returns false. It is called once for each item, oldest first.
+    pub(crate) fn retain(&mut self, mut is_kept: impl FnMut(&mut T) -> bool) {
+        let Self { pages, mut front_offset, .. } = std::mem::take(self);
+        self.pages.reserve_exact(pages.len());
+        let mut next_page = Vec::with_capacity(PAGE_LEN);
+        for mut page in pages {
+            page.drain(..std::mem::take(&mut front_offset));
+            page.retain_mut(&mut is_kept);
+            self.length += page.len();
+            let count = page.len().min(PAGE_LEN - next_page.len());
+            next_page.extend(page.drain(..count));
+            if next_page.len() == PAGE_LEN {
+                let full = std::mem::replace(&mut next_page, std::mem::take(&mut *page));
+                self.pages.push_back(CopyOnWrite::Owned(full));
+            }
+        }
+        if !next_page.is_empty() {
+            self.pages.push_back(CopyOnWrite::Owned(next_page));
+        }
+    }
+
     /// Returns the item at `index`, where 0 is the oldest, or `None` if it is out of range.
     pub fn get(&self, index: usize) -> Option<&T> {
         (index < self.length).then(|| &self[index])
@@ -197,6 +218,10 @@ mod tests {
                 queue.iter_mut().chain(&mut list).for_each(|item| *item += 1);
                 next += more + 1;
                 list.drain(..queue.keep_last(most));
+                if most % 2 == 0 {
+                    queue.retain(|item| *item % 3 != 0);
+                    list.retain(|item| *item % 3 != 0);
+                }
                 assert!(list.len() <= most && queue.iter().eq(&list) && before.0.iter().eq(&before.1));
                 assert_eq!((queue.first(), queue.last()), (list.first(), list.last()));
                 for limit in 0..=next {

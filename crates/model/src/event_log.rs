@@ -13,15 +13,15 @@ use galera_rca_log::parse::vocabulary::ViewStatus;
 
 use super::clock::ClockAnchor;
 use super::copy_on_write::{CopyOnWrite, PagedQueue};
-use super::hash::{HashSet, fingerprint};
+use super::hash::{HashMap, HashSet, fingerprint};
 use super::process::LinePosition;
-use crate::retention::RetentionFactor;
+use crate::retention::{OmissionKind, Omissions, RetentionFactor, StepNumber};
 use crate::thresholds::MAX_DEDUP_GAP_SECONDS;
 
-/// How many of the latest events an [`EventLog`] keeps. Each event takes about 400 bytes.
+/// How many events an [`EventLog`] keeps. Each event takes about 400 bytes.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct EventLimits {
-    /// Maximum number of events other than connection events.
+    /// Number of events other than connection events above which old incidents are left out; see [`crate::retention`].
     pub events: usize,
     /// Maximum number of events about connections between two nodes.
     pub connection_events: usize,
@@ -29,7 +29,7 @@ pub struct EventLimits {
     pub retention: RetentionFactor,
 }
 
-/// Limits for the history shown with a diagnosis. They keep memory use below one megabyte per log.
+/// Limits for the history from which diagnoses and plans are made. They take about one megabyte per log.
 pub const DIAGNOSIS_LIMITS: EventLimits =
     EventLimits { events: 1_500, connection_events: 0, retention: RetentionFactor::NORMAL };
 
@@ -115,6 +115,9 @@ pub struct TimedEvent {
     pub count: u64,
     /// Timestamp of the last occurrence.
     pub last_seen: Option<Timestamp>,
+    pub(crate) step: StepNumber,
+    /// For a transfer request, the number of omitted failed requests of its joiner since the previous one that is kept.
+    pub(crate) omitted_requests: usize,
 }
 
 impl TimedEvent {
@@ -124,7 +127,7 @@ impl TimedEvent {
     }
 }
 
-/// The latest timeline events and clock anchors of one log.
+/// The timeline events and clock anchors of one log.
 #[derive(Clone, Debug, Default)]
 pub struct EventLog {
     /// All kept events except connection events, in log order.
@@ -135,57 +138,100 @@ pub struct EventLog {
     connection_events: PagedQueue<TimedEvent>,
     /// The skipped statements and imported tablespaces, in log order. Their `at` is not corrected for clock offsets.
     pub local_changes: PagedQueue<TimedEvent>,
-    /// Number of old events that were dropped.
+    /// Number of events that were left out.
     pub dropped: u64,
-    anchors: CopyOnWrite<VecDeque<ClockAnchor>>,
+    /// The last event that was dropped although it may still matter.
+    pub(crate) gap_end: Option<LinePosition>,
+    /// Number of lines that journald's rate limit dropped, and the time of its last notice.
+    pub(crate) suppressed: (u64, Option<Timestamp>),
+    anchors: CopyOnWrite<VecDeque<(StepNumber, ClockAnchor)>>,
     anchor_ids: CopyOnWrite<HashSet<u64>>,
 }
 
 impl EventLog {
     /// Records `event` as a clock anchor if it has a cluster-wide ID that has not been seen yet.
-    pub(crate) fn record_anchor(&mut self, event: &Event, time: Option<Timestamp>) {
+    pub(crate) fn record_anchor(&mut self, event: &Event, time: Option<Timestamp>, step: StepNumber) {
         let Some((id, time)) = anchor_id(event).zip(time).filter(|(id, _)| !self.anchor_ids.contains(id)) else {
             return;
         };
         if self.anchors.len() >= MAX_ANCHORS
-            && let Some(oldest) = self.anchors.pop_front()
+            && let Some((_, oldest)) = self.anchors.pop_front()
         {
             self.anchor_ids.remove(&oldest.id);
         }
         self.anchor_ids.insert(id);
-        self.anchors.push_back(ClockAnchor { id, time: time.utc_or_local() });
+        self.anchors.push_back((step, ClockAnchor { id, time: time.utc_or_local() }));
     }
 
-    /// Appends an event and drops the oldest ones beyond `limits`. If the event is stored, it is moved out of `event`,
-    /// which is left holding a placeholder.
-    pub fn record(&mut self, event: &mut Event, process: usize, position: LinePosition, limits: EventLimits) {
-        /// Whether a kind is a connection event and whether it is excluded, indexed by `Event::number`.
-        static KIND_FLAGS: LazyLock<Vec<(bool, bool)>> = LazyLock::new(|| {
-            Event::KINDS
-                .iter()
-                .map(|(kind, _)| (CONNECTION_KINDS.contains(kind), EXCLUDED_KINDS.contains(kind)))
-                .collect()
-        });
-        let (is_connection, is_excluded) = KIND_FLAGS[event.number()];
-        let limit = if is_connection { limits.connection_events } else { limits.events };
-        if limit == 0 || is_excluded || (is_connection && self.merge_repeat(event, position.time)) {
+    /// Appends an event. If it is stored, it is moved out of `event`, which is left holding a placeholder.
+    pub(crate) fn record(
+        &mut self,
+        event: &mut Event,
+        process: usize,
+        step: StepNumber,
+        position: LinePosition,
+        limits: EventLimits,
+    ) {
+        let storage = storage_of(event);
+        if storage == Storage::None
+            || (storage == Storage::Connections
+                && (limits.connection_events == 0 || self.merge_repeat(event, position.time)))
+        {
             return;
+        }
+        if let Event::LinesSuppressed { lines } = event {
+            self.suppressed = (self.suppressed.0.saturating_add(*lines), position.time);
         }
         let (LinePosition { file, line, time }, event) = (position, std::mem::replace(event, Event::NonPrimary));
         let at = time.map(|time| time.utc_or_local());
-        let timed = TimedEvent { file, line, process, time, at, event, count: 1, last_seen: time };
-        if matches!(timed.event, Event::StatementSkipped { .. } | Event::TablespaceImported { .. }) {
-            self.local_changes.push(timed);
-            self.local_changes.keep_last(MAX_LOCAL_CHANGES);
-            return;
+        let timed =
+            TimedEvent { file, line, process, time, at, event, count: 1, last_seen: time, step, omitted_requests: 0 };
+        match storage {
+            Storage::Timeline => {
+                self.kinds.push_back(timed.event.number() as u8);
+                self.events.push(timed);
+            }
+            Storage::Connections => {
+                self.connection_events.push(timed);
+                self.dropped += self.connection_events.keep_last(limits.connection_events) as u64;
+            }
+            Storage::LocalChanges => {
+                self.local_changes.push(timed);
+                self.local_changes.keep_last(MAX_LOCAL_CHANGES);
+            }
+            Storage::None => {}
         }
-        if !is_connection {
-            self.kinds.push_back(timed.event.number() as u8);
-        }
-        let events = if is_connection { &mut self.connection_events } else { &mut self.events };
-        events.push(timed);
-        self.dropped += events.keep_last(limit) as u64;
-        self.kinds.drain(..self.kinds.len() - self.events.len());
+    }
+
+    /// Removes the events and anchors in `omissions`, and counts failed transfer requests under the next one.
+    pub(crate) fn remove_omitted(&mut self, omissions: &Omissions) {
+        let count = self.events.len() + self.connection_events.len();
+        let mut requests = HashMap::default();
+        self.kinds.clear();
+        self.events.retain(|timed| {
+            let omitted_as = omissions.containing(timed.step).map(|omission| omission.kind);
+            if let Event::TransferRequested { joiner, .. } = &timed.event {
+                timed.omitted_requests += requests.remove(joiner).unwrap_or(0);
+                if omitted_as == Some(OmissionKind::Repetitions) {
+                    requests.insert(joiner.clone(), timed.omitted_requests + 1);
+                }
+            }
+            match omitted_as {
+                None => self.kinds.push_back(timed.event.number() as u8),
+                Some(OmissionKind::Gap) => self.gap_end = Some(timed.position()),
+                Some(_) => {}
+            }
+            omitted_as.is_none()
+        });
+        self.connection_events.retain(|timed| omissions.containing(timed.step).is_none());
+        self.dropped += (count - self.events.len() - self.connection_events.len()) as u64;
+        self.anchors.retain(|(step, anchor)| {
+            let is_omitted = omissions.hides_states_of(*step..step + 1);
+            if is_omitted {
+                self.anchor_ids.remove(&anchor.id);
+            }
+            !is_omitted
+        });
     }
 
     /// Returns whether [`Self::local_changes`] may lack older entries.
@@ -240,7 +286,7 @@ impl EventLog {
 
     /// Returns the clock anchors in log order, each with the time of its first occurrence.
     pub fn anchors(&self) -> Vec<&ClockAnchor> {
-        self.anchors.iter().collect()
+        self.anchors.iter().map(|(_, anchor)| anchor).collect()
     }
 
     /// Makes clones cheap by switching to shared storage.
@@ -251,6 +297,35 @@ impl EventLog {
         self.anchors.share();
         self.anchor_ids.share();
     }
+}
+
+/// The collection of an [`EventLog`] that keeps the events of one kind.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Storage {
+    Timeline,
+    Connections,
+    LocalChanges,
+    None,
+}
+
+#[inline]
+fn storage_of(event: &Event) -> Storage {
+    static BY_NUMBER: LazyLock<Vec<Storage>> = LazyLock::new(|| {
+        let storage = |kind: &str| match kind {
+            "statement-skipped" | "tablespace-imported" => Storage::LocalChanges,
+            _ if CONNECTION_KINDS.contains(&kind) => Storage::Connections,
+            _ if EXCLUDED_KINDS.contains(&kind) => Storage::None,
+            _ => Storage::Timeline,
+        };
+        Event::KINDS.iter().map(|(kind, _)| storage(kind)).collect()
+    });
+    BY_NUMBER[event.number()]
+}
+
+/// Returns whether an event belongs in [`EventLog::events`].
+#[inline]
+pub(crate) fn is_timeline_event(event: &Event) -> bool {
+    storage_of(event) == Storage::Timeline
 }
 
 /// Returns a hash of the ID under which every participating node logs the event, or `None` if it has no such ID.
@@ -268,6 +343,7 @@ fn anchor_id(event: &Event) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::retention::Omission;
 
     fn timestamp(second: i64) -> Option<Timestamp> {
         let time = NaiveDateTime::default() + chrono::TimeDelta::seconds(second);
@@ -279,21 +355,18 @@ mod tests {
     }
 
     fn record(track: &mut EventLog, mut event: Event, line: u64, second: i64) {
-        track.record(&mut event, 0, LinePosition { file: 0, line, time: timestamp(second) }, TIMELINE_LIMITS);
+        track.record(&mut event, 0, line, LinePosition { file: 0, line, time: timestamp(second) }, TIMELINE_LIMITS);
     }
 
     #[test]
     fn lookup_by_kind_works_after_events_are_dropped() {
         let mut track = EventLog::default();
         for line in 1..=100 {
-            let mut event = [Event::Connected, Event::SelfLeave, timeout(line)][line % 3].clone();
-            track.record(
-                &mut event,
-                0,
-                LinePosition { file: 0, line: line as u64, time: None },
-                EventLimits { events: 5, connection_events: 2, ..DIAGNOSIS_LIMITS },
-            );
+            record(&mut track, [Event::Connected, Event::SelfLeave, timeout(line)][line % 3].clone(), line as u64, 0);
         }
+        let mut omissions = Omissions::default();
+        omissions.add(Omission { kind: OmissionKind::Gap, steps: 1..94, from: None, to: None, view_numbers: (0, 0) });
+        track.remove_omitted(&omissions);
         let connected = track.of_kinds(&["connected"]);
         assert_eq!(Vec::from_iter(connected.iter().map(|(index, timed)| (*index, timed.line))), [(1, 96), (3, 99)]);
     }

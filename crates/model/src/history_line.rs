@@ -4,6 +4,7 @@ use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::{ScriptStep, TransferRole};
 
 use crate::process::EvidenceLine;
+use crate::retention::StepNumber;
 
 /// A line that a derived event can cite. The event log keeps no text.
 #[derive(Clone, Debug)]
@@ -11,6 +12,7 @@ pub struct HistoryLine {
     /// Index of the server process, counted from the start of the log.
     pub process: usize,
     pub line: EvidenceLine,
+    pub(crate) step: StepNumber,
 }
 
 /// Returns whether the line of an event must be kept as a [`HistoryLine`].

@@ -25,7 +25,7 @@ use super::quorum_log::QuorumLog;
 use super::recent::RecentLines;
 use super::time_zone::ReportZone;
 use crate::ids::ClusterId;
-use crate::retention::RetentionFactor;
+use crate::retention::{Omissions, RetentionFactor};
 
 /// The display name of a node whose input is a pipe and does not name it. It is not valid as a host name.
 pub const UNNAMED_NODE: &str = "this node";
@@ -122,10 +122,10 @@ pub struct Log {
     pub bursts: HashMap<MatchId, CopyOnWrite<Box<Bursts>>>,
     /// How many records of each kind are kept.
     pub retention: RetentionFactor,
-    /// The latest server processes, oldest first.
+    /// The server processes that are kept, oldest first.
     pub processes: PagedQueue<ServerProcess>,
-    /// Number of older processes that were dropped from `processes`.
-    pub dropped_processes: usize,
+    /// The parts of the log that are not kept.
+    pub omissions: Omissions,
     /// Number of dropped processes whose start line was in the log.
     pub dropped_starts: usize,
     pub facts: LogFacts,
@@ -133,7 +133,7 @@ pub struct Log {
     pub platform: Option<galera_rca_rules::command::platform::Platform>,
     /// The first line of the latest primary view.
     pub last_primary_view: Option<super::process::EvidenceLine>,
-    /// The latest lines about saved positions, primary components and SSTs, oldest first.
+    /// The lines about saved positions, primary components and SSTs, oldest first.
     pub history_lines: PagedQueue<HistoryLine>,
     /// The latest line at which an asynchronous replica started without having lost its position.
     pub replica_resumed: Option<super::process::LinePosition>,
@@ -205,7 +205,7 @@ impl Log {
 
     /// Returns the events of the last server process, newest first.
     pub fn last_process_events(&self) -> impl Iterator<Item = &TimedEvent> {
-        let processes = self.dropped_processes + self.processes.len();
+        let processes = self.process_count();
         self.event_log.events.iter().rev().take_while(move |timed| timed.process + 1 == processes)
     }
 
@@ -224,7 +224,31 @@ impl Log {
     /// Returns the process with this index, counted from the start of the log, or `None` if it was dropped or does not
     /// exist.
     pub fn process(&self, number: usize) -> Option<&ServerProcess> {
-        self.processes.get(number.checked_sub(self.dropped_processes)?)
+        self.processes.get(self.process_index(number)?)
+    }
+
+    /// Returns the position in `processes` of the process with this number, if it is kept.
+    pub fn process_index(&self, number: usize) -> Option<usize> {
+        let is_at = |index: &usize| self.processes.get(*index).is_some_and(|process| process.number == number);
+        // Most lookups are for a process that follows all omissions.
+        let from_end = number.checked_sub(self.dropped_processes()).filter(is_at);
+        from_end.or_else(|| Some(self.processes.partition_point(|process| process.number < number)).filter(is_at))
+    }
+
+    /// Returns the number of server processes, including those that are not kept.
+    pub fn process_count(&self) -> usize {
+        self.processes.last().map_or(0, |last| last.number + 1)
+    }
+
+    /// Returns the number of server processes that are not kept.
+    pub fn dropped_processes(&self) -> usize {
+        self.process_count().saturating_sub(self.processes.len())
+    }
+
+    /// Returns whether the outages of the node at a cluster time were left out to limit memory use.
+    pub(crate) fn omits_states_at(&self, at: NaiveDateTime) -> bool {
+        let mut periods = self.omissions.periods_without_states();
+        periods.any(|period| self.clock.correct(period.start) <= at && at < self.clock.correct(period.end))
     }
 
     /// Returns the ID and sequence number of the last group communication view that the process logged.
@@ -264,7 +288,9 @@ impl Log {
                 });
                 self.files.len() - 1
             }
-            _ => file,
+            // The lines of each file stay in order, and follow all earlier entries.
+            Some(_) => self.files.iter().rposition(|other| other.path == entry.path).unwrap_or(file),
+            None => file,
         }
     }
 
@@ -331,7 +357,7 @@ impl Log {
     /// Returns the part of the log that the next line belongs to.
     pub(crate) fn current_phase(&self) -> Phase {
         let Membership { sync_count, loss_count, .. } = self.membership;
-        Phase { process: (self.dropped_processes + self.processes.len()).saturating_sub(1), sync_count, loss_count }
+        Phase { process: self.process_count().saturating_sub(1), sync_count, loss_count }
     }
 
     /// Makes clones cheap by switching the large collections to shared storage.

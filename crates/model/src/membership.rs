@@ -11,10 +11,10 @@ use galera_rca_log::parse::vocabulary::{ComponentStatus, ViewStatus};
 use super::copy_on_write::PagedQueue;
 use super::identity::id::{is_known_name, is_nil_uuid, is_same_id};
 use super::process::{LinePosition, ServerProcess};
-use crate::retention::RetentionFactor;
+use crate::retention::{Omissions, StepNumber};
 
-/// Number of the latest records kept per log.
-const MAX_RECORDS: usize = 1_000;
+/// Number of the latest members whose departure is kept, however old it is.
+const MAX_REMEMBERED_MEMBERS: usize = 64;
 
 /// Maximum number of failing links tracked at a time. A real cluster has only a few members.
 const MAX_FAILING_LINKS: usize = 64;
@@ -70,12 +70,12 @@ pub struct MembershipRecord {
     /// Index of the server process, counted from the start of the log.
     pub process: usize,
     pub change: MembershipChange,
+    pub(crate) step: StepNumber,
 }
 
-/// The latest membership changes of one log, and the links that are failing at its end.
+/// The membership changes of one log, and the links that are failing at its end.
 #[derive(Clone, Debug, Default)]
 pub struct Membership {
-    pub(crate) retention: RetentionFactor,
     /// The records in log order.
     pub records: PagedQueue<MembershipRecord>,
     /// Number of times that a member, including this node, has become Synced.
@@ -95,14 +95,8 @@ pub struct Membership {
 }
 
 impl Membership {
-    /// Updates the records from an event of `process`, whose index is `process_index`.
-    pub(crate) fn observe(
-        &mut self,
-        event: &Event,
-        position: LinePosition,
-        process: &ServerProcess,
-        process_index: usize,
-    ) {
+    /// Updates the records from an event of `process`.
+    pub(crate) fn observe(&mut self, event: &Event, position: LinePosition, process: &ServerProcess, step: StepNumber) {
         let change = match event {
             Event::GcommView {
                 status: status @ (ViewStatus::Primary | ViewStatus::NonPrimary),
@@ -147,8 +141,30 @@ impl Membership {
             }
             event => return self.observe_context(event),
         };
-        self.records.push(MembershipRecord { position, process: process_index, change });
-        self.records.keep_last(self.retention.times(MAX_RECORDS));
+        self.records.push(MembershipRecord { position, process: process.number, change, step });
+    }
+
+    /// Removes the records that `omissions` hide, except for the last view of each member, the last change in
+    /// that view, and the view that shows the member's departure.
+    pub(crate) fn remove_omitted(&mut self, omissions: &Omissions) {
+        let (mut names, mut required) = (Vec::new(), Vec::new());
+        let (mut next_view, mut next_change) = (None, None);
+        for record in self.records.iter().rev() {
+            let MembershipChange::View(view) = &record.change else {
+                next_change = next_change.or(Some(record.step));
+                continue;
+            };
+            for (_, name) in &view.names {
+                if names.len() < MAX_REMEMBERED_MEMBERS && !names.contains(&name) {
+                    names.push(name);
+                    required.extend([Some(record.step), next_change, next_view].into_iter().flatten());
+                }
+            }
+            (next_view, next_change) = (Some(record.step), None);
+        }
+        self.records.retain(|record| {
+            !omissions.hides_states_of(record.step..record.step + 1) || required.contains(&record.step)
+        });
     }
 
     /// Handles the events that qualify the previous or the next view.

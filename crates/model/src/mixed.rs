@@ -46,8 +46,9 @@ fn find_interleaved<'a>(
         });
         is_later && position(previous).0 == position(next).0 && position(previous) < position(next)
     };
-    let are_starts_known =
-        |fact: &IdentityFact| log.dropped_processes == 0 || starts.range(..position(fact)).next().is_some();
+    let are_starts_known = |fact: &IdentityFact| {
+        log.dropped_processes() == 0 || !log.omissions.may_hide_process_at(fact.first_line.position.time)
+    };
     let recurrence_at = |index: usize| {
         let (other, recurring) = (facts[index - 1], facts[index]);
         let mut earlier_indexes = (0..index - 1).rev().take(MAX_LOOKBACK);

@@ -1,10 +1,13 @@
 //! Tracks one server process in a log: where it started, how far startup got, and how it ended.
 
+use std::ops::Range;
+
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::{MemberState, ProcessEnding};
 
 use super::availability::Availability;
+use crate::retention::StepNumber;
 use crate::thresholds::DUPLICATE_SHUTDOWN_SECONDS;
 
 /// The location and time of a line in a log.
@@ -44,6 +47,12 @@ pub enum SetupRun {
 /// One run of the server, from its start to its exit.
 #[derive(Clone, Debug)]
 pub struct ServerProcess {
+    /// Index of the process, counted from the start of the log. It includes the processes that are not kept.
+    pub number: usize,
+    /// Number of failed starts directly before this process that are not kept.
+    pub omitted_failed_starts: usize,
+    /// The timeline events of the process.
+    pub(crate) steps: Range<StepNumber>,
     /// The log contains the start line of this process.
     pub start_seen: bool,
     /// The process reached SYNCED or became ready for connections.
@@ -97,6 +106,9 @@ impl ServerProcess {
     /// Creates the process that may already be running when a log begins. Nothing is known about it.
     pub fn before_log() -> Self {
         Self {
+            number: 0,
+            omitted_failed_starts: 0,
+            steps: StepNumber::MAX..StepNumber::MAX,
             start_seen: false,
             synced: false,
             ending: ProcessEnding::Running,

@@ -133,6 +133,6 @@ impl Log {
 
     /// Returns whether the process with this number, or a later one, became Synced.
     fn was_synced_from(&self, process: usize) -> bool {
-        self.processes.iter().skip(process.saturating_sub(self.dropped_processes)).any(|process| process.synced)
+        self.processes.iter().any(|later| later.number >= process && later.synced)
     }
 }

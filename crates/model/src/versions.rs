@@ -59,7 +59,7 @@ impl RunningVersions<'_> {
     }
 
     fn process(&self) -> Option<&ServerProcess> {
-        self.log.processes.get(self.burst.process.checked_sub(self.log.dropped_processes)?)
+        self.log.process(self.burst.process)
     }
 
     fn peers(&self) -> impl Iterator<Item = &Log> {

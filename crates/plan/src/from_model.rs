@@ -144,7 +144,8 @@ impl ClusterState {
         for &(history, present) in &states {
             let name = sanitize(history.name);
             let is_member = history.is_arbitrator || model.log_of(history).is_none_or(Log::is_member);
-            if !is_member || self.choices.without.contains(&name) {
+            let is_removed = model.was_removed(history) && !unique.contains_key(&name);
+            if !is_member || is_removed || self.choices.without.contains(&name) {
                 continue;
             }
             let supervisor = self.platforms.get(&name).map(|platform| platform.supervisor);
@@ -214,8 +215,10 @@ impl NodeReader<'_> {
         let mut saved = self.model.saved_positions().iter().filter(|saved| saved.node == history.name);
         node.has_nil_state_uuid = saved.any(|saved| &*saved.gtid.uuid == NIL_STATE_UUID);
         let mut live_state = None;
-        if let Some(id) = history.log {
-            let log = &self.model.logs()[id];
+        // The files of a collected host describe its server, even if that has logged nothing.
+        let is_collected_host = history.live.unit.is_some() && history.live.cluster_address.is_some();
+        let empty_log = is_collected_host.then(|| Log { is_collected: true, ..Log::default() });
+        if let Some(log) = self.model.log_of(history).or(empty_log.as_ref()) {
             let settings = self.sources.settings.iter().find(|(name, _)| *name == history.name);
             let candidates = self.sources.decision.map_or(&[][..], |decision| &decision.nodes);
             let candidate = candidates.iter().find(|candidate| candidate.name == node.name);
@@ -224,7 +227,7 @@ impl NodeReader<'_> {
             let options =
                 ServerOptions { settings: settings.map(|(_, settings)| *settings), container: history.live.container };
             node.host = Some(Host::from_log(log, options, node.storage.datadir.as_deref()));
-            node.runs = self.model.server_runs(id);
+            node.runs = history.log.map(|id| self.model.server_runs(id)).unwrap_or_default();
             // Where a manager is in charge, an inactive unit says nothing about the server.
             let is_managed = node.host.as_ref().is_some_and(|host| host.platform.manager.is_some());
             node.unit = history.live.unit.map(|(unit, _)| unit.clone()).filter(|unit| unit.is_active || !is_managed);
@@ -237,7 +240,8 @@ impl NodeReader<'_> {
                     self.model.saved_positions().iter().any(|saved| saved.node == history.name && saved.is_marked_safe)
                 }
             };
-            node.has_partial_log = self.model.begins_after_departure(history)
+            node.has_partial_log = history.log.is_none()
+                || self.model.begins_after_departure(history)
                 || self
                     .data_history(history)
                     .is_some_and(|data| data.lacks_log_of(history.name) && !data.is_contained(history.name));
@@ -323,7 +327,10 @@ fn storage_of(node: &NodeHistory<'_>) -> Storage {
 fn parting_time(model: &ClusterModel<'_>, unique: &BTreeMap<String, UniqueData>) -> Option<NaiveDateTime> {
     // After a restore, or with data of unknown origin, the difference is older than any outage.
     let is_older = |data: &UniqueData| {
-        matches!(data.origin, Origin::History { reason: Reason::OtherUuid | Reason::UnexplainedPosition, .. })
+        matches!(
+            data.origin,
+            Origin::History { reason: Reason::OtherUuid | Reason::UnexplainedPosition | Reason::DiscardedHistory, .. }
+        )
     };
     if unique.values().any(is_older) {
         return None;

@@ -243,6 +243,7 @@ fn describe_divergence(node: &Node) -> &'static str {
         Reason::AheadOfBootstrap | Reason::AheadOfCluster => {
             "it may be ahead of the position from which the cluster was bootstrapped"
         }
+        Reason::DiscardedHistory => "it left before the part of the history that could be kept in memory",
         Reason::NoPosition => "it joined without a position or a state transfer",
         Reason::UnexplainedPosition => "its log does not explain where its current data came from",
         Reason::LostVote { is_disputed: false } => "it was found to be inconsistent and left the cluster",

@@ -55,6 +55,10 @@ pub struct Rule {
     /// server was started. If false, it counts only if they do not.
     #[serde(default)]
     pub peers_down: Option<bool>,
+    /// If true, the line counts only if the server of its node had been waiting for a primary component or a donor for
+    /// at least 30 seconds. If false, it counts only if the logs do not show that.
+    #[serde(default)]
+    pub waiting: Option<bool>,
     /// True if the fault keeps a stopped cluster from forming a primary component. While no node is in service, it then
     /// ranks as a cause of the cluster outage, and not as the fault of one node.
     #[serde(default)]

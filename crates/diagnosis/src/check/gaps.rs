@@ -14,6 +14,9 @@ pub const UNREACHABLE_PREFIX: &str = "not reached: ";
 /// important gaps.
 pub const NO_LOG_PREFIX: &str = "no log: ";
 
+/// The start of the reason after [`NO_LOG_PREFIX`] if everything could be read, but had no lines of a server.
+pub const NO_LOG_LINES: &str = "no server log lines were found";
+
 /// Part of the line that says that the node's host was reached, and that no server process was running on it.
 pub const NO_SERVER_PROCESS: &str = "no server process is running";
 
@@ -88,6 +91,7 @@ impl CollectionGap {
         let kinds = [(UNREACHABLE_PREFIX, "node-not-reached"), (NO_LOG_PREFIX, "log-not-collected")];
         let (reason, check_id) =
             kinds.iter().find_map(|(prefix, check_id)| Some((self.text.strip_prefix(prefix)?, check_id)))?;
+        let check_id = if reason.starts_with(NO_LOG_LINES) { "log-not-found" } else { check_id };
         let finding = CheckFinding::new(check_id, &self.node).with_evidence(&self.input, self.line, &self.text);
         Some(finding.with_text("reason", reason.trim_end_matches('.')))
     }

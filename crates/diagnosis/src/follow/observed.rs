@@ -210,7 +210,7 @@ impl<'a> Observer<'a> {
             to: incident.and_then(|incident| instant(incident.to)),
             last_fault: self.last_fault(incident, &diagnoses),
             wait: wait.unwrap_or_default(),
-            expiry: self.expiry(level, &open, &out),
+            expiry: self.expiry(level, &open),
             is_unconfirmed: out.iter().any(|node| self.is_lost_while_logging(node)),
             is_recovering: !out.iter().all(has_left),
             awaits_return: out
@@ -354,7 +354,7 @@ impl<'a> Observer<'a> {
         wait.min(MAX_ABSENCE_WAIT)
     }
 
-    fn expiry(&self, level: Level, open: &[&Diagnosis], out: &[&NodeHistory<'_>]) -> Option<TimeDelta> {
+    fn expiry(&self, level: Level, open: &[&Diagnosis]) -> Option<TimeDelta> {
         let failures = || open.iter().filter(|found| self.level_of(found) == Level::Failure);
         match level {
             _ if open.iter().any(|found| is_live(found)) => None,
@@ -363,12 +363,7 @@ impl<'a> Observer<'a> {
             Level::Warning => Some(INCIDENT_GAP),
             Level::Failure if failures().next().is_none() => None,
             Level::Failure if failures().all(|found| self.ends_silently(found)) => Some(INCIDENT_GAP),
-            // A member without a log that stays away for so long has probably been removed.
-            Level::Failure => {
-                let is_about_absence = failures().all(|found| found.effect == Some(Effect::MemberOut));
-                (is_about_absence && !out.is_empty() && out.iter().all(|node| node.log.is_none()))
-                    .then_some(QUIET_PERIOD)
-            }
+            Level::Failure => None,
         }
     }
 

@@ -32,7 +32,8 @@ pub(super) struct ClusterEffects<'a> {
     pub failing: BTreeMap<String, &'a NodeHistory<'a>>,
     /// The node that left service last, if it is failing and no node of the main cluster is in service.
     pub last_of_down_cluster: Option<&'a NodeHistory<'a>>,
-    without: &'a [String],
+    /// The escaped names of the members that were removed on purpose, according to the user or the evidence.
+    pub without: Vec<String>,
 }
 
 impl<'a> ClusterEffects<'a> {
@@ -44,6 +45,8 @@ impl<'a> ClusterEffects<'a> {
         without: &'a [String],
     ) -> Self {
         let nodes: BTreeMap<String, &NodeHistory<'_>> = model.nodes().map(|node| (sanitize(node.name), node)).collect();
+        let removed = nodes.iter().filter(|(_, node)| model.was_removed(node)).map(|(name, _)| name);
+        let without = Vec::from_iter(without.iter().chain(removed).cloned());
         let mut failing = nodes.clone();
         failing.retain(|name, node| {
             let since = node.current().and_then(|current| current.start.position.time);

@@ -1,7 +1,7 @@
 //! Parses the inputs other than logs once, for the model, the checks and the stall rules.
 
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_model::cluster::live::LiveObservation;
+use galera_rca_model::cluster::live::{LiveFact, LiveObservation};
 
 use crate::check::NodeConfig;
 use crate::check::gaps::CollectionGap;
@@ -31,6 +31,11 @@ impl<'a> NodeEvidence<'a> {
         let samples = NodeSample::take_all(&mut statuses, files.options.interval);
         let mut observations = files.observations.clone();
         observations.extend(files.gaps.iter().filter_map(CollectionGap::observation));
+        for node in configurations.iter().filter(|node| !node.cluster.members.is_empty()) {
+            let fact =
+                LiveFact::ClusterAddress(node.cluster.members.iter().map(|member| member.host.clone()).collect());
+            observations.push(LiveObservation { node: node.name.clone(), fact, citation: None });
+        }
         observations.extend(status_observations(&statuses.snapshots));
         Self { files, host_env, configurations, statuses, samples, observations }
     }

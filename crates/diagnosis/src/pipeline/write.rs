@@ -52,7 +52,7 @@ pub(super) fn write(
         listed = vec![selected];
     }
     for status in &mut document.now {
-        status.excluded = options.without.contains(&status.node);
+        status.excluded = effects.without.contains(&status.node);
     }
     set_verdict(&mut document, &faults, effects);
     document.hidden = faults.extract_if(.., |fault| Some(fault.root.severity) < options.min_severity).count();

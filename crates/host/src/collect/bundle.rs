@@ -6,7 +6,7 @@ use std::io::{self, Write as _};
 use std::path::{Component, Path, PathBuf};
 
 use chrono::{DateTime, Utc};
-use galera_rca_diagnosis::check::gaps::{NO_LOG_PREFIX, UNREACHABLE_PREFIX};
+use galera_rca_diagnosis::check::gaps::{NO_LOG_LINES, NO_LOG_PREFIX, UNREACHABLE_PREFIX};
 use galera_rca_node::container::{CONTAINER_FILE, SavedContainer};
 use galera_rca_node::layout::NOT_COLLECTED_FILE;
 
@@ -110,11 +110,10 @@ impl NodeBundle {
 
     /// Completes the bundle: records whether a log is missing, and writes the file that lists all gaps.
     pub(super) fn finish(mut self) -> io::Result<Self> {
-        const NO_LOG_FOUND: &str =
-            "no server log lines were found; use an earlier --since, or specify the server's option file with --config";
+        let not_found = format!("{NO_LOG_LINES}; specify the server's option file with --config");
         match self.log_error.take() {
             why if self.has_log => self.gaps.extend(why),
-            why => self.gaps.insert(0, format!("{NO_LOG_PREFIX}{}", why.as_deref().unwrap_or(NO_LOG_FOUND))),
+            why => self.gaps.insert(0, format!("{NO_LOG_PREFIX}{}", why.as_deref().unwrap_or(&not_found))),
         }
         self.write_gaps()
     }

@@ -14,6 +14,7 @@ use super::node::{ShellLocation, collect_node};
 use super::shell::{self, RemoteShell, StderrMode};
 use super::ssh::SshTarget;
 use super::stopped::copy_files;
+use super::window;
 use crate::probe::container::{ContainerShell, ContainerTool};
 
 /// An image whose name contains one of these words is not a server, even if the name also mentions the database.
@@ -244,11 +245,15 @@ impl SelectedContainer {
         if let Some(node_name) = container.option("wsrep_node_name").or(host_name.filter(|name| !is_generated(name))) {
             bundle.append_text("hostname", &format!("{node_name}\n"))?;
         }
-        let since = format!("--since={}", options.since.timestamp());
-        bundle.add_output(
-            "current.log",
-            shell::run_to_file(&tool.argv(&["logs", &since, name]), StderrMode::Merged, options.observer),
-        );
+        let fetch_log =
+            |range: &str| shell::run_to_file(&tool.argv(&["logs", range, name]), StderrMode::Merged, options.observer);
+        let mut log = fetch_log(&format!("--since={}", options.since.timestamp()));
+        if let Ok(recent) = &log
+            && window::lacks_last_run(recent)?
+        {
+            log = fetch_log(&format!("--tail={}", window::LAST_RUN_LINES)).or(log);
+        }
+        bundle.add_output("current.log", log);
         let open = || RemoteShell::open(label, &self.shell().argv(&["sh"]), options.observer);
         match (container.state == ContainerState::Running).then(open) {
             Some(Ok(shell)) => collect_node(shell, ShellLocation::Container, Some(&container), options, &mut bundle),

@@ -439,7 +439,7 @@ impl NodeCollector<'_> {
             OutputKind::ServerJournal => {
                 let matches = self.server_journal_matches()?;
                 let argv: Vec<&str> = argv.iter().copied().chain(matches.iter().map(String::as_str)).collect();
-                self.collect_journal(command.file_name, &argv)
+                self.collect_server_journal(command.file_name, &argv)
             }
             OutputKind::HostMetrics => self.collect_output(command.file_name, &argv),
             OutputKind::DataSize => {
@@ -490,13 +490,31 @@ impl NodeCollector<'_> {
         Ok(true)
     }
 
+    /// Collects the journal of the server. If that is its only log, it includes the end of the last run, however old.
+    fn collect_server_journal(&mut self, file_name: &str, argv: &[&str]) -> io::Result<()> {
+        let Some(mut entries) = self.run_for_log(argv)? else { return Ok(()) };
+        if !self.bundle.has_log && !self.runs_outside_unit() && window::lacks_last_run(&entries)? {
+            let limit = format!("--lines={}", window::LAST_RUN_LINES);
+            let argv =
+                Vec::from_iter(argv.iter().map(|&word| if word.starts_with("--since=") { &limit } else { word }));
+            entries = self.run_for_log(&argv)?.unwrap_or(entries);
+        }
+        self.add_journal(file_name, entries);
+        Ok(())
+    }
+
     fn collect_journal(&mut self, file_name: &str, argv: &[&str]) -> io::Result<()> {
-        let has_entries = |file: &File| read_text(file).lines().any(|line| !line.starts_with("-- "));
-        if let Some(file) = self.run_for_log(argv)?.filter(has_entries) {
-            self.bundle.has_log |= detect_log_kind(&file).is_some() && !self.runs_outside_unit();
-            self.bundle.add_file(Path::new(file_name), file);
+        if let Some(entries) = self.run_for_log(argv)? {
+            self.add_journal(file_name, entries);
         }
         Ok(())
+    }
+
+    fn add_journal(&mut self, file_name: &str, entries: File) {
+        if read_text(&entries).lines().any(|line| !line.starts_with("-- ")) {
+            self.bundle.has_log |= detect_log_kind(&entries).is_some() && !self.runs_outside_unit();
+            self.bundle.add_file(Path::new(file_name), entries);
+        }
     }
 
     /// Returns the journal matches for all server and arbitrator units of the node, such as `mysql@bootstrap.service`.

@@ -22,6 +22,23 @@ const MAX_ZONE_OFFSET: TimeDelta = TimeDelta::hours(12);
 /// The length of `2026-11-24 07:43:17`.
 const TIMESTAMP_BYTES: usize = 19;
 
+/// Number of the latest lines that are fetched from a journal or a container whose server has logged less than that since
+/// `--since`. They cover about twenty starts.
+pub(super) const LAST_RUN_LINES: usize = 5_000;
+
+/// Returns whether `recent`, the output of a server since `--since`, may lack the end of its last run as a member, and
+/// the latest [`LAST_RUN_LINES`] lines would show more.
+pub(super) fn lacks_last_run(mut recent: &File) -> io::Result<bool> {
+    recent.rewind()?;
+    let (mut count, mut has_served) = (0, false);
+    for line in BufReader::new(recent).split(b'\n').take(LAST_RUN_LINES) {
+        has_served |= String::from_utf8_lossy(&line?).contains(" -> SYNCED (");
+        count += 1;
+    }
+    recent.rewind()?;
+    Ok(count < LAST_RUN_LINES && !has_served)
+}
+
 /// Runs a command on the node, and returns its output if it succeeds.
 pub(super) type RunCommand<'a> = dyn FnMut(&[&str]) -> io::Result<Option<File>> + 'a;
 

@@ -70,7 +70,7 @@ impl LogWriters {
         for log in
             server_logs(logs).filter(|log| log.last_process().is_some_and(|last| !last.has_ended() && !last.stopping))
         {
-            let (name, run_count) = (log.name().to_owned(), log.dropped_processes + log.processes.len());
+            let (name, run_count) = (log.name().to_owned(), log.process_count());
             if self.by_node.get(&name).is_none_or(|writer| writer.run_count != run_count) {
                 let servers = servers.get_or_insert_with(process::trusted_servers);
                 let pid = servers.iter().find(|server| is_writer_of(server, log)).map(|server| server.pid);

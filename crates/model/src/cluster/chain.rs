@@ -10,9 +10,10 @@ use galera_rca_log::parse::vocabulary::{MemberState, TransferKind, TransferOutco
 
 use super::history::{BootstrapPoint, DataHistory, Divergence, Formation, Loss, Reason, Writes};
 use super::quorum::{Fate, QuorumLoss};
-use super::transfers::TransferFacts;
+use super::transfers::{StateTransfer, TransferFacts};
 use super::{Basis, ClusterModel, Moment, NodeHistory, Outage, StateInterval};
-use crate::ids::{ClusterId, logs_with_ids};
+use crate::hash::HashMap;
+use crate::ids::{ClusterId, LogId, logs_with_ids};
 use crate::state::OperationalState;
 use crate::thresholds::{CLOCK_SKEW, MAX_LEAVE_AFTER_VOTE};
 
@@ -28,6 +29,8 @@ pub struct ChainEvent<'a> {
     /// The position of the node's own data at that moment, or the write-set of a vote.
     pub seqno: Option<i64>,
     pub mechanism: Option<Mechanism<'a>>,
+    /// How often the event happened. It includes the repetitions directly before it that are not kept.
+    pub count: usize,
 }
 
 /// What happened in an event.
@@ -115,6 +118,32 @@ struct CompletedTransfer<'a> {
     transfer: Transfer<'a>,
 }
 
+/// Counts the transfer requests of each joiner. Each log leaves out other repetitions, so their counts cannot be added.
+#[derive(Default)]
+struct RequestCounter<'a> {
+    totals: HashMap<&'a str, usize>,
+    /// The joiner's total at the last request that each log has kept.
+    totals_by_log: HashMap<(&'a str, LogId), usize>,
+}
+
+impl<'a> RequestCounter<'a> {
+    /// Takes the next request, and returns how many requests it stands for.
+    fn add(&mut self, request: &StateTransfer<'a>) -> usize {
+        if request.donor.is_none() {
+            return 1;
+        }
+        let total = self.totals.entry(request.joiner).or_default();
+        let before = *total;
+        for (log, timed) in &request.confirmed_by {
+            let known = self.totals_by_log.get(&(request.joiner, *log)).unwrap_or(&0);
+            *total = (known + timed.omitted_requests).max(*total);
+        }
+        *total += 1;
+        self.totals_by_log.extend(request.confirmed_by.iter().map(|(log, _)| ((request.joiner, *log), *total)));
+        *total - before
+    }
+}
+
 /// The seqno with which a server process left the primary component.
 struct Departure {
     process: usize,
@@ -136,7 +165,7 @@ pub struct ClusterEvents<'a> {
 
 impl<'a> ChainEvent<'a> {
     fn new(nodes: Vec<&'a str>, change: Change<'a>, line: Moment) -> Self {
-        Self { nodes, change, line, until: None, seqno: None, mechanism: None }
+        Self { nodes, change, line, until: None, seqno: None, mechanism: None, count: 1 }
     }
 }
 
@@ -189,6 +218,9 @@ impl<'a> ClusterEvents<'a> {
             let mut event = ChainEvent::new(vec![node.name], change, interval.start);
             match event.change {
                 Change::Started => start = Some(events.len()),
+                Change::Left | Change::Unreachable if index > 0 && node.log.is_none() => {
+                    event.count = self.attempts_between(node, intervals[index - 1].start, interval.start);
+                }
                 Change::QuorumLost => event.mechanism = self.lost_members(interval.start),
                 Change::Killed { is_time_unknown: true } => {
                     let Some(last_line) = self.last_line_before(node, interval) else { continue };
@@ -205,6 +237,10 @@ impl<'a> ClusterEvents<'a> {
                 }
             }
             event.seqno = self.own_seqno(interval);
+            if matches!(event.change, Change::Started | Change::Killed { .. }) {
+                let process = interval.process.and_then(|number| self.model.logs[interval.start.log].process(number));
+                event.count += process.map_or(0, |process| process.omitted_failed_starts);
+            }
             events.push(event);
         }
         events
@@ -290,6 +326,13 @@ impl<'a> ClusterEvents<'a> {
         recent.filter(|event| event.nodes.contains(&node.name))
     }
 
+    /// Returns how many attempts to join the failed transfer of `node` between two lines stands for, or else 1.
+    fn attempts_between(&self, node: &NodeHistory<'_>, from: Moment, to: Moment) -> usize {
+        let later = &self.shared[self.shared.partition_point(|event| event.line.at < from.at)..];
+        let during = later.iter().take_while(|event| event.line.at <= to.at);
+        during.filter(|event| event.nodes == [node.name]).map(|event| event.count).max().unwrap_or(1)
+    }
+
     fn is_outvoted(&self, node: &NodeHistory<'_>, line: Moment) -> bool {
         self.shared_before(node, line).any(|event| matches!(event.change, Change::Outvoted { .. }))
     }
@@ -344,6 +387,7 @@ impl<'a> ClusterEvents<'a> {
 
     fn add_transfers(&mut self, cluster: ClusterId) {
         let model = self.model;
+        let mut counter = RequestCounter::default();
         for request in model.transfers() {
             let Some(&(log, timed)) = request.confirmed_by.first() else { continue };
             if model.logs[log].cluster != cluster {
@@ -353,6 +397,7 @@ impl<'a> ClusterEvents<'a> {
             let (joiner, requested_at) = (model.display_name(cluster, request.joiner), request.requested_at);
             let donor = request.donor.map(|donor| model.display_name(cluster, donor));
             let transfer = Transfer { kind: facts.kind(), donor };
+            let count = counter.add(&request);
             match facts.outcome(&request) {
                 TransferOutcome::Complete => {
                     self.completed_transfers.push(CompletedTransfer { joiner, requested_at, transfer });
@@ -361,7 +406,7 @@ impl<'a> ClusterEvents<'a> {
                 TransferOutcome::Failed | TransferOutcome::NoDonor | TransferOutcome::JoinerLeft => {
                     let line = Moment::new(model.logs, log, timed.position());
                     let event = ChainEvent::new(vec![joiner], Change::TransferFailed(transfer), line);
-                    self.shared.push(ChainEvent { until: facts.ended, ..event });
+                    self.shared.push(ChainEvent { until: facts.ended, count, ..event });
                 }
             }
         }

@@ -7,7 +7,6 @@
 use std::collections::BTreeSet;
 
 use chrono::NaiveDateTime;
-use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_rules::schema::{Role, Severity};
@@ -43,6 +42,8 @@ pub struct Coverage {
     pub suppressed_lines: u64,
     /// The time of journald's last notice of dropped lines, as printed.
     pub last_suppression: Option<Timestamp>,
+    /// The last event that was discarded to limit memory use although it may concern the data.
+    pub discarded_until: Option<Moment>,
 }
 
 impl<'a> ClusterModel<'a> {
@@ -83,7 +84,7 @@ impl<'a> ClusterModel<'a> {
     pub fn begins_after_departure(&self, node: &NodeHistory<'_>) -> bool {
         let Some((log, outage)) = self.log_of(node).zip(node.open_outage()) else { return false };
         let begins = log.cluster_time(log.files.iter().find_map(|file| file.first_time));
-        let has_start = log.dropped_processes > 0 || log.processes.iter().any(|process| process.start_seen);
+        let has_start = log.dropped_starts > 0 || log.processes.iter().any(|process| process.start_seen);
         !has_start && outage.start.at.zip(begins).is_some_and(|(left, begins)| begins > left + LATE_LOG_START)
     }
 
@@ -150,18 +151,23 @@ impl<'a> ClusterModel<'a> {
     pub fn forgotten_until(&self, table: &RuleTable) -> Option<NaiveDateTime> {
         let mut until = None;
         for (log_id, log) in logs_with_ids(self.logs) {
-            let oldest_process = log.processes.first().filter(|_| log.dropped_processes > 0);
-            until = until.max(log.cluster_time(oldest_process.and_then(|process| process.started?.time)));
+            let omitted = log.omissions.periods_without_states().last();
+            until = until.max(omitted.map(|period| log.clock.correct(period.end)));
             for id in self.match_ids(log_id) {
-                let Some(bursts) = self.bursts(log_id, id).filter(|bursts| bursts.dropped_hits > 0) else { continue };
+                let Some(bursts) = self.bursts(log_id, id).filter(|bursts| bursts.has_dropped) else { continue };
                 let rule = table.rule(id).map(|compiled| &compiled.rule);
-                // The first burst is always kept, so the gap ends at the second.
                 if rule.is_some_and(|rule| rule.role == Role::Cause && rule.severity >= Severity::Error) {
-                    until = until.max(bursts.list.get(1).and_then(|burst| burst.first.instant()));
+                    let after_gap = bursts.list.iter().rfind(|burst| burst.dropped_before > 0 && !burst.is_repetition);
+                    until = until.max(after_gap.and_then(|burst| burst.first.instant()));
                 }
             }
         }
         until
+    }
+
+    /// Returns the value of [`Coverage::discarded_until`].
+    pub(super) fn discarded_until(&self, log: LogId) -> Option<Moment> {
+        self.logs[log].event_log.gap_end.map(|position| Moment::new(self.logs, log, position))
     }
 
     fn coverage_of(&self, id: LogId, is_outdated: bool) -> Coverage {
@@ -176,15 +182,10 @@ impl<'a> ClusterModel<'a> {
         let was_running = |process: &ServerProcess| process.synced || process.ending != ProcessEnding::Running;
         // A position recovery precedes a start, and is no sign of a running server.
         let first = log.processes.first().filter(|process| !process.is_auxiliary());
-        let starts_mid_run = log.dropped_processes == 0 && (is_first_silent || first.is_some_and(was_running));
+        let starts_mid_run = is_first_silent || first.is_some_and(was_running);
         let rotations: Vec<u32> = log.files.iter().map(|file| file.rotation).collect();
         let span = rotations.iter().copied().min().unwrap_or(0)..rotations.iter().copied().max().unwrap_or(0);
-        let (mut suppressed_lines, mut last_suppression) = (0_u64, None);
-        for (_, timed) in log.event_log.of_kinds(&["lines-suppressed"]) {
-            if let Event::LinesSuppressed { lines } = timed.event {
-                (suppressed_lines, last_suppression) = (suppressed_lines.saturating_add(lines), timed.time);
-            }
-        }
+        let (suppressed_lines, last_suppression) = log.event_log.suppressed;
         Coverage {
             log: id,
             until: log.last_time.into_iter().chain(collected_at).max_by_key(Timestamp::utc_or_local),
@@ -194,6 +195,7 @@ impl<'a> ClusterModel<'a> {
             missing_rotations: span.filter(|number| !rotations.contains(number)).take(MAX_MISSING_ROTATIONS).collect(),
             suppressed_lines,
             last_suppression,
+            discarded_until: self.discarded_until(id),
         }
     }
 }

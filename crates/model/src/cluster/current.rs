@@ -12,7 +12,7 @@ impl<'a> ClusterModel<'a> {
     pub fn current_view(&self, node: &NodeHistory<'_>) -> Option<&'a View> {
         let log = self.log_of(node)?;
         let (record, view) = log.membership.views().next_back()?;
-        (record.process + 1 == log.dropped_processes + log.processes.len()).then_some(view)
+        (record.process + 1 == log.process_count()).then_some(view)
     }
 
     /// Returns the seqno that the node's latest server process logged with its last state change.

@@ -19,6 +19,7 @@ use crate::collect::{empty_bursts, event_captures};
 use crate::hash::HashMap;
 use crate::ids::{BurstId, BurstRef, LogId, logs_with_ids};
 use crate::process::EvidenceLine;
+use crate::thresholds::MAX_BURST_GAP_SECONDS;
 
 /// An event that the model has derived, with the line to cite for it.
 struct DerivedEvent {
@@ -34,6 +35,8 @@ struct DerivedEvent {
 enum Occurrence {
     /// The event happened at that line, and may continue the burst of an earlier event.
     AtLine,
+    /// The state of the previous event has lasted until that line, however much later it is.
+    Continuation,
     /// The event is one of possibly several conclusions from that line, each of which has a burst of its own.
     Conclusion,
 }
@@ -129,7 +132,8 @@ impl ClusterModel<'_> {
             });
             let latest_line = bursts.latest_mut().map(|burst| burst.first.position());
             let hit = BorrowedHit { file: position.file, line: position.line, time: position.time, text: &line.text };
-            bursts.add_at(*phase, hit, at, || CaptureSource::Ready(event_captures(signature, event)));
+            let max_gap = if *occurrence == Occurrence::Continuation { i64::MAX } else { MAX_BURST_GAP_SECONDS };
+            bursts.add(*phase, None, hit, at, max_gap, || CaptureSource::Ready(event_captures(signature, event)));
             if *occurrence == Occurrence::Conclusion
                 && latest_line == Some((position.file, position.line))
                 && let Some(burst) = bursts.latest_mut()

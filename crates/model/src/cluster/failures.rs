@@ -4,7 +4,7 @@ use super::{Basis, ClusterModel, NodeHistory};
 use crate::ids::ClusterId;
 use crate::log::Log;
 use crate::state::OperationalState;
-use crate::thresholds::{MAX_CONNECT_TIME, MAX_RETRY_TIME, QUIET_PERIOD};
+use crate::thresholds::{MAX_CONNECT_TIME, MAX_RETRY_TIME};
 
 impl<'a> ClusterModel<'a> {
     /// Returns whether a member is out of service at the end of the evidence, and should not be.
@@ -17,12 +17,8 @@ impl<'a> ClusterModel<'a> {
         let is_unlogged = node.current().is_some_and(|current| current.basis == Basis::Live);
         match state {
             _ if self.log_of(node).is_some_and(|log| log.is_reversed()) && node.live.present.is_none() => false,
+            _ if self.was_removed(node) => false,
             _ if node.live.is_not_running() => is_member,
-            // A member without a log that stays away for so long has probably been removed.
-            OperationalState::Unreachable if node.log.is_none() => {
-                let absence = self.end_time().zip(node.current().and_then(|current| current.start.at));
-                absence.is_none_or(|(end, since)| end - since < QUIET_PERIOD)
-            }
             _ if state.has_failed() => true,
             OperationalState::Disconnected if node.live.status().is_some() => true,
             OperationalState::Stopped => is_member && self.is_missing_from_snapshot(node),

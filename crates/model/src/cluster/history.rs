@@ -173,6 +173,8 @@ pub enum Reason {
     NoPosition,
     /// The node's position cannot result from its log. It ran without logging, or was restored from a backup.
     UnexplainedPosition,
+    /// The events that relate the node's data to the component's were discarded to limit memory use.
+    DiscardedHistory,
 }
 
 /// How many write-sets a range of seqnos contains. The seqnos of membership changes are not counted.
@@ -264,6 +266,8 @@ pub enum Doubt {
     UnknownMembers,
     /// No log shows the primary component for some of the time.
     UnloggedPeriod,
+    /// Old events were discarded to limit memory use.
+    DiscardedHistory,
 }
 
 /// The answer to the question whether data was lost, most urgent first.
@@ -323,7 +327,7 @@ impl Doubt {
             | Self::RanStandalone(node)
             | Self::UnexplainedPosition(node)
             | Self::MissingLog(node) => Some(node),
-            Self::UnknownMembers | Self::UnloggedPeriod => None,
+            Self::UnknownMembers | Self::UnloggedPeriod | Self::DiscardedHistory => None,
         }
     }
 }
@@ -426,6 +430,7 @@ impl ClusterModel<'_> {
         let with_file = replay.apply_saved_positions(saved, main_view);
         let mut history = replay.finish(main_view, sides, &with_file);
         self.add_unlogged_evidence(cluster, saved, &mut history);
+        self.add_discarded_history(&mut history);
         history
     }
 
@@ -438,8 +443,12 @@ impl ClusterModel<'_> {
     /// Replays the histories with the positions in `saved` instead of those that the model was built with. A position
     /// belongs to the cluster that has a node of its name, or else to the only cluster.
     pub fn data_histories_with(&self, saved: &[SavedPosition]) -> Vec<(ClusterId, DataHistory)> {
-        let clusters: BTreeSet<ClusterId> =
+        let mut clusters: BTreeSet<ClusterId> =
             self.logs.iter().filter(|log| log.is_member()).map(|log| log.cluster).collect();
+        // Idle servers log nothing, so a collection may have only state files and snapshots.
+        if clusters.is_empty() && !saved.is_empty() && self.nodes().any(|node| node.live.is_not_running()) {
+            clusters.insert(ClusterId::MAIN);
+        }
         let mut histories = Vec::new();
         for &cluster in &clusters {
             let belongs = |file: &&SavedPosition| clusters.len() == 1 || self.node(cluster, &file.node).is_some();
@@ -476,7 +485,7 @@ impl ClusterModel<'_> {
         let mut components: Vec<(_, _, BTreeSet<&str>)> = Vec::new();
         for index in splits.flat_map(|split| [split.older, split.younger]) {
             let log = &self.logs[index];
-            let Some(view) = self.lineages[index].spans.last() else { continue };
+            let Some(view) = self.lineages[index].settled_span() else { continue };
             let members = view.members.iter().filter_map(|member| self.name_of_id(log, &member.uuid));
             let ids = BTreeSet::from_iter(view.members.iter().map(|member| first_group(&member.uuid)));
             let names: BTreeSet<&str> = members.map(|name| self.display_name(cluster, name)).collect();

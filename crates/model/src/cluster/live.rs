@@ -59,6 +59,8 @@ pub enum LiveFact {
     Probe(ProcessProbe),
     /// `collect` has run its commands on the node's host.
     Collection(Collection),
+    /// The hosts in the `wsrep_cluster_address` of the node's option files.
+    ClusterAddress(Vec<String>),
 }
 
 /// What `collect` found on a host, besides the logs and the answers of the server.
@@ -133,6 +135,7 @@ pub struct LiveEvidence<'a> {
     pub probe: Option<ProcessProbe>,
     pub container: Option<&'a Container>,
     pub collection: Option<&'a Collection>,
+    pub cluster_address: Option<&'a [String]>,
 }
 
 /// A status snapshot and a log that disagree on whether a node serves clients.
@@ -226,10 +229,8 @@ impl<'a> ClusterModel<'a> {
             let key = key.unwrap_or((ClusterId::MAIN, self.display_name(ClusterId::MAIN, name)));
             let mut node = match self.nodes.remove(&key) {
                 Some(node) => node,
-                None if matches!(observation.fact, LiveFact::Status(_) | LiveFact::Container(_)) => {
-                    NodeHistory::new(key.0, key.1, None)
-                }
-                // A host without a log or a server may be a proxy or a client.
+                None if self.shows_member(name, observations) => NodeHistory::new(key.0, key.1, None),
+                // A host without a log, a server or its files may be a proxy or a client.
                 None => continue,
             };
             match &observation.fact {
@@ -254,10 +255,23 @@ impl<'a> ClusterModel<'a> {
                 LiveFact::Supervision(supervision) => node.live.supervision = Some(supervision),
                 LiveFact::Probe(probe) => node.live.probe = Some(*probe),
                 LiveFact::Collection(collection) => node.live.collection = Some(collection),
+                LiveFact::ClusterAddress(hosts) => node.live.cluster_address = Some(hosts),
             }
             self.nodes.insert(key, node);
             self.forget_answers();
         }
+    }
+
+    /// Returns whether the observations show a member called `name`, even if no log mentions it.
+    fn shows_member(&self, name: &str, observations: &[LiveObservation]) -> bool {
+        let facts = || observations.iter().filter(|known| known.node == name).map(|known| &known.fact);
+        let has_galera_files = self.saved_positions.iter().any(|saved| saved.node == name)
+            || facts().any(|fact| matches!(fact, LiveFact::ClusterAddress(_)));
+        facts().any(|fact| match fact {
+            LiveFact::Status(_) | LiveFact::Container(_) => true,
+            LiveFact::NotRunning => has_galera_files,
+            _ => false,
+        })
     }
 
     /// Returns whether the node's server is stopped and has no `grastate.dat`. A server never deletes that file, so its

@@ -37,6 +37,7 @@ mod peers;
 pub mod positions;
 pub mod present;
 pub mod quorum;
+mod removals;
 pub mod retries;
 pub mod runs;
 pub mod separate;

@@ -20,7 +20,7 @@ pub(super) fn own_intervals(logs: &[Log], own_logs: &[LogId], node: &mut NodeHis
         let log = &logs[id];
         // The lines of one log stay in their order even if its clock was set back.
         let mut latest = None;
-        for (process, index) in log.processes.iter().zip(log.dropped_processes..) {
+        for process in log.processes.iter() {
             if process.is_auxiliary() {
                 continue;
             }
@@ -30,8 +30,12 @@ pub(super) fn own_intervals(logs: &[Log], own_logs: &[LogId], node: &mut NodeHis
             node.ssts.extend(process.availability.sst_received.map(moment));
             for (state, position, reason) in process_states(log, process) {
                 let start = moment(position);
+                // The return to service that followed is not kept.
+                if !state.is_available() && start.at.is_some_and(|at| log.omits_states_at(at)) {
+                    continue;
+                }
                 latest = latest.max(start.at);
-                let (basis, process, not_before) = (Basis::OwnLog, Some(index), start.at);
+                let (basis, process, not_before) = (Basis::OwnLog, Some(process.number), start.at);
                 ordered.push((latest, StateInterval { state, start, reason, basis, process, not_before }));
             }
         }

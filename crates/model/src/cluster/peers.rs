@@ -95,6 +95,9 @@ pub(super) fn merge(
 ) {
     let mut own = own.into_iter().peekable();
     for observation in observations {
+        if node.log.is_some_and(|log| logs[log].omits_states_at(observation.at)) {
+            continue;
+        }
         while let Some(interval) = own.next_if(|interval| interval.start.at <= Some(observation.at)) {
             node.push(interval);
         }
@@ -123,7 +126,7 @@ pub(super) fn merge(
 fn ends_before_departure(log: &Log, observation: &Observation<'_>) -> bool {
     let Report::Departed(departure, view) = observation.report else { return false };
     let Some((record, own_view)) = log.membership.views().next_back() else { return false };
-    let is_last_process = record.process + 1 == log.dropped_processes + log.processes.len()
+    let is_last_process = record.process + 1 == log.process_count()
         && log.processes.last().is_some_and(|process| !process.has_ended() && !process.stopping)
         && log.identity.own_ids().last().is_some_and(|id| is_same_id(&id.value, &departure.id));
     let is_earlier = own_view.id.zip(view.id).is_some_and(|((_, own), (_, peer))| own < peer);

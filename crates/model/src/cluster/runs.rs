@@ -4,9 +4,10 @@ use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 
-use super::ClusterModel;
+use super::{ClusterModel, NodeHistory, StateInterval};
 use crate::ids::LogId;
 use crate::process::ServerProcess;
+use crate::state::OperationalState;
 
 /// How far the last server process in a log got.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -70,15 +71,21 @@ impl<'a> ClusterModel<'a> {
         let processes = self.server_processes(log).into_iter().rev().filter(|(_, process)| !process.is_auxiliary());
         let mut starts = processes
             .take_while(|(_, process)| process.start_seen && !process.synced)
-            .map(|(index, _)| self.process_end(log, index).0)
+            .map(|(index, process)| (self.process_end(log, index).0, process.omitted_failed_starts))
             .peekable();
         // A restart loop is often in the middle of an attempt when its log is read.
-        let is_starting = starts.next_if_eq(&ProcessEnding::Running).is_some();
-        let has_failed = |ending: &ProcessEnding| {
+        let is_starting = starts.next_if(|(ending, _)| *ending == ProcessEnding::Running).is_some();
+        let has_failed = |(ending, _): &(ProcessEnding, usize)| {
             !matches!(ending, ProcessEnding::Running | ProcessEnding::Shutdown | ProcessEnding::Unknown)
         };
-        let failures = starts.take_while(has_failed).count();
+        let failures: usize = starts.take_while(has_failed).map(|(_, omitted)| 1 + omitted).sum();
         failures + usize::from(failures > 0 && is_starting)
+    }
+
+    /// Returns the first abort in the open outage of a node whose server keeps failing to start.
+    pub fn first_failure_of_loop<'n>(&self, node: &'n NodeHistory<'_>) -> Option<&'n StateInterval> {
+        let outage = node.open_outage().filter(|_| node.log.is_some_and(|log| self.failed_starts(log) > 1))?;
+        node.intervals_of(outage).iter().find(|interval| interval.state == OperationalState::Aborted)
     }
 
     /// Describes the latest server processes in a log.

@@ -7,6 +7,8 @@
 use std::collections::BTreeMap;
 
 use chrono::{NaiveDateTime, TimeDelta};
+use galera_rca_log::parse::event::Event;
+use galera_rca_log::parse::vocabulary::ProcessEnding;
 
 use super::{ClusterModel, Moment, NodeHistory, Span};
 use crate::identity::id::first_group;
@@ -15,7 +17,7 @@ use crate::log::Log;
 use crate::process::EvidenceLine;
 use crate::quorum_log::{CitedLine, MemberActivity, PrimaryView, RecoveryRecord, RefusalRecord};
 use crate::state::OperationalState;
-use crate::thresholds::{CLOCK_SKEW, SAME_REQUEST_WINDOW};
+use crate::thresholds::{CLOCK_SKEW, MAX_RETRY_TIME, SAME_REQUEST_WINDOW};
 
 /// A node whose log ends while it waits for the members of the view in its `gvwstate.dat`.
 #[derive(Clone, Debug)]
@@ -88,6 +90,29 @@ impl<'a> DonorWait<'a> {
 }
 
 impl<'a> ClusterModel<'a> {
+    /// Returns whether the node that logged `line` had then been waiting for a primary component or a donor for at least
+    /// [`MAX_RETRY_TIME`]. The line may be in the log of its host.
+    pub fn was_waiting_at(&self, line: Moment) -> bool {
+        let Some((log, at)) = self.node_of_log(line.log).and_then(|node| self.log_of(node)).zip(line.at) else {
+            return false;
+        };
+        let is_long_ago = |time| log.cluster_time(time).is_some_and(|time| at - time >= MAX_RETRY_TIME);
+        let is_recent = |time| log.cluster_time(time).is_some_and(|time| at - time <= SAME_REQUEST_WINDOW);
+        let waits_for_donor = log.quorum.refusals.iter().any(|record| {
+            log.belongs_to(&record.joiner)
+                && is_long_ago(record.first.line.position.time)
+                && is_recent(record.last.position.time)
+        });
+        let connections = log.event_log.of_kinds(&["connecting", "server-start"]);
+        let Some((_, last)) = connections.iter().rfind(|(_, timed)| timed.at < line.at) else { return waits_for_donor };
+        let is_outside = log.process(last.process).is_some_and(|process| {
+            let mut entries = process.availability.changes.iter().filter(|change| change.in_primary);
+            entries.all(|entry| log.cluster_time(entry.position.time) > line.at)
+                && process.ended.is_none_or(|end| is_recent(end.time) || process.ending == ProcessEnding::Killed)
+        });
+        waits_for_donor || (is_outside && matches!(last.event, Event::Connecting { .. }) && is_long_ago(last.time))
+    }
+
     /// Returns how long a joiner has been refused a donor in its present state, or `None` if its latest request was not
     /// refused.
     pub(super) fn current_donor_wait(&self, node: &NodeHistory<'_>) -> Option<TimeDelta> {

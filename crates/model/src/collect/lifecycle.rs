@@ -15,9 +15,6 @@ use crate::thresholds::{MAX_EARLY_WARNING_SECONDS, MAX_SHORT_RUN_SECONDS};
 /// Number of the latest `ERROR` lines kept per log.
 const MAX_ERRORS: usize = 200;
 
-/// Number of the latest server processes kept when the list is trimmed, which happens at twice this size.
-const MAX_PROCESSES: usize = 200;
-
 /// Ends the current process because a new one starts at `start`, and returns how it ended.
 ///
 /// `previous_time` is the time of the preceding matching line. If `is_in_order` is false, the start line is older than
@@ -97,12 +94,7 @@ pub(crate) fn restart_without_start_line(log: &mut Log, event: &Event, position:
 }
 
 fn add_process(log: &mut Log, process: ServerProcess) {
-    let limit = log.retention.times(MAX_PROCESSES);
-    if log.processes.len() >= 2 * limit {
-        log.dropped_starts += log.processes.range(0..limit).filter(|process| process.start_seen).count();
-        log.dropped_processes += log.processes.keep_last(limit);
-    }
-    log.processes.push(process);
+    log.processes.push(ServerProcess { number: log.process_count(), ..process });
 }
 
 /// Returns whether the last two processes both ended in an unknown way, such as with nothing logged after the start

@@ -20,6 +20,7 @@ use crate::identity::id::is_same_id;
 use crate::ids::ClusterId;
 use crate::log::Log;
 use crate::process::{EvidenceLine, ServerProcess};
+use crate::retention::OmissionKind;
 use crate::thresholds::{CLOCK_SKEW, MAX_CONNECT_TIME, MIN_SPLIT_OVERLAP};
 
 /// Two nodes that were in different primary components at the same time.
@@ -44,6 +45,8 @@ pub struct PrimarySpan<'a> {
     /// The view's representative UUID and sequence number.
     view: (Option<&'a str>, Option<u64>),
     pub members: &'a [ViewMember],
+    /// The number of members that never got the state of this component.
+    joiners: usize,
     pub(crate) process: usize,
     /// No later view or restart has been seen, so the span extends to the end of the log.
     is_open: bool,
@@ -134,7 +137,9 @@ pub(crate) fn ongoing_splits(logs: &[&Log], lineages: &[DataLineage<'_>]) -> Vec
             final_views.push((index, span));
         }
     }
-    final_views.sort_by_key(|(_, span)| span.from);
+    let formed_at =
+        |index: usize, last: &PrimarySpan<'_>| lineages[index].settled_span().map_or(last.from, |span| span.from);
+    final_views.sort_by_key(|(index, span)| formed_at(*index, span));
 
     // A restart changes the UUID of a node, so all UUIDs in its log count.
     let includes =
@@ -172,7 +177,7 @@ pub(crate) fn ongoing_splits(logs: &[&Log], lineages: &[DataLineage<'_>]) -> Vec
                         && !logs.iter().any(|log| log.identity.is_own_id(&member.uuid))
                 });
             if covers_old_view && !met_since && !has_missed_restart && !has_rejoined {
-                found.push(OngoingSplit { older, younger, since: new_view.from });
+                found.push(OngoingSplit { older, younger, since: formed_at(younger, new_view) });
             }
         }
     }
@@ -275,15 +280,21 @@ impl<'a> DataLineage<'a> {
         }
         for timed in log.event_log.events.iter() {
             let at = log.cluster_time(timed.time);
+            if log.omissions.before(timed.step).is_some_and(|omission| omission.kind != OmissionKind::Repetitions)
+                && let Some(span) = lineage.spans.last_mut()
+            {
+                span.is_open = false;
+            }
             if let Some(at) = at {
                 lineage.update_times(timed, at);
             }
+            lineage.count_joiners(&timed.event);
             lineage.update_seqnos(&timed.event, timed.process);
             if lineage.sst_detector.observe(&timed.event) {
                 lineage.record_sst(at);
             }
         }
-        let processes = log.dropped_processes + log.processes.len();
+        let processes = log.process_count();
         if let Some(span) = lineage.spans.last_mut().filter(|span| span.is_open && span.process + 1 == processes) {
             span.to = log.end_time().unwrap_or(span.to).max(span.to);
         }
@@ -292,6 +303,31 @@ impl<'a> DataLineage<'a> {
 
     pub(crate) fn all_spans(&self) -> impl Iterator<Item = &PrimarySpan<'a>> {
         self.replaced.iter().chain(&self.spans)
+    }
+
+    /// Returns the span since which the last component has had its members, apart from joiners that failed.
+    pub(crate) fn settled_span(&self) -> Option<&PrimarySpan<'a>> {
+        let mut settled = self.spans.last()?;
+        for [earlier, later] in self.spans.array_windows().rev() {
+            if !later.continues_previous
+                || earlier.members.len().saturating_sub(earlier.joiners) != settled.members.len()
+            {
+                break;
+            }
+            if earlier.members == settled.members {
+                settled = earlier;
+            }
+        }
+        Some(settled)
+    }
+
+    fn count_joiners(&mut self, event: &Event) {
+        let Some(span) = self.spans.last_mut().filter(|span| span.is_open) else { return };
+        match event {
+            Event::Quorum { joined, total, .. } => span.joiners = total.saturating_sub(*joined) as usize,
+            Event::TransferResult { error: None, .. } => span.joiners = 0,
+            _ => {}
+        }
     }
 
     /// Extends or closes the open span, and starts a new one at a primary view.
@@ -325,6 +361,7 @@ impl<'a> DataLineage<'a> {
                 to: at,
                 view,
                 members,
+                joiners: 0,
                 process: timed.process,
                 is_open: true,
                 continues_previous,

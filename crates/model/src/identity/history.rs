@@ -88,6 +88,18 @@ impl FactHistory {
         self.index.take();
     }
 
+    /// Removes the facts for which `is_kept` returns false.
+    pub(crate) fn retain(&mut self, is_kept: impl Fn(&IdentityFact) -> bool) {
+        let mut hashes = std::mem::take(&mut self.key_hashes).into_iter().zip(std::mem::take(&mut self.fingerprints));
+        self.facts.retain(|(_, fact)| {
+            let Some((key_hash, fingerprints)) = hashes.next().filter(|_| is_kept(fact)) else { return false };
+            self.key_hashes.push_back(key_hash);
+            self.fingerprints.push_back(fingerprints);
+            true
+        });
+        self.index.take();
+    }
+
     fn index(&self) -> &[u16] {
         self.index.get_or_init(|| {
             let mut indexes: Box<[u16]> = (0..).take(self.facts.len()).collect();

@@ -32,7 +32,11 @@ pub fn write_text(out: &mut dyn Write, timeline: &Timeline, options: TextOptions
         )?;
     }
     if timeline.forgotten > 0 {
-        writeln!(out, "{} older events are not shown; narrow the time range with --since.", timeline.forgotten)?;
+        writeln!(
+            out,
+            "{} repeated or older events are not shown; to see those before a given time, use --until.",
+            timeline.forgotten
+        )?;
     }
     let width = (options.width.saturating_sub(TIME_WIDTH) / timeline.nodes.len().max(1)).saturating_sub(1);
     if width < MIN_COLUMN_WIDTH {

@@ -125,7 +125,10 @@ fn is_overlap_allowed(table: &RuleTable, first: MatchId, second: MatchId) -> boo
         let entries = table.rule(cause).into_iter().flat_map(|rule| &rule.explains);
         entries.into_iter().any(|entry| table.group(entry.group).contains(&effect))
     };
-    let is_conditional =
-        |rule: MatchId| table.rule(rule).is_some_and(|rule| !rule.require.is_empty() || rule.threshold.is_some());
+    let is_conditional = |rule: MatchId| {
+        table
+            .rule(rule)
+            .is_some_and(|rule| !rule.require.is_empty() || rule.threshold.is_some() || rule.rule.waiting.is_some())
+    };
     explains(first, second) || explains(second, first) || is_conditional(first) || is_conditional(second)
 }

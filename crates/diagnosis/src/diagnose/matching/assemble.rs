@@ -215,7 +215,7 @@ impl<'a> FindingBuilder<'a> {
             latest,
             first_lost_contact: self.first_lost_contact(&group.recent),
             follows_error: rule.follows_error || recent.iter().all(|own| self.was_killed_outside_cluster(own)),
-            count: bursts.iter().map(|burst| burst.count).sum::<u64>() + self.evicted_hit_count(&members),
+            count: bursts.iter().map(|burst| burst.count + burst.dropped_before).sum(),
             evidence: self.collect_evidence(&group.recent, &group.older),
             explains: self.summarize_consequences(&members),
             resolved,
@@ -303,10 +303,11 @@ impl<'a> FindingBuilder<'a> {
         let (mut occurrences, mut latest) = (Vec::<Vec<RuleMatchId>>::new(), None::<Span>);
         for member in members {
             let span = self.rule_matches[member].span(self.model);
+            let is_repetition = self.rule_matches[member].burst(self.model).is_some_and(|burst| burst.is_repetition);
             let is_separate = latest.zip(span).is_some_and(|(latest, span)| {
                 let has_gap =
                     span.first.at.zip(latest.last.at).is_some_and(|(from, until)| from - until > INCIDENT_GAP);
-                has_gap || self.causality.model.are_separated(latest, span)
+                (has_gap && !is_repetition) || self.causality.model.are_separated(latest, span)
             });
             match occurrences.last_mut().filter(|_| !is_separate) {
                 Some(occurrence) => occurrence.push(member),
@@ -356,18 +357,6 @@ impl<'a> FindingBuilder<'a> {
         self.causality.fault(members, &consequences)
     }
 
-    /// Counts the hits that were evicted to bound memory. They belong with the oldest burst that a log has retained.
-    fn evicted_hit_count(&self, members: &[RuleMatchId]) -> u64 {
-        let mut count = 0;
-        for rule_match in members.iter().map(|&id| &self.rule_matches[id]) {
-            let oldest = self.model.bursts_with_ids(rule_match.log, rule_match.rule).next();
-            if oldest.is_some_and(|(id, _)| id == rule_match.burst) {
-                count += self.model.bursts(rule_match.log, rule_match.rule).map_or(0, |bursts| bursts.dropped_hits);
-            }
-        }
-        count
-    }
-
     /// Returns the server process that a match reports as having ended without a shutdown, or `None` for any other
     /// match.
     fn silently_ended_process(&self, rule_match: &RuleMatch) -> Option<&ServerProcess> {
@@ -375,7 +364,7 @@ impl<'a> FindingBuilder<'a> {
         signals.iter().find(|&&signal| self.table.events[signal].match_id == rule_match.rule)?;
         let burst = rule_match.burst(self.model)?;
         let log = &self.logs[rule_match.log];
-        let (_, end) = self.model.process_end(rule_match.log, burst.process.checked_sub(log.dropped_processes)?);
+        let (_, end) = self.model.process_end(rule_match.log, log.process_index(burst.process)?);
         let ends_here = end.is_some_and(|end| (end.file, end.line) == burst.last().position());
         if ends_here { log.process(burst.process) } else { None }
     }
@@ -481,7 +470,7 @@ impl<'a> FindingBuilder<'a> {
         let mut counts: BTreeMap<(MatchId, &str), (u64, RuleMatchId)> = BTreeMap::new();
         for &id in members.iter().flat_map(|&member| &self.folded[member]) {
             let rule_match = &self.rule_matches[id];
-            let count = rule_match.burst(self.model).map_or(0, |burst| burst.count);
+            let count = rule_match.burst(self.model).map_or(0, |burst| burst.count + burst.dropped_before);
             counts.entry((rule_match.rule, self.logs[rule_match.log].name())).or_insert((0, id)).0 += count;
         }
         counts

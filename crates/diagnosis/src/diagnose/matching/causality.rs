@@ -151,7 +151,11 @@ impl<'a> Causality<'a> {
     fn concerns_same_nodes(&self, cause: RuleMatchId, effect: RuleMatchId) -> bool {
         let Some(at_fault) = &self.blamed[cause].names else { return true };
         let parties @ [donor, joiner, _] = self.parties(cause);
-        let takes_part = |name: &str| at_fault.contains(name) || parties.contains(&Some(name));
+        // The peers know a joiner by its present wsrep_node_name, which may have been copied from another node.
+        let log = &self.model.logs()[self.rule_matches[cause].log];
+        let is_own_transfer = at_fault.contains(log.name()) && self.rule(cause).is_some_and(|rule| rule.transfer);
+        let is_alias = |name: &str| is_own_transfer && log.identity.own_names().any(|own| own.value == name);
+        let takes_part = |name: &str| at_fault.contains(name) || parties.contains(&Some(name)) || is_alias(name);
         let observer = self.observer(effect);
         if takes_part(observer) {
             return true;

@@ -82,10 +82,29 @@ pub(crate) fn fold(causality: &Causality<'_>, nodes: &LogTopology) -> Vec<Option
             }
         }
     }
+    explain_repetitions(causality, &match_index, &mut parents);
     let roots: Vec<Option<RuleMatchId>> =
         RuleMatchId::all(rule_matches).map(|id| explanations(&parents, id).last()).collect();
     trace::folded(table, model, rule_matches, &roots);
     roots
+}
+
+/// Gives an unexplained match in a loop the cause of its next repetition, if the bursts of that cause were dropped at its
+/// time. Each rule keeps a different part of a loop.
+fn explain_repetitions(causality: &Causality<'_>, match_index: &MatchIndex<'_>, parents: &mut [Option<RuleMatchId>]) {
+    let rule_matches = causality.rule_matches;
+    for &[effect, next] in match_index.by_rule.iter().flat_map(|ids| ids.array_windows().rev()) {
+        let (None, Some(cause)) = (parents[effect], parents[next]) else { continue };
+        let (Some(own), Some(repetition)) = (match_index.bursts[effect], match_index.bursts[next]) else { continue };
+        let causes = causality.model.bursts(rule_matches[cause].log, rule_matches[cause].rule);
+        if rule_matches[effect].log == rule_matches[next].log
+            && own.shares_loop(repetition)
+            && causes.is_some_and(|bursts| bursts.has_dropped_around(own))
+            && explanations(parents, next).all(|other| other != effect)
+        {
+            parents[effect] = Some(cause);
+        }
+    }
 }
 
 /// Looks up the ids of rule matches by rule, log and server process.

@@ -50,6 +50,15 @@ struct NodeOutage<'a> {
     outage: &'a Outage,
 }
 
+impl NodeOutage<'_> {
+    /// Returns whether nothing shows that the node has failed. To its peers, a joiner that aborts seems to leave in order,
+    /// so a node without a log has failed if it tried to join.
+    fn is_intended(&self) -> bool {
+        let mut states = self.node.intervals_of(self.outage).iter().map(|interval| interval.state);
+        !self.outage.has_failure && (self.node.log.is_some() || states.all(|state| state != OperationalState::Joining))
+    }
+}
+
 /// Returns the resolution of each fault, or `None` for a fault that may still be active.
 ///
 /// A fault whose own node has recovered stays open while a node that it took down is still out of service, unless
@@ -159,8 +168,7 @@ impl<'a> FaultScope<'a> {
         if others.is_empty() && self.is_abandoned_transfer() {
             return Some((self.last, Resolution::Rejoin));
         }
-        // A node without a log that stays away for so long has probably been removed.
-        let may_expire = others.iter().all(|tied| tied.node.log.is_none() || !tied.outage.has_failure);
+        let may_expire = others.iter().all(|tied| tied.is_intended() || model.was_removed(tied.node));
         let restart = self.next_restart(model).filter(|_| others.is_empty()).map(|line| (line, Resolution::Restart));
         let commit = self.resumed_commits(model).filter(|_| others.is_empty()).map(|line| (line, Resolution::Status));
         restart.or(commit).or_else(|| self.expiry(model).filter(|_| may_expire && self.was_logged_in_service(model)))
@@ -283,10 +291,11 @@ impl<'a> FaultScope<'a> {
             })
         };
         let mut failed_stage = None;
-        for (process, index) in log.processes.iter().zip(log.dropped_processes..) {
+        for process in log.processes.iter() {
             let started = process.started.filter(|_| !process.is_auxiliary());
             let Some(start) = started.map(|position| Moment::new(model.logs(), log_id, position)) else { continue };
-            let is_later = if log_id == self.last.log { index > self.process } else { start.at > self.last.at };
+            let is_later =
+                if log_id == self.last.log { process.number > self.process } else { start.at > self.last.at };
             if !is_later {
                 failed_stage = Some(stage(process));
             } else if failed_stage.is_some_and(|failed| stage(process) > failed) || has_other_cause(start) {

@@ -53,6 +53,12 @@ impl<T> Index<RuleMatchId> for Vec<T> {
     }
 }
 
+impl<T> IndexMut<RuleMatchId> for [T] {
+    fn index_mut(&mut self, id: RuleMatchId) -> &mut T {
+        &mut self[id.0]
+    }
+}
+
 impl<T> IndexMut<RuleMatchId> for Vec<T> {
     fn index_mut(&mut self, id: RuleMatchId) -> &mut T {
         &mut self[id.0]
@@ -170,6 +176,12 @@ impl RuleEvaluator<'_> {
             trace.peers_mismatch(must_be_down);
             return None;
         }
+        if let Some(must_wait) = compiled.rule.waiting
+            && must_wait != self.model.was_waiting_at(Span::of_burst(log, candidate).last)
+        {
+            trace.wait_mismatch(must_wait);
+            return None;
+        }
         let mut rule_match = RuleMatch {
             rule,
             log,
@@ -269,7 +281,7 @@ impl RuleEvaluator<'_> {
     }
 
     /// Returns the logs of the peers that have none of the `matches`, although they were in service at the time of
-    /// `candidate` according to their own logs. A log that has dropped old bursts of the `subjects` proves nothing.
+    /// `candidate` according to their own logs. A log that has dropped the bursts of that time proves nothing.
     fn silent_peers(
         &self,
         own_log: LogId,
@@ -287,7 +299,7 @@ impl RuleEvaluator<'_> {
             if was_in_service
                 && !self.logs[log].is_arbitrator()
                 && !matches.nodes.contains(&self.nodes.node_of_log[log.index()])
-                && bursts.all(|bursts| bursts.dropped_hits == 0)
+                && bursts.all(|bursts| !bursts.has_dropped_around(candidate))
             {
                 silent.push(log);
             }

@@ -70,6 +70,12 @@ impl<'a> RuleTrace<'a> {
         debug!("rule {self} rejected: the logs {verb} that all other nodes were down at that time");
     }
 
+    /// Reports that the state of the server is not the one that the rule's `waiting` asks for.
+    pub(crate) fn wait_mismatch(&self, must_wait: bool) {
+        let verb = if must_wait { "do not show" } else { "show" };
+        debug!("rule {self} rejected: the logs {verb} that the server was waiting for a primary component or a donor");
+    }
+
     /// Reports that the versions in the logs are not among the rule's `releases`.
     pub(crate) fn release_mismatch(&self) {
         debug!("rule {self} rejected: the logs do not show a release that the rule applies to");

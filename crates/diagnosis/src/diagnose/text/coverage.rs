@@ -40,7 +40,20 @@ pub(crate) fn missing_log_evidence(model: &ClusterModel<'_>, document: &Document
         }
     }
     requests.extend(logs.iter().zip(coverage).flat_map(|(log, covered)| rotation_gaps(log, covered)));
+    requests.extend(discarded_history(logs, coverage));
     requests
+}
+
+/// Reports the period whose events were discarded although they may concern the data.
+fn discarded_history(logs: &[Log], coverage: &[Coverage]) -> Option<MissingEvidence> {
+    let end = coverage.iter().filter_map(|covered| covered.discarded_until).max_by_key(|end| end.at)?;
+    Some(MissingEvidence {
+        what: format!(
+            "the history of the data before {}",
+            ReportTimestamp::from(end.report_time(logs)?).format_date_time()
+        ),
+        why: "it was discarded to limit memory use; analyze that period with --until".to_owned(),
+    })
 }
 
 /// Reports a log that begins after the fault although its server may already have been running.

@@ -173,7 +173,8 @@ fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, 
         }
         (OperationalState::Aborted, _) => {
             let startup_failed = log.last_process().is_some_and(|process| process.start_seen && !process.synced);
-            NodeStatus { startup_failed, ..status }
+            let first = model.first_failure_of_loop(node).map(|first| status_from_interval(model, node, first));
+            NodeStatus { startup_failed, since: first.map_or(status.since, |first| first.since), ..status }
         }
         // This line shows how far the node got, whereas the first line of the state shows only that it began to join.
         (OperationalState::Joining, Some(process)) if let Some(position) = process.availability.post_processing => {

@@ -176,7 +176,7 @@ fn stage_of(change: &Change<'_>) -> u8 {
 /// Gives each event the diagnosis that explains it. A diagnosis that explains why a start failed does not also explain
 /// the failure before that start.
 fn explain<'a>(events: Vec<ChainEvent<'a>>, diagnoses: &[&'a Diagnosis]) -> Vec<Link<'a>> {
-    let mut links = Vec::from_iter(events.into_iter().map(|event| Link { event, diagnosis: None, count: 1 }));
+    let mut links = Vec::from_iter(events.into_iter().map(|event| Link { count: event.count, event, diagnosis: None }));
     let is_operation = |link: &Link<'_>| matches!(link.event.change, Change::StartFailed | Change::TransferFailed(_));
     let (deaths, others): (Vec<_>, Vec<_>) = diagnoses.iter().copied().partition(|found| is_about_death(found));
     for link in links.iter_mut().filter(|link| is_operation(link)) {
@@ -298,7 +298,7 @@ fn fold_repetitions(links: Vec<Link<'_>>) -> Vec<Link<'_>> {
         }
         match first {
             Some(first) => {
-                (first.count, first.event.until) = (first.count + 1, link.event.until.or(link.event.line.at))
+                (first.count, first.event.until) = (first.count + link.count, link.event.until.or(link.event.line.at))
             }
             None => folded.push(link),
         }

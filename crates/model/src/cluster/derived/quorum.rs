@@ -18,13 +18,13 @@ pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
         let unreachable = wait.missing.iter().find(|member| member.absence == Absence::Unreachable);
         if let Some((member, line)) = unreachable.zip(wait.timeout) {
             let event = Event::SavedMemberUnreachable { peer: member.name.into() };
-            for line in [&wait.start.line, line] {
+            for (line, occurrence) in [(&wait.start.line, Occurrence::AtLine), (line, Occurrence::Continuation)] {
                 events.push(DerivedEvent {
                     log: wait.log,
                     phase: wait.start.phase,
                     line: line.clone(),
                     event: event.clone(),
-                    occurrence: Occurrence::AtLine,
+                    occurrence,
                 });
             }
         }
@@ -37,15 +37,9 @@ pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
         }
         let seconds = wait.duration().num_seconds();
         let event = Event::DonorDesynced { joiner: wait.joiner.into(), peer: desynced.into(), seconds };
-        for line in [&wait.first.line, wait.last] {
+        for (line, occurrence) in [(&wait.first.line, Occurrence::AtLine), (wait.last, Occurrence::Continuation)] {
             let (log, phase) = (wait.span.first.log, wait.first.phase);
-            events.push(DerivedEvent {
-                log,
-                phase,
-                line: line.clone(),
-                event: event.clone(),
-                occurrence: Occurrence::AtLine,
-            });
+            events.push(DerivedEvent { log, phase, line: line.clone(), event: event.clone(), occurrence });
         }
     }
     for lone in model.lone_arbitrators() {

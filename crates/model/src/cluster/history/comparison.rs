@@ -162,13 +162,24 @@ impl Replay<'_, '_> {
     pub(super) fn count_writes(&self, ranges: &[SeqnoRange]) -> Writes {
         let mut writes = Writes::None;
         for range in ranges.iter().filter(|range| range.after < range.until) {
-            let Branch { view_seqnos, .. } = &self.branches[range.branch];
+            let Branch { view_seqnos, omitted_views, .. } = &self.branches[range.branch];
             let seqnos = range.after + 1..=range.until;
-            let count = range.until.abs_diff(range.after) - view_seqnos.range(seqnos.clone()).count() as u64;
+            let mut count = range.until.abs_diff(range.after) - view_seqnos.range(seqnos.clone()).count() as u64;
+            let mut may_have_more = false;
+            for views in omitted_views {
+                let (after, until) = (views.after.max(range.after), views.until.min(range.until));
+                if after < until {
+                    count = count.saturating_sub(views.count.min(until.abs_diff(after)));
+                    may_have_more |= views.count < views.until.abs_diff(views.after);
+                }
+            }
+            if count == 0 && !may_have_more {
+                continue;
+            }
             let mut written = seqnos.filter(|seqno| !view_seqnos.contains(seqno));
             let Some(first) = written.next() else { continue };
             let last = written.next_back().unwrap_or(first);
-            writes = match (writes, range.is_proven) {
+            writes = match (writes, range.is_proven && count > 0) {
                 (Writes::Proven { count: earlier, first, .. }, true) => {
                     Writes::Proven { count: earlier.saturating_add(count), first, last }
                 }

@@ -26,12 +26,21 @@ pub(super) struct Branch {
     pub until: i64,
     /// The seqnos that view changes consumed.
     pub view_seqnos: BTreeSet<i64>,
+    /// The view changes that no log has kept.
+    pub omitted_views: Vec<OmittedViews>,
     /// How it began, or `None` if no log shows that.
     pub point: Option<BootstrapPoint>,
     /// The highest seqno that the node of `point` had logged before. A crash can leave it at a lower one.
     pub source_reached: i64,
     /// Index of its latest view.
     pub last_view: usize,
+}
+
+/// View changes that consumed `count` of the seqnos from `after` (exclusive) to `until` (inclusive).
+pub(super) struct OmittedViews {
+    pub after: i64,
+    pub until: i64,
+    pub count: u64,
 }
 
 /// The data of one node at the current point of the replay.
@@ -137,7 +146,7 @@ impl<'m, 'a> Replay<'m, 'a> {
             node.events = node_events(model.logs, &node.logs);
             views.add_node(index, &node.events);
         }
-        let order = views.link_and_order();
+        let order = views.link_and_order(model.logs);
         if order.len() < views.list.len() {
             replay.doubts.insert(Doubt::UnloggedPeriod);
         }
@@ -182,6 +191,11 @@ impl<'m, 'a> Replay<'m, 'a> {
         let (branch, is_new) = self.find_branch(index, &entries);
         (self.branch_of_view[index], self.last_view) = (branch, Some(index));
         let (view, current) = (&self.views[index], &mut self.branches[branch]);
+        let previous = &self.views[current.last_view];
+        if view.follows_omission && view.takes_seqno && previous.number < view.number {
+            let count = view.number.abs_diff(previous.number) - 1;
+            current.omitted_views.push(OmittedViews { after: previous.first_seqno(), until: view.seqno, count });
+        }
         (current.last_view, current.until) = (index, current.until.max(view.first_seqno()));
         current.view_seqnos.extend(view.takes_seqno.then(|| view.first_seqno()));
         for entry in &entries {
@@ -206,7 +220,8 @@ impl<'m, 'a> Replay<'m, 'a> {
             (Some(parent), _) => {
                 let branch = self.branch_of_view[parent];
                 let last_view = self.branches[branch].last_view;
-                if last_view == parent || !self.views[last_view].is_disjoint_from(view.members) {
+                if last_view == parent || view.follows_omission || !self.views[last_view].is_disjoint_from(view.members)
+                {
                     return (branch, false);
                 }
                 (self.branch_data(branch, view.seqno), entries.first())
@@ -238,6 +253,7 @@ impl<'m, 'a> Replay<'m, 'a> {
             after: gtid.seqno,
             until: gtid.seqno,
             view_seqnos: BTreeSet::new(),
+            omitted_views: Vec::new(),
             point,
             source_reached: source.map_or(gtid.seqno, |entry| self.nodes[entry.node].reached),
             last_view: index,
@@ -355,8 +371,9 @@ impl<'m, 'a> Replay<'m, 'a> {
         let (line, log) = (view.line, &self.model.logs[view.line.log]);
         let names: Vec<&'a str> =
             view.members.iter().filter_map(|member| self.model.name_of_id(log, &member.uuid)).collect();
-        // A member whose name is that of another one cannot be told from it.
-        if BTreeSet::from_iter(&names).len() < view.size {
+        // A member whose name is that of another one cannot be told from it. The cycles around an omission
+        // have the same members, and raise this doubt if there is a reason.
+        if BTreeSet::from_iter(&names).len() < view.size && !view.follows_omission {
             self.doubts.insert(Doubt::UnknownMembers);
         }
         for name in names {
@@ -451,8 +468,14 @@ impl<'m, 'a> Replay<'m, 'a> {
         }
     }
 
-    fn apply_event(&mut self, index: usize, NodeEvent { event, line, process, .. }: NodeEvent<'a>) {
+    fn apply_event(&mut self, index: usize, NodeEvent { event, line, process, omitted, .. }: NodeEvent<'a>) {
         let node = &mut self.nodes[index];
+        // A node that follows the branch of its view has gone on doing so in the views that were left out.
+        if omitted.is_some_and(|omission| omission.view_numbers.0 != omission.view_numbers.1)
+            && node.data.branch() == node.view.map(|view| self.branch_of_view[view])
+        {
+            node.data.limit(UNBOUNDED);
+        }
         if node.sst_detector.observe(event) {
             self.receive_sst(index, line);
         }

@@ -9,7 +9,7 @@ use super::{DataHistory, Divergence, Doubt, NodeData, Reason, SavedPosition, Sta
 use crate::cluster::votes::Ballot;
 use crate::cluster::{ClusterModel, NodeHistory};
 use crate::identity::id::is_nil_uuid;
-use crate::ids::ClusterId;
+use crate::ids::{ClusterId, logs_with_ids};
 use crate::state::OperationalState;
 use crate::thresholds::VOTE_TRIGGER_WINDOW;
 
@@ -33,7 +33,7 @@ impl ClusterModel<'_> {
         }
         let first_run =
             log.processes.iter().find(|process| !process.is_auxiliary() && process.availability.last().is_some());
-        if log.dropped_processes > 0 || first_run.is_some_and(|process| process.start_seen) {
+        if first_run.is_some_and(|process| process.start_seen) {
             return true;
         }
         // A log that begins during a join lacks the position that the join has replaced.
@@ -48,6 +48,22 @@ impl ClusterModel<'_> {
 
     fn ends_with_recovery(&self, node: &NodeHistory<'_>) -> bool {
         node.log.is_some_and(|log| self.server_runs(log).ends_with_recovery)
+    }
+
+    /// Records a gap in the retained events. Any bootstrap may be among them, so a node that has not been a member since
+    /// may have writes that the cluster lacks.
+    pub(super) fn add_discarded_history(&self, history: &mut DataHistory) {
+        let logs = logs_with_ids(self.logs).filter(|(_, log)| log.cluster == history.cluster && !log.is_arbitrator());
+        let Some(end) = logs.filter_map(|(id, _)| self.discarded_until(id)).max_by_key(|end| end.at) else { return };
+        history.add_doubt(Doubt::DiscardedHistory);
+        history.doubt_lines.push((Doubt::DiscardedHistory, end));
+        for node in self.data_nodes_of(history.cluster).filter(|node| !node.is_serving()) {
+            let has_served_since = node.open_outage().is_some_and(|outage| outage.start.at > end.at);
+            let standing = history.node(node.name).map(|data| &data.standing);
+            if !has_served_since && !matches!(standing, Some(Standing::Unique(_) | Standing::Empty)) {
+                history.mark_unique(node.name, Reason::DiscardedHistory, false);
+            }
+        }
     }
 
     /// Corrects the standings in the replayed `history` of a cluster. `saved` holds the positions in its state files.

@@ -15,6 +15,8 @@ use crate::identity::id::is_same_id;
 use crate::ids::LogId;
 use crate::log::Log;
 use crate::process::ServerProcess;
+use crate::retention::{Omission, OmissionKind};
+use crate::thresholds::SAME_VIEW_CHANGE_WINDOW;
 
 /// The first replication protocol in which a view change consumes a seqno (`PROTO_VER_ORDERED_CC` in
 /// `galera/src/replicator_smm.hpp`).
@@ -32,6 +34,8 @@ pub(super) struct NodeEvent<'a> {
     pub is_view: bool,
     /// Lines are missing between the previous event and this one, and the server may have been restarted in that time.
     pub follows_gap: bool,
+    /// The cycles that were left out between the previous event and this one.
+    pub omitted: Option<&'a Omission>,
 }
 
 /// A primary view, with the position at which it began.
@@ -40,6 +44,10 @@ pub(super) struct PrimaryView<'a> {
     /// The group's seqno before the view change.
     pub seqno: i64,
     pub takes_seqno: bool,
+    /// The `conf_id`, which grows by one with each view of a component.
+    pub number: i64,
+    /// Views between `parent` and this one may have been left out. They are known to be of the same branch.
+    pub follows_omission: bool,
     pub size: usize,
     /// The number of members that need no state transfer.
     pub joined: usize,
@@ -114,6 +122,10 @@ pub(super) fn node_events<'a>(logs: &'a [Log], own_logs: &[LogId]) -> Vec<NodeEv
                 let follows_gap = previous.is_some_and(|last| has_gap(log, last.line.position.file, timed.file));
                 events.push(NodeEvent {
                     follows_gap,
+                    omitted: log
+                        .omissions
+                        .before(timed.step)
+                        .filter(|omission| omission.kind != OmissionKind::Gap && !events.is_empty()),
                     event: &timed.event,
                     line: Moment::new(logs, id, timed.position()),
                     process_index: timed.process,
@@ -145,6 +157,8 @@ pub(super) struct PrimaryViews<'a> {
     pub list: Vec<PrimaryView<'a>>,
     /// Indexes of `list`, keyed by state UUID, seqno, view number and size.
     by_quorum: HashMap<(GaleraId, i64, i64, u32), Vec<usize>>,
+    /// The omissions of all logs, each with its log and the node's last view before it.
+    omissions: Vec<(LogId, usize, &'a Omission)>,
 }
 
 impl<'a> PrimaryViews<'a> {
@@ -153,10 +167,16 @@ impl<'a> PrimaryViews<'a> {
         let (mut process, mut current) = (None, None::<usize>);
         let (mut is_primary, mut was_primary) = (false, false);
         let mut members: &[ViewMember] = &[];
-        let mut formation = None;
+        let (mut formation, mut follows_omission) = (None, false);
         for event in events {
             let event_process = Some((event.line.log, event.process_index));
-            if std::mem::replace(&mut process, event_process) != event_process {
+            // Omitted cycles end in the state in which they began, even if the server was restarted in them.
+            let is_same_state = event.omitted.is_some() && !matches!(event.event, Event::ServerStart { .. });
+            if let Some((view, omission)) = current.zip(event.omitted) {
+                self.omissions.push((event.line.log, view, omission));
+                follows_omission = true;
+            }
+            if std::mem::replace(&mut process, event_process) != event_process && !is_same_state {
                 // A log may begin while its server is a member.
                 is_primary = event.process.is_none_or(|process| !process.start_seen);
                 (was_primary, members, formation) = (is_primary, &[], None);
@@ -181,6 +201,7 @@ impl<'a> PrimaryViews<'a> {
                     let started = formation.take();
                     let continues = is_primary && started.is_none();
                     let (kind, line) = started.unwrap_or((default, event.line));
+                    self.list[view].follows_omission |= std::mem::take(&mut follows_omission);
                     self.list[view].entries.push(ViewEntry {
                         node,
                         previous: current,
@@ -239,6 +260,8 @@ impl<'a> PrimaryViews<'a> {
         self.list.push(PrimaryView {
             uuid: *group_uuid,
             seqno,
+            number: *conf_id,
+            follows_omission: false,
             takes_seqno: protocol.is_none_or(|protocol| protocol >= ORDERED_VIEWS_PROTOCOL),
             size,
             joined: *joined as usize,
@@ -254,7 +277,7 @@ impl<'a> PrimaryViews<'a> {
 
     /// Links each view to its parent, and returns the indexes of the views in an order that agrees with every log. Time
     /// decides only between views that share no node. Views about whose order the logs disagree are left out.
-    pub(super) fn link_and_order(&mut self) -> Vec<usize> {
+    pub(super) fn link_and_order(&mut self, logs: &[Log]) -> Vec<usize> {
         let mut successors = vec![Vec::new(); self.list.len()];
         let mut waiting_for = vec![0_usize; self.list.len()];
         for (index, waiting) in waiting_for.iter_mut().enumerate() {
@@ -263,6 +286,12 @@ impl<'a> PrimaryViews<'a> {
                 *waiting += 1;
             }
             self.link(index);
+            if let Some(earlier) = self.view_before_omission_of(index, logs) {
+                let view = &mut self.list[index];
+                (view.parent, view.follows_omission) = (view.parent.or(Some(earlier)), true);
+                successors[earlier].push(index);
+                *waiting += 1;
+            }
         }
         let key = |index: usize| Reverse((self.list[index].line.at, self.list[index].seqno, index));
         let mut ready: BinaryHeap<_> = (0..self.list.len()).filter(|&index| waiting_for[index] == 0).map(key).collect();
@@ -277,6 +306,28 @@ impl<'a> PrimaryViews<'a> {
             }
         }
         order
+    }
+
+    /// Returns an earlier view of the same branch, if one log has kept the view with this index and another has left it
+    /// out. Each log leaves out other cycles, so a view may be left only in the log of its joiner.
+    fn view_before_omission_of(&self, index: usize, logs: &[Log]) -> Option<usize> {
+        let view = &self.list[index];
+        let is_continued = |entry: &ViewEntry| matches!(entry.formation, None | Some(Formation::Merge));
+        if view.entries.len() >= view.size || !view.entries.iter().all(is_continued) {
+            return None;
+        }
+        let mut candidates = Vec::new();
+        for &(log, earlier, omission) in &self.omissions {
+            let (before, (after, last)) = (&self.list[earlier], omission.view_numbers);
+            let from = omission.from.map(|from| logs[log].clock.correct(from) - SAME_VIEW_CHANGE_WINDOW);
+            let to = omission.to.map(|to| logs[log].clock.correct(to) + SAME_VIEW_CHANGE_WINDOW);
+            let is_within = after < view.number && view.number <= last && (from..=to).contains(&view.line.at);
+            if is_within && before.uuid == view.uuid && before.seqno <= view.seqno && before.number < view.number {
+                candidates.push(earlier);
+            }
+        }
+        // Both sides of a split brain can have views with these numbers.
+        candidates.into_iter().max_by_key(|&earlier| !self.list[earlier].is_disjoint_from(view.members))
     }
 
     fn link(&mut self, index: usize) {

@@ -44,7 +44,7 @@ fn node_history(model: &ClusterModel<'_>, id: LogId) -> NodeHistory {
     NodeHistory {
         node: node_name(log),
         lifetimes: reported.iter().map(|&(index, process)| summarize_process(model, id, index, process)).collect(),
-        earlier: log.dropped_processes + runs.len() - reported.len(),
+        earlier: log.dropped_processes() + runs.len() - reported.len(),
         failed_starts: model.failed_starts(id),
         intervals: state_periods(model, id),
         components: component_entries(model, log),
@@ -96,7 +96,7 @@ fn summarize_process(model: &ClusterModel<'_>, id: LogId, index: usize, process:
         detail: if is_lost { Some("its peers lost contact with it".to_owned()) } else { ending_detail(process) },
         first_error: process.first_error.as_ref().map(|quote| quote_line(log, quote)),
         last_error: process.last_error.as_ref().map(|quote| quote_line(log, quote)),
-        states: state_changes(log, log.dropped_processes + index),
+        states: state_changes(log, process.number),
     }
 }
 
