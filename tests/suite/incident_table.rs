@@ -116,6 +116,9 @@ fn judge(document: &Value, expected: Option<&Expected>, forbidden_rules: &[Strin
             misses.push(format!("no {rule}"));
         }
     }
+    if diagnoses.iter().skip(1).any(|diagnosis| text(&diagnosis["release_advice"]).contains("may be")) {
+        misses.push("no known defect below the first diagnosis".to_owned());
+    }
     if !misses.is_empty() {
         return format!("MISS, expected {}", misses.join(" and ").replace('|', "/"));
     }
@@ -161,6 +164,9 @@ fn describe(diagnosis: &Value) -> String {
         return "-".to_owned();
     }
     let status = if diagnosis["in_service_since"].is_null() { "open" } else { "resolved" };
+    let advice = text(&diagnosis["release_advice"]);
+    let defects = advice.strip_prefix("This ").and_then(|advice| advice.split(". ").next());
+    let status = defects.map_or(status.to_owned(), |defects| format!("{status}; {defects}"));
     format!("{} on {} ({status})", text(&diagnosis["rule"]), text(&diagnosis["node"]))
 }
 

@@ -23,6 +23,7 @@ mod compare;
 mod container_faults;
 mod container_plans;
 mod coverage;
+mod crashes;
 mod data_history;
 mod effects;
 mod engine;

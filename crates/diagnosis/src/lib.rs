@@ -35,3 +35,5 @@ pub mod recovery;
 pub mod settings;
 pub mod stall;
 pub mod verify;
+
+pub use diagnose::text::crash;

@@ -19,6 +19,7 @@
 pub mod check;
 pub mod command;
 pub mod comparison;
+pub mod crash;
 pub mod data;
 pub mod headline;
 pub mod history;
@@ -336,6 +337,13 @@ pub struct Diagnosis {
     /// Details of a stall. Present only if the diagnosis comes from snapshots of running nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stall: Option<stall::StallDetails>,
+    /// The crash that the fault is or has caused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub crash: Option<Box<crash::CrashSummary>>,
+    /// Sentences on the known defects that the failure may be, and on the age of the release. Present only for a crash or
+    /// a known defect.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub release_advice: Option<String>,
     /// The nodes whose logs show the fault.
     pub observed_by: Vec<String>,
     pub first_seen: Option<ReportTimestamp>,

@@ -42,6 +42,7 @@ use super::log::{Log, LogFileStats, UnexplainedGroup};
 use super::process::{EvidenceLine, LinePosition, ServerProcess, SetupRun};
 use super::quorum_log::EventSource;
 use super::template::template;
+use crate::crash;
 use crate::retention::{Compactor, RetentionFactor};
 use crate::thresholds::MAX_BURST_GAP_SECONDS;
 
@@ -183,6 +184,7 @@ impl<'a> Collector<'a> {
         }
         self.log.recent.add_block(file, &scanned.block);
         lifecycle::record_first_output(&mut self.log, &scanned.block.text);
+        crash::continue_report(&mut self.log, &scanned.block.text);
         for hit in &scanned.hits {
             let inner_start = scanned.block.origins.partition_point(|inner| inner.raw_line < hit.number);
             let record = EventRecord {
@@ -271,6 +273,12 @@ impl<'a> Collector<'a> {
                 let step = self.compactor.place().step;
                 self.log.event_log.record(event, self.current_process(), step, position, self.event_limits);
             }
+        }
+        let position = LinePosition { file, line: line.number, time };
+        let unprefixed_line = if line.level.is_none() { text } else { &[] };
+        crash::begin_report(&mut self.log, position, unprefixed_line, record.text, preceding_text);
+        if line.level == Some(Level::Error) {
+            lifecycle::record_announced_abort(&mut self.log, position, text);
         }
         if !in_window {
             return;

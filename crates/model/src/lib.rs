@@ -33,6 +33,7 @@ pub mod cluster;
 pub mod collect;
 pub mod compare;
 mod copy_on_write;
+pub mod crash;
 pub mod event_log;
 pub mod facts;
 pub mod hash;

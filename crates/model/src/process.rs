@@ -7,6 +7,7 @@ use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::{MemberState, ProcessEnding};
 
 use super::availability::Availability;
+use crate::crash::{self, Crash};
 use crate::retention::StepNumber;
 use crate::thresholds::DUPLICATE_SHUTDOWN_SECONDS;
 
@@ -79,12 +80,8 @@ pub struct ServerProcess {
     /// The line that shows how the process ended. For a kill, this is the next start line with the last known time of
     /// this process.
     pub ended: Option<LinePosition>,
-    /// Number of the signal that the process crashed with.
-    pub signal: Option<u32>,
-    /// File and line of a failed assertion.
-    pub assertion: Option<String>,
-    /// The statement that was running when the process crashed.
-    pub query: Option<String>,
+    /// What the process has logged about its crash.
+    pub crash: Option<Box<Crash>>,
     /// The first `ERROR` line.
     pub first_error: Option<EvidenceLine>,
     /// The last `ERROR` line, if there was more than one.
@@ -125,9 +122,7 @@ impl ServerProcess {
             connected: None,
             synced_at: None,
             ended: None,
-            signal: None,
-            assertion: None,
-            query: None,
+            crash: None,
             first_error: None,
             last_error: None,
             last_non_warning: None,
@@ -165,6 +160,11 @@ impl ServerProcess {
             .zip(next)
             .map(|(first_output, next)| (next.utc_or_local() - first_output.utc_or_local()).num_seconds());
         seconds.is_some_and(|seconds| seconds > 0)
+    }
+
+    /// Returns the number of the signal with which the process crashed.
+    pub fn signal(&self) -> Option<u32> {
+        Some(self.crash.as_ref()?.signal?.0)
     }
 
     /// Returns the last line of a process that did not log its end.
@@ -239,10 +239,14 @@ impl ServerProcess {
                 self.stopped_by = by.as_deref().map(str::to_owned);
                 self.ended = Some(position);
             }
-            Event::Assertion { file, line } => self.assertion = Some(format!("{file}:{line}")),
-            Event::CrashQuery { query } => self.query = Some(query.to_string()),
-            Event::Crash { signal, .. } => {
-                self.signal = Some(*signal);
+            Event::Assertion { .. } => crash::observe(self, event, position),
+            Event::CrashQuery { query } => {
+                if let Some(crash) = &mut self.crash {
+                    crash.query = Some(query.to_string());
+                }
+            }
+            Event::Crash { .. } => {
+                crash::observe(self, event, position);
                 self.end(ProcessEnding::Crash, position);
             }
             _ if self.ending == ProcessEnding::Running => match event {

@@ -6,6 +6,13 @@ use galera_rca_rules::tables::value::parse_duration_seconds;
 use crate::facts::LogFact;
 use crate::log::Log;
 
+/// An error that is logged at most this long before a crash may be its cause. The provider closes its connections first.
+pub(crate) const MAX_ERROR_TO_CRASH: TimeDelta = TimeDelta::seconds(5);
+
+/// A server that repeats its last crash within this time after its start is in a crash loop. It allows for crash recovery
+/// and an IST.
+pub(crate) const MAX_CRASH_LOOP_UPTIME: TimeDelta = TimeDelta::minutes(15);
+
 /// Timestamps of one event may differ by this much between logs whose clocks have been aligned. MariaDB prints whole
 /// seconds, and each of the two threads may log late.
 pub const CLOCK_SKEW: TimeDelta = TimeDelta::seconds(2);

@@ -15,6 +15,7 @@ pub mod live;
 
 pub mod node_files;
 mod pacemaker;
+mod release;
 pub(crate) mod settings;
 mod startup;
 pub mod status;

@@ -36,8 +36,8 @@ use super::status::names::KnownNode;
 use super::status::{self, NodePosition, STATUS_FORMAT};
 use super::tls::{self, TlsFile, TlsFileSet, ValidityWindow};
 use super::{
-    CheckFinding, NodeConfig, cluster, container, divergence, layout, live, pacemaker, settings, startup, upgrade,
-    volumes,
+    CheckFinding, NodeConfig, cluster, container, divergence, layout, live, pacemaker, release, settings, startup,
+    upgrade, volumes,
 };
 use crate::diagnose::matching::finding::Finding;
 use crate::diagnose::text::history::node_name;
@@ -220,6 +220,7 @@ impl NodeFiles {
         document.coverage.has_server_data |= !snapshots.is_empty();
         document.inputs.sort_by(|left, right| left.name.cmp(&right.name));
         if self.options.forecasts_startup && self.options.upgrade_to.is_none() && self.tls.is_empty() {
+            findings.extend(release::findings(self, nodes, logs, snapshots));
             add_forecasts(
                 document,
                 nodes,

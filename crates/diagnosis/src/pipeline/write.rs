@@ -269,7 +269,10 @@ fn write_fault(fault: Fault<'_>) -> Diagnosis {
 
 fn write_finding(finding: Finding<'_>) -> Diagnosis {
     let Finding { source, role, severity, observed, text, .. } = finding;
-    Diagnosis { source, role, severity, ..text.write(observed) }
+    let mut diagnosis = Diagnosis { source, role, severity, ..text.write(observed) };
+    // A known defect only adds to a failure.
+    diagnosis.release_advice.take_if(|_| severity < Severity::Error);
+    diagnosis
 }
 
 fn add_supporting_lines(diagnosis: &mut Diagnosis, mut lines: Vec<Evidence>) {

@@ -14,6 +14,7 @@ pub mod record;
 pub(crate) mod self_identity;
 pub mod sensitive;
 pub mod server;
+pub mod stack;
 pub mod syscall;
 pub mod timestamp;
 pub mod tls;

@@ -80,7 +80,7 @@ fn process_states(log: &Log, process: &ServerProcess) -> Vec<(OperationalState, 
         }
         ProcessEnding::Abort => states.push((OperationalState::Aborted, end, "Aborting".into())),
         ProcessEnding::Crash => {
-            let reason = format!("got signal {}", process.signal.unwrap_or_default());
+            let reason = format!("got signal {}", process.signal().unwrap_or_default());
             states.push((OperationalState::Crashed, end, reason.into()));
         }
         ProcessEnding::Killed => {

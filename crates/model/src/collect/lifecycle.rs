@@ -6,6 +6,7 @@ use galera_rca_log::parse::line_prefix::{Level, Producer, parse_line_prefix};
 use galera_rca_log::parse::server;
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
+use galera_rca_log::quotation::Quotations;
 
 use crate::facts::LogFact;
 use crate::log::Log;
@@ -156,6 +157,23 @@ pub(crate) fn record_last_output(log: &mut Log, file: usize, text: &[u8], inner:
 /// Returns whether lines of this producer come from the host or a wrapper script, not from the server.
 fn is_outside_server(producer: Producer) -> bool {
     matches!(producer, Producer::Host | Producer::Entrypoint | Producer::Safe)
+}
+
+/// Ends the current process at an error whose last word is `Aborting`. The provider may log nothing after it. In other
+/// errors of a server that is ready, the word can mean a single operation.
+pub(crate) fn record_announced_abort(log: &mut Log, position: LinePosition, text: &[u8]) {
+    let end = text.iter().rposition(|byte| !b".! \r".contains(byte)).map_or(0, |last| last + 1);
+    let Some(reason) = text[..end].strip_suffix(b" Aborting").filter(|reason| !reason.ends_with(b"]")) else { return };
+    let is_of_server = parse_line_prefix(text).is_some_and(|prefix| prefix.producer == Producer::Server);
+    let is_of_provider =
+        ["] WSREP: ", "[Galera] "].iter().any(|tag| memchr::memmem::find(reason, tag.as_bytes()).is_some());
+    if is_of_server
+        && !Quotations::find(text).contains(reason.len())
+        && let Some(process) = log.processes.last_mut()
+        && (is_of_provider || (process.start_seen && !process.synced))
+    {
+        process.observe(&Event::Aborting, position);
+    }
 }
 
 /// Records an `ERROR` line in the log and in its current process.

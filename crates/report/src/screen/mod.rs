@@ -103,6 +103,7 @@ impl<'a> SummaryScreen<'a> {
         }
         self.add_status();
         self.add_cause(diagnosis);
+        self.add_crash(diagnosis);
         self.add_story();
         self.layout.add_text(
             "VOTE",
@@ -316,6 +317,17 @@ impl<'a> SummaryScreen<'a> {
             None => vec![(Higher, self.layout.wrap(&diagnosis.cause)), (Higher, complete)],
         };
         self.layout.add_section("CAUSE", variants);
+    }
+
+    /// Adds the place of a crash, and what is known about the release.
+    fn add_crash(&mut self, diagnosis: &Diagnosis) {
+        if let Some(crash) = &diagnosis.crash {
+            let lengths: &[_] = if crash.is_unexplained { &[(Higher, 4), (Medium, 6)] } else { &[(Low, 3)] };
+            self.layout.add_sentences("CRASH", &crash.description, lengths);
+        }
+        if let Some(advice) = &diagnosis.release_advice {
+            self.layout.add_sentences("RELEASE", advice, &[(Higher, 3), (Medium, 6)]);
+        }
     }
 
     /// Adds the key events of the incident, as many as fit.

@@ -32,6 +32,7 @@ pub(super) fn details<'a>(document: &Document, diagnosis: &'a Diagnosis, detail:
         diagnosis.evidence.iter().collect()
     };
     let mut blocks = Vec::from(cause_and_result(diagnosis));
+    blocks.extend(crash_and_release(diagnosis));
     blocks.push(text_field("NODE", Some(describe_faulty_node(diagnosis))));
     blocks.push(field("EVIDENCE", [Item::Evidence(diagnosis, lines)]));
     blocks.extend(diagnosis.verify.iter().map(check_field));
@@ -76,6 +77,7 @@ pub(super) fn brief<'a>(document: &Document, diagnosis: &'a Diagnosis) -> Vec<Bl
 /// Returns what a reader needs first: the cause, the node, the next check, the first fix and one evidence line.
 pub(super) fn digest<'a>(document: &'a Document, diagnosis: &'a Diagnosis) -> Vec<Block<'a>> {
     let mut blocks = Vec::from(cause_and_result(diagnosis));
+    blocks.extend(crash_and_release(diagnosis));
     blocks.push(text_field("NODE", Some(describe_faulty_node(diagnosis))));
     blocks.extend(document.next_check().map(check_field));
     if let Some(check) = &document.success_check {
@@ -163,4 +165,15 @@ fn distinct_evidence(diagnosis: &Diagnosis, max_lines: usize) -> Vec<&Evidence> 
     let mut seen_templates = BTreeSet::new();
     let lines = of_role(EvidenceRole::Decisive).chain(of_role(EvidenceRole::Supports));
     lines.filter(|line| seen_templates.insert((&line.node, template(line.text.as_bytes())))).take(max_lines).collect()
+}
+
+/// Returns the place of a crash with its first frames, and what is known about the release.
+fn crash_and_release(diagnosis: &Diagnosis) -> Vec<Block<'_>> {
+    let mut blocks = Vec::new();
+    if let Some(crash) = &diagnosis.crash {
+        let stack = (crash.is_unexplained && !crash.frames.is_empty()).then(|| Item::Command(crash.frames.join("\n")));
+        blocks.push(field("CRASH", std::iter::once(Item::Lead(crash.description.clone())).chain(stack)));
+    }
+    blocks.extend(diagnosis.release_advice.iter().map(|advice| text_field("RELEASE", Some(advice))));
+    blocks
 }

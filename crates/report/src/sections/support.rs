@@ -1,5 +1,10 @@
 //! Builds the sections that support asks for first: the versions and settings of the nodes, and the crash reports.
 
+use std::collections::BTreeSet;
+
+use galera_rca_diagnosis::crash::describe_maintenance;
+use galera_rca_rules::tables::maintenance::ProductRelease;
+
 use super::{Block, Cell, CellKind, Item, Section, SectionKind, Table, field};
 use crate::ticket::{Ticket, settings};
 
@@ -33,14 +38,21 @@ pub(crate) fn settings(ticket: &Ticket) -> Section<'_> {
     }
     rows.append(&mut equal_rows);
     let table = Table { noun: "settings", header: vec!["setting", "value", "nodes"], rows, keeps_last_rows: false };
-    Section::new(SectionKind::Settings, "Versions and settings", [Block::Table(table)])
+    let today = ticket.document.end_time().map(|end| end.instant().date());
+    let releases =
+        ticket.settings.iter().filter_map(|node| ProductRelease::of_server(node.value(settings::SERVER_VERSION)?));
+    let notes = BTreeSet::from_iter(releases.filter_map(|release| describe_maintenance(release, today)));
+    let mut blocks = vec![Block::Table(table)];
+    blocks.extend(notes.into_iter().map(|note| field("RELEASE", [Item::Lead(note)])));
+    Section::new(SectionKind::Settings, "Versions and settings", blocks)
 }
 
 /// Returns one block for each crash report.
 pub(crate) fn crashes(ticket: &Ticket) -> Section<'_> {
     let mut blocks = Vec::new();
     for crash in &ticket.crashes {
-        let source = format!("{} logged this in {}, from line {}:", crash.node, crash.input, crash.line);
+        let source =
+            format!("{} {} logged this in {}, from line {}:", crash.description, crash.node, crash.input, crash.line);
         blocks.push(field("CRASH", [Item::Lead(source), Item::Command(crash.text.clone())]));
     }
     Section::new(SectionKind::Crashes, "Crash reports", blocks)

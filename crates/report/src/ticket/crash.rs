@@ -2,11 +2,12 @@
 
 use std::path::Path;
 
+use galera_rca_diagnosis::crash::describe_place;
 use galera_rca_document::printable::{printable, truncate_chars};
 use galera_rca_input::is_stream;
 use galera_rca_log::decode::decode_to_text;
-use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
+use galera_rca_model::crash::Crash;
 use galera_rca_model::log::Log;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -14,9 +15,6 @@ use serde::{Deserialize, Serialize};
 use super::gather::{needs_normalizing, read_shared_lines};
 
 const MAX_CRASHES: usize = 4;
-
-/// An assertion that is further before the signal than this many lines is not its cause.
-const MAX_ASSERTION_DISTANCE: u64 = 60;
 
 /// The number of lines before an assertion or signal that are searched for [`CAUSE_MARKERS`].
 const LINES_BEFORE: u64 = 5;
@@ -52,6 +50,9 @@ const START_MARKERS: [&str; 6] = [
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CrashReport {
     pub node: String,
+    /// A sentence that names the release and the place of the crash.
+    #[serde(default)]
+    pub description: String,
     pub input: String,
     /// The number of the first line.
     pub line: u64,
@@ -64,7 +65,7 @@ pub struct CrashReport {
 pub(crate) fn gather(logs: &[Log]) -> Vec<CrashReport> {
     let (mut last, mut first) = (Vec::new(), Vec::new());
     for log in logs {
-        let mut crashes = locate_crashes(log).into_iter();
+        let mut crashes = log.processes.iter().filter_map(|process| process.crash.as_deref());
         last.extend(crashes.next_back().map(|crash| (log, crash)));
         first.extend(crashes.next().map(|crash| (log, crash)));
     }
@@ -74,49 +75,30 @@ pub(crate) fn gather(logs: &[Log]) -> Vec<CrashReport> {
     reports
 }
 
-/// The lines of a crash that the analysis has recognized.
-#[derive(Clone, Copy)]
-struct CrashLines {
-    /// The index of the file in its log.
-    file: usize,
-    /// The line of the assertion, or else of the signal.
-    first: u64,
-    last: u64,
-}
-
-fn locate_crashes(log: &Log) -> Vec<CrashLines> {
-    let mut crashes: Vec<CrashLines> = Vec::new();
-    let mut follows_assertion = false;
-    for (_, timed) in log.event_log.of_kinds(&["assertion", "crash"]) {
-        let is_near = |crash: &&mut CrashLines| {
-            crash.file == timed.file && timed.line.abs_diff(crash.last) <= MAX_ASSERTION_DISTANCE
-        };
-        match crashes.last_mut().filter(is_near).filter(|_| follows_assertion) {
-            Some(crash) => crash.last = timed.line,
-            None => crashes.push(CrashLines { file: timed.file, first: timed.line, last: timed.line }),
-        }
-        follows_assertion = matches!(timed.event, Event::Assertion { .. });
-    }
-    crashes
-}
-
 /// Returns `None` if the file cannot be read again, or if its lines are not in the order in which the server wrote them.
-fn read_report(log: &Log, crash: CrashLines) -> Option<CrashReport> {
-    let input = &log.files.get(crash.file)?.path;
+fn read_report(log: &Log, crash: &Crash) -> Option<CrashReport> {
+    let first_line = crash.error.as_ref().map_or(crash.position, |error| error.position).line;
+    let input = &log.files.get(crash.position.file)?.path;
     let path = Path::new(input);
     if is_stream(path) || needs_normalizing(path) {
         return None;
     }
-    let range = crash.first.saturating_sub(LINES_BEFORE)..=crash.last.saturating_add(LINES_AFTER);
+    let range = first_line.saturating_sub(LINES_BEFORE)..=crash.position.line.saturating_add(LINES_AFTER);
     let lines = read_shared_lines(path, &[range], MAX_RAW_LINE_BYTES)?;
     let start = lines.iter().position(|line| {
-        line.number >= crash.first || contains_any(&String::from_utf8_lossy(&line.text), &CAUSE_MARKERS)
+        line.number >= first_line || contains_any(&String::from_utf8_lossy(&line.text), &CAUSE_MARKERS)
     })?;
     let raw = Vec::from_iter(lines[start..].iter().flat_map(|line| line.text.iter().chain(b"\n")).copied());
     // The year is only needed to parse the envelopes, which are removed.
     let text = cut_report(&decode_to_text(&raw, 2000));
     let (node, input) = (printable(log.name().as_bytes()), printable(input.as_bytes()));
-    (!text.is_empty()).then(|| CrashReport { node, input, line: lines[start].number, text })
+    (!text.is_empty()).then(|| CrashReport {
+        description: describe_place(crash),
+        node,
+        input,
+        line: lines[start].number,
+        text,
+    })
 }
 
 /// Returns the report with which `text` starts.

@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 /// The file of a node directory in which `collect` saves the versions.
 pub const VERSIONS_FILE: &str = "versions.txt";
 
-const SERVER_VERSION: &str = "server version";
+pub(crate) const SERVER_VERSION: &str = "server version";
 const PROVIDER_VERSION: &str = "provider version";
 const OPERATING_SYSTEM: &str = "operating system";
 

@@ -4,6 +4,7 @@
 
 pub mod condition;
 mod descriptions;
+pub mod maintenance;
 mod option;
 pub mod platform;
 mod prevention;

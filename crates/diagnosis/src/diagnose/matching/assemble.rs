@@ -82,7 +82,7 @@ pub(crate) fn log_findings<'a>(
     for ((group, scope), resolved) in groups.iter().zip(&scopes).zip(resolutions) {
         findings.extend(builder.build(group, scope, resolved, lacks_member_log));
     }
-    simultaneous::merge(findings, &Rc::new(QuorumAnswers::new(causality.model)))
+    simultaneous::merge(findings, causality.model, &Rc::new(QuorumAnswers::new(causality.model)))
 }
 
 /// The root matches of one rule and node at fault that become one finding. Both lists are in time order.
@@ -260,7 +260,8 @@ impl<'a> FindingBuilder<'a> {
         for &id in members.iter().chain(members.iter().flat_map(|&member| &self.folded[member])) {
             let rule_match = &self.rule_matches[id];
             if let Some((compiled, span)) = self.table.rule(rule_match.rule).zip(rule_match.span(self.model)) {
-                lines.push(RuleLines { rule: &compiled.rule, span });
+                let process = rule_match.burst(self.model).map_or(0, |burst| burst.process);
+                lines.push(RuleLines { rule: &compiled.rule, span, process });
             }
         }
         lines
@@ -281,19 +282,12 @@ impl<'a> FindingBuilder<'a> {
     /// Returns the confidence to report for a match, and the maturity of the rule if it has been taken into account.
     fn confidence(&self, compiled: &CompiledRule, best: &RuleMatch, lacks_member_log: bool) -> (f64, Option<Maturity>) {
         let reports_only_the_crash = compiled.rule.role == Role::Cause && best.supports.is_empty();
-        if reports_only_the_crash && self.is_crash_line(best) {
+        if reports_only_the_crash && best.signaled_crash(self.model).is_some() {
             return (best.confidence.max(LOGGED_CRASH_CONFIDENCE), None);
         }
         let maturity = compiled.rule.maturity();
         let confidence = (best.confidence - maturity.map_or(0.0, Maturity::confidence_penalty)).max(0.0);
         (if lacks_member_log { coverage::without_peer_log(compiled, confidence) } else { confidence }, maturity)
-    }
-
-    /// Returns whether the first line of a match is the one at which its server reported a fatal signal.
-    fn is_crash_line(&self, rule_match: &RuleMatch) -> bool {
-        let Some(burst) = rule_match.burst(self.model) else { return false };
-        let crashed = self.logs[rule_match.log].process(burst.process).filter(|process| process.signal.is_some());
-        crashed.and_then(|process| process.ended).is_some_and(|end| (end.file, end.line) == burst.first.position())
     }
 
     /// Splits matches into occurrences, in time order. An occurrence ends with its outage, or after a gap of more than

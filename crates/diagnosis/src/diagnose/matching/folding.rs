@@ -11,7 +11,7 @@ use chrono::TimeDelta;
 use galera_rca_model::burst::Burst;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::ids::LogId;
-use galera_rca_rules::schema::{NodeRelation, Role};
+use galera_rca_rules::schema::{NodeRelation, Role, Severity};
 use galera_rca_rules::table::{CompiledExplains, MatchId, RuleTable};
 
 use super::causality::Causality;
@@ -82,6 +82,7 @@ pub(crate) fn fold(causality: &Causality<'_>, nodes: &LogTopology) -> Vec<Option
             }
         }
     }
+    fold_signals_under_errors(causality, &match_index, &mut parents);
     explain_repetitions(causality, &match_index, &mut parents);
     let roots: Vec<Option<RuleMatchId>> =
         RuleMatchId::all(rule_matches).map(|id| explanations(&parents, id).last()).collect();
@@ -104,6 +105,35 @@ fn explain_repetitions(causality: &Causality<'_>, match_index: &MatchIndex<'_>, 
         {
             parents[effect] = Some(cause);
         }
+    }
+}
+
+/// Folds each unexplained signal under the error because of which the server aborted, even if the rule for that error does
+/// not expect a crash.
+fn fold_signals_under_errors(
+    causality: &Causality<'_>,
+    match_index: &MatchIndex<'_>,
+    parents: &mut [Option<RuleMatchId>],
+) {
+    let rule_matches = causality.rule_matches;
+    for (signal, rule_match) in RuleMatchId::all(rule_matches).zip(rule_matches) {
+        if parents[signal].is_some() || !rule_match.supports.is_empty() {
+            continue;
+        }
+        let crash = rule_match.signaled_crash(causality.model).filter(|crash| crash.is_caused_by_error());
+        let Some((error, burst)) = crash.and_then(|crash| crash.error.as_ref()).zip(match_index.bursts[signal]) else {
+            continue;
+        };
+        let reports_error = |id: &RuleMatchId| {
+            let rule = causality.table.rule(rule_matches[*id].rule);
+            let mut lines = match_index.bursts[*id].into_iter().flat_map(Burst::hits);
+            rule.is_some_and(|compiled| compiled.rule.severity >= Severity::Error)
+                && lines.any(|line| line.position() == (error.position.file, error.position.line))
+                && *id != signal
+                && explanations(parents, *id).all(|cause| cause != signal)
+        };
+        let cause = match_index.for_process(rule_match.log, burst.process).iter().copied().find(reports_error);
+        parents[signal] = cause;
     }
 }
 

@@ -9,6 +9,7 @@ use std::ops::{Index, IndexMut};
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_model::burst::Burst;
 use galera_rca_model::cluster::{ClusterModel, Moment, Span};
+use galera_rca_model::crash::Crash;
 use galera_rca_model::ids::{BurstId, BurstRef, ClusterId, LogId, logs_with_ids};
 use galera_rca_model::log::Log;
 use galera_rca_model::thresholds::DEFAULT_WINDOW_SECONDS;
@@ -84,6 +85,13 @@ pub struct RuleMatch {
 }
 
 impl RuleMatch {
+    /// Returns the crash whose fatal signal is the first line of this match.
+    pub(crate) fn signaled_crash<'a>(&self, model: &ClusterModel<'a>) -> Option<&'a Crash> {
+        let burst = self.burst(model)?;
+        let crash = model.logs()[self.log].process(burst.process)?.crash.as_deref()?;
+        crash.signal.is_some_and(|(_, at)| (at.file, at.line) == burst.first.position()).then_some(crash)
+    }
+
     /// Returns the burst on which the rule fired, or `None` if the match belongs to another model.
     pub fn burst<'a>(&self, model: &'a ClusterModel<'_>) -> Option<&'a Burst> {
         model.burst(BurstRef { log: self.log, match_id: self.rule, burst: self.burst })

@@ -17,6 +17,7 @@ use galera_rca_rules::schema::{Blame, CaptureType, Maturity, Rule, Severity};
 use super::finding::{Finding, FindingText, ObservedFault, Scope};
 use super::rule_match::RuleMatch;
 use crate::diagnose::commands::checks::{Placeholders, build_checks};
+use crate::diagnose::text::crash;
 use crate::diagnose::text::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
 use crate::diagnose::text::quorum::{QuorumAnswers, RuleLines};
 use crate::diagnose::text::title::DiagnosisNodes;
@@ -75,7 +76,11 @@ impl LastOccurrence {
 
 /// Merges the findings that describe one event on different nodes. Findings that blame a peer are not merged into
 /// others. The finding of an event that fits the evidence best supplies the text.
-pub(crate) fn merge<'a>(mut findings: Vec<NodeFinding<'a>>, answers: &Rc<QuorumAnswers<'a>>) -> Vec<Finding<'a>> {
+pub(crate) fn merge<'a>(
+    mut findings: Vec<NodeFinding<'a>>,
+    model: &'a ClusterModel<'a>,
+    answers: &Rc<QuorumAnswers<'a>>,
+) -> Vec<Finding<'a>> {
     findings.sort_by(|left, right| {
         let order =
             |finding: &NodeFinding<'_>| (finding.observed.resolved.is_some(), std::cmp::Reverse(finding.severity));
@@ -110,16 +115,20 @@ pub(crate) fn merge<'a>(mut findings: Vec<NodeFinding<'a>>, answers: &Rc<QuorumA
             None => similar_events.push(vec![finding]),
         }
     }
-    events.into_values().flatten().filter_map(|event| merge_event(event, answers)).collect()
+    events.into_values().flatten().filter_map(|event| merge_event(event, model, answers)).collect()
 }
 
 /// Merges the findings of one event into the first. Returns `None` if there are none.
-fn merge_event<'a>(event: Vec<NodeFinding<'a>>, answers: &Rc<QuorumAnswers<'a>>) -> Option<Finding<'a>> {
+fn merge_event<'a>(
+    event: Vec<NodeFinding<'a>>,
+    model: &'a ClusterModel<'a>,
+    answers: &Rc<QuorumAnswers<'a>>,
+) -> Option<Finding<'a>> {
     let mut event = event.into_iter();
     let NodeFinding { rule, severity, precedence, maturity, mut observed, mut scope, values, lines, .. } =
         event.next()?;
     let (node, answers) = (observed.node.clone(), Rc::clone(answers));
-    let mut text = LogText { rule, maturity, node, values, others: Vec::new(), answers, lines };
+    let mut text = LogText { model, rule, maturity, node, values, others: Vec::new(), answers, lines };
     for other in event {
         text.others.push((other.observed.node.clone().unwrap_or_default(), other.values));
         text.lines.extend(other.lines);
@@ -160,6 +169,7 @@ fn merge_into(into: &mut ObservedFault, other: ObservedFault) {
 
 /// The rule and the values from which the text of a finding in the logs is written.
 struct LogText<'a> {
+    model: &'a ClusterModel<'a>,
     rule: &'a Rule,
     maturity: Option<Maturity>,
     /// The node at fault that `values` are about.
@@ -176,6 +186,7 @@ impl FindingText for LogText<'_> {
     fn write(&self, observed: ObservedFault) -> Diagnosis {
         let mut diagnosis = self.write_rule_text(observed);
         self.answers.explain(&mut diagnosis, self.rule, &self.lines);
+        crash::explain(&mut diagnosis, self.rule, &self.lines, self.model);
         diagnosis
     }
 }

@@ -55,6 +55,8 @@ pub(crate) fn build_diagnosis(
         id: String::new(),
         connection: None,
         stall: None,
+        crash: None,
+        release_advice: None,
         rule: template.id.to_owned(),
         title: values.render_text(template.title),
         category: template.category.to_owned(),

@@ -1,6 +1,7 @@
 //! Writes findings and the answers of the cluster model as the text and the records of a document.
 
 pub(crate) mod coverage;
+pub mod crash;
 pub(crate) mod diagnosis;
 pub(crate) mod highlight;
 pub mod history;

@@ -104,9 +104,10 @@ fn summarize_process(model: &ClusterModel<'_>, id: LogId, index: usize, process:
 fn ending_detail(process: &ServerProcess) -> Option<String> {
     match process.ending {
         ProcessEnding::Crash => {
-            let signal = process.signal.map(|signal| format!("signal {signal}"));
-            let assertion = process.assertion.as_ref().map(|place| format!("assertion {place}"));
-            let query = process.query.as_ref().map(|query| format!("while running: {query}"));
+            let crash = process.crash.as_deref();
+            let signal = process.signal().map(|signal| format!("signal {signal}"));
+            let assertion = crash.and_then(|crash| crash.assertion.as_ref()).map(|place| format!("assertion {place}"));
+            let query = crash.and_then(|crash| crash.query.as_ref()).map(|query| format!("while running: {query}"));
             let parts: Vec<String> = [signal, assertion, query].into_iter().flatten().collect();
             (!parts.is_empty()).then(|| sanitize(&parts.join(", ")))
         }

@@ -37,6 +37,8 @@ const VOTE_TAGS: [&str; 2] = ["apply-error", "vote-error"];
 pub(crate) struct RuleLines<'a> {
     pub rule: &'a Rule,
     pub span: Span,
+    /// The number of the server process that logged the lines.
+    pub process: usize,
 }
 
 /// The answers of the cluster model about quorum, for all diagnoses of one analysis.
