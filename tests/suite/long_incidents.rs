@@ -330,6 +330,7 @@ fn screens_of_long_incidents_tell_what_still_holds() {
         ("first-failure-of-a-loop", &["began at 07:52:14", "500 "][..], "since 08:"),
         ("dead-node-returns-to-synced", &["node3: down", "(500 times)"], "regained quorum"),
         ("split-brain-after-two-weeks", &["2026-12-26"], "No problems"),
+        ("power-loss-after-quiet-weeks", &["07:33:3"], "21d"),
         ("down-for-longer-than-the-window", &["db2: down"], "permission"),
         ("start-timeout-after-15-minutes", &["port 4567", "13:04:20 db2 cannot reach"], "TimeoutStartSec"),
     ] {

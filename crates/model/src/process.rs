@@ -86,7 +86,8 @@ pub struct ServerProcess {
     pub first_error: Option<EvidenceLine>,
     /// The last `ERROR` line, if there was more than one.
     pub last_error: Option<EvidenceLine>,
-    /// The last line that is not a warning. Kept for processes that did not log their end.
+    /// The last line before the warnings of the final second, which may be those of the next server.
+    /// Kept for processes that did not log their end.
     pub last_non_warning: Option<Box<EvidenceLine>>,
     /// The last warning after that line.
     pub last_warning: Option<Box<EvidenceLine>>,

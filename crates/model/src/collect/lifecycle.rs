@@ -123,8 +123,8 @@ pub(crate) fn record_first_output(log: &mut Log, text: &[u8]) {
     process.first_output = first.and_then(|prefix| prefix.timestamp.or(process.started?.time));
 }
 
-/// Records the current server's last non-warning line in `text` and the last warning after it. `next_line` is the
-/// number of the line that follows `text`.
+/// Records the current server's last line in `text` before its final warnings, and the last of those.
+/// `next_line` is the number of the line that follows `text`.
 pub(crate) fn record_last_output(log: &mut Log, file: usize, text: &[u8], inner: &[LineOrigin], next_line: u64) {
     /// Limits the backward search, which has to skip the script and host lines between two server runs.
     const MAX_LINES_BACK: usize = 200;
@@ -133,7 +133,7 @@ pub(crate) fn record_last_output(log: &mut Log, file: usize, text: &[u8], inner:
         log.facts.set(LogFact::StartScriptLines, "yes");
     }
     let Some(process) = log.processes.last_mut().filter(|last| last.is_running()) else { return };
-    let mut warning = None;
+    let mut warning: Option<Box<EvidenceLine>> = None;
     for (lines_back, line) in lines.take(MAX_LINES_BACK).enumerate() {
         let prefix =
             parse_line_prefix(line).filter(|prefix| prefix.thread.is_some() && !is_outside_server(prefix.producer));
@@ -142,14 +142,20 @@ pub(crate) fn record_last_output(log: &mut Log, file: usize, text: &[u8], inner:
             .iter()
             .nth_back(lines_back)
             .map_or(next_line.saturating_sub(lines_back as u64 + 1), |inner_line| inner_line.raw_line);
-        let evidence = || {
-            Box::new(EvidenceLine::new(LinePosition { file, line: number, time: Some(time) }, line.trim_ascii_end()))
-        };
-        if level != Level::Warning {
+        let position = LinePosition { file, line: number, time: Some(time) };
+        let evidence = || Box::new(EvidenceLine::new(position, line.trim_ascii_end()));
+        // Only the latest warnings can be those of the next server. Any earlier one is a sign of life.
+        let is_earlier = |latest: &EvidenceLine| !is_part_of_start(position, latest.position);
+        if level != Level::Warning || warning.as_deref().is_some_and(is_earlier) {
             (process.last_non_warning, process.last_warning) = (Some(evidence()), None);
             break;
         }
         warning.get_or_insert_with(evidence);
+    }
+    if let Some(latest) = &warning
+        && let Some(earlier) = process.last_warning.take_if(|old| !is_part_of_start(old.position, latest.position))
+    {
+        process.last_non_warning = Some(earlier);
     }
     process.last_warning = warning.or(process.last_warning.take());
 }
