@@ -91,6 +91,7 @@ wsrep_cluster_address = gcomm://$1
 wsrep_sst_method = ${sst_method:-mariabackup}
 wsrep_sst_auth = root:$password
 binlog_format = ROW
+innodb_flush_log_at_trx_commit = ${flush_log_at_trx_commit:-1}
 bind_address = 0.0.0.0
 innodb_autoinc_lock_mode = 2
 innodb_buffer_pool_size = 32M

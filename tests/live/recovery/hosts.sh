@@ -197,6 +197,7 @@ wsrep_node_address = $(address "$host")
 wsrep_sst_method = ${sst_method:-mariabackup}
 wsrep_sst_auth = sst:right
 binlog_format = ROW
+innodb_flush_log_at_trx_commit = ${flush_log_at_trx_commit:-1}
 innodb_autoinc_lock_mode = 2
 innodb_buffer_pool_size = 32M
 innodb_log_file_size = 16M

@@ -101,6 +101,24 @@ write_continuously() {
         ) 9>$lab/writer.lock || true
     done
 }
+
+# during_fast_writes COMMAND...: runs a command while a client commits up to 50 rows a second on a synced node. A crash
+# loses only the commits of about the last second, in which the other writers rarely have one.
+during_fast_writes() {
+    local node client statements="SET @id = ${EPOCHREALTIME/[.,]/}000;"
+    node=$(observe | awk '$2 == "synced" { print $1; exit }')
+    if [ -z "$node" ]; then "$@"; return; fi
+    # The client asks for an id only after the server has acknowledged its commit.
+    for _ in {1..600}; do
+        statements+='SET @id = @id + 1; INSERT INTO shop.orders SELECT @id, 1 FROM DUAL WHERE NOT @@read_only;'
+        statements+='SELECT @id FROM DUAL WHERE ROW_COUNT() = 1; DO SLEEP(0.02);'
+    done
+    query "$node" "$statements" 2>/dev/null | grep --line-buffered -xE '[0-9]{19}' >>$lab/written &
+    client=$!
+    sleep "2.$((RANDOM % 10))"
+    "$@"
+    wait $client || true
+}
 resume_writer() { touch $lab/writing; }
 pause_writer() { rm -f $lab/writing; flock $lab/writer.lock true; }
 

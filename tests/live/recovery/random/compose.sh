@@ -6,7 +6,7 @@ nodes=$(seq -s ' ' -f 'db%g' "$size")
 member_count=$size
 
 server_pid() { pgrep -of "^mariadbd .*--wsrep-node-name=$1"; }
-query() { nsenter --all --target "$(process_of "$1")" timeout 15 mariadb -uroot -p"$password" -Ne "$2" </dev/null; }
+query() { nsenter --all --target "$(process_of "$1")" timeout 15 mariadb --unbuffered -uroot -p"$password" -Ne "$2" </dev/null; }
 datadir() { volume "$1"; }
 server_log() { docker logs --since "$(cat $lab/began)" "shop-$1-1" 2>&1; }
 saved_data() { compgen -G "$desk/*.sql"; compgen -G "$desk/*.tar"; true; }

@@ -14,7 +14,7 @@ command_seconds=200
 # Every site defines the following functions.
 
 server_pid() { pgrep -o -x mariadbd --ns "$(init_of "$1")" --nslist pid; }
-query() { nsenter --all --target "$(process_of "$1")" timeout 15 mariadb --skip-ssl -Ne "$2" </dev/null; }
+query() { nsenter --all --target "$(process_of "$1")" timeout 15 mariadb --unbuffered --skip-ssl -Ne "$2" </dev/null; }
 datadir() { echo "$lab/$1/data"; }
 # Prints what a server has logged in this episode.
 server_log() { on "$1" "journalctl -u mariadb --since=@$(cat $lab/began)"; }

@@ -5,7 +5,7 @@
 member_count=3
 
 server_pid() { server_process "$1"; }
-query() { nsenter --all --target "$(process_of "$1")" timeout 15 mariadb -uroot -p"$password" -Ne "$2" </dev/null; }
+query() { nsenter --all --target "$(process_of "$1")" timeout 15 mariadb --unbuffered -uroot -p"$password" -Ne "$2" </dev/null; }
 datadir() { volume "$1"; }
 server_log() { kube logs "$1" --previous 2>&1; kube logs "$1" 2>&1; }
 saved_data() { compgen -G "$desk/*.sql"; compgen -G "$desk/*.tar"; true; }
