@@ -160,7 +160,7 @@ fn server_that_does_not_answer_is_not_writable_when_no_peer_could_report_it() {
 #[test]
 fn starting_unit_outdates_a_log_that_ends_in_service() {
     let screen = first_screen("start-after-power-cut-is-not-logged");
-    assert_in_order(&screen, &["The cluster is down", "db4: joining", "Clients cannot write"]);
+    assert_in_order(&screen, &["The cluster is down", "db4: joining", "between 00:59:55 and 01:01:43"]);
     assert!(!screen.contains("may still be running"), "{screen}");
 }
 

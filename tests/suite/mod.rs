@@ -59,6 +59,7 @@ mod plan;
 mod plan_partial_evidence;
 mod plan_safety;
 mod plan_saving;
+mod power_loss;
 mod properties;
 mod quorum;
 mod quotations;

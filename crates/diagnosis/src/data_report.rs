@@ -1,10 +1,13 @@
 //! Writes the answer to the question whether transactions were lost, from the model's history of the data.
 
+mod crashes;
+
 use chrono::TimeDelta;
 use galera_rca_document::data::{DataPosition, DataReport, DataStatement};
 use galera_rca_document::history::LogPosition;
 use galera_rca_document::incident::Incident;
 use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_model::cluster::history::crashes::TotalCrash;
 use galera_rca_model::cluster::history::{
     BootstrapPoint, DataAnswer, DataHistory, Divergence, Doubt, Formation, Loss, LossCause, NodeData, Reason, Writes,
 };
@@ -41,17 +44,21 @@ pub(crate) fn data_report(model: &ClusterModel<'_>, incidents: &mut [Incident]) 
     let positions: Vec<DataPosition> = history.nodes.iter().filter_map(|node| writer.position(node)).collect();
     let mut statements = writer.risks();
     statements.extend(writer.losses().into_iter().take(MAX_LOSSES));
-    statements.sort_by_key(|statement| (!statement.is_current, statement.answer));
     if statements.is_empty() && positions.is_empty() {
         return None;
     }
-    if statements.is_empty() {
-        statements.push(if history.doubts.is_empty() {
-            writer.none_lost()
-        } else {
-            writer.unknown(&Vec::from_iter(&history.doubts))
-        });
+    let crashes = || history.crashes.iter().rev();
+    let unsettled = crashes().find(|crash| crash.answer() == DataAnswer::Unknown);
+    let harmful = Vec::from_iter(crashes().filter_map(|crash| writer.loss_in_crash(crash)).take(MAX_LOSSES));
+    if statements.is_empty() && !history.doubts.is_empty() {
+        statements.push(writer.unknown(&Vec::from_iter(&history.doubts), unsettled));
+    } else if let Some(crash) = unsettled.filter(|_| statements.iter().all(|statement| !statement.is_current)) {
+        statements.push(writer.unknown_durability(crash));
+    } else if statements.is_empty() && harmful.is_empty() {
+        statements.push(writer.none_lost());
     }
+    statements.extend(harmful);
+    statements.sort_by_key(|statement| (!statement.is_current, statement.answer));
     Some(DataReport { answer: history.answer(), statements, positions })
 }
 
@@ -78,10 +85,18 @@ impl ReportWriter<'_> {
             let risks = risks.iter().filter(|risk| is_not_later(risk.evidence.first().and_then(time_of)));
             let losses = losses.iter().filter(|loss| loss.evidence.last().is_some_and(|line| is_within(time_of(line))));
             let doubts = Vec::from_iter(self.history.doubts.iter().filter(|doubt| self.applies_to(doubt, incident)));
-            let statement = match risks.chain(losses).min_by_key(|statement| statement.answer) {
+            let crashes = self.history.crashes.iter().filter(|crash| is_within(crash.noticed.at));
+            let crash = crashes.min_by_key(|crash| crash.answer());
+            let unsettled = crash.filter(|crash| crash.answer() == DataAnswer::Unknown);
+            let harmful = crash.and_then(|crash| self.loss_in_crash(crash));
+            let statement = match risks.chain(losses).chain(&harmful).min_by_key(|statement| statement.answer) {
                 Some(statement) => statement.clone(),
-                None if !doubts.is_empty() => self.unknown(&doubts),
-                None => self.statement(DataAnswer::NoneLost, &[], NONE_LOST_IN_INCIDENT, std::iter::empty(), false),
+                None if !doubts.is_empty() => self.unknown(&doubts, unsettled),
+                None if let Some(crash) = unsettled => self.unknown_durability(crash),
+                None => {
+                    let text = format!("{NONE_LOST_IN_INCIDENT}{}", crash.map_or("", |_| crashes::DURABLE));
+                    self.statement(DataAnswer::NoneLost, &[], &text, std::iter::empty(), false)
+                }
             };
             incident.split_brain |= incident.is_open && !self.history.sides.is_empty();
             incident.data = Some(statement);
@@ -230,12 +245,14 @@ impl ReportWriter<'_> {
                 "the primary component ran without interruption from the start of the logs to seqno {last_seqno}."
             ),
         };
+        let text = if history.crashes.is_empty() { text } else { text + crashes::DURABLE };
         let is_current = !history.is_running || self.is_after_outage();
         self.statement(DataAnswer::NoneLost, &[], &text, point.map(|point| point.line).into_iter(), is_current)
     }
 
-    /// Returns the statement that names the evidence that is missing, most important first.
-    fn unknown(&self, doubts: &[&Doubt]) -> DataStatement {
+    /// Returns the statement that names the evidence that is missing, most important first. `crash` is a crash of all
+    /// members whose settings are unknown.
+    fn unknown(&self, doubts: &[&Doubt], crash: Option<&TotalCrash>) -> DataStatement {
         let mut groups: Vec<(&Doubt, Vec<&str>)> = Vec::new();
         for &doubt in doubts {
             match groups.last_mut() {
@@ -250,7 +267,10 @@ impl ReportWriter<'_> {
         names.sort_unstable();
         names.dedup();
         let may_be_ahead = doubts.iter().any(|doubt| matches!(doubt, Doubt::UnknownPosition(_)));
-        let text = format!("the logs do not show whether transactions were lost. {request}");
+        let text = format!(
+            "the logs do not show whether transactions were lost. {request}{}",
+            crash.map_or("", |_| crashes::LAST_SECOND)
+        );
         self.statement(DataAnswer::Unknown, &names, &text, std::iter::empty(), may_be_ahead || self.is_after_outage())
     }
 

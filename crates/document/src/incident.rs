@@ -32,6 +32,9 @@ pub struct Incident {
     pub seconds: Option<i64>,
     /// True if the incident may have lasted longer than `seconds`.
     pub is_lower_bound: bool,
+    /// By how many seconds the incident may have begun after `from`, because nothing noticed the death of its servers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub uncertain_seconds: Option<i64>,
     /// The rank of the diagnosis that explains the worst effect. Null for a planned restart, if only an event explains
     /// that effect, and if the cause is unknown.
     pub root: Option<usize>,

@@ -157,8 +157,12 @@ pub struct RangeEnd {
 /// A period in which no node of the cluster served clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ClusterOutage {
-    /// When the last node stopped serving clients.
+    /// When the last node stopped serving clients. After a death that nothing noticed, the last sign of life.
     pub from: ReportTimestamp,
+    /// By how many seconds the outage may have begun after `from`, and so be shorter than `seconds`. Absent if its start
+    /// is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub uncertain_seconds: Option<i64>,
     /// When the first node served clients again. Null if the outage lasts to the end of the logs.
     pub to: Option<ReportTimestamp>,
     /// The duration in seconds, up to `to` or to the end of the logs.

@@ -26,7 +26,7 @@ use galera_rca_rules::schema::{Role, Severity};
 use galera_rca_rules::table::{MatchId, RuleTable};
 use galera_rca_scan::block::{EventMatches, EventSignatureRef, HitLine, ScannedBlock};
 use galera_rca_scan::line::event_matches;
-use inference::{VoteTracker, detect_duplicate_name, detect_history_mismatch};
+use inference::{GcacheTracker, VoteTracker, detect_duplicate_name, detect_history_mismatch};
 use long_names::LongNames;
 use replica::ReplicaTracker;
 use smallvec::SmallVec;
@@ -39,7 +39,7 @@ use super::event_log;
 use super::history_line::{HistoryLine, is_history_line};
 use super::identity::{self, id};
 use super::log::{Log, LogFileStats, UnexplainedGroup};
-use super::process::{EvidenceLine, LinePosition, ServerProcess, SetupRun};
+use super::process::{AbsenceSign, EvidenceLine, LinePosition, ServerProcess, SetupRun};
 use super::quorum_log::EventSource;
 use super::template::template;
 use crate::crash;
@@ -109,6 +109,7 @@ pub struct Collector<'a> {
     /// A longer pause before the next hit starts a new burst.
     max_burst_gap_seconds: i64,
     times: TimeTracker,
+    gcache: GcacheTracker,
     votes: VoteTracker,
     vote_outcome: VoteOutcome,
     replica: ReplicaTracker,
@@ -133,6 +134,7 @@ impl<'a> Collector<'a> {
             compactor: Compactor::default(),
             max_burst_gap_seconds: MAX_BURST_GAP_SECONDS,
             times: TimeTracker::default(),
+            gcache: GcacheTracker::default(),
             votes: VoteTracker::default(),
             vote_outcome: VoteOutcome::default(),
             replica: ReplicaTracker::default(),
@@ -185,6 +187,7 @@ impl<'a> Collector<'a> {
         self.log.recent.add_block(file, &scanned.block);
         lifecycle::record_first_output(&mut self.log, &scanned.block.text);
         crash::continue_report(&mut self.log, &scanned.block.text);
+        let mut last_hit = None;
         for hit in &scanned.hits {
             let inner_start = scanned.block.origins.partition_point(|inner| inner.raw_line < hit.number);
             let record = EventRecord {
@@ -197,7 +200,8 @@ impl<'a> Collector<'a> {
                 self.times.observe_envelope(hit, origin.envelope_time);
             }
             let preceding_text = &scanned.block.text[..hit.range.start];
-            if let [Event::ServerStart { .. }, ..] = scanned.events[hit.events.clone()] {
+            let sign = scanned.events[hit.events.clone()].iter().find_map(AbsenceSign::of);
+            if sign.is_some() {
                 lifecycle::record_last_output(
                     &mut self.log,
                     file,
@@ -206,6 +210,11 @@ impl<'a> Collector<'a> {
                     hit.number,
                 );
             }
+            if sign == Some(AbsenceSign::Boot) {
+                self.process_boot(file, hit, record);
+                continue;
+            }
+            last_hit = Some(hit);
             self.process_line(
                 file,
                 hit,
@@ -218,17 +227,33 @@ impl<'a> Collector<'a> {
         let next_line = scanned.block.first_line + scanned.lines;
         lifecycle::record_last_output(&mut self.log, file, &scanned.block.text, &scanned.block.origins, next_line);
         self.times.end_block(&scanned.block.text);
-        if let Some(hit) = scanned.hits.last() {
+        if let Some(hit) = last_hit {
             let text = &scanned.block.text[hit.range.clone()];
             self.log.last_line = Some((file, hit.number, text[..text.len().min(MAX_LINE_BYTES)].to_vec()));
         }
         let in_server_zone = |time: Option<Timestamp>| time.map(|time| self.times.in_server_zone(time));
-        self.log.last_time = in_server_zone(scanned.last_timestamp).or(self.times.last_hit).or(self.log.last_time);
+        let has_only_boots = last_hit.is_none() && scanned.hits.len() as u64 == scanned.lines;
+        if !has_only_boots {
+            self.log.last_time = in_server_zone(scanned.last_timestamp).or(self.times.last_hit).or(self.log.last_time);
+        }
         self.log.local_offset = self.times.local_offset;
         if let Some(log_file) = self.log.files.get_mut(file) {
             (log_file.first_time, log_file.last_time) =
                 (in_server_zone(log_file.first_time), in_server_zone(log_file.last_time));
         }
+    }
+
+    /// Records a new boot of the host. Its line does not extend the period that the server's log covers.
+    fn process_boot(&mut self, file: usize, line: &HitLine, record: EventRecord<'_>) {
+        // In the journal of several hosts, this line also separates their entries.
+        if self.shares_files {
+            return;
+        }
+        let time =
+            record.inner.first().and_then(|origin| origin.envelope_time).map(|time| self.times.in_server_zone(time));
+        let evidence = EvidenceLine::new(LinePosition { file, line: line.number, time }, record.first_line());
+        lifecycle::record_absence(&mut self.log, AbsenceSign::Boot, evidence, self.times.last_hit);
+        self.add_inferred_event(&Event::HostBoot, (file, line.number), time, record.first_line());
     }
 
     /// Updates times, processes and bursts for one matching line and its events.
@@ -320,6 +345,9 @@ impl<'a> Collector<'a> {
     ) {
         let text = record.first_line();
         let position = LinePosition { file, line: line.number, time };
+        if let Some(sign) = AbsenceSign::of(event) {
+            lifecycle::record_absence(&mut self.log, sign, EvidenceLine::new(position, text), self.times.previous_time);
+        }
         if matches!(event, Event::ServerStart { .. }) {
             self.start_process(file, line, event, time, record, in_window);
         } else if matches!(event, Event::ArbitratorStart { .. }) {
@@ -355,6 +383,7 @@ impl<'a> Collector<'a> {
         let replica_fault = self.replica.observe(event, position, text);
         self.log.replica_resumed = self.replica.resumed;
         let blocked_host = self.blocked_hosts.observe(event, time.map(|time| time.time));
+        let lost_gcache = self.gcache.observe(event);
         if in_window {
             if is_history_line(event) {
                 self.log.history_lines.push(HistoryLine {
@@ -365,6 +394,9 @@ impl<'a> Collector<'a> {
             }
             if let Some(inferred) = replica_fault.or(blocked_host) {
                 self.match_event(file, line, &inferred, time, text);
+            }
+            if let Some(seqno) = lost_gcache {
+                self.match_event(file, line, &Event::GcacheLost { seqno }, time, text);
             }
             for &signature in record.matched_signatures {
                 self.add_event(signature, event, position, text);
@@ -409,13 +441,26 @@ impl<'a> Collector<'a> {
         // process ended.
         let is_in_order = self.times.seconds_back <= 0;
         let position = LinePosition { file, line: line.number, time };
-        let ended = lifecycle::end_previous_process(&mut self.log, position, previous_time, is_in_order);
+        let ended = lifecycle::end_previous_process(&mut self.log, position, is_in_order);
+        let is_host_down = self.log.processes.last().is_some_and(ServerProcess::is_followed_by_boot);
         if in_window && ended == Some(ProcessEnding::Killed) {
             let killed_at = self.log.processes.last().and_then(|process| process.ended?.time).or(previous_time);
-            self.match_event(file, line, &Event::ProcessEnded { how: ProcessEnding::Killed }, killed_at, text);
+            self.match_event(
+                file,
+                line,
+                &Event::ProcessEnded { how: ProcessEnding::Killed, is_host_down },
+                killed_at,
+                text,
+            );
         }
         if in_window && is_in_order && lifecycle::is_restart_loop(&self.log, time) {
-            self.match_event(file, line, &Event::ProcessEnded { how: ProcessEnding::Unknown }, time, text);
+            self.match_event(
+                file,
+                line,
+                &Event::ProcessEnded { how: ProcessEnding::Unknown, is_host_down },
+                time,
+                text,
+            );
         }
         lifecycle::begin_process(&mut self.log, event, position, rest);
         if let Some(process) = self.log.processes.last_mut().filter(|_| self.script_server == ScriptServer::Temporary) {

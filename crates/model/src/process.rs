@@ -4,10 +4,11 @@ use std::ops::Range;
 
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::timestamp::Timestamp;
-use galera_rca_log::parse::vocabulary::{MemberState, ProcessEnding};
+use galera_rca_log::parse::vocabulary::{MemberState, ProcessEnding, ProgramKind};
 
 use super::availability::Availability;
 use crate::crash::{self, Crash};
+use crate::identity::id::is_nil_uuid;
 use crate::retention::StepNumber;
 use crate::thresholds::DUPLICATE_SHUTDOWN_SECONDS;
 
@@ -43,6 +44,38 @@ pub enum SetupRun {
     Install,
     /// The server that a container's entrypoint starts to create accounts or upgrade the system tables.
     Temporary,
+}
+
+/// The first line that shows that a server process no longer exists, and that it did not log itself.
+#[derive(Clone, Debug)]
+pub struct Absence {
+    pub sign: AbsenceSign,
+    pub line: EvidenceLine,
+    /// The latest time at which the process is known to have existed.
+    pub last_alive: Option<Timestamp>,
+}
+
+/// What shows an [`Absence`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AbsenceSign {
+    /// The supervisor reported the exit, which gives its exact time.
+    Exit,
+    /// The journal continues with a new boot of the host.
+    Boot,
+    /// The next server, or the position recovery before it, has run.
+    Start,
+}
+
+impl AbsenceSign {
+    /// Returns the sign that an event is, if any.
+    pub(crate) fn of(event: &Event) -> Option<Self> {
+        match event {
+            Event::Exited { program: ProgramKind::Service | ProgramKind::Container, .. } => Some(Self::Exit),
+            Event::HostBoot => Some(Self::Boot),
+            Event::ServerStart { .. } | Event::RecoveredPosition { .. } => Some(Self::Start),
+            _ => None,
+        }
+    }
 }
 
 /// One run of the server, from its start to its exit.
@@ -82,6 +115,9 @@ pub struct ServerProcess {
     pub ended: Option<LinePosition>,
     /// What the process has logged about its crash.
     pub crash: Option<Box<Crash>>,
+    pub absence: Option<Box<Absence>>,
+    /// The process found a state UUID but no seqno in `grastate.dat`, so the run before it did not shut down cleanly.
+    pub follows_unclean_end: bool,
     /// The first `ERROR` line.
     pub first_error: Option<EvidenceLine>,
     /// The last `ERROR` line, if there was more than one.
@@ -124,6 +160,8 @@ impl ServerProcess {
             synced_at: None,
             ended: None,
             crash: None,
+            absence: None,
+            follows_unclean_end: false,
             first_error: None,
             last_error: None,
             last_non_warning: None,
@@ -185,6 +223,11 @@ impl ServerProcess {
         }
     }
 
+    /// Returns whether a new boot of the host is the first sign that the process no longer exists.
+    pub fn is_followed_by_boot(&self) -> bool {
+        self.absence.as_ref().is_some_and(|absence| absence.sign == AbsenceSign::Boot)
+    }
+
     /// Returns whether the process has not ended and no shutdown was requested.
     pub fn is_running(&self) -> bool {
         self.ending == ProcessEnding::Running && !self.stopping
@@ -216,7 +259,14 @@ impl ServerProcess {
         }
         match event {
             Event::LinesSuppressed { lines } => self.suppressed = Some((position, *lines)),
-            Event::Shift { .. } | Event::Restored { .. } | Event::Synchronized => self.suppressed = None,
+            Event::Shift { .. } | Event::Restored { .. } | Event::Synchronized => {
+                (self.suppressed, self.absence) = (None, None);
+            }
+            // The server is alive, so the sign was about another process, or was merged by another clock.
+            Event::GcommView { .. } | Event::MemberSynced { .. } | Event::ShutdownComplete => self.absence = None,
+            Event::SavedState { uuid, seqno, .. } => {
+                (self.follows_unclean_end, self.absence) = (*seqno < 0 && !is_nil_uuid(uuid), None);
+            }
             _ => {}
         }
         match event {
@@ -253,7 +303,9 @@ impl ServerProcess {
             _ if self.ending == ProcessEnding::Running => match event {
                 Event::ShutdownComplete => self.end(ProcessEnding::Shutdown, position),
                 Event::Aborting => self.end(ProcessEnding::Abort, position),
-                Event::RecoveredPosition { .. } if !self.synced => self.end(ProcessEnding::Recovery, position),
+                Event::RecoveredPosition { .. } if !self.synced && !self.is_followed_by_boot() => {
+                    self.end(ProcessEnding::Recovery, position)
+                }
                 _ => {}
             },
             _ => {}

@@ -105,6 +105,8 @@ pub(crate) struct RecoveryRecord {
     pub saved: Option<PrimaryView>,
     /// The members of the latest view.
     pub present: Vec<GaleraId>,
+    /// The line of that view.
+    pub view: Option<EvidenceLine>,
     /// The latest connection attempt that timed out since that view.
     pub timeout: Option<EvidenceLine>,
     /// A connection has been refused since that view.
@@ -241,8 +243,14 @@ impl QuorumLog {
             }
             Event::ViewRestored => {
                 let (start, saved) = (source.cite(), self.last_primary.clone());
-                self.recovery =
-                    Some(RecoveryRecord { start, saved, present: Vec::new(), timeout: None, was_refused: false });
+                self.recovery = Some(RecoveryRecord {
+                    start,
+                    saved,
+                    present: Vec::new(),
+                    view: None,
+                    timeout: None,
+                    was_refused: false,
+                });
             }
             Event::PeerTimeout { peer, .. } => {
                 add_id(&mut self.view_change.silent_peers, peer);
@@ -282,6 +290,7 @@ impl QuorumLog {
         let component = ids(members);
         if let Some(recovery) = &mut self.recovery {
             (recovery.present, recovery.timeout, recovery.was_refused) = (component.clone(), None, false);
+            recovery.view = Some(source.line());
         }
         let primary = match self.stage {
             Stage::Primary => self.last_primary.clone(),

@@ -57,7 +57,7 @@ fn is_uuid(text: &str) -> bool {
 /// Derives the node name from a path: both `db1/grastate.dat` and `db1-grastate.dat` yield `db1`.
 pub fn node_name_from_path(path: &Path) -> String {
     let stem = path.file_stem().map_or_else(String::new, |stem| stem.to_string_lossy().into_owned());
-    let name = stem.replace("grastate", "");
+    let name = stem.replace("grastate", "").replace("gvwstate", "");
     let name = name.trim_matches(['.', '-', '_']);
     let directory = || path.parent().and_then(Path::file_name).map(|name| name.to_string_lossy().into_owned());
     if name.is_empty() { directory().unwrap_or(stem) } else { name.to_owned() }

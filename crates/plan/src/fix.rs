@@ -119,9 +119,10 @@ fn warn_of_stale_flag(state: &ClusterState, planned: &[Step]) -> Option<String> 
         |node: &Node| planned.iter().any(|step| step.action == Action::Bootstrap && step.nodes.contains(&node.name));
     let is_overtaken = |node: &Node| {
         let mut others = state.nodes.iter().filter(|other| other.name != node.name);
+        // A seqno that was logged before an unclean end is only a lower bound.
+        let own = node.seqno().filter(|_| !matches!(node.position, Position::AtLeast(_)));
         others.any(|other| {
-            other.condition == Condition::Member
-                || other.seqno().zip(node.seqno()).is_some_and(|(other, own)| other > own)
+            other.condition == Condition::Member || other.seqno().zip(own).is_some_and(|(other, own)| other > own)
         })
     };
     let mut flagged = state.nodes.iter().filter(|node| node.is_marked_safe && node.condition == Condition::Down);
@@ -131,6 +132,11 @@ fn warn_of_stale_flag(state: &ClusterState, planned: &[Step]) -> Option<String> 
 
 /// Says which node the positions favor so far.
 fn describe_highest_seqno(state: &ClusterState) -> Option<String> {
+    let is_unrecovered_last_member =
+        |node: &&Node| node.last_service == LastService::LastMember && matches!(node.position, Position::AtLeast(_));
+    if let Some(last) = state.nodes.iter().find(is_unrecovered_last_member) {
+        return Some(format!("{} was the last member, so it probably has the newest data.", last.name));
+    }
     let known =
         state.nodes.iter().filter_map(|node| Some((node.position.seqno().filter(|seqno| *seqno > 0)?, &node.name)));
     known.max().map(|(seqno, name)| format!("So far, {name} has the highest known seqno, {seqno}."))
@@ -219,6 +225,12 @@ fn first_repair(state: &ClusterState, plan: &Plan, fault: Option<&Fault>) -> Opt
     use Action::{
         Bootstrap, Collect, Decide, Fix, ForcePrimary, MoveDataAside, RecoverPosition, ReloadTls, Restart, Start,
     };
+    if let Some(blockers) = &state.recovery_blockers
+        && let Some(stop) = plan.steps.iter().find(|step| step.action == Action::Stop && step.nodes == *blockers)
+        && !plan.steps.iter().any(|step| matches!(step.action, Bootstrap | RecoverPosition))
+    {
+        return Some(from_plan(stop, &plan.steps, fault));
+    }
     let repairs =
         [Fix, ReloadTls, MoveDataAside, RecoverPosition, Bootstrap, ForcePrimary, Start, Restart, Decide, Collect];
     let at_fault = fault.map_or(&[][..], |fault| &fault.nodes);

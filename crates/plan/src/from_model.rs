@@ -58,6 +58,9 @@ impl ClusterState {
         }
         state.add_platforms(model);
         state.add_nodes(model, sources, &unique);
+        state.recovery_blockers = model.blocked_recovery().map(|blocked| {
+            blocked.outsiders.iter().copied().filter(|_| blocked.are_outsiders_behind).map(sanitize).collect()
+        });
         state.parted_at = parting_time(model, &unique);
 
         state.add_gaps(model, sources);

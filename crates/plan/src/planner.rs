@@ -254,7 +254,10 @@ fn can_recover(state: &ClusterState, nodes: &[Node]) -> bool {
             if node.is_waiting() { !node.needs.restart } else { can_return && !node.needs.is_failing_to_start };
         is_ready && is_trusted(node) && node.starts_with_position(node.condition)
     };
+    // A StatefulSet cannot keep a single pod stopped.
+    let can_unblock = |blockers: &Vec<String>| !blockers.is_empty() && !Steps::new(state).has_stateful_set();
     state.choices.without.is_empty()
+        && state.recovery_blockers.as_ref().is_none_or(can_unblock)
         && nodes.len() + state.arbitrators.len() > 1
         && nodes.iter().any(Node::is_waiting)
         && nodes.iter().all(takes_part)
@@ -703,8 +706,16 @@ impl Planner<'_> {
         let steps = self.steps;
         let is_recovering = self.situation == Situation::Recovering;
         let is_present = |node: &Node| node.condition == Condition::NonPrimary || (is_recovering && node.is_waiting());
+        let blockers = self.state.recovery_blockers.as_deref().filter(|_| is_recovering).unwrap_or_default();
+        for node in self.select(|node| blockers.contains(&node.name)) {
+            self.push(steps.stop_starting(
+                &node,
+                RunbookStage::Rejoin,
+                ", so that the other nodes can recover without it",
+            ));
+        }
         let survivors = self.select(|node| is_present(node) && is_trusted(node));
-        let missing = self.select(|node| !is_present(node) && is_trusted(node));
+        let missing = self.select(|node| !is_present(node) && is_trusted(node) && !blockers.contains(&node.name));
         let Some(best) = survivors.iter().rev().max_by_key(|node| node.seqno()) else {
             return self.ask_for_source("No running node has data that is known to be right.");
         };

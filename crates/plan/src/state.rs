@@ -34,6 +34,9 @@ pub struct ClusterState {
     pub may_lack_nodes: bool,
     /// Whether the last primary component may have had members that are not among `nodes` and `arbitrators`.
     pub has_unseen_members: bool,
+    /// Set if `pc.recovery` cannot complete although no member is missing. It does once the listed nodes are stopped. If
+    /// none is listed, only a bootstrap is safe.
+    pub recovery_blockers: Option<Vec<String>>,
     /// The latest time that the evidence covers.
     pub evidence_end: Option<ReportTimestamp>,
     /// A cluster time before any node wrote data that the others lack, if the logs show one.

@@ -88,7 +88,7 @@ pub(crate) fn is_cluster_shut_down(document: &Document) -> bool {
 
 /// States when and for how long no node served clients, or returns `None` if that never happened.
 pub(crate) fn describe_outage(document: &Document) -> Option<String> {
-    let ClusterOutage { from, to, seconds } = document.cluster_outage?;
+    let ClusterOutage { from, to, seconds, uncertain_seconds } = document.cluster_outage?;
     if is_cluster_shut_down(document) {
         return Some("All nodes were shut down cleanly.".to_owned());
     }
@@ -99,7 +99,16 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
         return None;
     }
     let start = document.end_time().map_or_else(|| from.format_date_time(), |end| from.format_relative_to(end));
-    let duration = format_duration(seconds.saturating_mul(1000));
+    let duration = format_duration_range(seconds, uncertain_seconds);
+    if let Some(uncertain) = uncertain_seconds {
+        let latest =
+            ReportTimestamp::from(from.truncated_to_second() + TimeDelta::seconds(uncertain)).format_relative_to(from);
+        let began = format!("The whole cluster went down between {start} and {latest}");
+        return Some(match to {
+            Some(to) => format!("{began}, and was unavailable for {duration}, until {}.", to.format_relative_to(from)),
+            None => format!("{began}, and has been unavailable since."),
+        });
+    }
     Some(match to {
         Some(_) if seconds == 0 => format!("The whole cluster was briefly unavailable at {start}."),
         Some(to) => {
@@ -110,6 +119,16 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
         }
         None => format!("The whole cluster has been unavailable since {start}."),
     })
+}
+
+/// Formats a duration that may be shorter by `uncertain_seconds`, as in `6s to 21s` or `up to 21s`.
+pub(crate) fn format_duration_range(seconds: i64, uncertain_seconds: Option<i64>) -> String {
+    let format = |seconds: i64| format_duration(seconds.saturating_mul(1000));
+    match uncertain_seconds {
+        Some(uncertain) if uncertain >= seconds => format!("up to {}", format(seconds)),
+        Some(uncertain) => format!("{} to {}", format(seconds - uncertain), format(seconds)),
+        None => format(seconds),
+    }
 }
 
 /// Formats the confidence as `high confidence`, `medium confidence` or `low confidence`, with its [`maturity_note`].
@@ -181,7 +200,11 @@ pub(crate) fn describe_start(document: &Document, diagnosis: &Diagnosis) -> Opti
     let mut own = events.filter(|event| event.diagnosis == Some(diagnosis.rank));
     let at = own.find_map(|event| event.at).or(diagnosis.first_seen.filter(|_| diagnosis.source == Source::Log))?;
     let time = at.format_relative_to(document.end_time().unwrap_or(at));
-    (!diagnosis.cause.contains(&format!("At {time}, "))).then(|| format!("It began at {time}."))
+    let is_last_sign_of_life = document.incident_of(diagnosis).is_some_and(|incident| {
+        incident.uncertain_seconds.is_some() && incident.outages.iter().any(|outage| outage.from == Some(at))
+    });
+    let preposition = if is_last_sign_of_life { "after" } else { "at" };
+    (!diagnosis.cause.contains(&format!("At {time}, "))).then(|| format!("It began {preposition} {time}."))
 }
 
 /// Returns the words that precede the command which shows that the fix has worked.

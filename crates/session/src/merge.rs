@@ -12,6 +12,7 @@ use chrono::{Datelike as _, NaiveDate, NaiveDateTime, TimeDelta, Timelike as _};
 use galera_rca_log::decode::{BLOCK_BYTES, Block};
 use galera_rca_log::format::LineOrigin;
 use galera_rca_log::parse::line_prefix::{Producer, parse_line_prefix};
+use galera_rca_log::parse::server::host_boot;
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_node::layout::mentions_database;
 use galera_rca_node::pod::PodEvent;
@@ -68,6 +69,8 @@ enum MergeLineKind {
     /// The first line of a server record, with its timestamp if that is usable.
     Server(Option<Timestamp>),
     OtherProgram,
+    /// The line that separates two boots in a journal.
+    Boot,
     /// A line without a log prefix, which continues the previous record.
     Continuation,
 }
@@ -187,6 +190,7 @@ impl<'a> MergeSourceReader<'a> {
                 (MergeLineKind::Server(None), self.current_metadata().envelope_time.filter(|_| is_system_log))
             }
             Some(prefix) => (MergeLineKind::Server(prefix.timestamp), prefix.timestamp),
+            None if host_boot(text).is_some() => (MergeLineKind::Boot, self.current_metadata().envelope_time),
             None => (MergeLineKind::Continuation, None),
         };
         self.second = self.second.max(timestamp.and_then(|timestamp| timestamp.time.with_nanosecond(0)));
@@ -320,9 +324,11 @@ impl<'a> LogMerger<'a> {
     }
 
     /// Returns the key that decides which source is read next. Within a second the server comes first, because other
-    /// programs report its end after its last lines.
+    /// programs report its end after its last lines. Only a boot of the host precedes it.
     fn merge_key(&self, index: usize) -> impl Ord + Copy + use<> {
-        (self.open[index].second, self.open[index].origin != SourceOrigin::Server, index)
+        let source = &self.open[index];
+        let is_at_boot = host_boot(&source.block.text[source.offset..]).is_some();
+        (source.second, !is_at_boot, source.origin != SourceOrigin::Server, index)
     }
 
     /// Returns the kept lines of one source, up to the point where another source is due or the block is full.
@@ -378,6 +384,7 @@ impl<'a> LogMerger<'a> {
             self.open[index].follows_other_program = is_system_log && line == MergeLineKind::OtherProgram;
         }
         match line {
+            MergeLineKind::Boot => return self.last_server_time.is_some(),
             // The error of a startup script has no prefix, and follows the line with which systemd starts the service.
             MergeLineKind::Continuation if self.open[index].follows_other_program => {
                 return !self.is_long_before_server_log(index) && self.matches_rule(index) && self.record_if_new(index);

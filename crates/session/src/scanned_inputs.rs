@@ -155,7 +155,12 @@ impl ScannedInputs {
     /// Returns the positions in the state files. They are current, so none applies to a time range that has an end.
     pub fn saved_positions(&self) -> Vec<SavedPosition> {
         let files = self.node_files.state_files.iter().filter(|_| self.window.until.is_none());
-        files.map(NodeStateFile::saved_position).collect()
+        let mut positions = Vec::from_iter(files.map(NodeStateFile::saved_position));
+        for position in &mut positions {
+            let view = self.node_files.saved_views.iter().find(|(node, _)| *node == position.node);
+            position.view = view.map(|(_, members)| members.iter().map(|id| id.as_str().into()).collect());
+        }
+        positions
     }
 
     /// If one file has lines of several clusters, removes all clusters but the first and returns them for separate
@@ -371,7 +376,7 @@ impl ScannedInputs {
         let files = paths.filter_map(|path| Some((path.clone(), file_id(path)?))).collect();
         let inputs = evidence::BootstrapInputs {
             state_files: saved,
-            cluster_size: size.max(self.node_files.saved_view_size),
+            cluster_size: size.max(self.node_files.saved_views.iter().map(|(_, members)| members.len()).max()),
             excluded_nodes: without,
             file_ids: files,
             containers: &Vec::from_iter(self.node_files.containers()),

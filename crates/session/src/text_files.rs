@@ -94,7 +94,9 @@ impl TextFiles {
                         node_files.state_files.push(NodeStateFile { node_name: name, path: source.clone(), state });
                     }
                     Some(StateFile::View(members)) => {
-                        node_files.saved_view_size = node_files.saved_view_size.max(Some(members.len()))
+                        node_files
+                            .saved_views
+                            .push((node.unwrap_or_else(|| state_file::node_name_from_path(path)), members));
                     }
                     None => unread.push((source.clone(), "the file is corrupt; copy it again from the node")),
                 },

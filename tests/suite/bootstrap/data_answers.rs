@@ -4,37 +4,54 @@ use std::collections::BTreeSet;
 
 use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::cluster::history::crashes::Durability;
 use galera_rca_model::cluster::history::{DataAnswer, DataHistory, NodeData, Reason, SavedPosition, Standing, Writes};
+use galera_rca_model::cluster::live::{LiveFact, LiveObservation};
 use galera_rca_model::log::Log;
 use proptest::prelude::*;
 
 use super::simulation::ClusterAction::{
-    Bootstrap, ForcePrimary, Isolate, Kill, Start, StartWithoutPosition, Stop, Write,
+    Bootstrap, ForcePrimary, Isolate, Kill, KillAll, Start, StartWithoutPosition, Stop, Write,
 };
-use super::simulation::{CLUSTER_UUID, ClusterAction, ReplicatedEvent, SimulatedCluster};
+use super::simulation::{CLUSTER_UUID, ClusterAction, ReplicatedEvent, SimulatedCluster, SimulatedServer};
 use super::{scan_logs, timed_action_strategy};
 use crate::support::incidents::{incident, plain_logs};
 
-/// Returns the history of each cluster that the state files and the logs of the nodes in `with_log` show.
+/// Returns the history of each cluster that the state files and the logs of the nodes in `with_log` show, if all commits
+/// are known to be durable.
 fn histories(world: &SimulatedCluster, with_log: &[bool]) -> Vec<DataHistory> {
+    histories_with(world, with_log, |_| vec![LiveFact::Durability(Durability::Durable)])
+}
+
+/// Works like [`histories`], but with the `facts` about each server.
+fn histories_with(
+    world: &SimulatedCluster,
+    with_log: &[bool],
+    facts: impl Fn(&SimulatedServer) -> Vec<LiveFact>,
+) -> Vec<DataHistory> {
+    let mut observations = Vec::new();
     let (mut texts, mut saved) = (Vec::new(), Vec::new());
     for (index, server) in world.servers.iter().enumerate() {
         let node = SimulatedCluster::name(index);
         if with_log[index] {
             texts.push((format!("{node}.log"), None, server.log.clone()));
         }
+        observations.extend(facts(server).into_iter().map(|fact| LiveObservation {
+            node: node.clone(),
+            fact,
+            citation: None,
+        }));
         saved.push(SavedPosition {
             node,
             gtid: Gtid { uuid: CLUSTER_UUID.into(), seqno: server.state.seqno },
             is_marked_safe: false,
+            view: None,
         });
     }
     let logs = scan_logs(&texts);
-    ClusterModel::new(&super::SCANNER.table, &logs, &saved)
-        .data_histories()
-        .iter()
-        .map(|(_, history)| history.clone())
-        .collect()
+    let mut model = ClusterModel::new(&super::SCANNER.table, &logs, &saved);
+    model.observe(&observations);
+    model.data_histories().iter().map(|(_, history)| history.clone()).collect()
 }
 
 /// Returns the history of three nodes after these actions.
@@ -139,6 +156,25 @@ fn sides_of_a_split_begin_with_the_largest() {
     assert_eq!((history.answer(), reason(&history, "db1")), (DataAnswer::MayDiffer, Some(Reason::OtherComponent)));
 }
 
+#[test]
+fn settings_matter_only_if_no_member_survives() {
+    let answers = |actions: &[ClusterAction]| {
+        let mut world = SimulatedCluster::new(3);
+        world.start_all(false);
+        for &action in [Write(0, 5)].iter().chain(actions).chain(&[Start(1, false), Start(2, false)]) {
+            world.advance_clock(15);
+            world.apply(action);
+        }
+        [Durability::Durable, Durability::Unknown, Durability::BinlogNotSynced]
+            .map(|durability| histories_with(&world, &ALL_LOGS, |_| vec![LiveFact::Durability(durability)])[0].answer())
+    };
+    let by_settings = [DataAnswer::NoneLost, DataAnswer::Unknown, DataAnswer::MayBeLost];
+    assert_eq!(answers(&[KillAll(0, 0), Bootstrap(0)]), by_settings);
+    assert_eq!(answers(&[Stop(1), Stop(2), Kill(0), Bootstrap(0)]), by_settings);
+    assert_eq!(answers(&[Kill(1), Kill(2), ForcePrimary(0)]), [DataAnswer::NoneLost; 3]);
+    assert_eq!(answers(&[Kill(1), Stop(2), Stop(0), Bootstrap(0)]), [DataAnswer::NoneLost; 3]);
+}
+
 fn action_strategy() -> impl Strategy<Value = (u8, ClusterAction)> {
     prop_oneof![
         8 => timed_action_strategy(),
@@ -194,6 +230,30 @@ proptest! {
             if members().next().is_some() {
                 prop_assert!(in_cluster.is_subset(&writes_of(&world, members())), "{history:#?}");
             }
+        }
+    }
+
+    /// Without the settings, "none lost" is never wrong even if crashes of all members lose their last writes.
+    #[test]
+    fn unsynced_writes_are_never_taken_for_no_loss(
+        size in 2_usize..5,
+        before in prop::collection::vec(action_strategy(), 0..8),
+        node in 0_usize..4,
+        after in prop::collection::vec(action_strategy(), 0..8),
+        with_log in prop::collection::vec(prop::bool::weighted(0.9), 4),
+    ) {
+        let mut world = SimulatedCluster::new(size);
+        world.start_all(false);
+        let crash = [Write(node, 5), KillAll(node, 2), Bootstrap(node)].map(|action| (15, action));
+        let returns = (0..size).map(|index| (15, Start(index, false)));
+        for (seconds, action) in before.into_iter().chain(crash).chain(after).chain(returns) {
+            world.advance_clock(seconds);
+            world.apply(action);
+        }
+        let is_complete = (0..size).any(|index| world.committed.is_subset(&world.writes(index)));
+        let facts = |server: &SimulatedServer| Vec::from_iter(server.component.is_none().then_some(LiveFact::NotRunning));
+        for history in histories_with(&world, &with_log, facts) {
+            prop_assert!(is_complete || history.answer() != DataAnswer::NoneLost, "{history:#?}");
         }
     }
 

@@ -23,6 +23,9 @@ pub(crate) enum ClusterAction {
     /// Shuts the server down cleanly.
     Stop(usize),
     Kill(usize),
+    /// Kills all members of the node's primary component at once. They lose up to this many of the last writes, as
+    /// servers do whose commits are not durable.
+    KillAll(usize, u8),
     /// Starts the server and joins a primary component, by SST (`true`) or IST (`false`).
     Start(usize, bool),
     /// Starts the server without recovering its position or without its state file, so that it receives an SST.
@@ -165,6 +168,7 @@ impl SimulatedCluster {
             ClusterAction::Write(index, count) => self.write(index % size, count),
             ClusterAction::Stop(index) => self.stop(index % size),
             ClusterAction::Kill(index) => self.kill(index % size),
+            ClusterAction::KillAll(index, unsynced) => self.kill_all(index % size, unsynced),
             ClusterAction::Start(index, full) => self.start(index % size, full, true),
             ClusterAction::StartWithoutPosition(index) => self.start(index % size, true, false),
             ClusterAction::Bootstrap(index) => self.bootstrap(index % size),
@@ -416,6 +420,18 @@ impl SimulatedCluster {
         if self.servers[index].component.is_some() {
             self.leave(index, false);
             self.servers[index].was_killed = true;
+        }
+    }
+
+    fn kill_all(&mut self, index: usize, unsynced: u8) {
+        let Some(component) = self.servers[index].component.filter(|&own| self.components[own].primary) else { return };
+        self.components[component].primary = false;
+        self.components[component].members.clear();
+        for server in self.servers.iter_mut().filter(|server| server.component == Some(component)) {
+            (server.component, server.was_killed) = (None, true);
+            for _ in 0..unsynced {
+                server.data.pop_if(|event| event.is_write);
+            }
         }
     }
 

@@ -8,6 +8,7 @@ pub mod configuration;
 mod container;
 mod corrections;
 mod divergence;
+pub(crate) mod durability;
 pub mod finding;
 pub mod gaps;
 mod layout;

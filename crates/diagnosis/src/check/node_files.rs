@@ -36,8 +36,8 @@ use super::status::names::KnownNode;
 use super::status::{self, NodePosition, STATUS_FORMAT};
 use super::tls::{self, TlsFile, TlsFileSet, ValidityWindow};
 use super::{
-    CheckFinding, NodeConfig, cluster, container, divergence, layout, live, pacemaker, release, settings, startup,
-    upgrade, volumes,
+    CheckFinding, NodeConfig, cluster, container, divergence, durability, layout, live, pacemaker, release, settings,
+    startup, upgrade, volumes,
 };
 use crate::diagnose::matching::finding::Finding;
 use crate::diagnose::text::history::node_name;
@@ -119,8 +119,8 @@ pub struct NodeFiles {
     pub state_files: Vec<NodeStateFile>,
     /// The catalogs that `collect` has saved, each with the name of its node.
     pub catalogs: Vec<(String, Arc<Catalog>)>,
-    /// Number of members in the largest view saved in a `gvwstate.dat`.
-    pub saved_view_size: Option<usize>,
+    /// The member UUIDs in each `gvwstate.dat`, with the name of its node.
+    pub saved_views: Vec<(String, Vec<String>)>,
     /// TLS files that were given directly instead of through an option file.
     pub tls: Vec<TlsFileSet>,
     /// What `collect` could not fetch.
@@ -160,6 +160,7 @@ impl NodeFiles {
         }
         findings.extend(layout::findings(nodes));
         findings.extend(divergence::findings(nodes));
+        findings.extend(durability::finding(self, nodes, snapshots));
         findings.extend(container::risks(model, nodes));
         let stopped = if snapshots.is_empty() { Vec::new() } else { self.stopped_positions(model) };
         // The model has found these snapshots to be older than the log, so they do not show a present fault.

@@ -3,11 +3,11 @@
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::live::{LiveFact, LiveObservation};
 
-use crate::check::NodeConfig;
 use crate::check::gaps::CollectionGap;
 use crate::check::live::status_observations;
 use crate::check::node_files::{HostEnv, NodeFiles};
 use crate::check::status::attribution::StatusByNode;
+use crate::check::{NodeConfig, durability};
 use crate::diagnose::text::summary::summarize_cluster;
 use crate::stall::sample::NodeSample;
 
@@ -36,6 +36,7 @@ impl<'a> NodeEvidence<'a> {
                 LiveFact::ClusterAddress(node.cluster.members.iter().map(|member| member.host.clone()).collect());
             observations.push(LiveObservation { node: node.name.clone(), fact, citation: None });
         }
+        observations.extend(durability::observations(files, &configurations, &statuses.snapshots));
         observations.extend(status_observations(&statuses.snapshots));
         Self { files, host_env, configurations, statuses, samples, observations }
     }

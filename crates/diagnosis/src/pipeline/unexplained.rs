@@ -15,6 +15,7 @@ use galera_rca_rules::schema::Role;
 use super::effect::ClusterEffects;
 use super::fold::Fault;
 use crate::check::CheckFinding;
+use crate::diagnose::text::coverage::describe_lost_tail;
 use crate::diagnose::text::quorum::with_loss_of;
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
 use galera_rca_model::platform::{container_platforms, detect_platform};
@@ -52,7 +53,9 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
             finding_for("cluster-out-of-service", &members).with_text("last", last)
         } else {
             let names = format_name_list(&Vec::from_iter(dead.iter().map(|member| member.node.name)));
-            finding_for("member-died-unnoticed", &dead).with_text("node", names)
+            finding_for("member-died-unnoticed", &dead)
+                .with_text("node", names)
+                .with_text("circumstances", describe_deaths(&dead, effects.model))
         };
         result.extend(to_fault(check, Effect::ClusterDown, &members, effects));
     }
@@ -141,7 +144,24 @@ fn message_of(line: &[u8]) -> &[u8] {
 /// Returns whether a node's own log ends while it is in service, and only live evidence shows that its server is gone.
 fn has_died_unnoticed(node: &NodeHistory<'_>) -> bool {
     let [.., logged, observed] = &node.intervals[..] else { return false };
-    logged.basis == Basis::OwnLog && logged.state.is_available() && observed.state == OperationalState::Down
+    (logged.basis == Basis::OwnLog || node.final_lost_tail().is_some())
+        && logged.state.is_available()
+        && observed.state == OperationalState::Down
+}
+
+/// Says in complete sentences what else is known about deaths that nothing noticed.
+fn describe_deaths(dead: &[FailingMember<'_>], model: &ClusterModel<'_>) -> String {
+    let mut sentences = Vec::from_iter(dead.iter().filter_map(|member| describe_lost_tail(model, member.node)));
+    let has_booted = |member: &FailingMember<'_>| {
+        model.log_of(member.node).and_then(|log| log.processes.last()).is_some_and(|last| last.is_followed_by_boot())
+    };
+    let cause = match dead {
+        _ if !dead.iter().all(has_booted) => "The likely cause is a kill or a power failure.",
+        [_] => "The journal continues with a new boot, so the host went down.",
+        _ => "The journals continue with a new boot, so the hosts went down.",
+    };
+    sentences.push(cause.to_owned());
+    sentences.join(" ")
 }
 
 /// Returns whether a failure accounts for the absence of a member. A refuted one does, because `verify` has then seen

@@ -84,7 +84,8 @@ pub(super) const COLLECT_COMMANDS: [CollectCommand; 20] = [
         STATUS_FILE,
         OutputKind::Status,
         "mariadb -B -e \"SHOW GLOBAL VARIABLES WHERE Variable_name LIKE 'wsrep%' \
-         OR Variable_name IN ('version', 'datadir', 'max_connections')\"",
+         OR Variable_name IN ('version', 'datadir', 'max_connections', \
+         'innodb_flush_log_at_trx_commit', 'log_bin', 'sync_binlog')\"",
     ),
     row(STATUS_FILE, OutputKind::Status, "mariadb -B -e 'SHOW GLOBAL STATUS'"),
     row("status-2.txt", OutputKind::SecondStatus, "mariadb -B -e 'SHOW GLOBAL STATUS'"),

@@ -4,6 +4,7 @@
 //! Decoding never fails: a line that does not match the format is passed through.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use super::calendar::YearTracker;
 use super::container::ContainerExit;
@@ -18,6 +19,7 @@ use super::table::{DecodeMethod, LogFormat};
 use super::word_wrap::{self, WordWrap};
 use super::{color, embedded, hard_wrap, json, syslog};
 use crate::parse::line_prefix::parse_line_prefix;
+use crate::parse::server::host_boot;
 use crate::parse::timestamp::Timestamp;
 use crate::quotation::is_quoting_program;
 
@@ -36,15 +38,15 @@ const MAX_LOOKBACK_LINES: usize = 100;
 
 /// Returns whether `chunk` has to go through an [`EnvelopeDecoder`] at all.
 ///
-/// A plain log can be used as it is, unless it has color codes, carriage returns, a byte order mark, or the leading NUL
-/// bytes of a truncated file.
+/// A plain log can be used as it is, unless it has color codes, carriage returns, a byte order mark, or the NUL bytes
+/// that a truncation or a power loss leaves.
 #[must_use]
 pub(crate) fn needs_decoding(chunk: &[u8], format: LogFormat) -> bool {
     // One search for all three bytes lets a clean log skip the separate searches.
     let has_candidate_byte = || memchr::memchr3(b'\r', color::ESCAPE, color::PASTED_ESCAPE[0], chunk).is_some();
     format != LogFormat::Plain
         || chunk.starts_with(BYTE_ORDER_MARK)
-        || chunk.first() == Some(&0)
+        || memchr::memchr(0, chunk).is_some()
         || (has_candidate_byte() && (memchr::memchr(b'\r', chunk).is_some() || color::has_codes(chunk)))
 }
 
@@ -65,6 +67,10 @@ pub struct EnvelopeDecoder {
     journal: journal_export::JournalExportReader,
     /// The width of the latest syslog header. `journalctl` indents the further lines of a message by this much.
     journal_indent: usize,
+    /// The line that announces a new boot, until the next entry gives it a time.
+    boot_line: Option<LineFragment>,
+    /// The boot ID of the latest journal entry of each server, by server index.
+    boot_ids: BTreeMap<u16, u128>,
     has_started: bool,
     prefix: CustomPrefix,
     paste: PasteArtifacts,
@@ -107,6 +113,8 @@ impl EnvelopeDecoder {
             partial_lines: [None, None],
             journal: journal_export::JournalExportReader::default(),
             journal_indent: 0,
+            boot_line: None,
+            boot_ids: BTreeMap::new(),
             has_started: false,
             prefix: CustomPrefix::default(),
             paste: PasteArtifacts::default(),
@@ -181,7 +189,13 @@ impl EnvelopeDecoder {
             }
             return;
         }
-        for line in raw.split_inclusive(|byte| *byte == b'\n') {
+        let has_nuls = memchr::memchr(0, raw).is_some();
+        for mut line in raw.split_inclusive(|byte| *byte == b'\n') {
+            if has_nuls && let Some((unfinished, rest)) = split_at_lost_bytes(line) {
+                self.tracker.advance(unfinished.len() as u64);
+                self.decode_line(unfinished, format, out);
+                line = rest;
+            }
             self.tracker.advance(line.len() as u64);
             self.decode_line(line.strip_suffix(b"\n").unwrap_or(line), format, out);
             self.tracker.line += 1;
@@ -198,7 +212,7 @@ impl EnvelopeDecoder {
     /// Flushes partial lines and entries to `out`. Call this at the end of the input.
     pub fn finish(&mut self, out: &mut DecodedLines) {
         self.finish_journal_export(out);
-        for part in &mut self.partial_lines {
+        for part in self.partial_lines.iter_mut().chain([&mut self.boot_line]) {
             if let Some(part) = part.take() {
                 self.tracker.emit(&part.text, part.raw_line, part.envelope_time, out);
             }
@@ -265,6 +279,12 @@ impl EnvelopeDecoder {
     /// Emits a line that does not match the format. An exit notice from Docker Compose is attributed to the server that
     /// exited.
     fn pass_through(&mut self, line: &[u8], format: LogFormat, out: &mut DecodedLines) {
+        self.emit_boot_line(None, out);
+        if matches!(format.decode_method(), DecodeMethod::SyslogHeader { .. }) && host_boot(line).is_some() {
+            self.boot_line =
+                Some(LineFragment { text: line.to_vec(), raw_line: self.tracker.line, envelope_time: None });
+            return;
+        }
         let exit = ContainerExit::parse(line).filter(|_| format == LogFormat::ContainerPrefix);
         let server = exit.and_then(|exit| self.servers.resolve_exited(exit));
         // Date an exit notice by the latest line of any server, because the last line of the exited one may be much
@@ -272,6 +292,12 @@ impl EnvelopeDecoder {
         let envelope_time = server.and_then(|_| latest_timestamp(&out.text));
         self.tracker.server = server.unwrap_or(self.tracker.server);
         self.tracker.emit(line, self.tracker.line, envelope_time, out);
+    }
+
+    fn emit_boot_line(&mut self, time: Option<Timestamp>, out: &mut DecodedLines) {
+        if let Some(line) = self.boot_line.take() {
+            self.tracker.emit_previous(&line.text, line.raw_line, time, out);
+        }
     }
 
     fn infer_first_year(&mut self, raw: &[u8], format: LogFormat) {
@@ -328,6 +354,13 @@ impl EnvelopeDecoder {
             envelope.timestamp = envelope.timestamp.map(|outer| self.years.apply_year(outer, &envelope.text));
         }
         self.tracker.server = self.servers.resolve(&envelope);
+        self.emit_boot_line(envelope.timestamp, out);
+        // The JSON and export formats of the journal show a new boot only by its ID.
+        if let Some(id) = envelope.boot_id
+            && self.boot_ids.insert(self.tracker.server, id).is_some_and(|previous| previous != id)
+        {
+            self.tracker.emit_previous(b"-- Reboot --", raw_line, envelope.timestamp, out);
+        }
         let waiting = self.partial_line(envelope.stream).take();
         let part = match waiting {
             Some(part) if part.text.len() < MIN_SPLIT_LINE_BYTES && self.starts_new_line(&envelope.text) => {
@@ -446,6 +479,13 @@ fn unwrap_nested_json(outer: Envelope<'_>) -> Envelope<'_> {
         },
         None => outer,
     }
+}
+
+/// Splits a line before a run of NUL bytes that a new line of the server follows. After a power loss, a file has such a
+/// run in place of the bytes that were not on disk, and the next server appends to it.
+fn split_at_lost_bytes(line: &[u8]) -> Option<(&[u8], &[u8])> {
+    let (unfinished, rest) = line.split_at(memchr::memchr(0, line).filter(|start| *start > 0)?);
+    parse_line_prefix(strip_bom_and_nuls(rest)).map(|_| (unfinished, rest))
 }
 
 /// Strips a byte order mark, and the NUL bytes at the start of a log that was truncated while the server was writing to

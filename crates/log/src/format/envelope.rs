@@ -26,6 +26,8 @@ pub(super) struct Envelope<'a> {
     /// The program name given by syslog or the journal.
     pub(super) program: Option<Cow<'a, [u8]>>,
     pub(super) pid: Option<Cow<'a, [u8]>>,
+    /// The journal's ID of the boot in which the line was logged.
+    pub(super) boot_id: Option<u128>,
     pub(super) host: Option<Cow<'a, [u8]>>,
     pub(super) pod: Option<Cow<'a, [u8]>>,
     pub(super) container: Option<Cow<'a, [u8]>>,

@@ -24,6 +24,9 @@ impl JournalEntry {
         match name {
             b"MESSAGE" => self.message = Some(value.to_vec()),
             b"__REALTIME_TIMESTAMP" => self.envelope.timestamp = parse_realtime_timestamp(value),
+            b"_BOOT_ID" => {
+                self.envelope.boot_id = str::from_utf8(value).ok().and_then(|id| u128::from_str_radix(id, 16).ok())
+            }
             b"_HOSTNAME" => self.envelope.host = owned(),
             b"_SYSTEMD_UNIT" => self.envelope.unit = owned(),
             b"SYSLOG_IDENTIFIER" => self.envelope.program = owned(),

@@ -360,6 +360,8 @@ events! {
     /// Derived: a server process ended. The kind of exit is inferred from the lines around the end of the process.
     "process-ended" => ProcessEnded {
         how: ProcessEnding,
+        /// The journal continues with a new boot of the host.
+        is_host_down as "host_down": bool,
     },
 
     // Derived from several lines
@@ -424,6 +426,13 @@ events! {
     },
     /// Derived: this node waits for a member of its saved view that is running, and its connections time out.
     "saved-member-unreachable" => SavedMemberUnreachable { peer: CompactString },
+    /// Derived: all members of this node's saved view are connected, but `pc.recovery` does not complete.
+    "saved-views-differ" => SavedViewsDiffer {
+        /// A connected node that is not in that view, if the evidence shows one.
+        peer: Option<CompactString>,
+    },
+    /// Derived: this donor cannot serve an IST from `seqno`, because its gcache did not survive an unclean stop.
+    "gcache-lost" => GcacheLost { seqno: i64 },
     /// Derived: a joiner was refused a donor because `peer`, which it would be given, is desynced.
     "donor-desynced" => DonorDesynced {
         joiner: CompactString,
@@ -513,6 +522,8 @@ events! {
     /// `Recovered position: <uuid>:1234` (`sql/wsrep_mysqld.cc`), `Recovered position <uuid>:1234`
     /// (`scripts/mysqld_safe.sh`, `scripts/galera_recovery.sh`).
     "recovered-position" => RecoveredPosition { uuid: GaleraId, seqno: i64 },
+    /// `Last wsrep seqno to be recovered 357` (`sql/handler.cc`): the last transaction that a crash recovery found prepared.
+    "prepared-seqno" => PreparedSeqno { seqno: i64 },
     /// `Recovering GCache ring buffer: found gapless sequence 1-14` (`gcache/src/gcache_rb_store.cpp`).
     "gcache-recovery" => GcacheRecovery {
         outcome: GcacheOutcome,
@@ -930,6 +941,8 @@ events! {
     /// `Suppressed 22580 messages from mariadb.service` (systemd-journald): the rate limit dropped lines of the server.
     /// journald writes this notice only with the unit's next line, which may come much later or never.
     "lines-suppressed" => LinesSuppressed { lines: u64 },
+    /// `-- Boot 96b535ed… --`, or `-- Reboot --` in older versions (`journalctl`). It has the time of the next entry.
+    "host-boot" => HostBoot,
 }
 
 #[cfg(test)]

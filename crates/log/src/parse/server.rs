@@ -7,7 +7,7 @@ use compact_str::CompactString;
 use nom::Parser;
 use nom::branch::alt;
 use nom::bytes::complete::{is_not, take_until};
-use nom::character::complete::{space1, u32 as number32, u64 as number64};
+use nom::character::complete::{i64 as seqno, space1, u32 as number32, u64 as number64};
 use nom::combinator::{map, opt, value, verify};
 use nom::sequence::{delimited, preceded, terminated};
 
@@ -185,6 +185,20 @@ pub(crate) fn lines_suppressed(message: &[u8]) -> Option<Event> {
     let (count, unit) = notice.strip_prefix("Suppressed ")?.split_once(" messages from ")?;
     let name = unit.rsplit('/').next()?.strip_suffix(".service")?.split('@').next()?;
     UNITS.contains(&name).then_some(Event::LinesSuppressed { lines: count.parse().ok()? })
+}
+
+/// Reads the line with which `journalctl` separates two boots of a host: `-- Boot ID --` or `-- Reboot --`.
+pub fn host_boot(message: &[u8]) -> Option<Event> {
+    let line = message.strip_prefix(b"-- ")?.split(|byte| *byte == b'\n').next()?;
+    let text = line.trim_ascii_end().strip_suffix(b" --")?;
+    let has_id = text.strip_prefix(b"Boot ").is_some_and(|id| !id.contains(&b' '));
+    (has_id || text == b"Reboot").then_some(Event::HostBoot)
+}
+
+/// Reads `Last wsrep seqno to be recovered 357` (`sql/handler.cc`).
+pub(crate) fn prepared_seqno(message: &[u8]) -> Option<Event> {
+    let seqno = run_parser(preceded(tag("Last wsrep seqno to be recovered "), seqno), message)?;
+    Some(Event::PreparedSeqno { seqno })
 }
 
 /// Reads the assertions of InnoDB (`Assertion failure in file F line N`, MySQL `in thread T in file F line N`,

@@ -78,6 +78,7 @@ pub const TRIGGERS: &[Trigger] = &[
     first_line("My UUID: ", provider::own_uuid),
     first_line("Found saved state: ", provider::saved_state),
     any_line("Recovered position", provider::recovered_position),
+    first_line("Last wsrep seqno to be recovered ", server::prepared_seqno),
     first_line("found gapless sequence ", provider::gcache_recovery),
     first_line("didn't recover any events", provider::gcache_recovery),
     first_line("Recovery failed, need to do full reset", provider::gcache_recovery),
@@ -192,6 +193,8 @@ pub const TRIGGERS: &[Trigger] = &[
     first_line("Provider paused at ", wsrep::provider_paused),
     first_line("Provider resumed", wsrep::provider_resumed),
     any_line("Suppressed ", server::lines_suppressed),
+    any_line("-- Boot ", server::host_boot),
+    any_line("-- Reboot --", server::host_boot),
 ];
 
 #[cfg(test)]

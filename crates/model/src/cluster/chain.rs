@@ -225,7 +225,9 @@ impl<'a> ClusterEvents<'a> {
                 Change::Killed { is_time_unknown: true } => {
                     let Some(last_line) = self.last_line_before(node, interval) else { continue };
                     event.line = last_line;
-                    event.until = intervals.get(index + 1).and_then(|next| next.start.at);
+                    let latest = if index == 0 { self.model.latest_start(node, outage) } else { None };
+                    let next_start = intervals.get(index + 1).and_then(|next| next.start.at);
+                    event.until = latest.filter(|latest| Some(*latest) > last_line.at).or(next_start);
                 }
                 _ => {}
             }
@@ -288,7 +290,7 @@ impl<'a> ClusterEvents<'a> {
         }
         let last = node.intervals.iter().rfind(|interval| !interval.start.is_after_log())?.start;
         let log_end = self.model.log_of(node).and_then(|log| log.end_time());
-        Some(Moment { at: last.at.max(log_end), ..last })
+        Some(Moment { at: last.at.max(log_end).max(node.final_lost_tail().map(|tail| tail.last_seen)), ..last })
     }
 
     /// Returns the seqno with which the server of an interval left the primary component, as its own log shows it.

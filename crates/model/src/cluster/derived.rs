@@ -18,7 +18,7 @@ use crate::burst::{BorrowedHit, Burst, Bursts, CaptureSource, Phase};
 use crate::collect::{empty_bursts, event_captures};
 use crate::hash::HashMap;
 use crate::ids::{BurstId, BurstRef, LogId, logs_with_ids};
-use crate::process::EvidenceLine;
+use crate::process::{EvidenceLine, ServerProcess};
 use crate::thresholds::MAX_BURST_GAP_SECONDS;
 
 /// An event that the model has derived, with the line to cite for it.
@@ -72,6 +72,7 @@ impl ClusterModel<'_> {
     /// Derives all events, and records each under the match IDs whose signatures it matches.
     pub(super) fn match_derived_events(&self, table: &RuleTable) -> DerivedBursts {
         let mut events = quorum::derive_events(self);
+        events.extend(self.unlogged_death_events());
         events.extend(self.silent_death_events());
         events.retain(|event| self.logs[event.log].window.admits(event.line.position.time));
         // These cite only lines that were kept, which are within the time window.
@@ -144,17 +145,39 @@ impl ClusterModel<'_> {
         }
     }
 
+    /// Returns an event for each server whose whole run was lost from its log.
+    fn unlogged_death_events(&self) -> Vec<DerivedEvent> {
+        let mut events = Vec::new();
+        for tail in self.nodes().flat_map(|node| &node.lost_tails) {
+            let log = &self.logs[tail.log];
+            let Some(process) = log.process(tail.process).filter(|process| process.ending == ProcessEnding::Shutdown)
+            else {
+                continue;
+            };
+            let Some((absence, death)) = process.absence.as_ref().zip(tail.death(self.logs)) else { continue };
+            events.push(DerivedEvent {
+                log: tail.log,
+                phase: Phase { process: tail.process, sync_count: 0, loss_count: 0 },
+                line: EvidenceLine { position: death.position, text: absence.line.text.clone() },
+                event: Event::ProcessEnded { how: ProcessEnding::Killed, is_host_down: process.is_followed_by_boot() },
+                occurrence: Occurrence::AtLine,
+            });
+        }
+        events
+    }
+
     /// Returns an event for each server whose log stops without a shutdown, and that its peers then lost.
     fn silent_death_events(&self) -> Vec<DerivedEvent> {
         let mut events = Vec::new();
         for (id, log) in logs_with_ids(self.logs) {
             let Some(end) = self.silent_end(id).filter(|end| end.is_lost_by_peers) else { continue };
             let Some((_, _, text)) = &log.last_line else { continue };
+            let is_host_down = log.processes.last().is_some_and(ServerProcess::is_followed_by_boot);
             events.push(DerivedEvent {
                 log: id,
                 phase: log.current_phase(),
                 line: EvidenceLine { position: end.last_line, text: text.clone() },
-                event: Event::ProcessEnded { how: ProcessEnding::Silent },
+                event: Event::ProcessEnded { how: ProcessEnding::Silent, is_host_down },
                 occurrence: Occurrence::AtLine,
             });
         }

@@ -5,6 +5,7 @@
 //! the recovery planner all use this result. See `docs/internals/data-history.md` for the method.
 
 mod comparison;
+pub mod crashes;
 mod data;
 mod replay;
 pub mod splits;
@@ -14,8 +15,9 @@ mod views;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use crashes::TotalCrash;
 use data::{Data, SeqnoRange, UNBOUNDED};
-use galera_rca_log::parse::event::Gtid;
+use galera_rca_log::parse::event::{GaleraId, Gtid};
 use replay::{NodeState, Replay};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -35,6 +37,8 @@ pub struct SavedPosition {
     pub gtid: Gtid,
     /// The file has `safe_to_bootstrap: 1`.
     pub is_marked_safe: bool,
+    /// The member UUIDs in the node's `gvwstate.dat`, if it has one.
+    pub view: Option<Vec<GaleraId>>,
 }
 
 /// What happened to the data of one cluster. Node names are display names and are not escaped.
@@ -56,6 +60,8 @@ pub struct DataHistory {
     pub formations: Vec<BootstrapPoint>,
     /// The data that was discarded and that the main component lacks, oldest first.
     pub losses: Vec<Loss>,
+    /// The primary components that no member survived, oldest first.
+    pub crashes: Vec<TotalCrash>,
     /// The reasons why the evidence cannot rule out a further loss.
     pub doubts: Vec<Doubt>,
     /// The lines at which doubts arose. A doubt that is not listed applies to the whole period.
@@ -280,7 +286,8 @@ pub enum DataAnswer {
     MayDiffer,
     /// Committed transactions were discarded, and the cluster does not have them.
     Lost,
-    /// Data was discarded that may have had transactions that the cluster lacks.
+    /// Data was discarded that may have had transactions that the cluster lacks, or all members crashed with settings
+    /// that are not durable.
     MayBeLost,
     /// The evidence neither shows a loss nor rules one out.
     Unknown,
@@ -349,7 +356,8 @@ impl DataHistory {
     pub fn answer(&self) -> DataAnswer {
         let risks = self.nodes.iter().filter_map(|node| self.risk(node));
         let otherwise = if self.doubts.is_empty() { DataAnswer::NoneLost } else { DataAnswer::Unknown };
-        risks.chain(self.losses.iter().map(Loss::answer)).min().unwrap_or(otherwise)
+        let losses = self.losses.iter().map(Loss::answer).chain(self.crashes.iter().map(TotalCrash::answer));
+        risks.chain(losses).fold(otherwise, DataAnswer::min)
     }
 
     /// Returns [`DataAnswer::AboutToBeLost`] or [`DataAnswer::MayDiffer`] if the node's data is at risk now.
@@ -523,11 +531,12 @@ impl Replay<'_, '_> {
     /// Returns whether the node with this index is still in a view, as far as the evidence shows.
     fn is_in(&self, index: usize, view: usize) -> bool {
         let node = &self.nodes[index];
-        let history = node.logs.first().and_then(|&log| self.model.node_of_log(log));
+        let history = self.history_of(index);
+        let may_run_unlogged = node.is_unlogged && history.is_none_or(|history| history.final_lost_tail().is_none());
         let has_stopped = history.and_then(|history| history.current()).is_some_and(|current| {
             current.state.has_ended() && (current.basis != Basis::PeerLog || self.last_view == Some(view))
         });
-        node.view == Some(view) && node.is_in_view && (node.is_unlogged || !has_stopped)
+        node.view == Some(view) && node.is_in_view && (may_run_unlogged || !has_stopped)
     }
 
     /// Applies the state files, and the clean shutdowns in logs without a view. Returns the nodes that have a file.
@@ -602,6 +611,7 @@ impl Replay<'_, '_> {
         }
         self.adjust_standings(&mut history, &main, with_file);
         self.add_doubts(&history, &main);
+        history.crashes = self.total_crashes();
         for mut loss in std::mem::take(&mut self.losses) {
             if self.update_loss(&mut loss, &main, &history) {
                 history.losses.push(loss);
@@ -674,6 +684,7 @@ impl Replay<'_, '_> {
                     Some(Doubt::UnknownPosition(name))
                 }
                 Standing::Unique(_) => Some(Doubt::UncomparedData(name)),
+                _ if node.tails.last().is_some_and(|tail| tail.resumed.is_none()) => None,
                 _ if !data.is_member && (node.is_unlogged || node.logs.is_empty()) => Some(Doubt::MissingLog(name)),
                 Standing::Unknown if data.position.is_some() => Some(Doubt::UnloggedPeriod),
                 _ => None,

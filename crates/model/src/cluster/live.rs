@@ -12,6 +12,7 @@ use galera_rca_node::supervision::Supervision;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::history::crashes::Durability;
 use super::{Basis, ClusterModel, Moment, NodeHistory, StateInterval};
 use crate::facts::LogFact;
 use crate::ids::ClusterId;
@@ -61,6 +62,8 @@ pub enum LiveFact {
     Collection(Collection),
     /// The hosts in the `wsrep_cluster_address` of the node's option files.
     ClusterAddress(Vec<String>),
+    /// What the option files and the variables of the server show about the durability of its commits.
+    Durability(Durability),
 }
 
 /// What `collect` found on a host, besides the logs and the answers of the server.
@@ -136,6 +139,7 @@ pub struct LiveEvidence<'a> {
     pub container: Option<&'a Container>,
     pub collection: Option<&'a Collection>,
     pub cluster_address: Option<&'a [String]>,
+    pub durability: Durability,
 }
 
 /// A status snapshot and a log that disagree on whether a node serves clients.
@@ -253,6 +257,7 @@ impl<'a> ClusterModel<'a> {
                 }
                 LiveFact::Unit(unit) => node.live.unit = Some((unit, observation)),
                 LiveFact::Supervision(supervision) => node.live.supervision = Some(supervision),
+                LiveFact::Durability(durability) => node.live.durability = *durability,
                 LiveFact::Probe(probe) => node.live.probe = Some(*probe),
                 LiveFact::Collection(collection) => node.live.collection = Some(collection),
                 LiveFact::ClusterAddress(hosts) => node.live.cluster_address = Some(hosts),

@@ -28,6 +28,7 @@ pub mod incidents;
 pub mod live;
 mod liveness;
 pub mod local_changes;
+pub mod lost_tails;
 mod member_names;
 mod moment;
 mod node;
@@ -111,6 +112,8 @@ pub struct ClusterModel<'a> {
 pub struct ClusterOutage {
     /// When the last node went out of service.
     pub start: Moment,
+    /// The latest cluster time at which the period can have begun, if `start` is only the last sign of life of a server.
+    pub latest_start: Option<NaiveDateTime>,
     /// When the first node returned to service, or `None` if none did.
     pub end: Option<Moment>,
     /// Only a peer shows the return, so the node may have been back before `end`.
@@ -392,7 +395,7 @@ impl<'a> ClusterModel<'a> {
         starts.retain(|outage| outage.not_before.is_some());
         starts.sort_by_key(|outage| std::cmp::Reverse(outage.start.at));
         'candidates: for candidate in starts {
-            let mut ends = Vec::new();
+            let (mut ends, mut outages) = (Vec::new(), Vec::new());
             for node in &nodes {
                 let index =
                     node.outages.partition_point(|outage| outage.end.is_some_and(|end| end.at <= candidate.start.at));
@@ -403,11 +406,16 @@ impl<'a> ClusterModel<'a> {
                 // A node without a log that only a minority has lost may well be in the primary component.
                 let is_proven = |outage: &&Outage| node.log.is_some() || outage.is_planned;
                 let Some(outage) = outage.filter(is_proven) else { continue 'candidates };
+                outages.extend(outage.not_before.map(|_| (node, outage)));
                 ends.extend(outage.end.map(|end| (end, outage.end_process.is_some())));
             }
             let end = ends.into_iter().min_by_key(|(end, _)| end.at);
             let may_end_earlier = end.is_some_and(|(_, is_own_line)| !is_own_line);
-            found.push(ClusterOutage { start: candidate.start, end: end.map(|(end, _)| end), may_end_earlier });
+            let end = end.map(|(end, _)| end);
+            let latest = outages.iter().filter_map(|(node, outage)| self.latest_start(node, outage)).max();
+            let latest = end.map_or(latest, |end| latest.min(end.at));
+            let latest_start = latest.filter(|latest| Some(*latest - thresholds::CLOCK_SKEW) > candidate.start.at);
+            found.push(ClusterOutage { start: candidate.start, latest_start, end, may_end_earlier });
         }
         // Several nodes can leave in the same second.
         found.dedup_by_key(|outage| outage.start.at);

@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::live::LiveEvidence;
+use super::lost_tails::LostTail;
 use super::moment::Moment;
 use crate::ids::{ClusterId, LogId};
 use crate::state::OperationalState;
@@ -77,6 +78,8 @@ pub struct NodeHistory<'a> {
     pub primary_entries: Vec<Moment>,
     /// When the node received a full SST.
     pub ssts: Vec<Moment>,
+    /// The periods in which only peers show the node as a member; see [`Self::lost_tails`].
+    pub(super) lost_tails: Vec<LostTail>,
     /// What was observed on the node's host and server.
     pub live: LiveEvidence<'a>,
 }
@@ -94,6 +97,7 @@ impl<'a> NodeHistory<'a> {
             has_sorted_outages: false,
             primary_entries,
             ssts,
+            lost_tails: Vec::new(),
             live: LiveEvidence::default(),
         }
     }
@@ -130,7 +134,11 @@ impl<'a> NodeHistory<'a> {
     pub fn outages_from(&self, moment: Moment) -> impl Iterator<Item = &Outage> {
         let earliest = moment.at.filter(|_| self.has_sorted_outages).map(|at| at - CLOCK_SKEW);
         let first = self.outages.partition_point(|outage| outage.end.is_some_and(|end| end.at < earliest));
-        self.outages[first..].iter().skip_while(move |outage| outage.end.is_some_and(|end| !moment.may_precede(end)))
+        // A line after a lost tail follows everything that the peers saw in it, however close their times are.
+        let tail = self.lost_tails.iter().rfind(|tail| tail.log == moment.log && Some(tail.last_seen) <= moment.at);
+        let is_past =
+            move |end: Moment| !moment.may_precede(end) || tail.is_some_and(|tail| end.at <= Some(tail.last_seen));
+        self.outages[first..].iter().skip_while(move |outage| outage.end.is_some_and(is_past))
     }
 
     /// Returns the outage that a line belongs to: the one in progress, or a failure that follows within `impact_window`.

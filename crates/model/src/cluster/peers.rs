@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use chrono::NaiveDateTime;
 
+use super::lost_tails::LostTail;
 use super::moment::Moment;
 use super::node::{Basis, NodeHistory, StateInterval};
 use super::{ClusterModel, NodeKey};
@@ -15,6 +16,7 @@ use crate::identity::id::is_same_id;
 use crate::ids::{LogId, logs_with_ids};
 use crate::log::Log;
 use crate::membership::{Departure, DepartureKind, MembershipChange, View};
+use crate::process::LinePosition;
 use crate::state::OperationalState;
 use crate::thresholds::{CLOCK_SKEW, EvsTimeouts};
 
@@ -90,15 +92,28 @@ pub(super) fn collect_observations<'a>(model: &ClusterModel<'a>) -> BTreeMap<Nod
 pub(super) fn merge(
     logs: &[Log],
     node: &mut NodeHistory<'_>,
-    own: Vec<StateInterval>,
+    mut own: Vec<StateInterval>,
     observations: &[Observation<'_>],
 ) {
+    if let Some(log) = node.log.filter(|&log| !node.is_arbitrator && !logs[log].is_reversed()) {
+        let candidates = LostTail::candidates(logs, log).into_iter();
+        node.lost_tails = candidates.filter_map(|tail| confirm_lost_tail(logs, tail, observations)).collect();
+    }
+    for tail in &node.lost_tails {
+        add_death_in_tail(logs, tail, &mut own);
+    }
     let mut own = own.into_iter().peekable();
     for observation in observations {
         if node.log.is_some_and(|log| logs[log].omits_states_at(observation.at)) {
             continue;
         }
-        while let Some(interval) = own.next_if(|interval| interval.start.at <= Some(observation.at)) {
+        let is_in_tail = !matches!(observation.report, Report::Departed(..))
+            && node.lost_tails.iter().any(|tail| {
+                tail.resumed.is_some() && tail.contains(observation.at) && observation.at <= tail.last_seen
+            });
+        // The death follows the last sighting, although it has the same time.
+        let is_due = |at| if is_in_tail { at < Some(observation.at) } else { at <= Some(observation.at) };
+        while let Some(interval) = own.next_if(|interval| is_due(interval.start.at)) {
             node.push(interval);
         }
         if let Some(log) = node.log.map(|log| &logs[log]).filter(|log| ends_before_departure(log, observation)) {
@@ -114,11 +129,47 @@ pub(super) fn merge(
             Report::Departed(departure, view) => {
                 apply_departure(logs, node, observation, departure.kind, view, next_own)
             }
-            _ if is_outside_own_log(logs, node, observation, next_own) => apply_presence(node, observation),
+            _ if is_in_tail || is_outside_own_log(logs, node, observation, next_own) => {
+                apply_presence(node, observation)
+            }
             _ => {}
         }
     }
     own.for_each(|interval| node.push(interval));
+}
+
+/// Returns `tail` with its last sighting, if a peer saw the node as a member well within it, and did not then see it
+/// leave gracefully.
+fn confirm_lost_tail(logs: &[Log], tail: LostTail, observations: &[Observation<'_>]) -> Option<LostTail> {
+    let first = observations.partition_point(|observation| observation.order <= tail.from + CLOCK_SKEW);
+    let (mut last_seen, mut witnesses) = (None, BTreeMap::new());
+    for observation in observations[first..].iter().take_while(|observation| tail.contains(observation.at)) {
+        if let Report::Departed(departure, _) = observation.report {
+            last_seen.take_if(|_| departure.kind == DepartureKind::Graceful);
+            witnesses.clear();
+        } else if tail.contains(observation.at + CLOCK_SKEW) {
+            last_seen = Some(observation.at);
+            witnesses.insert(observation.moment.log, observation.at);
+        }
+    }
+    // A peer that is shut down without having lost the node has seen it until then.
+    for (id, seen) in witnesses {
+        let time_of = |line: Option<LinePosition>| logs[id].cluster_time(line?.time);
+        let process = logs[id].processes.iter().rfind(|process| time_of(process.started) <= Some(seen));
+        let stopped = process.and_then(|process| time_of(process.shutdown_requested));
+        last_seen = last_seen.max(stopped.filter(|at| tail.contains(*at)));
+    }
+    Some(LostTail { last_seen: last_seen?, ..tail })
+}
+
+/// Places the death of a server after its last sighting in `tail`, instead of at its last line.
+fn add_death_in_tail(logs: &[Log], tail: &LostTail, own: &mut Vec<StateInterval>) {
+    let Some(start) = tail.death(logs) else { return };
+    let (state, process) = (OperationalState::Killed, Some(tail.process));
+    own.retain(|interval| (interval.state, interval.process, interval.start.log) != (state, process, tail.log));
+    let reason = "started again without a shutdown".into();
+    let index = own.partition_point(|interval| interval.start.at <= start.at);
+    own.insert(index, StateInterval { state, start, reason, basis: Basis::OwnLog, process, not_before: start.at });
 }
 
 /// Returns whether the observation reports the failure of the last process in `log`, in a view that the process did not

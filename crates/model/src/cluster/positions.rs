@@ -6,7 +6,7 @@
 use galera_rca_log::parse::event::{Event, GaleraId, Gtid};
 use galera_rca_log::parse::vocabulary::{ComponentStatus, MemberState, ProcessEnding, ViewStatus};
 
-use super::{Basis, ClusterModel, Moment};
+use super::{Basis, ClusterModel, Moment, NodeHistory};
 use crate::identity::id::is_nil_uuid;
 use crate::ids::LogId;
 use crate::log::Log;
@@ -77,7 +77,13 @@ impl ClusterModel<'_> {
         let mut last_primary_view = None;
         for &id in own_logs {
             let log = &self.logs[id];
+            let tail = self.node_of_log(id).and_then(NodeHistory::final_lost_tail).filter(|tail| tail.log == id);
+            let mut pending_tail = tail;
             for timed in log.event_log.events.iter() {
+                if pending_tail.take_if(|tail| Some(tail.last_seen) <= timed.at).is_some() {
+                    position.enter_primary();
+                    last_primary_view = None;
+                }
                 position.observe(
                     &timed.event,
                     Moment::new(self.logs, id, timed.position()),
@@ -88,8 +94,12 @@ impl ClusterModel<'_> {
                     position.was_only_member = members.len() == 1;
                 }
             }
+            if pending_tail.is_some() {
+                position.enter_primary();
+                last_primary_view = None;
+            }
             if let Some(last) = log.processes.iter().rfind(|process| was_member(process)) {
-                position.left_cleanly = last.ending == ProcessEnding::Shutdown;
+                position.left_cleanly = last.ending == ProcessEnding::Shutdown && tail.is_none();
             }
         }
         (position, last_primary_view)
@@ -100,6 +110,11 @@ impl ClusterModel<'_> {
     pub fn was_last_data_node(&self, own_logs: &[LogId]) -> bool {
         for &id in own_logs.iter().rev() {
             let log = &self.logs[id];
+            if self.node_of_log(id).and_then(NodeHistory::final_lost_tail).is_some() {
+                let saved = self.saved_positions.iter().find(|saved| saved.node == log.name());
+                return saved
+                    .is_some_and(|saved| saved.view.as_ref().map_or(saved.is_marked_safe, |view| view.len() == 1));
+            }
             let Some((_, view)) = log.membership.views().rfind(|(_, view)| view.is_primary) else {
                 // The tail of a log may have only the server's own copy of the view.
                 match self.lineage(id).spans.last() {
@@ -134,6 +149,12 @@ impl ClusterModel<'_> {
 
     fn logged_exit(&self, log: LogId) -> Option<ServerExit> {
         use ProcessEnding::{Abort, Crash, Recovery, Shutdown};
+        if self
+            .node_of_log(log)
+            .is_some_and(|node| node.lost_tails().any(|tail| tail.log == log && tail.resumed.is_none()))
+        {
+            return None;
+        }
         let last = self.logs[log].processes.last()?;
         let line = last.ended.map(|position| Moment::new(self.logs, log, position));
         matches!(last.ending, Shutdown | Abort | Crash | Recovery).then_some(ServerExit { ending: last.ending, line })

@@ -27,7 +27,7 @@ pub(super) struct IdleDeath {
     pub log: LogId,
     /// The cluster time of its last line.
     pub last_line: NaiveDateTime,
-    /// The cluster time at which a peer lost it.
+    /// The cluster time at which a peer lost it, or last saw it.
     pub noticed: NaiveDateTime,
 }
 
@@ -85,11 +85,14 @@ impl ClusterModel<'_> {
         silent
     }
 
-    /// Finds the servers that had been idle for some time when their peers lost them.
+    /// Finds the servers that had been idle for some time when their peers lost them, or whose logs lost their tail.
     pub(super) fn idle_deaths(&self) -> Vec<IdleDeath> {
         let mut deaths = Vec::new();
         for node in self.nodes() {
             let Some((id, log)) = node.log.zip(self.log_of(node)) else { continue };
+            for tail in node.lost_tails() {
+                deaths.push(IdleDeath { log: id, last_line: tail.from, noticed: tail.last_seen });
+            }
             for interval in node.intervals.iter().filter(|interval| interval.state.has_ended()) {
                 if let Some((last_line, noticed)) = interval.not_before.zip(interval.start.at)
                     && noticed - last_line > EvsTimeouts::of(log).impact_window()

@@ -4,10 +4,10 @@
 //! (`gcomm/src/pc_proto.cpp`). A joiner is given no donor from another segment as long as its own segment has a member
 //! that is only busy or desynced (`group_find_node_by_state` in `gcs/src/gcs_group.cpp`).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{NaiveDateTime, TimeDelta};
-use galera_rca_log::parse::event::Event;
+use galera_rca_log::parse::event::{Event, GaleraId};
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 
 use super::{ClusterModel, Moment, NodeHistory, Span};
@@ -25,10 +25,28 @@ pub struct RecoveryWait<'a> {
     pub log: LogId,
     /// The line at which the node restored the view.
     pub start: &'a CitedLine,
+    /// The line of the node's latest view.
+    pub view: Option<&'a EvidenceLine>,
     /// The latest connection attempt that timed out, if any did since the node's last view.
     pub timeout: Option<&'a EvidenceLine>,
     /// The members of the saved view that are not connected, sorted by name.
     pub missing: Vec<MissingMember<'a>>,
+    /// The names of all members of the saved view.
+    members: BTreeSet<&'a str>,
+    /// The names of the connected nodes that are not in the saved view.
+    outsiders: BTreeSet<&'a str>,
+}
+
+/// A `pc.recovery` that cannot complete although no member is missing. It needs exactly the members of the newest saved
+/// view, so any further node blocks it.
+#[derive(Clone, Debug)]
+pub struct BlockedRecovery<'a> {
+    /// The waits of the members of that view.
+    pub waits: Vec<RecoveryWait<'a>>,
+    /// The further nodes. Empty if the logs have lost that view, and no `gvwstate.dat` shows it.
+    pub outsiders: BTreeSet<&'a str>,
+    /// The recovered positions show that none of the further nodes is ahead of the members.
+    pub are_outsiders_behind: bool,
 }
 
 /// A member of a saved view that a waiting node is not connected to.
@@ -151,23 +169,64 @@ impl<'a> ClusterModel<'a> {
             };
             let Some((source, saved)) = self.saved_view(log, record) else { continue };
             let saved_at = saved.position.and_then(|position| source.cluster_time(position.time));
-            let mut missing = Vec::new();
-            for member in &saved.members {
-                let name = self.member_name(source, &member.id);
+            // A power loss can take the last views from the log, but not from the file.
+            let file = self.saved_positions.iter().find(|file| file.node == log.name());
+            let ids = match file.and_then(|file| file.view.as_ref()) {
+                Some(ids) => Vec::from_iter(ids),
+                None => Vec::from_iter(saved.members.iter().map(|member| &member.id)),
+            };
+            let (mut missing, mut members, mut unmatched) =
+                (Vec::new(), BTreeSet::new(), Vec::from_iter(&record.present));
+            for member in ids {
+                let name = self.member_name(source, member);
                 // A restored UUID keeps its first group, whereas a member that lost its state file has a new one.
-                let is_present = record
-                    .present
-                    .iter()
-                    .any(|id| first_group(id) == first_group(&member.id) || self.member_name(log, id) == name);
+                let is_member =
+                    |id: &'a GaleraId| first_group(id) == first_group(member) || self.member_name(log, id) == name;
+                let is_present = record.present.iter().any(is_member);
+                unmatched.retain(|id| !is_member(id));
+                members.insert(name);
                 if !is_present && name != log.name() {
                     let absence = self.absence(log, record, self.nodes.get(&(log.cluster, name)), saved_at);
                     missing.push(MissingMember { name, is_arbitrator: self.is_arbitrator(log.cluster, name), absence });
                 }
             }
             missing.sort_by_key(|member| member.name);
-            waits.push(RecoveryWait { log: id, start: &record.start, timeout: record.timeout.as_ref(), missing });
+            let outsiders = unmatched.into_iter().map(|id| self.member_name(log, id)).collect();
+            let (start, view, timeout) = (&record.start, record.view.as_ref(), record.timeout.as_ref());
+            waits.push(RecoveryWait { log: id, start, view, timeout, missing, members, outsiders });
         }
         waits
+    }
+
+    /// Returns the `pc.recovery` that is blocked at the end of the logs, if all members of a saved view wait for it.
+    pub fn blocked_recovery(&self) -> Option<BlockedRecovery<'a>> {
+        let mut waits = self.recovery_waits();
+        waits.retain(|wait| {
+            wait.missing.is_empty() && self.logs[wait.log].processes.last().is_some_and(|last| last.is_running())
+        });
+        let RecoveryWait { log, members, outsiders, .. } =
+            waits.iter().max_by_key(|wait| wait.outsiders.len())?.clone();
+        let cluster = self.logs[log].cluster;
+        waits.retain(|wait| {
+            self.logs[wait.log].cluster == cluster
+                && (wait.members == members || members.contains(self.logs[wait.log].name()))
+        });
+        let is_waiting = |name: &&str| {
+            let has_no_log = self.node(cluster, name).is_none_or(|node| node.log.is_none());
+            waits.iter().any(|wait| self.logs[wait.log].name() == *name) || (has_no_log && !outsiders.is_empty())
+        };
+        if members.len() + outsiders.len() < 2 || !members.iter().all(is_waiting) {
+            return None;
+        }
+        let position = |name: &&str| Some(self.final_position(&[self.node(cluster, name)?.log?]).stored?.gtid);
+        let best = members.iter().filter_map(position).max_by_key(|gtid| gtid.seqno);
+        let is_behind = |name| {
+            position(name)
+                .zip(best.as_ref())
+                .is_some_and(|(own, best)| own.uuid == best.uuid && own.seqno <= best.seqno)
+        };
+        let are_outsiders_behind = !outsiders.is_empty() && outsiders.iter().all(is_behind);
+        Some(BlockedRecovery { waits, outsiders, are_outsiders_behind })
     }
 
     /// Returns the view that a node restored and the log that contains it. If the node's own log begins later, it is the

@@ -40,6 +40,41 @@ impl VoteTracker {
     }
 }
 
+/// Follows whether the gcache of the current server has survived the end of the previous one.
+///
+/// The provider syncs the file only at a shutdown. After a power loss it ends before the data, and is therefore reset
+/// (`GCache::seqno_reset` in `gcache/src/GCache_seqno.cpp`).
+#[derive(Clone, Debug, Default)]
+pub(crate) struct GcacheTracker {
+    /// The position at which the server started after an unclean end, unless its gcache reached that position.
+    reset_at: Option<i64>,
+    /// The seqno of the server's first primary view, up to which an SST may have replaced its data.
+    joined_at: Option<i64>,
+}
+
+impl GcacheTracker {
+    /// Takes the next event. If it refuses an IST for a write-set from before the reset, returns that seqno.
+    #[inline(always)]
+    pub(crate) fn observe(&mut self, event: &Event) -> Option<i64> {
+        match event {
+            Event::ServerStart { .. } => *self = Self::default(),
+            Event::ProviderLoad { position: Some(position), .. } => {
+                *self = Self { reset_at: Some(position.seqno).filter(|seqno| *seqno >= 0), joined_at: None };
+            }
+            Event::SavedState { seqno: 0.., .. } => self.reset_at = None,
+            Event::GcacheRecovery { last, .. } if *last >= self.reset_at => self.reset_at = None,
+            Event::Quorum { act_id: Some(seqno @ 0..), .. } => self.joined_at = self.joined_at.or(Some(*seqno)),
+            Event::IstFirstMissing { seqno }
+                if self.reset_at.is_some() && Some(*seqno) <= self.reset_at.max(self.joined_at) =>
+            {
+                return Some(*seqno);
+            }
+            _ => {}
+        }
+        None
+    }
+}
+
 /// Returns the first error code that is not a deprecation warning in a message such as `There is no such grant defined
 /// for user 'app' on host 'db1', Error_code: 1141; …`.
 fn error_code(error: &str) -> Option<u32> {

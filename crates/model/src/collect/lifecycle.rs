@@ -10,7 +10,7 @@ use galera_rca_log::quotation::Quotations;
 
 use crate::facts::LogFact;
 use crate::log::Log;
-use crate::process::{EvidenceLine, LinePosition, ServerProcess};
+use crate::process::{Absence, AbsenceSign, EvidenceLine, LinePosition, ServerProcess};
 use crate::thresholds::{MAX_EARLY_WARNING_SECONDS, MAX_SHORT_RUN_SECONDS};
 
 /// Number of the latest `ERROR` lines kept per log.
@@ -18,14 +18,8 @@ const MAX_ERRORS: usize = 200;
 
 /// Ends the current process because a new one starts at `start`, and returns how it ended.
 ///
-/// `previous_time` is the time of the preceding matching line. If `is_in_order` is false, the start line is older than
-/// the lines above it and is not taken as proof of a kill.
-pub(crate) fn end_previous_process(
-    log: &mut Log,
-    start: LinePosition,
-    previous_time: Option<Timestamp>,
-    is_in_order: bool,
-) -> Option<ProcessEnding> {
+/// If `is_in_order` is false, the start line is older than the lines above it and is not taken as proof of a kill.
+pub(crate) fn end_previous_process(log: &mut Log, start: LinePosition, is_in_order: bool) -> Option<ProcessEnding> {
     // The shutdown may be among the dropped lines, unless the server logs to a file of its own.
     let path = |position: LinePosition| log.files.get(position.file).map(|file| &file.path);
     let suppressed = log.processes.last().and_then(|last| last.suppressed);
@@ -36,11 +30,8 @@ pub(crate) fn end_previous_process(
             ending => ending,
         };
         if last.ending == ProcessEnding::Killed {
-            // The new server may print warnings just before its start line. They do not belong to the killed process,
-            // and must not make it appear to have lived until the restart.
-            let early_warning = last.last_warning.take_if(|warning| is_part_of_start(warning.position, start));
-            let last_line = early_warning.and(last.last_output()).and_then(|line| line.position.time);
-            last.ended = last.ended.or(Some(LinePosition { time: last_line.or(previous_time), ..start }));
+            let last_alive = last.absence.as_ref().and_then(|absence| absence.last_alive);
+            last.ended = last.ended.or(Some(LinePosition { time: last_alive.or(start.time), ..start }));
         } else {
             (last.last_warning, last.last_non_warning) = (None, None);
         }
@@ -50,6 +41,27 @@ pub(crate) fn end_previous_process(
         file.out_of_order |= !is_in_order && ended == Some(ProcessEnding::Unknown);
     }
     ended
+}
+
+/// Records that the current process no longer exists at `line`, unless an earlier line has shown that. `previous_time` is
+/// the time of the preceding matching line.
+pub(crate) fn record_absence(log: &mut Log, sign: AbsenceSign, line: EvidenceLine, previous_time: Option<Timestamp>) {
+    let Some(process) = log.processes.last_mut().filter(|last| last.absence.is_none()) else { return };
+    let last_alive = match sign {
+        AbsenceSign::Exit => line.position.time,
+        AbsenceSign::Boot => {
+            let last_line = process.last_output().and_then(|line| line.position.time);
+            last_line.into_iter().chain(previous_time).max_by_key(Timestamp::utc_or_local)
+        }
+        AbsenceSign::Start => {
+            // The new server may print warnings just before its start line. They do not belong to the killed process,
+            // and must not make it appear to have lived until the restart.
+            let early_warning =
+                process.last_warning.take_if(|warning| is_part_of_start(warning.position, line.position));
+            early_warning.and(process.last_output()).and_then(|line| line.position.time).or(previous_time)
+        }
+    };
+    process.absence = Some(Box::new(Absence { sign, line, last_alive }));
 }
 
 /// Returns whether a line was logged so shortly before the start line that the new server has probably logged it.
@@ -132,7 +144,9 @@ pub(crate) fn record_last_output(log: &mut Log, file: usize, text: &[u8], inner:
     if lines.clone().next().and_then(parse_line_prefix).is_some_and(|last| last.producer == Producer::Safe) {
         log.facts.set(LogFact::StartScriptLines, "yes");
     }
-    let Some(process) = log.processes.last_mut().filter(|last| last.is_running()) else { return };
+    let Some(process) = log.processes.last_mut().filter(|last| last.is_running() && last.absence.is_none()) else {
+        return;
+    };
     let mut warning: Option<Box<EvidenceLine>> = None;
     for (lines_back, line) in lines.take(MAX_LINES_BACK).enumerate() {
         let prefix =

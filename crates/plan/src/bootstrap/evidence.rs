@@ -57,7 +57,12 @@ impl NodeStateFile {
     /// Returns the position in the form that the cluster model takes.
     pub fn saved_position(&self) -> SavedPosition {
         let gtid = Gtid { uuid: self.state.uuid.as_str().into(), seqno: self.state.seqno };
-        SavedPosition { node: self.node_name.clone(), gtid, is_marked_safe: self.state.safe_to_bootstrap == Some(true) }
+        SavedPosition {
+            node: self.node_name.clone(),
+            gtid,
+            is_marked_safe: self.state.safe_to_bootstrap == Some(true),
+            view: None,
+        }
     }
 }
 
@@ -133,8 +138,12 @@ pub fn gather_evidence(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>) -
     let mut states = BTreeMap::new();
     for (name, own_logs) in &by_name {
         let mut state = state_from_logs(model, own_logs);
-        if let Some(sighting) = last_sightings.get(name) {
-            invalidate_if_stale(&mut state, sighting, own_logs, logs);
+        let has_lost_tail =
+            own_logs.iter().any(|&id| model.node_of_log(id).is_some_and(|node| node.final_lost_tail().is_some()));
+        match last_sightings.get(name) {
+            Some(sighting) if has_lost_tail => state.node.at_least = state.node.at_least.max(sighting.seqno),
+            Some(sighting) => invalidate_if_stale(&mut state, sighting, own_logs, logs),
+            None => {}
         }
         states.insert(name.clone(), state);
     }
@@ -199,7 +208,7 @@ pub fn gather_evidence(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>) -
         let Some(position) = &node.position else { continue };
         let last_log = by_name.get(&node.name).and_then(|own_logs| own_logs.last());
         let name = last_log.map_or(node.name.as_str(), |&id| logs[id].name());
-        saved.push(SavedPosition { node: name.to_owned(), gtid: position.gtid(), is_marked_safe: false });
+        saved.push(SavedPosition { node: name.to_owned(), gtid: position.gtid(), is_marked_safe: false, view: None });
     }
     let histories = model.data_histories_with(&saved);
     let mut candidates = Vec::new();

@@ -9,6 +9,7 @@ use galera_rca_text::prose::{as_clause, capitalized, format_name_list};
 
 use crate::html::labels::count_with_noun;
 use crate::html::picture::time::format_duration;
+use crate::summary::format_duration_range;
 use crate::summary::short_file_name;
 
 /// The statement about the data if no log shows a seqno.
@@ -85,9 +86,17 @@ pub(crate) fn availability(availability: Availability) -> String {
 pub(crate) fn duration(incident: &Incident) -> String {
     match incident.seconds {
         None => "unknown".to_owned(),
-        Some(length) if incident.is_lower_bound => format!("at least {}", seconds(length.max(1))),
-        Some(length) => seconds(length),
+        Some(length) if incident.is_lower_bound => {
+            format!("at least {}", seconds((length - incident.uncertain_seconds.unwrap_or(0)).max(1)))
+        }
+        Some(length) => format_duration_range(length, incident.uncertain_seconds),
     }
+}
+
+/// Formats the total duration of several periods.
+fn total(periods: &[ClusterOutage]) -> String {
+    let uncertain = periods.iter().filter_map(|period| period.uncertain_seconds).reduce(i64::saturating_add);
+    format_duration_range(periods.iter().map(|period| period.seconds).sum(), uncertain)
 }
 
 /// Says in a few words what clients felt: a split brain, an outage of the cluster, or which nodes were out.
@@ -98,7 +107,7 @@ pub(crate) fn impact(incident: &Incident) -> String {
     } else if incident.cluster_outages.iter().any(|outage| outage.to.is_none()) {
         "cluster down".to_owned()
     } else if !incident.cluster_outages.is_empty() {
-        format!("cluster down {}", seconds(incident.cluster_outages.iter().map(|outage| outage.seconds).sum()))
+        format!("cluster down {}", total(&incident.cluster_outages))
     } else if !incident.blocked_commits.is_empty() {
         "commits blocked".to_owned()
     } else if names.is_empty() {
@@ -204,7 +213,6 @@ pub(crate) fn summary(incident: &Incident) -> String {
 
 /// Describes the worst effect of an incident on clients in one sentence.
 fn describe_clients(incident: &Incident) -> String {
-    let total = |periods: &[ClusterOutage]| seconds(periods.iter().map(|period| period.seconds).sum());
     if incident.cluster_outages.iter().any(|outage| outage.to.is_none()) {
         "In the end, no node served clients.".to_owned()
     } else if incident.split_brain {
@@ -257,6 +265,9 @@ pub(crate) fn describe_impact(incident: &Incident) -> String {
         let from =
             incident.from.map_or_else(|| outage.from.format_date_time(), |start| outage.from.format_relative_to(start));
         sentences.push(match outage.to {
+            Some(_) if outage.uncertain_seconds.is_some() => {
+                format!("No node served clients for {}, starting after {from}.", total(&[*outage]))
+            }
             Some(_) => format!("No node served clients for {}, starting at {from}.", seconds(outage.seconds)),
             None => format!("No node served clients from {from} until the logs ended."),
         });
@@ -271,6 +282,9 @@ pub(crate) fn describe_impact(incident: &Incident) -> String {
         let length = |outage: &&NodeOutage| Some((outage.to?.instant() - outage.from?.instant()).num_seconds().max(0));
         let total = outages.iter().map(length).sum::<Option<i64>>().filter(|_| incident.seconds.is_some());
         sentences.push(match total {
+            Some(total) if incident.uncertain_seconds.is_some() => {
+                format!("{node} was out of service for up to {}.", seconds(total))
+            }
             Some(total) => format!("{node} was out of service for {}.", seconds(total)),
             None if incident.is_open && outages.iter().any(|outage| outage.to.is_none()) => {
                 still_out.push(node.as_str());

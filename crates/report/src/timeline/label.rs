@@ -58,7 +58,7 @@ fn process_label(event: &Event) -> Option<(RowKind, String)> {
         Event::Crash { signal, .. } => format!("CRASH, signal {signal}"),
         Event::Aborting => "ABORTED".to_owned(),
         Event::Assertion { file, line } => format!("assertion {file}:{line}"),
-        Event::ProcessEnded { how } => format!("DIED ({how})"),
+        Event::ProcessEnded { how, .. } => format!("DIED ({how})"),
         Event::ProviderLoaded { version } => format!("provider {version}"),
         Event::Bootstrapping { group } => format!("BOOTSTRAPPED {group}"),
         Event::SavedState { uuid, seqno, safe } => describe_saved_state(uuid, *seqno, *safe),

@@ -119,7 +119,7 @@ impl<'a> Causality<'a> {
     /// Returns whether the fault of `cause` still existed at the time of `effect`.
     fn is_active_at(&self, cause: RuleMatchId, effect: RuleMatchId) -> bool {
         let Some((cause_span, effect_span)) = self.span(cause).zip(self.span(effect)) else { return true };
-        if !self.model.are_separated(cause_span, effect_span) {
+        if !self.model.are_separated(cause_span, effect_span) || self.is_part_of_restart(cause_span, effect) {
             return true;
         }
         match self.rule(cause).and_then(|rule| rule.resolved_by) {
@@ -139,6 +139,17 @@ impl<'a> Causality<'a> {
             }
             _ => false,
         }
+    }
+
+    /// Returns whether `effect` is a side effect of a restart, and the node that logged `cause` had not yet returned. Its
+    /// donor has, which would otherwise separate the two.
+    fn is_part_of_restart(&self, cause: Span, effect: RuleMatchId) -> bool {
+        if !self.rule(effect).is_some_and(|rule| rule.tags.iter().any(|tag| tag == "restart-effect")) {
+            return false;
+        }
+        let outage = self.model.node_of_log(cause.last.log).and_then(|node| self.model.outage_of(node, cause.last));
+        let Some((outage, span)) = outage.zip(self.span(effect)) else { return false };
+        cause.last.at <= span.first.at && outage.end.is_none_or(|end| span.first.may_precede(end))
     }
 
     /// Returns the donor and the joiner of a rule match, and the other node that its line mentions.

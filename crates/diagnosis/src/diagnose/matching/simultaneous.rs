@@ -92,10 +92,13 @@ pub(crate) fn merge<'a>(
             .then(by_symptoms)
             .then(left.observed.began.cmp(&right.observed.began))
     });
-    let mut events: BTreeMap<&str, Vec<Vec<NodeFinding<'_>>>> = BTreeMap::new();
+    let mut events: BTreeMap<Option<&str>, Vec<Vec<NodeFinding<'_>>>> = BTreeMap::new();
     for finding in findings {
         let together = finding.rule.diagnosis.together.as_ref();
-        let similar_events = events.entry(together.map_or(&finding.rule.id, |texts| &texts.title)).or_default();
+        // Servers that died together are one event, even if only some of them have a journal that shows why.
+        let is_death = together.is_some() && finding.scope.is_silent_end;
+        let kind = (!is_death).then(|| together.map_or(&finding.rule.id, |texts| &texts.title).as_str());
+        let similar_events = events.entry(kind).or_default();
         let accepts = |event: &&mut Vec<NodeFinding<'_>>| {
             let first = &event[0];
             let is_past_fault = first.observed.resolved.is_some() && first.severity > Severity::Info;

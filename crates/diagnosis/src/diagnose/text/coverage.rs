@@ -6,8 +6,8 @@ use chrono::NaiveDateTime;
 use galera_rca_document::node_status::{Liveness, NodeStatus};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Document, MissingEvidence, Source};
-use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::coverage::Coverage;
+use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::log::Log;
 use galera_rca_model::thresholds::LATE_LOG_START;
 use galera_rca_rules::schema::{Blame, NodeRelation, Severity};
@@ -54,6 +54,15 @@ fn discarded_history(logs: &[Log], coverage: &[Coverage]) -> Option<MissingEvide
         ),
         why: "it was discarded to limit memory use; analyze that period with --until".to_owned(),
     })
+}
+
+/// Says in one sentence that the log of a node lacks the end of its last run, if it does.
+pub(crate) fn describe_lost_tail(model: &ClusterModel<'_>, node: &NodeHistory<'_>) -> Option<String> {
+    let (tail, name) = (node.final_lost_tail()?, node_name(model.log_of(node)?));
+    let [from, seen] = [tail.from, tail.last_seen].map(|time| ReportTimestamp::from(time).format_time());
+    let role =
+        if model.was_last_member(node) { "the last member".to_owned() } else { format!("still a member at {seen}") };
+    Some(format!("{name} was {role}, but the end of its log, after {from}, is missing."))
 }
 
 /// Reports a log that begins after the fault although its server may already have been running.

@@ -45,9 +45,12 @@ fn cluster_outage(model: &ClusterModel<'_>) -> Option<ClusterOutage> {
     let outage = model.last_cluster_outage(ClusterId::MAIN)?;
     let start = outage.start.at?;
     let end = outage.end.map_or_else(|| model.end_of_open_period(start), |end| end.at)?;
+    // No line shows a death that only `collect` has found, but the end of the logs is its earliest time.
+    let logged = outage.start.report_time(model.logs()).map(ReportTimestamp::from);
     Some(ClusterOutage {
-        from: outage.start.report_time(model.logs())?.into(),
+        from: logged.or(outage.latest_start.map(|_| start.into()))?,
         to: outage.end.and_then(|end| end.report_time(model.logs())).map(ReportTimestamp::from),
+        uncertain_seconds: outage.latest_start.map(|latest| (latest - start).num_seconds()),
         seconds: (end - start).num_seconds().max(0),
     })
 }

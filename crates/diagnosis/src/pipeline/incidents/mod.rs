@@ -135,6 +135,16 @@ impl ListedIncident<'_> {
         self.is_open || self.outages.first().is_some_and(may_be_older)
     }
 
+    /// Returns by how many seconds the incident may have begun after its first line, if it begins with an unnoticed death.
+    fn uncertain_seconds(&self, model: &ClusterModel<'_>) -> Option<i64> {
+        let (node, first) = self.outages.first()?;
+        let start = first.start.at?;
+        // This spares most incidents the search of all their outages.
+        model.latest_start(node, first).filter(|latest| *latest > start)?;
+        let latest = self.outages.iter().filter_map(|(node, outage)| model.latest_start(node, outage)).min()?;
+        (latest - start > CLOCK_SKEW).then(|| (latest - start).num_seconds())
+    }
+
     /// Writes the incident without its chain. `diagnoses` are its own, in rank order. `cluster_outages` are all those of its cluster.
     pub(super) fn write(
         &self,
@@ -172,6 +182,7 @@ impl ListedIncident<'_> {
             to: self.to.map(ReportTimestamp::from),
             seconds: self.seconds(model),
             is_lower_bound: self.is_lower_bound(),
+            uncertain_seconds: self.uncertain_seconds(model),
             root: root.map(|root| root.rank),
             title: root.map_or_else(|| self.title_without_cause(&nodes), |root| root.title.clone()),
             diagnoses: diagnoses.iter().map(|diagnosis| diagnosis.rank).collect(),
@@ -212,7 +223,8 @@ pub(super) fn cluster_outages(model: &ClusterModel<'_>) -> Vec<ClusterOutage> {
         // A node may be back in the second in which the last one leaves, as in a rolling restart.
         if to.is_none() || end - from >= CLOCK_SKEW {
             let seconds = (end - from).num_seconds().max(0);
-            written.push(ClusterOutage { from: from.into(), to: to.map(Into::into), seconds });
+            let uncertain_seconds = outage.latest_start.map(|latest| (latest - from).num_seconds());
+            written.push(ClusterOutage { from: from.into(), uncertain_seconds, to: to.map(Into::into), seconds });
         }
     }
     written
@@ -241,7 +253,7 @@ pub(super) fn blocked_commits(
         let to = departure.into_iter().chain(resumed).min();
         let seconds = to.or_else(|| model.end_of_open_period(from)).map_or(0, |end| (end - from).num_seconds());
         if to.is_none() || seconds > CLOCK_SKEW.num_seconds() {
-            periods.push(ClusterOutage { from: from.into(), to: to.map(Into::into), seconds });
+            periods.push(ClusterOutage { from: from.into(), uncertain_seconds: None, to: to.map(Into::into), seconds });
         }
     }
     periods

@@ -143,6 +143,14 @@ fn describe_gaps(model: &ClusterModel<'_>, forgotten_until: Option<NaiveDateTime
             format(end)
         ));
     }
+    if model.cluster_outages(ClusterId::MAIN).iter().any(|outage| outage.latest_start.is_some()) {
+        gaps.push("The servers died at an unknown time. The downtime counts from their last sign of life.".to_owned());
+    }
+    for node in model.nodes_of(ClusterId::MAIN) {
+        if let Some(tail) = node.lost_tails().next_back() {
+            gaps.push(sanitize(&format!("The log of {} has lost lines after {}.", node.name, format(tail.from))));
+        }
+    }
     let without_log = model.data_nodes_of(ClusterId::MAIN).filter(|node| node.log.is_none());
     let without_log = Vec::from_iter(without_log.map(|node| node.name));
     if !without_log.is_empty() {

@@ -29,6 +29,17 @@ pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
             }
         }
     }
+    if let Some(blocked) = model.blocked_recovery() {
+        for wait in blocked.waits {
+            events.push(DerivedEvent {
+                log: wait.log,
+                phase: wait.start.phase,
+                line: wait.view.unwrap_or(&wait.start.line).clone(),
+                event: Event::SavedViewsDiffer { peer: blocked.outsiders.first().map(|name| (*name).into()) },
+                occurrence: Occurrence::AtLine,
+            });
+        }
+    }
     for wait in model.donor_waits() {
         let Some(&desynced) = wait.candidates_with(Some(MemberActivity::Desynced)).first() else { continue };
         // The wait ends by itself if another candidate is only serving a joiner.

@@ -5,14 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use galera_rca_log::parse::event::{Event, GaleraId, Gtid};
 use galera_rca_log::parse::vocabulary::MemberState;
 
+use super::crashes::{MemberEnd, Trace};
 use super::data::{Data, Piece, UNBOUNDED, UnverifiedData};
 use super::views::{NodeEvent, PrimaryView, PrimaryViews, ViewEntry, node_events};
 use super::{BootstrapPoint, Divergence, Doubt, Formation, Loss, LossCause, Reason, Standing, Writes};
 use crate::availability::SstDetector;
-use crate::cluster::{ClusterModel, Moment};
+use crate::cluster::lost_tails::LostTail;
+use crate::cluster::{ClusterModel, Moment, NodeHistory};
 use crate::identity::id::is_nil_uuid;
 use crate::ids::{ClusterId, LogId, logs_with_ids};
-use crate::process::SetupRun;
+use crate::process::{ServerProcess, SetupRun};
 use crate::thresholds::CLOCK_SKEW;
 
 /// One uninterrupted run of a primary component.
@@ -34,6 +36,10 @@ pub(super) struct Branch {
     pub source_reached: i64,
     /// Index of its latest view.
     pub last_view: usize,
+    /// The indexes of the nodes that had the state of that view.
+    pub last_members: BTreeSet<usize>,
+    /// The highest seqno that the restart of a member found outside its data, with the line that shows it.
+    pub traces: BTreeMap<Trace, (i64, Moment)>,
 }
 
 /// View changes that consumed `count` of the seqnos from `after` (exclusive) to `until` (inclusive).
@@ -51,6 +57,9 @@ pub(super) struct NodeState<'a> {
     events: Vec<NodeEvent<'a>>,
     /// Index of the next event to apply.
     next_event: usize,
+    /// The server process of the last event that was applied.
+    pub process: Option<&'a ServerProcess>,
+    pub tails: Vec<LostTail>,
     pub data: Data,
     /// The last line that shows the position of the data.
     pub line: Option<Moment>,
@@ -108,6 +117,8 @@ pub(super) struct Replay<'m, 'a> {
     first_view: Option<usize>,
     pub last_view: Option<usize>,
     pub losses: Vec<Loss>,
+    /// How each member left a view, keyed by the indexes of the view and the node.
+    pub member_ends: BTreeMap<(usize, usize), MemberEnd>,
     pub doubts: BTreeSet<Doubt>,
     pub doubt_lines: Vec<(Doubt, Moment)>,
 }
@@ -132,6 +143,7 @@ impl<'m, 'a> Replay<'m, 'a> {
             losses,
             doubts,
             doubt_lines: Vec::new(),
+            member_ends: BTreeMap::new(),
         };
         for (id, log) in logs_with_ids(model.logs).filter(|(_, log)| log.cluster == cluster && log.is_member()) {
             if log.is_arbitrator() {
@@ -145,6 +157,7 @@ impl<'m, 'a> Replay<'m, 'a> {
         for (index, node) in replay.nodes.iter_mut().enumerate() {
             node.events = node_events(model.logs, &node.logs);
             views.add_node(index, &node.events);
+            node.add_lost_tails(model);
         }
         let order = views.link_and_order(model.logs);
         if order.len() < views.list.len() {
@@ -173,6 +186,11 @@ impl<'m, 'a> Replay<'m, 'a> {
         self.nodes.len() - 1
     }
 
+    /// Returns the states of the node with this index, if it has a log.
+    pub(super) fn history_of(&self, index: usize) -> Option<&'m NodeHistory<'a>> {
+        self.model.node_of_log(*self.nodes[index].logs.first()?)
+    }
+
     /// Returns the data of a member that has followed a branch from its start to `seqno`.
     pub(super) fn branch_data(&self, index: usize, seqno: i64) -> Data {
         let Branch { uuid, base, after, .. } = &self.branches[index];
@@ -197,6 +215,7 @@ impl<'m, 'a> Replay<'m, 'a> {
             current.omitted_views.push(OmittedViews { after: previous.first_seqno(), until: view.seqno, count });
         }
         (current.last_view, current.until) = (index, current.until.max(view.first_seqno()));
+        current.last_members.clear();
         current.view_seqnos.extend(view.takes_seqno.then(|| view.first_seqno()));
         for entry in &entries {
             self.enter_view(index, entry, is_new);
@@ -257,6 +276,8 @@ impl<'m, 'a> Replay<'m, 'a> {
             point,
             source_reached: source.map_or(gtid.seqno, |entry| self.nodes[entry.node].reached),
             last_view: index,
+            last_members: BTreeSet::new(),
+            traces: BTreeMap::new(),
         });
         (self.branches.len() - 1, true)
     }
@@ -353,6 +374,9 @@ impl<'m, 'a> Replay<'m, 'a> {
             self.doubts.insert(Doubt::RanStandalone(node.name.clone()));
         }
         let branch = self.branch_of_view[view];
+        if self.branches[branch].last_view == view {
+            self.branches[branch].last_members.insert(index);
+        }
         if node.branch != Some(branch) {
             node.components.push((line, branch));
         }
@@ -381,14 +405,24 @@ impl<'m, 'a> Replay<'m, 'a> {
                 continue;
             }
             let member = self.node_named(name);
-            if self.nodes[member].view == Some(index) || !self.is_outside_log(member, line) {
+            if self.nodes[member].view == Some(index) {
                 continue;
             }
+            if !self.is_outside_log(member, line) {
+                self.postpone_death(member, index);
+                continue;
+            }
+            // A join in a lost tail can have discarded only what the node had of its own.
+            let is_harmless = line.at.is_some_and(|at| self.nodes[member].tails.iter().any(|tail| tail.contains(at)))
+                && matches!(
+                    self.compare(member, &self.branch_data(self.branch_of_view[index], UNBOUNDED)),
+                    Standing::Contained | Standing::Empty
+                );
             let (view, branch) = (&self.views[index], self.branch_of_view[index]);
             let node = &mut self.nodes[member];
             let continues = node.has_state && view.parent.is_some() && node.view == view.parent && !is_new_branch;
             let has_state = continues || view.is_complete() || view.synced.contains(&name);
-            if !continues && (branch > 0 || !is_new_branch || self.branches[branch].point.is_some()) {
+            if !continues && !is_harmless && (branch > 0 || !is_new_branch || self.branches[branch].point.is_some()) {
                 self.doubts.insert(Doubt::MissingLog(node.name.clone()));
             }
             node.enter_view(index);
@@ -406,6 +440,22 @@ impl<'m, 'a> Replay<'m, 'a> {
             if is_new_branch && self.views[index].is_complete() {
                 self.mark_if_unverified(member, index);
             }
+        }
+    }
+
+    /// Lets a node whose log ends with its death in the previous view die in `view` instead, because a peer lists it
+    /// there. Its data may then have the write-sets of that view too.
+    fn postpone_death(&mut self, index: usize, view: usize) {
+        let (node, branch) = (&mut self.nodes[index], self.branch_of_view[view]);
+        let Some(parent) = self.views[view].parent.filter(|parent| node.view == Some(*parent)) else { return };
+        if let Some(&death @ MemberEnd::Died(line)) = self.member_ends.get(&(parent, index))
+            && node.data.branch() == Some(branch)
+            && self.views[view].line.at < line.at
+        {
+            node.view = Some(view);
+            node.data.limit(self.views[view].continued_at.unwrap_or(UNBOUNDED));
+            self.member_ends.insert((view, index), death);
+            self.branches[branch].last_members.insert(index);
         }
     }
 
@@ -460,12 +510,36 @@ impl<'m, 'a> Replay<'m, 'a> {
             let node = &mut self.nodes[index];
             let Some(event) = node.events.get_mut(node.next_event).filter(|event| event.follows_gap) else { return };
             event.follows_gap = false;
+            let line = event.line;
+            if node.follows_lost_tail(node.next_event) {
+                self.end_lost_tail(index, line);
+                continue;
+            }
             self.doubts.insert(Doubt::MissingLog(node.name.clone()));
             if !node.is_unlogged {
                 (node.is_in_view, node.has_state) = (false, false);
                 node.data = Data { unverified: node.data.unverified, ..Data::default() };
             }
         }
+    }
+
+    /// Ends the run whose last lines a node has lost. `line` is its first event after them.
+    fn end_lost_tail(&mut self, index: usize, line: Moment) {
+        let node = &self.nodes[index];
+        if let Some(view) = node.view.filter(|_| node.is_in_view && !node.has_state)
+            && self.views[view].synced.contains(&node.name.as_str())
+        {
+            // The lost lines would show whether the state transfer has replaced what the node had of its own.
+            let data = self.data_of_donor(view, None);
+            if matches!(self.compare(index, &data.ending_at(UNBOUNDED)), Standing::Unique(_)) {
+                self.doubts.insert(Doubt::MissingLog(node.name.clone()));
+            }
+            self.nodes[index].data = data;
+            self.mark_member(index, line);
+        }
+        self.end_membership(index, MemberEnd::Died(line));
+        let node = &mut self.nodes[index];
+        (node.is_in_view, node.has_state, node.is_unlogged) = (false, false, false);
     }
 
     fn apply_event(&mut self, index: usize, NodeEvent { event, line, process, omitted, .. }: NodeEvent<'a>) {
@@ -479,6 +553,7 @@ impl<'m, 'a> Replay<'m, 'a> {
         if node.sst_detector.observe(event) {
             self.receive_sst(index, line);
         }
+        self.observe_end(index, event, line, process);
         let node = &mut self.nodes[index];
         match event {
             Event::ServerStart { .. } => {
@@ -684,6 +759,24 @@ impl<'m, 'a> Replay<'m, 'a> {
 }
 
 impl NodeState<'_> {
+    /// Takes the lost tails of the node's log from the model, and marks the event after each.
+    fn add_lost_tails(&mut self, model: &ClusterModel<'_>) {
+        let history = self.logs.first().and_then(|&log| model.node_of_log(log));
+        self.tails = history.into_iter().flat_map(NodeHistory::lost_tails).copied().collect();
+        if self.tails.is_empty() {
+            return;
+        }
+        for index in 1..self.events.len() {
+            self.events[index].follows_gap |= self.follows_lost_tail(index);
+        }
+    }
+
+    /// Returns whether the event with this index is the first after a lost tail.
+    fn follows_lost_tail(&self, index: usize) -> bool {
+        let Some([.., before, after]) = self.events.get(..=index) else { return false };
+        self.tails.iter().any(|tail| tail.lies_between(before.line.at, after.line.at))
+    }
+
     /// Makes the node a member of the view with this index. It does not have the state of that view yet.
     fn enter_view(&mut self, view: usize) {
         self.view = Some(view);

@@ -6,6 +6,8 @@
 
 pub(crate) mod sentences;
 
+use std::collections::BTreeSet;
+
 use galera_rca_document::recovery::RemedyDetail;
 use galera_rca_document::{Diagnosis, RemedyStep};
 use galera_rca_model::cluster::quorum::QuorumLoss;
@@ -15,6 +17,7 @@ use galera_rca_model::cluster::{ClusterModel, Moment, NodeHistory, Span};
 use galera_rca_model::thresholds::{CLOCK_SKEW, EvsTimeouts, VOTE_TRIGGER_WINDOW};
 use galera_rca_rules::schema::{RemedyKind, Risk, Rule, Severity};
 
+use super::coverage::describe_lost_tail;
 use crate::diagnose::matching::finding::{Finding, FindingText, ObservedFault};
 
 /// Tags of the rules that report a loss of the primary component.
@@ -31,6 +34,9 @@ const DONOR_TAGS: [&str; 1] = ["no-donor"];
 
 /// Tags of the rules that report a write-set that could not be applied.
 const VOTE_TAGS: [&str; 2] = ["apply-error", "vote-error"];
+
+/// Tags of the rules that report a server that ended without logging it.
+const DEATH_TAGS: [&str; 1] = ["silent-death"];
 
 /// The lines on which one rule fired.
 #[derive(Clone, Copy)]
@@ -70,6 +76,14 @@ impl<'a> QuorumAnswers<'a> {
             let has_tag = |lines: &&RuleLines<'_>| lines.rule.tags.iter().any(|tag| tags.contains(&tag.as_str()));
             lines.iter().filter(has_tag).map(|lines| lines.span).filter(|span| span.last.at >= start).collect()
         };
+        if diagnosis.in_service_since.is_none() {
+            let dead: BTreeSet<_> = tagged(&DEATH_TAGS).iter().map(|span| span.last.log).collect();
+            for sentence in
+                dead.into_iter().filter_map(|log| describe_lost_tail(self.model, self.model.node_of_log(log)?))
+            {
+                append(diagnosis, &sentence);
+            }
+        }
         let votes = tagged(&VOTE_TAGS);
         if let Some(ballot) = self.tied_votes.iter().rfind(|ballot| votes.iter().any(|span| is_about(*span, ballot))) {
             let cluster = self.model.logs()[votes[0].first.log].cluster;

@@ -1,0 +1,82 @@
+//! Writes the statements about the last commits before a crash of all members.
+
+use galera_rca_document::data::DataStatement;
+use galera_rca_model::cluster::history::DataAnswer;
+use galera_rca_model::cluster::history::crashes::{Durability, LostCommits, TotalCrash, Trace};
+
+use super::{ReportWriter, name_with_seqno};
+use crate::check::durability;
+
+/// The sentence that follows "None lost" after a crash with durable settings.
+pub(super) const DURABLE: &str = " The settings make commits durable, if the storage honors syncs.";
+
+/// The sentence that follows what is known about a crash with unknown settings.
+pub(super) const LAST_SECOND: &str = " Commits of about the last second may be missing, depending on \
+                                      innodb_flush_log_at_trx_commit and sync_binlog.";
+
+/// The nodes have equal rows after such a loss, so `compare` cannot find it.
+const CHECK_RECORDS: &str = "Check the last commits against the application's records.";
+
+impl ReportWriter<'_> {
+    /// Returns the statement about a crash that has lost commits or may have, and otherwise `None`.
+    pub(super) fn loss_in_crash(&self, crash: &TotalCrash) -> Option<DataStatement> {
+        let settings = durability::describe(crash.members.iter().map(|(name, own)| (name.as_str(), *own)));
+        let who = match &crash.members[..] {
+            [(name, _)] => format!("the last member, {name},"),
+            _ => "all members".to_owned(),
+        };
+        let text = match crash.lost {
+            Some(lost) => {
+                let it = if lost.count == 1 { "It" } else { "They" };
+                let (cause, certainty) = match crash.durability() {
+                    Durability::Durable => (" with durable settings".to_owned(), "may never have been"),
+                    Durability::Unknown => (String::new(), "may have been"),
+                    _ => (format!(" with {settings}"), "may have been"),
+                };
+                format!("{} when {who} crashed{cause}. {it} {certainty} acknowledged.", describe_lost(lost))
+            }
+            None if crash.durability().is_relaxed() => {
+                format!("{who} crashed with {settings}, so commits of about the last second may be missing.")
+            }
+            None => return None,
+        };
+        let restart = crash.restart.as_ref().map(|point| point.line);
+        let line = crash.lost.map(|lost| lost.line).or(restart).unwrap_or(crash.view);
+        let text = format!("{text} {CHECK_RECORDS}");
+        Some(self.statement(crash.answer(), &[], &text, std::iter::once(line), self.is_recent(crash.noticed)))
+    }
+
+    /// Returns what is known about a crash without the settings of its members.
+    pub(super) fn unknown_durability(&self, crash: &TotalCrash) -> DataStatement {
+        let history = self.history;
+        let overwritten = history.losses.iter().map(|loss| &loss.divergence);
+        let mut divergences = history.nodes.iter().filter_map(|node| node.divergence()).chain(overwritten);
+        let is_proven = history.doubts.is_empty()
+            && !divergences.any(|divergence| divergence.point.is_some() && divergence.point == crash.restart);
+        let most_advanced = history.nodes.iter().rev().max_by_key(|node| node.exact_seqno());
+        let known = match (&crash.restart, most_advanced) {
+            (Some(point), _) if is_proven => {
+                let position = point.seqno.map(|seqno| format!(" (seqno {seqno})")).unwrap_or_default();
+                format!("the cluster continued from its most advanced node, {}{position}.", point.node)
+            }
+            (None, Some(node)) if is_proven => {
+                format!("no member survived, and {} is the most advanced node.", name_with_seqno(node))
+            }
+            _ => "no member survived the crash.".to_owned(),
+        };
+        let line = crash.restart.iter().map(|point| point.line);
+        self.statement(DataAnswer::Unknown, &[], &(known + LAST_SECOND), line, self.is_recent(crash.noticed))
+    }
+}
+
+/// Describes lost write-sets as a clause, such as `transaction 357 was rolled back`.
+fn describe_lost(LostCommits { count, first, last, trace, .. }: LostCommits) -> String {
+    let (subject, was) = match count {
+        1 => (format!("transaction {first}"), "was"),
+        _ => (format!("{count} transactions (seqnos {first} to {last})"), "were"),
+    };
+    match trace {
+        Trace::Gcache => format!("{subject} had reached only the gcache"),
+        Trace::Prepared => format!("{subject} {was} rolled back"),
+    }
+}

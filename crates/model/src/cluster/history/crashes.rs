@@ -1,0 +1,201 @@
+//! Finds the primary components that no member survived, and decides whether their last commits did.
+//!
+//! Galera acknowledges a commit once all members have it in memory. If they all die, only what was synced remains, and
+//! equal recovered positions prove nothing. `docs/internals/data-history.md` has the measurements.
+
+use galera_rca_log::parse::event::Event;
+use galera_rca_log::parse::vocabulary::{MemberState, ProcessEnding};
+
+use super::data::SeqnoRange;
+use super::replay::Replay;
+use super::{BootstrapPoint, DataAnswer, Formation, Writes};
+use crate::cluster::Moment;
+use crate::process::ServerProcess;
+use crate::state::OperationalState;
+
+/// Whether a server has a commit on disk when it acknowledges it. The worst value comes first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Durability {
+    /// `innodb_flush_log_at_trx_commit` has this value, which is 0 or 2.
+    RedoLogNotSynced(u8),
+    /// `log_bin` is on, and `sync_binlog` is not 1. Crash recovery rolls back a transaction that the binary log lacks.
+    BinlogNotSynced,
+    #[default]
+    Unknown,
+    Durable,
+}
+
+impl Durability {
+    /// Returns whether the settings are known to let a crash lose acknowledged commits.
+    pub fn is_relaxed(self) -> bool {
+        self < Self::Unknown
+    }
+}
+
+/// The end of a primary component whose last members all died.
+#[derive(Clone, Debug)]
+pub struct TotalCrash {
+    /// The members that died, sorted by name, with their settings at the end of the evidence.
+    pub members: Vec<(String, Durability)>,
+    /// The first line or observation that shows one of the deaths.
+    pub noticed: Moment,
+    /// The last view of the component.
+    pub view: Moment,
+    /// The start of the next primary component, if there is one.
+    pub restart: Option<BootstrapPoint>,
+    pub lost: Option<LostCommits>,
+}
+
+/// Write-sets that were replicated before a [`TotalCrash`], and are in the data of no node.
+#[derive(Clone, Copy, Debug)]
+pub struct LostCommits {
+    pub count: u64,
+    pub first: i64,
+    pub last: i64,
+    pub trace: Trace,
+    /// The line that shows the trace.
+    pub line: Moment,
+}
+
+/// Where a restart found a write-set outside the committed data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Trace {
+    /// The gcache has it. That is also true of a write-set that was never committed or acknowledged.
+    Gcache,
+    /// InnoDB had prepared it.
+    Prepared,
+}
+
+/// How a member that had the state of a view left it.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum MemberEnd {
+    /// Its server ended without leaving the group, as this line or observation shows.
+    Died(Moment),
+    /// It lost quorum at this seqno.
+    LostQuorum(i64),
+    /// It left gracefully, so the others may have continued in a view that their logs have lost.
+    Left,
+}
+
+impl TotalCrash {
+    /// Returns the worst settings among the members.
+    pub fn durability(&self) -> Durability {
+        self.members.iter().map(|(_, durability)| *durability).min().unwrap_or_default()
+    }
+
+    /// Returns whether the crash lost the last commits.
+    pub fn answer(&self) -> DataAnswer {
+        match self.durability() {
+            _ if self.lost.is_some() => DataAnswer::Lost,
+            Durability::RedoLogNotSynced(_) | Durability::BinlogNotSynced => DataAnswer::MayBeLost,
+            Durability::Unknown => DataAnswer::Unknown,
+            Durability::Durable => DataAnswer::NoneLost,
+        }
+    }
+}
+
+impl<'a> Replay<'_, 'a> {
+    /// Records what an event shows about the end of the node's last run. It must not have been applied yet.
+    pub(super) fn observe_end(
+        &mut self,
+        index: usize,
+        event: &Event,
+        line: Moment,
+        process: Option<&'a ServerProcess>,
+    ) {
+        let previous = std::mem::replace(&mut self.nodes[index].process, process);
+        let node = &self.nodes[index];
+        match *event {
+            Event::ServerStart { .. } | Event::SavedState { .. } | Event::RecoveredPosition { .. }
+                if !node.is_unlogged =>
+            {
+                let was_shut_down = previous.is_some_and(|previous| previous.ending == ProcessEnding::Shutdown);
+                self.end_membership(index, if was_shut_down { MemberEnd::Left } else { MemberEnd::Died(line) });
+            }
+            Event::Shift { to: MemberState::Open | MemberState::Closed, seqno, .. } => {
+                let request = process.and_then(|process| process.shutdown_requested);
+                let is_stopping = request
+                    .is_some_and(|request| (request.file, request.line) < (line.position.file, line.position.line));
+                let end =
+                    if is_stopping || node.has_lost_vote { MemberEnd::Left } else { MemberEnd::LostQuorum(seqno) };
+                self.end_membership(index, end);
+            }
+            Event::GcacheRecovery { last: Some(seqno), .. } => self.add_trace(index, Trace::Gcache, seqno, line),
+            Event::PreparedSeqno { seqno } => self.add_trace(index, Trace::Prepared, seqno, line),
+            _ => {}
+        }
+    }
+
+    /// Records how a node left its view, unless it is no member with the state of that view.
+    pub(super) fn end_membership(&mut self, index: usize, end: MemberEnd) {
+        let node = &self.nodes[index];
+        if let Some(view) = node.view.filter(|_| node.is_in_view && node.has_state) {
+            self.member_ends.entry((view, index)).or_insert(end);
+        }
+    }
+
+    fn add_trace(&mut self, index: usize, trace: Trace, seqno: i64, line: Moment) {
+        // The gcache of any other node may still have the seqnos of an earlier branch.
+        let Some(view) = self.nodes[index].view.filter(|&view| self.member_ends.contains_key(&(view, index))) else {
+            return;
+        };
+        let highest = self.branches[self.branch_of_view[view]].traces.entry(trace).or_insert((seqno, line));
+        if seqno > highest.0 {
+            *highest = (seqno, line);
+        }
+    }
+
+    /// Returns the crashes of all branches, oldest first. All events must have been applied.
+    pub(super) fn total_crashes(&mut self) -> Vec<TotalCrash> {
+        use OperationalState::{Aborted, Crashed, Down, Killed};
+        for index in 0..self.nodes.len() {
+            let current = self.history_of(index).and_then(|history| history.current());
+            if let Some(current) = current.filter(|current| matches!(current.state, Aborted | Crashed | Down | Killed))
+            {
+                self.end_membership(index, MemberEnd::Died(current.start));
+            }
+        }
+        (0..self.branches.len()).filter_map(|branch| self.crash_of(branch)).collect()
+    }
+
+    fn crash_of(&self, index: usize) -> Option<TotalCrash> {
+        let branch = &self.branches[index];
+        let view = &self.views[branch.last_view];
+        let restart = self.branches.get(index + 1).and_then(|next| next.point.clone());
+        let ends = self.member_ends.range((branch.last_view, 0)..(branch.last_view + 1, 0));
+        let (mut members, mut deaths) = (Vec::new(), Vec::new());
+        for (&(_, node), end) in ends.clone() {
+            match *end {
+                MemberEnd::LostQuorum(seqno) if seqno >= branch.until => return None,
+                MemberEnd::LostQuorum(_) | MemberEnd::Left => {}
+                MemberEnd::Died(line) => {
+                    let durability = self.history_of(node).map(|history| history.live.durability);
+                    members.push((self.nodes[node].name.clone(), durability.unwrap_or_default()));
+                    deaths.push(line);
+                }
+            }
+        }
+        let noticed = deaths.into_iter().min_by_key(|line| line.at)?;
+        // A member whose end no log shows may have survived, unless pc.recovery has found all members restarted.
+        let is_recovered = restart.as_ref().is_some_and(|point| point.formation == Formation::Recovery);
+        if ends.count() < branch.last_members.len() && !is_recovered {
+            return None;
+        }
+        members.sort();
+        let mut crash = TotalCrash { members, noticed, view: view.line, restart, lost: None };
+        crash.lost = self.lost_commits(index, crash.durability());
+        Some(crash)
+    }
+
+    /// Returns the write-sets of a branch that have left a trace, and that no node can have.
+    fn lost_commits(&self, index: usize, durability: Durability) -> Option<LostCommits> {
+        let branch = &self.branches[index];
+        let traces = branch.traces.iter().filter(|(trace, _)| **trace == Trace::Prepared || durability.is_relaxed());
+        let (&trace, &(until, line)) = traces.max_by_key(|(_, (seqno, _))| *seqno)?;
+        let pieces = self.nodes.iter().flat_map(|node| &node.data.pieces).filter(|piece| piece.branch == index);
+        let after = pieces.map(|piece| piece.at_most).max().unwrap_or(branch.until);
+        let range = SeqnoRange { branch: index, uuid: branch.uuid, after, until, is_proven: true };
+        let Writes::Proven { count, first, last } = self.count_writes(&[range]) else { return None };
+        Some(LostCommits { count, first, last, trace, line })
+    }
+}
