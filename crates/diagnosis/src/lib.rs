@@ -31,6 +31,8 @@ pub mod follow;
 mod inconsistency;
 pub mod pipeline;
 pub mod recovery;
-mod settings;
+pub mod settings;
 pub mod stall;
 pub mod verify;
+
+pub use diagnose::text::crash;

@@ -19,6 +19,7 @@
 pub mod check;
 pub mod command;
 pub mod comparison;
+pub mod crash;
 pub mod data;
 pub mod headline;
 pub mod history;
@@ -160,8 +161,12 @@ pub struct RangeEnd {
 /// A period in which no node of the cluster served clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ClusterOutage {
-    /// When the last node stopped serving clients.
+    /// When the last node stopped serving clients. After a death that nothing noticed, the last sign of life.
     pub from: ReportTimestamp,
+    /// By how many seconds the outage may have begun after `from`, and so be shorter than `seconds`. Absent if its start
+    /// is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub uncertain_seconds: Option<i64>,
     /// When the first node served clients again. Null if the outage lasts to the end of the logs.
     pub to: Option<ReportTimestamp>,
     /// The duration in seconds, up to `to` or to the end of the logs.
@@ -340,6 +345,13 @@ pub struct Diagnosis {
     /// Details of a stall. Present only if the diagnosis comes from snapshots of running nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stall: Option<stall::StallDetails>,
+    /// The crash that the fault is or has caused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub crash: Option<Box<crash::CrashSummary>>,
+    /// Sentences on the known defects that the failure may be, and on the age of the release. Present only for a crash or
+    /// a known defect.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub release_advice: Option<String>,
     /// The nodes whose logs show the fault.
     pub observed_by: Vec<String>,
     pub first_seen: Option<ReportTimestamp>,

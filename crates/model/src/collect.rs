@@ -22,11 +22,11 @@ use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::{ProcessEnding, ViewStatus};
-use galera_rca_rules::schema::Role;
+use galera_rca_rules::schema::{Role, Severity};
 use galera_rca_rules::table::{MatchId, RuleTable};
 use galera_rca_scan::block::{EventMatches, EventSignatureRef, HitLine, ScannedBlock};
 use galera_rca_scan::line::event_matches;
-use inference::{VoteTracker, detect_duplicate_name, detect_history_mismatch};
+use inference::{GcacheTracker, VoteTracker, detect_duplicate_name, detect_history_mismatch};
 use long_names::LongNames;
 use replica::ReplicaTracker;
 use smallvec::SmallVec;
@@ -39,10 +39,12 @@ use super::event_log;
 use super::history_line::{HistoryLine, is_history_line};
 use super::identity::{self, id};
 use super::log::{Log, LogFileStats, UnexplainedGroup};
-use super::process::{EvidenceLine, LinePosition, ServerProcess, SetupRun};
+use super::process::{AbsenceSign, EvidenceLine, LinePosition, ServerProcess, SetupRun};
 use super::quorum_log::EventSource;
 use super::template::template;
-use crate::retention::RetentionFactor;
+use crate::crash;
+use crate::retention::{Compactor, RetentionFactor};
+use crate::thresholds::MAX_BURST_GAP_SECONDS;
 
 /// Maximum number of bytes kept of a matching line.
 const MAX_LINE_BYTES: usize = 2 << 10;
@@ -54,11 +56,10 @@ const MAX_TEMPLATES: usize = 300;
 /// Maximum number of IST receiver addresses kept per log. A real cluster has only a few.
 const MAX_ADDRESSES: usize = 1_000;
 
-/// Number of the latest lines about positions and primary components kept per log. It covers the views in the event log.
-const MAX_HISTORY_LINES: usize = 400;
-
-/// The time range, with inclusive bounds, that findings are restricted to. Names and facts are still read from all
-/// lines.
+/// The time range of a report, with inclusive bounds.
+///
+/// Lines after `until` supply only names, facts and states. Lines before `since` are collected like any other, because
+/// only the analysis can tell whether their fault is over.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct TimeWindow {
     pub since: Option<NaiveDateTime>,
@@ -66,9 +67,9 @@ pub struct TimeWindow {
 }
 
 impl TimeWindow {
-    pub(crate) fn contains(&self, time: Option<Timestamp>) -> bool {
-        let Some(time) = time.map(|timestamp| timestamp.time) else { return true };
-        self.since.is_none_or(|since| time >= since) && self.until.is_none_or(|until| time <= until)
+    /// Returns whether a line with this time can be evidence of a fault.
+    pub(crate) fn admits(&self, time: Option<Timestamp>) -> bool {
+        time.zip(self.until).is_none_or(|(timestamp, until)| timestamp.time <= until)
     }
 }
 
@@ -104,7 +105,11 @@ pub struct Collector<'a> {
     pub(crate) table: &'a RuleTable,
     /// How many events the event log keeps.
     event_limits: event_log::EventLimits,
+    compactor: Compactor,
+    /// A longer pause before the next hit starts a new burst.
+    max_burst_gap_seconds: i64,
     times: TimeTracker,
+    gcache: GcacheTracker,
     votes: VoteTracker,
     vote_outcome: VoteOutcome,
     replica: ReplicaTracker,
@@ -126,7 +131,10 @@ impl<'a> Collector<'a> {
         Self {
             table,
             event_limits: event_log::DIAGNOSIS_LIMITS,
+            compactor: Compactor::default(),
+            max_burst_gap_seconds: MAX_BURST_GAP_SECONDS,
             times: TimeTracker::default(),
+            gcache: GcacheTracker::default(),
             votes: VoteTracker::default(),
             vote_outcome: VoteOutcome::default(),
             replica: ReplicaTracker::default(),
@@ -141,7 +149,7 @@ impl<'a> Collector<'a> {
     /// Sets how much of the log is kept. It must be called before the first line is collected.
     pub fn set_limits(&mut self, limits: event_log::EventLimits) {
         let (log, factor) = (&mut self.log, limits.retention);
-        (log.retention, log.membership.retention, log.quorum.retention) = (factor, factor, factor);
+        (log.retention, log.quorum.retention) = (factor, factor);
         for facts in [&mut log.identity.names, &mut log.identity.peers, &mut log.identity.own_ids] {
             facts.retention = factor;
         }
@@ -178,6 +186,8 @@ impl<'a> Collector<'a> {
         }
         self.log.recent.add_block(file, &scanned.block);
         lifecycle::record_first_output(&mut self.log, &scanned.block.text);
+        crash::continue_report(&mut self.log, &scanned.block.text);
+        let mut last_hit = None;
         for hit in &scanned.hits {
             let inner_start = scanned.block.origins.partition_point(|inner| inner.raw_line < hit.number);
             let record = EventRecord {
@@ -190,7 +200,8 @@ impl<'a> Collector<'a> {
                 self.times.observe_envelope(hit, origin.envelope_time);
             }
             let preceding_text = &scanned.block.text[..hit.range.start];
-            if let [Event::ServerStart { .. }, ..] = scanned.events[hit.events.clone()] {
+            let sign = scanned.events[hit.events.clone()].iter().find_map(AbsenceSign::of);
+            if sign.is_some() {
                 lifecycle::record_last_output(
                     &mut self.log,
                     file,
@@ -199,6 +210,11 @@ impl<'a> Collector<'a> {
                     hit.number,
                 );
             }
+            if sign == Some(AbsenceSign::Boot) {
+                self.process_boot(file, hit, record);
+                continue;
+            }
+            last_hit = Some(hit);
             self.process_line(
                 file,
                 hit,
@@ -211,17 +227,33 @@ impl<'a> Collector<'a> {
         let next_line = scanned.block.first_line + scanned.lines;
         lifecycle::record_last_output(&mut self.log, file, &scanned.block.text, &scanned.block.origins, next_line);
         self.times.end_block(&scanned.block.text);
-        if let Some(hit) = scanned.hits.last() {
+        if let Some(hit) = last_hit {
             let text = &scanned.block.text[hit.range.clone()];
             self.log.last_line = Some((file, hit.number, text[..text.len().min(MAX_LINE_BYTES)].to_vec()));
         }
         let in_server_zone = |time: Option<Timestamp>| time.map(|time| self.times.in_server_zone(time));
-        self.log.last_time = in_server_zone(scanned.last_timestamp).or(self.times.last_hit).or(self.log.last_time);
+        let has_only_boots = last_hit.is_none() && scanned.hits.len() as u64 == scanned.lines;
+        if !has_only_boots {
+            self.log.last_time = in_server_zone(scanned.last_timestamp).or(self.times.last_hit).or(self.log.last_time);
+        }
         self.log.local_offset = self.times.local_offset;
         if let Some(log_file) = self.log.files.get_mut(file) {
             (log_file.first_time, log_file.last_time) =
                 (in_server_zone(log_file.first_time), in_server_zone(log_file.last_time));
         }
+    }
+
+    /// Records a new boot of the host. Its line does not extend the period that the server's log covers.
+    fn process_boot(&mut self, file: usize, line: &HitLine, record: EventRecord<'_>) {
+        // In the journal of several hosts, this line also separates their entries.
+        if self.shares_files {
+            return;
+        }
+        let time =
+            record.inner.first().and_then(|origin| origin.envelope_time).map(|time| self.times.in_server_zone(time));
+        let evidence = EvidenceLine::new(LinePosition { file, line: line.number, time }, record.first_line());
+        lifecycle::record_absence(&mut self.log, AbsenceSign::Boot, evidence, self.times.last_hit);
+        self.add_inferred_event(&Event::HostBoot, (file, line.number), time, record.first_line());
     }
 
     /// Updates times, processes and bursts for one matching line and its events.
@@ -238,7 +270,7 @@ impl<'a> Collector<'a> {
         let time = self.times.resolve_time(line.timestamp, text);
         let is_server_start = matches!(events, [Event::ServerStart { .. }, ..]);
         self.times.assign_time_to_undated(&mut self.log, line, time, is_server_start);
-        let in_window = self.log.window.contains(time);
+        let in_window = self.log.window.admits(time);
         if let Some(step) = self
             .times
             .detect_clock_step(&mut self.log, file, line, preceding_text, self.shares_files)
@@ -263,8 +295,15 @@ impl<'a> Collector<'a> {
             self.process_event(file, line, event, time, record, in_window);
             if in_window {
                 let position = LinePosition { file, line: line.number, time };
-                self.log.event_log.record(event, self.current_process(), position, self.event_limits);
+                let step = self.compactor.place().step;
+                self.log.event_log.record(event, self.current_process(), step, position, self.event_limits);
             }
+        }
+        let position = LinePosition { file, line: line.number, time };
+        let unprefixed_line = if line.level.is_none() { text } else { &[] };
+        crash::begin_report(&mut self.log, position, unprefixed_line, record.text, preceding_text);
+        if line.level == Some(Level::Error) {
+            lifecycle::record_announced_abort(&mut self.log, position, text);
         }
         if !in_window {
             return;
@@ -306,6 +345,9 @@ impl<'a> Collector<'a> {
     ) {
         let text = record.first_line();
         let position = LinePosition { file, line: line.number, time };
+        if let Some(sign) = AbsenceSign::of(event) {
+            lifecycle::record_absence(&mut self.log, sign, EvidenceLine::new(position, text), self.times.previous_time);
+        }
         if matches!(event, Event::ServerStart { .. }) {
             self.start_process(file, line, event, time, record, in_window);
         } else if matches!(event, Event::ArbitratorStart { .. }) {
@@ -315,13 +357,15 @@ impl<'a> Collector<'a> {
         } else if let Some(process) = self.log.processes.last_mut() {
             process.observe(event, position);
         }
+        self.compactor.observe(event, position, &mut self.log, self.event_limits.events);
+        let step = self.compactor.place().step;
         let process_index = self.current_process();
         let phase = self.log.current_phase();
         if let Some(process) = self.log.processes.last() {
-            self.log.membership.observe(event, position, process, process_index);
+            self.log.membership.observe(event, position, process, step);
             self.log.quorum.observe(event, EventSource { position, text, phase, process, is_in_window: in_window });
         }
-        self.log.event_log.record_anchor(event, time);
+        self.log.event_log.record_anchor(event, time, step);
         self.log.facts.observe(event);
         if let Event::GcommView { status: ViewStatus::Primary, .. } = event {
             self.log.last_primary_view = Some(EvidenceLine::new(position, text));
@@ -336,19 +380,23 @@ impl<'a> Collector<'a> {
             inner: record.inner,
         };
         self.log.identity.observe(event, &event_line);
-        // The replica's earlier position and a proxy's name are needed even if they precede the time window.
         let replica_fault = self.replica.observe(event, position, text);
         self.log.replica_resumed = self.replica.resumed;
         let blocked_host = self.blocked_hosts.observe(event, time.map(|time| time.time));
+        let lost_gcache = self.gcache.observe(event);
         if in_window {
             if is_history_line(event) {
-                self.log
-                    .history_lines
-                    .push(HistoryLine { process: process_index, line: EvidenceLine::new(position, text) });
-                self.log.history_lines.keep_last(self.log.retention.times(MAX_HISTORY_LINES));
+                self.log.history_lines.push(HistoryLine {
+                    process: process_index,
+                    line: EvidenceLine::new(position, text),
+                    step,
+                });
             }
             if let Some(inferred) = replica_fault.or(blocked_host) {
                 self.match_event(file, line, &inferred, time, text);
+            }
+            if let Some(seqno) = lost_gcache {
+                self.match_event(file, line, &Event::GcacheLost { seqno }, time, text);
             }
             for &signature in record.matched_signatures {
                 self.add_event(signature, event, position, text);
@@ -393,13 +441,26 @@ impl<'a> Collector<'a> {
         // process ended.
         let is_in_order = self.times.seconds_back <= 0;
         let position = LinePosition { file, line: line.number, time };
-        let ended = lifecycle::end_previous_process(&mut self.log, position, previous_time, is_in_order);
+        let ended = lifecycle::end_previous_process(&mut self.log, position, is_in_order);
+        let is_host_down = self.log.processes.last().is_some_and(ServerProcess::is_followed_by_boot);
         if in_window && ended == Some(ProcessEnding::Killed) {
             let killed_at = self.log.processes.last().and_then(|process| process.ended?.time).or(previous_time);
-            self.match_event(file, line, &Event::ProcessEnded { how: ProcessEnding::Killed }, killed_at, text);
+            self.match_event(
+                file,
+                line,
+                &Event::ProcessEnded { how: ProcessEnding::Killed, is_host_down },
+                killed_at,
+                text,
+            );
         }
         if in_window && is_in_order && lifecycle::is_restart_loop(&self.log, time) {
-            self.match_event(file, line, &Event::ProcessEnded { how: ProcessEnding::Unknown }, time, text);
+            self.match_event(
+                file,
+                line,
+                &Event::ProcessEnded { how: ProcessEnding::Unknown, is_host_down },
+                time,
+                text,
+            );
         }
         lifecycle::begin_process(&mut self.log, event, position, rest);
         if let Some(process) = self.log.processes.last_mut().filter(|_| self.script_server == ScriptServer::Temporary) {
@@ -409,7 +470,7 @@ impl<'a> Collector<'a> {
 
     /// Returns the index of the current server process, counted from the start of the log.
     fn current_process(&self) -> usize {
-        self.log.dropped_processes + self.log.processes.len() - 1
+        self.log.process_count() - 1
     }
 
     /// Records that a source has accepted a GTID position that it had refused. Call it once, at the end of the log.
@@ -437,9 +498,21 @@ impl<'a> Collector<'a> {
             signatures: SmallVec::new(),
             events: 0..0,
         };
-        if self.log.window.contains(time) {
+        if self.log.window.admits(time) {
             self.match_event(position.0, &line, event, time, text);
         }
+    }
+
+    /// Records a state that lasts from `first_line` to the last line of the log as one burst, however long that is.
+    pub(crate) fn add_lasting_event(&mut self, event: &Event, first_line: Option<&EvidenceLine>) {
+        if let Some(EvidenceLine { position, text }) = first_line {
+            self.add_inferred_event(event, (position.file, position.line), position.time, text);
+            self.max_burst_gap_seconds = i64::MAX;
+        }
+        if let Some((file, line, text)) = self.log.last_line.clone() {
+            self.add_inferred_event(event, (file, line), self.log.last_time, &text);
+        }
+        self.max_burst_gap_seconds = MAX_BURST_GAP_SECONDS;
     }
 
     /// Records an inferred event under every match ID whose event signature it matches.
@@ -491,8 +564,12 @@ impl<'a> Collector<'a> {
             self.log.bursts.entry(match_id).or_insert_with(|| {
                 CopyOnWrite::Owned(Box::new(empty_bursts(self.table, match_id, self.log.retention)))
             });
-        bursts.add(phase, hit, captures);
         let is_cause = bursts.policy.is_cause;
+        if is_cause && bursts.list.is_empty() {
+            self.compactor.begin_epoch();
+        }
+        let at = time.map(|time| time.utc_or_local());
+        bursts.add(phase, Some(self.compactor.place()), hit, at, self.max_burst_gap_seconds, captures);
         self.times.record_undated(&self.log, match_id, line, text, is_cause);
     }
 
@@ -500,14 +577,26 @@ impl<'a> Collector<'a> {
     fn add_unexplained(&mut self, file: usize, line: &HitLine, time: Option<Timestamp>, text: &[u8]) {
         let message = parse_line_prefix(text).map_or(text, |prefix| prefix.message);
         let mut message_template = template(message);
-        let is_full = self.log.unexplained.len() >= MAX_TEMPLATES;
+        // Messages that the report will hide must not displace those that it shows.
+        let is_after_since = time.zip(self.log.window.since).is_some_and(|(timestamp, since)| timestamp.time >= since);
+        let is_full = self.log.unexplained.len() >= if is_after_since { 2 * MAX_TEMPLATES } else { MAX_TEMPLATES };
         if is_full && !self.log.unexplained.contains_key(&message_template) {
             "(other messages)".clone_into(&mut message_template);
         }
         let level = if line.level == Some(Level::Error) { Level::Error } else { Level::Warning };
         let text = &text[..text.len().min(MAX_LINE_BYTES)];
-        let new = || UnexplainedGroup { level, count: 0, file, line: line.number, time, text: text.to_vec() };
-        self.log.unexplained.entry(message_template).or_insert_with(new).count += 1;
+        let new = || UnexplainedGroup {
+            level,
+            count: 0,
+            file,
+            line: line.number,
+            time,
+            last_time: time,
+            text: text.to_vec(),
+        };
+        let group = self.log.unexplained.entry(message_template).or_insert_with(new);
+        group.count += 1;
+        group.last_time = time;
     }
 }
 
@@ -519,6 +608,7 @@ pub(crate) fn empty_bursts(table: &RuleTable, match_id: MatchId, factor: Retenti
         threshold: compiled.threshold,
         keep_samples: matches!(compiled.rule.role, Role::Cause | Role::Symptom),
         keep_captures: true,
+        needs_events: compiled.rule.severity >= Severity::Error || compiled.rule.transfer,
         factor,
     });
     Bursts::new(policy.unwrap_or(RetentionPolicy { factor, ..RetentionPolicy::default() }))

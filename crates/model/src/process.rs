@@ -1,10 +1,15 @@
 //! Tracks one server process in a log: where it started, how far startup got, and how it ended.
 
+use std::ops::Range;
+
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::timestamp::Timestamp;
-use galera_rca_log::parse::vocabulary::{MemberState, ProcessEnding};
+use galera_rca_log::parse::vocabulary::{MemberState, ProcessEnding, ProgramKind};
 
 use super::availability::Availability;
+use crate::crash::{self, Crash};
+use crate::identity::id::is_nil_uuid;
+use crate::retention::StepNumber;
 use crate::thresholds::DUPLICATE_SHUTDOWN_SECONDS;
 
 /// The location and time of a line in a log.
@@ -41,9 +46,47 @@ pub enum SetupRun {
     Temporary,
 }
 
+/// The first line that shows that a server process no longer exists, and that it did not log itself.
+#[derive(Clone, Debug)]
+pub struct Absence {
+    pub sign: AbsenceSign,
+    pub line: EvidenceLine,
+    /// The latest time at which the process is known to have existed.
+    pub last_alive: Option<Timestamp>,
+}
+
+/// What shows an [`Absence`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AbsenceSign {
+    /// The supervisor reported the exit, which gives its exact time.
+    Exit,
+    /// The journal continues with a new boot of the host.
+    Boot,
+    /// The next server, or the position recovery before it, has run.
+    Start,
+}
+
+impl AbsenceSign {
+    /// Returns the sign that an event is, if any.
+    pub(crate) fn of(event: &Event) -> Option<Self> {
+        match event {
+            Event::Exited { program: ProgramKind::Service | ProgramKind::Container, .. } => Some(Self::Exit),
+            Event::HostBoot => Some(Self::Boot),
+            Event::ServerStart { .. } | Event::RecoveredPosition { .. } => Some(Self::Start),
+            _ => None,
+        }
+    }
+}
+
 /// One run of the server, from its start to its exit.
 #[derive(Clone, Debug)]
 pub struct ServerProcess {
+    /// Index of the process, counted from the start of the log. It includes the processes that are not kept.
+    pub number: usize,
+    /// Number of failed starts directly before this process that are not kept.
+    pub omitted_failed_starts: usize,
+    /// The timeline events of the process.
+    pub(crate) steps: Range<StepNumber>,
     /// The log contains the start line of this process.
     pub start_seen: bool,
     /// The process reached SYNCED or became ready for connections.
@@ -70,17 +113,17 @@ pub struct ServerProcess {
     /// The line that shows how the process ended. For a kill, this is the next start line with the last known time of
     /// this process.
     pub ended: Option<LinePosition>,
-    /// Number of the signal that the process crashed with.
-    pub signal: Option<u32>,
-    /// File and line of a failed assertion.
-    pub assertion: Option<String>,
-    /// The statement that was running when the process crashed.
-    pub query: Option<String>,
+    /// What the process has logged about its crash.
+    pub crash: Option<Box<Crash>>,
+    pub absence: Option<Box<Absence>>,
+    /// The process found a state UUID but no seqno in `grastate.dat`, so the run before it did not shut down cleanly.
+    pub follows_unclean_end: bool,
     /// The first `ERROR` line.
     pub first_error: Option<EvidenceLine>,
     /// The last `ERROR` line, if there was more than one.
     pub last_error: Option<EvidenceLine>,
-    /// The last line that is not a warning. Kept for processes that did not log their end.
+    /// The last line before the warnings of the final second, which may be those of the next server.
+    /// Kept for processes that did not log their end.
     pub last_non_warning: Option<Box<EvidenceLine>>,
     /// The last warning after that line.
     pub last_warning: Option<Box<EvidenceLine>>,
@@ -97,6 +140,9 @@ impl ServerProcess {
     /// Creates the process that may already be running when a log begins. Nothing is known about it.
     pub fn before_log() -> Self {
         Self {
+            number: 0,
+            omitted_failed_starts: 0,
+            steps: StepNumber::MAX..StepNumber::MAX,
             start_seen: false,
             synced: false,
             ending: ProcessEnding::Running,
@@ -113,9 +159,9 @@ impl ServerProcess {
             connected: None,
             synced_at: None,
             ended: None,
-            signal: None,
-            assertion: None,
-            query: None,
+            crash: None,
+            absence: None,
+            follows_unclean_end: false,
             first_error: None,
             last_error: None,
             last_non_warning: None,
@@ -155,6 +201,11 @@ impl ServerProcess {
         seconds.is_some_and(|seconds| seconds > 0)
     }
 
+    /// Returns the number of the signal with which the process crashed.
+    pub fn signal(&self) -> Option<u32> {
+        Some(self.crash.as_ref()?.signal?.0)
+    }
+
     /// Returns the last line of a process that did not log its end.
     pub fn last_output(&self) -> Option<&EvidenceLine> {
         self.last_warning.as_deref().or(self.last_non_warning.as_deref())
@@ -170,6 +221,11 @@ impl ServerProcess {
             ProcessEnding::Abort | ProcessEnding::Crash | ProcessEnding::Killed => false,
             _ => self.setup.is_some(),
         }
+    }
+
+    /// Returns whether a new boot of the host is the first sign that the process no longer exists.
+    pub fn is_followed_by_boot(&self) -> bool {
+        self.absence.as_ref().is_some_and(|absence| absence.sign == AbsenceSign::Boot)
     }
 
     /// Returns whether the process has not ended and no shutdown was requested.
@@ -203,7 +259,14 @@ impl ServerProcess {
         }
         match event {
             Event::LinesSuppressed { lines } => self.suppressed = Some((position, *lines)),
-            Event::Shift { .. } | Event::Restored { .. } | Event::Synchronized => self.suppressed = None,
+            Event::Shift { .. } | Event::Restored { .. } | Event::Synchronized => {
+                (self.suppressed, self.absence) = (None, None);
+            }
+            // The server is alive, so the sign was about another process, or was merged by another clock.
+            Event::GcommView { .. } | Event::MemberSynced { .. } | Event::ShutdownComplete => self.absence = None,
+            Event::SavedState { uuid, seqno, .. } => {
+                (self.follows_unclean_end, self.absence) = (*seqno < 0 && !is_nil_uuid(uuid), None);
+            }
             _ => {}
         }
         match event {
@@ -227,16 +290,22 @@ impl ServerProcess {
                 self.stopped_by = by.as_deref().map(str::to_owned);
                 self.ended = Some(position);
             }
-            Event::Assertion { file, line } => self.assertion = Some(format!("{file}:{line}")),
-            Event::CrashQuery { query } => self.query = Some(query.to_string()),
-            Event::Crash { signal, .. } => {
-                self.signal = Some(*signal);
+            Event::Assertion { .. } => crash::observe(self, event, position),
+            Event::CrashQuery { query } => {
+                if let Some(crash) = &mut self.crash {
+                    crash.query = Some(query.to_string());
+                }
+            }
+            Event::Crash { .. } => {
+                crash::observe(self, event, position);
                 self.end(ProcessEnding::Crash, position);
             }
             _ if self.ending == ProcessEnding::Running => match event {
                 Event::ShutdownComplete => self.end(ProcessEnding::Shutdown, position),
                 Event::Aborting => self.end(ProcessEnding::Abort, position),
-                Event::RecoveredPosition { .. } if !self.synced => self.end(ProcessEnding::Recovery, position),
+                Event::RecoveredPosition { .. } if !self.synced && !self.is_followed_by_boot() => {
+                    self.end(ProcessEnding::Recovery, position)
+                }
                 _ => {}
             },
             _ => {}

@@ -6,12 +6,14 @@
 
 mod container;
 mod divergence;
+pub(crate) mod durability;
 pub mod gaps;
 mod layout;
 pub mod live;
 
 pub mod node_files;
 mod pacemaker;
+mod release;
 pub(crate) mod settings;
 mod startup;
 pub mod status;

@@ -33,7 +33,8 @@ pub use super::status::attribution::StatusInput;
 use super::status::names::KnownNode;
 use super::status::{self, NodePosition, STATUS_FORMAT};
 use super::{
-    CheckFinding, NodeConfig, container, divergence, layout, live, pacemaker, settings, startup, to_finding, upgrade,
+    CheckFinding, NodeConfig, container, divergence, durability, layout, live, pacemaker, release, settings, startup,
+    to_finding, upgrade,
 };
 use crate::diagnose::matching::finding::Finding;
 use crate::diagnose::text::history::node_name;
@@ -119,8 +120,8 @@ pub struct NodeFiles {
     pub state_files: Vec<NodeStateFile>,
     /// The catalogs that `collect` has saved, each with the name of its node.
     pub catalogs: Vec<(String, Arc<Catalog>)>,
-    /// Number of members in the largest view saved in a `gvwstate.dat`.
-    pub saved_view_size: Option<usize>,
+    /// The member UUIDs in each `gvwstate.dat`, with the name of its node.
+    pub saved_views: Vec<(String, Vec<String>)>,
     /// TLS files that were given directly instead of through an option file.
     pub tls: Vec<TlsFileSet>,
     /// What `collect` could not fetch.
@@ -161,6 +162,7 @@ impl NodeFiles {
         }
         findings.extend(layout::findings(nodes));
         findings.extend(divergence::findings(nodes));
+        findings.extend(durability::finding(self, nodes, snapshots));
         findings.extend(container::risks(model, nodes));
         let stopped = if snapshots.is_empty() { Vec::new() } else { self.stopped_positions(model) };
         // The model has found these snapshots to be older than the log, so they do not show a present fault.
@@ -221,6 +223,7 @@ impl NodeFiles {
         document.coverage.has_server_data |= !snapshots.is_empty();
         document.inputs.sort_by(|left, right| left.name.cmp(&right.name));
         if self.options.forecasts_startup && self.options.upgrade_to.is_none() && self.tls.is_empty() {
+            findings.extend(release::findings(self, nodes, logs, snapshots));
             add_forecasts(
                 document,
                 nodes,

@@ -32,7 +32,8 @@ pub(super) struct ClusterEffects<'a> {
     pub failing: BTreeMap<String, &'a NodeHistory<'a>>,
     /// The node that left service last, if it is failing and no node of the main cluster is in service.
     pub last_of_down_cluster: Option<&'a NodeHistory<'a>>,
-    without: &'a [String],
+    /// The escaped names of the members that were removed on purpose, according to the user or the evidence.
+    pub without: Vec<String>,
 }
 
 impl<'a> ClusterEffects<'a> {
@@ -44,15 +45,13 @@ impl<'a> ClusterEffects<'a> {
         without: &'a [String],
     ) -> Self {
         let nodes: BTreeMap<String, &NodeHistory<'_>> = model.nodes().map(|node| (sanitize(node.name), node)).collect();
+        let removed = nodes.iter().filter(|(_, node)| model.was_removed(node)).map(|(name, _)| name);
+        let without = Vec::from_iter(without.iter().chain(removed).cloned());
         let mut failing = nodes.clone();
         failing.retain(|name, node| {
             let since = node.current().and_then(|current| current.start.position.time);
             let is_after_range = since.zip(read.until).is_some_and(|(since, until)| since.time > until);
-            // The error that makes a disconnection a failure, such as a lost vote, is then outside the range as well.
-            let has_left_before_range = node.present_state() == Some(OperationalState::Disconnected)
-                && node.open_outage().is_some_and(|outage| !outage.is_planned)
-                && since.zip(read.since).is_some_and(|(since, start)| since.time < start);
-            (model.is_failing(node) || has_left_before_range) && !is_after_range && !without.contains(name)
+            model.is_failing(node) && !is_after_range && !without.contains(name)
         });
         let has_peers = model.nodes_of(ClusterId::MAIN).nth(1).is_some();
         // In logs alone, a cluster whose last member was shut down cleanly is stopped, whatever has failed before.

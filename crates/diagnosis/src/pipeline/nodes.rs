@@ -1,13 +1,13 @@
 //! Parses the inputs other than logs once, for the model, the checks and the stall rules.
 
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_model::cluster::live::LiveObservation;
+use galera_rca_model::cluster::live::{LiveFact, LiveObservation};
 
-use crate::check::NodeConfig;
 use crate::check::gaps::CollectionGap;
 use crate::check::live::status_observations;
 use crate::check::node_files::{HostEnv, NodeFiles};
 use crate::check::status::attribution::StatusByNode;
+use crate::check::{NodeConfig, durability};
 use crate::diagnose::text::summary::summarize_cluster;
 use crate::stall::sample::NodeSample;
 
@@ -31,6 +31,12 @@ impl<'a> NodeEvidence<'a> {
         let samples = NodeSample::take_all(&mut statuses, files.options.interval);
         let mut observations = files.observations.clone();
         observations.extend(files.gaps.iter().filter_map(CollectionGap::observation));
+        for node in configurations.iter().filter(|node| !node.cluster.members.is_empty()) {
+            let fact =
+                LiveFact::ClusterAddress(node.cluster.members.iter().map(|member| member.host.clone()).collect());
+            observations.push(LiveObservation { node: node.name.clone(), fact, citation: None });
+        }
+        observations.extend(durability::observations(files, &configurations, &statuses.snapshots));
         observations.extend(status_observations(&statuses.snapshots));
         Self { files, host_env, configurations, statuses, samples, observations }
     }

@@ -23,7 +23,7 @@ use super::incidents::totals::totals;
 use super::incidents::{self, ListedIncident};
 use super::rank::rank;
 use super::service::service;
-use super::{AnalysisInputs, AnalysisOptions, Detail};
+use super::{AnalysisInputs, AnalysisOptions, Detail, since};
 use crate::data_report::data_report;
 use crate::diagnose::commands::answers::answer_checks;
 use crate::diagnose::commands::runnable::make_commands_runnable;
@@ -46,6 +46,7 @@ pub(super) fn write(
         document.startup.clear();
     }
     let mut listed = incidents::list(effects, &faults);
+    since::hide_faults(&mut document, &mut listed, &mut faults, effects);
     if let Some(index) = listed.iter().position(|incident| Some(incident.number) == options.incident) {
         let selected = listed.swap_remove(index);
         faults.retain(|fault| fault.root.scope.incident == Some(selected.id));
@@ -53,7 +54,7 @@ pub(super) fn write(
         listed = vec![selected];
     }
     for status in &mut document.now {
-        status.excluded = options.without.contains(&status.node);
+        status.excluded = effects.without.contains(&status.node);
     }
     set_verdict(&mut document, &faults, effects);
     document.hidden = faults.extract_if(.., |fault| Some(fault.root.severity) < options.min_severity).count();
@@ -311,7 +312,10 @@ fn prefer_fix(remedies: &mut Vec<RemedyStep>, mut fix: RemedyStep) {
 
 fn write_finding(finding: Finding<'_>) -> Diagnosis {
     let Finding { source, role, severity, observed, text, .. } = finding;
-    Diagnosis { source, role, severity, ..text.write(observed) }
+    let mut diagnosis = Diagnosis { source, role, severity, ..text.write(observed) };
+    // A known defect only adds to a failure.
+    diagnosis.release_advice.take_if(|_| severity < Severity::Error);
+    diagnosis
 }
 
 fn add_supporting_lines(diagnosis: &mut Diagnosis, mut lines: Vec<Evidence>) {

@@ -6,28 +6,20 @@ use galera_rca_log::parse::line_prefix::{Level, Producer, parse_line_prefix};
 use galera_rca_log::parse::server;
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
+use galera_rca_log::quotation::Quotations;
 
 use crate::facts::LogFact;
 use crate::log::Log;
-use crate::process::{EvidenceLine, LinePosition, ServerProcess};
+use crate::process::{Absence, AbsenceSign, EvidenceLine, LinePosition, ServerProcess};
 use crate::thresholds::{MAX_EARLY_WARNING_SECONDS, MAX_SHORT_RUN_SECONDS};
 
 /// Number of the latest `ERROR` lines kept per log.
 const MAX_ERRORS: usize = 200;
 
-/// Number of the latest server processes kept when the list is trimmed, which happens at twice this size.
-const MAX_PROCESSES: usize = 200;
-
 /// Ends the current process because a new one starts at `start`, and returns how it ended.
 ///
-/// `previous_time` is the time of the preceding matching line. If `is_in_order` is false, the start line is older than
-/// the lines above it and is not taken as proof of a kill.
-pub(crate) fn end_previous_process(
-    log: &mut Log,
-    start: LinePosition,
-    previous_time: Option<Timestamp>,
-    is_in_order: bool,
-) -> Option<ProcessEnding> {
+/// If `is_in_order` is false, the start line is older than the lines above it and is not taken as proof of a kill.
+pub(crate) fn end_previous_process(log: &mut Log, start: LinePosition, is_in_order: bool) -> Option<ProcessEnding> {
     // The shutdown may be among the dropped lines, unless the server logs to a file of its own.
     let path = |position: LinePosition| log.files.get(position.file).map(|file| &file.path);
     let suppressed = log.processes.last().and_then(|last| last.suppressed);
@@ -38,11 +30,8 @@ pub(crate) fn end_previous_process(
             ending => ending,
         };
         if last.ending == ProcessEnding::Killed {
-            // The new server may print warnings just before its start line. They do not belong to the killed process,
-            // and must not make it appear to have lived until the restart.
-            let early_warning = last.last_warning.take_if(|warning| is_part_of_start(warning.position, start));
-            let last_line = early_warning.and(last.last_output()).and_then(|line| line.position.time);
-            last.ended = last.ended.or(Some(LinePosition { time: last_line.or(previous_time), ..start }));
+            let last_alive = last.absence.as_ref().and_then(|absence| absence.last_alive);
+            last.ended = last.ended.or(Some(LinePosition { time: last_alive.or(start.time), ..start }));
         } else {
             (last.last_warning, last.last_non_warning) = (None, None);
         }
@@ -52,6 +41,27 @@ pub(crate) fn end_previous_process(
         file.out_of_order |= !is_in_order && ended == Some(ProcessEnding::Unknown);
     }
     ended
+}
+
+/// Records that the current process no longer exists at `line`, unless an earlier line has shown that. `previous_time` is
+/// the time of the preceding matching line.
+pub(crate) fn record_absence(log: &mut Log, sign: AbsenceSign, line: EvidenceLine, previous_time: Option<Timestamp>) {
+    let Some(process) = log.processes.last_mut().filter(|last| last.absence.is_none()) else { return };
+    let last_alive = match sign {
+        AbsenceSign::Exit => line.position.time,
+        AbsenceSign::Boot => {
+            let last_line = process.last_output().and_then(|line| line.position.time);
+            last_line.into_iter().chain(previous_time).max_by_key(Timestamp::utc_or_local)
+        }
+        AbsenceSign::Start => {
+            // The new server may print warnings just before its start line. They do not belong to the killed process,
+            // and must not make it appear to have lived until the restart.
+            let early_warning =
+                process.last_warning.take_if(|warning| is_part_of_start(warning.position, line.position));
+            early_warning.and(process.last_output()).and_then(|line| line.position.time).or(previous_time)
+        }
+    };
+    process.absence = Some(Box::new(Absence { sign, line, last_alive }));
 }
 
 /// Returns whether a line was logged so shortly before the start line that the new server has probably logged it.
@@ -97,12 +107,7 @@ pub(crate) fn restart_without_start_line(log: &mut Log, event: &Event, position:
 }
 
 fn add_process(log: &mut Log, process: ServerProcess) {
-    let limit = log.retention.times(MAX_PROCESSES);
-    if log.processes.len() >= 2 * limit {
-        log.dropped_starts += log.processes.range(0..limit).filter(|process| process.start_seen).count();
-        log.dropped_processes += log.processes.keep_last(limit);
-    }
-    log.processes.push(process);
+    log.processes.push(ServerProcess { number: log.process_count(), ..process });
 }
 
 /// Returns whether the last two processes both ended in an unknown way, such as with nothing logged after the start
@@ -130,8 +135,8 @@ pub(crate) fn record_first_output(log: &mut Log, text: &[u8]) {
     process.first_output = first.and_then(|prefix| prefix.timestamp.or(process.started?.time));
 }
 
-/// Records the current server's last non-warning line in `text` and the last warning after it. `next_line` is the
-/// number of the line that follows `text`.
+/// Records the current server's last line in `text` before its final warnings, and the last of those.
+/// `next_line` is the number of the line that follows `text`.
 pub(crate) fn record_last_output(log: &mut Log, file: usize, text: &[u8], inner: &[LineOrigin], next_line: u64) {
     /// Limits the backward search, which has to skip the script and host lines between two server runs.
     const MAX_LINES_BACK: usize = 200;
@@ -139,8 +144,10 @@ pub(crate) fn record_last_output(log: &mut Log, file: usize, text: &[u8], inner:
     if lines.clone().next().and_then(parse_line_prefix).is_some_and(|last| last.producer == Producer::Safe) {
         log.facts.set(LogFact::StartScriptLines, "yes");
     }
-    let Some(process) = log.processes.last_mut().filter(|last| last.is_running()) else { return };
-    let mut warning = None;
+    let Some(process) = log.processes.last_mut().filter(|last| last.is_running() && last.absence.is_none()) else {
+        return;
+    };
+    let mut warning: Option<Box<EvidenceLine>> = None;
     for (lines_back, line) in lines.take(MAX_LINES_BACK).enumerate() {
         let prefix =
             parse_line_prefix(line).filter(|prefix| prefix.thread.is_some() && !is_outside_server(prefix.producer));
@@ -149,14 +156,20 @@ pub(crate) fn record_last_output(log: &mut Log, file: usize, text: &[u8], inner:
             .iter()
             .nth_back(lines_back)
             .map_or(next_line.saturating_sub(lines_back as u64 + 1), |inner_line| inner_line.raw_line);
-        let evidence = || {
-            Box::new(EvidenceLine::new(LinePosition { file, line: number, time: Some(time) }, line.trim_ascii_end()))
-        };
-        if level != Level::Warning {
+        let position = LinePosition { file, line: number, time: Some(time) };
+        let evidence = || Box::new(EvidenceLine::new(position, line.trim_ascii_end()));
+        // Only the latest warnings can be those of the next server. Any earlier one is a sign of life.
+        let is_earlier = |latest: &EvidenceLine| !is_part_of_start(position, latest.position);
+        if level != Level::Warning || warning.as_deref().is_some_and(is_earlier) {
             (process.last_non_warning, process.last_warning) = (Some(evidence()), None);
             break;
         }
         warning.get_or_insert_with(evidence);
+    }
+    if let Some(latest) = &warning
+        && let Some(earlier) = process.last_warning.take_if(|old| !is_part_of_start(old.position, latest.position))
+    {
+        process.last_non_warning = Some(earlier);
     }
     process.last_warning = warning.or(process.last_warning.take());
 }
@@ -164,6 +177,23 @@ pub(crate) fn record_last_output(log: &mut Log, file: usize, text: &[u8], inner:
 /// Returns whether lines of this producer come from the host or a wrapper script, not from the server.
 fn is_outside_server(producer: Producer) -> bool {
     matches!(producer, Producer::Host | Producer::Entrypoint | Producer::Safe)
+}
+
+/// Ends the current process at an error whose last word is `Aborting`. The provider may log nothing after it. In other
+/// errors of a server that is ready, the word can mean a single operation.
+pub(crate) fn record_announced_abort(log: &mut Log, position: LinePosition, text: &[u8]) {
+    let end = text.iter().rposition(|byte| !b".! \r".contains(byte)).map_or(0, |last| last + 1);
+    let Some(reason) = text[..end].strip_suffix(b" Aborting").filter(|reason| !reason.ends_with(b"]")) else { return };
+    let is_of_server = parse_line_prefix(text).is_some_and(|prefix| prefix.producer == Producer::Server);
+    let is_of_provider =
+        ["] WSREP: ", "[Galera] "].iter().any(|tag| memchr::memmem::find(reason, tag.as_bytes()).is_some());
+    if is_of_server
+        && !Quotations::find(text).contains(reason.len())
+        && let Some(process) = log.processes.last_mut()
+        && (is_of_provider || (process.start_seen && !process.synced))
+    {
+        process.observe(&Event::Aborting, position);
+    }
 }
 
 /// Records an `ERROR` line in the log and in its current process.

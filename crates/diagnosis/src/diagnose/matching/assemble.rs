@@ -84,7 +84,7 @@ pub(crate) fn log_findings<'a>(
     for ((group, scope), resolved) in groups.iter().zip(&scopes).zip(resolutions) {
         findings.extend(builder.build(group, scope, resolved, lacks_member_log));
     }
-    simultaneous::merge(findings, &Rc::new(QuorumAnswers::new(causality.model)))
+    simultaneous::merge(findings, causality.model, &Rc::new(QuorumAnswers::new(causality.model)))
 }
 
 /// The root matches of one rule and node at fault that become one finding. Both lists are in time order.
@@ -217,7 +217,7 @@ impl<'a> FindingBuilder<'a> {
             latest,
             first_lost_contact: self.first_lost_contact(&group.recent),
             follows_error: rule.follows_error || recent.iter().all(|own| self.was_killed_outside_cluster(own)),
-            count: bursts.iter().map(|burst| burst.count).sum::<u64>() + self.evicted_hit_count(&members),
+            count: bursts.iter().map(|burst| burst.count + burst.dropped_before).sum(),
             evidence: self.collect_evidence(&group.recent, &group.older),
             explains: self.summarize_consequences(&members),
             resolved,
@@ -264,7 +264,8 @@ impl<'a> FindingBuilder<'a> {
         for &id in members.iter().chain(members.iter().flat_map(|&member| &self.folded[member])) {
             let rule_match = &self.rule_matches[id];
             if let Some((compiled, span)) = self.table.rule(rule_match.rule).zip(rule_match.span(self.model)) {
-                lines.push(RuleLines { rule: &compiled.rule, span });
+                let process = rule_match.burst(self.model).map_or(0, |burst| burst.process);
+                lines.push(RuleLines { rule: &compiled.rule, span, process });
             }
         }
         lines
@@ -285,19 +286,12 @@ impl<'a> FindingBuilder<'a> {
     /// Returns the confidence to report for a match, and the maturity of the rule if it has been taken into account.
     fn confidence(&self, compiled: &CompiledRule, best: &RuleMatch, lacks_member_log: bool) -> (f64, Option<Maturity>) {
         let reports_only_the_crash = compiled.rule.role == Role::Cause && best.supports.is_empty();
-        if reports_only_the_crash && self.is_crash_line(best) {
+        if reports_only_the_crash && best.signaled_crash(self.model).is_some() {
             return (best.confidence.max(LOGGED_CRASH_CONFIDENCE), None);
         }
         let maturity = compiled.rule.maturity();
         let confidence = (best.confidence - maturity.map_or(0.0, Maturity::confidence_penalty)).max(0.0);
         (if lacks_member_log { coverage::without_peer_log(compiled, confidence) } else { confidence }, maturity)
-    }
-
-    /// Returns whether the first line of a match is the one at which its server reported a fatal signal.
-    fn is_crash_line(&self, rule_match: &RuleMatch) -> bool {
-        let Some(burst) = rule_match.burst(self.model) else { return false };
-        let crashed = self.logs[rule_match.log].process(burst.process).filter(|process| process.signal.is_some());
-        crashed.and_then(|process| process.ended).is_some_and(|end| (end.file, end.line) == burst.first.position())
     }
 
     /// Splits matches into occurrences, in time order. An occurrence ends with its outage, or after a gap of more than
@@ -307,10 +301,11 @@ impl<'a> FindingBuilder<'a> {
         let (mut occurrences, mut latest) = (Vec::<Vec<RuleMatchId>>::new(), None::<Span>);
         for member in members {
             let span = self.rule_matches[member].span(self.model);
+            let is_repetition = self.rule_matches[member].burst(self.model).is_some_and(|burst| burst.is_repetition);
             let is_separate = latest.zip(span).is_some_and(|(latest, span)| {
                 let has_gap =
                     span.first.at.zip(latest.last.at).is_some_and(|(from, until)| from - until > INCIDENT_GAP);
-                has_gap || self.causality.model.are_separated(latest, span)
+                (has_gap && !is_repetition) || self.causality.model.are_separated(latest, span)
             });
             match occurrences.last_mut().filter(|_| !is_separate) {
                 Some(occurrence) => occurrence.push(member),
@@ -360,18 +355,6 @@ impl<'a> FindingBuilder<'a> {
         self.causality.fault(members, &consequences)
     }
 
-    /// Counts the hits that were evicted to bound memory. They belong with the oldest burst that a log has retained.
-    fn evicted_hit_count(&self, members: &[RuleMatchId]) -> u64 {
-        let mut count = 0;
-        for rule_match in members.iter().map(|&id| &self.rule_matches[id]) {
-            let oldest = self.model.bursts_with_ids(rule_match.log, rule_match.rule).next();
-            if oldest.is_some_and(|(id, _)| id == rule_match.burst) {
-                count += self.model.bursts(rule_match.log, rule_match.rule).map_or(0, |bursts| bursts.dropped_hits);
-            }
-        }
-        count
-    }
-
     /// Returns the server process that a match reports as having ended without a shutdown, or `None` for any other
     /// match.
     fn silently_ended_process(&self, rule_match: &RuleMatch) -> Option<&ServerProcess> {
@@ -379,7 +362,7 @@ impl<'a> FindingBuilder<'a> {
         signals.iter().find(|&&signal| self.table.events[signal].match_id == rule_match.rule)?;
         let burst = rule_match.burst(self.model)?;
         let log = &self.logs[rule_match.log];
-        let (_, end) = self.model.process_end(rule_match.log, burst.process.checked_sub(log.dropped_processes)?);
+        let (_, end) = self.model.process_end(rule_match.log, log.process_index(burst.process)?);
         let ends_here = end.is_some_and(|end| (end.file, end.line) == burst.last().position());
         if ends_here { log.process(burst.process) } else { None }
     }
@@ -485,7 +468,7 @@ impl<'a> FindingBuilder<'a> {
         let mut counts: BTreeMap<(MatchId, &str), (u64, RuleMatchId)> = BTreeMap::new();
         for &id in members.iter().flat_map(|&member| &self.folded[member]) {
             let rule_match = &self.rule_matches[id];
-            let count = rule_match.burst(self.model).map_or(0, |burst| burst.count);
+            let count = rule_match.burst(self.model).map_or(0, |burst| burst.count + burst.dropped_before);
             counts.entry((rule_match.rule, self.logs[rule_match.log].name())).or_insert((0, id)).0 += count;
         }
         counts

@@ -9,6 +9,7 @@ use std::ops::{Index, IndexMut};
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_model::burst::Burst;
 use galera_rca_model::cluster::{ClusterModel, Moment, Span};
+use galera_rca_model::crash::Crash;
 use galera_rca_model::ids::{BurstId, BurstRef, ClusterId, LogId, logs_with_ids};
 use galera_rca_model::log::Log;
 use galera_rca_model::thresholds::DEFAULT_WINDOW_SECONDS;
@@ -53,6 +54,12 @@ impl<T> Index<RuleMatchId> for Vec<T> {
     }
 }
 
+impl<T> IndexMut<RuleMatchId> for [T] {
+    fn index_mut(&mut self, id: RuleMatchId) -> &mut T {
+        &mut self[id.0]
+    }
+}
+
 impl<T> IndexMut<RuleMatchId> for Vec<T> {
     fn index_mut(&mut self, id: RuleMatchId) -> &mut T {
         &mut self[id.0]
@@ -78,6 +85,13 @@ pub struct RuleMatch {
 }
 
 impl RuleMatch {
+    /// Returns the crash whose fatal signal is the first line of this match.
+    pub(crate) fn signaled_crash<'a>(&self, model: &ClusterModel<'a>) -> Option<&'a Crash> {
+        let burst = self.burst(model)?;
+        let crash = model.logs()[self.log].process(burst.process)?.crash.as_deref()?;
+        crash.signal.is_some_and(|(_, at)| (at.file, at.line) == burst.first.position()).then_some(crash)
+    }
+
     /// Returns the burst on which the rule fired, or `None` if the match belongs to another model.
     pub fn burst<'a>(&self, model: &'a ClusterModel<'_>) -> Option<&'a Burst> {
         model.burst(BurstRef { log: self.log, match_id: self.rule, burst: self.burst })
@@ -168,6 +182,12 @@ impl RuleEvaluator<'_> {
             && must_be_down != self.were_peers_down(log, candidate)
         {
             trace.peers_mismatch(must_be_down);
+            return None;
+        }
+        if let Some(must_wait) = compiled.rule.waiting
+            && must_wait != self.model.was_waiting_at(Span::of_burst(log, candidate).last)
+        {
+            trace.wait_mismatch(must_wait);
             return None;
         }
         let mut rule_match = RuleMatch {
@@ -269,7 +289,7 @@ impl RuleEvaluator<'_> {
     }
 
     /// Returns the logs of the peers that have none of the `matches`, although they were in service at the time of
-    /// `candidate` according to their own logs. A log that has dropped old bursts of the `subjects` proves nothing.
+    /// `candidate` according to their own logs. A log that has dropped the bursts of that time proves nothing.
     fn silent_peers(
         &self,
         own_log: LogId,
@@ -287,7 +307,7 @@ impl RuleEvaluator<'_> {
             if was_in_service
                 && !self.logs[log].is_arbitrator()
                 && !matches.nodes.contains(&self.nodes.node_of_log[log.index()])
-                && bursts.all(|bursts| bursts.dropped_hits == 0)
+                && bursts.all(|bursts| !bursts.has_dropped_around(candidate))
             {
                 silent.push(log);
             }
