@@ -15,8 +15,9 @@ const ERROR_LOG: &str = "var/log/mysql/error.log";
 /// Returns a sandbox with the unpacked evidence of an incident.
 fn unpack(name: &str) -> Sandbox {
     let sandbox = Sandbox::new();
-    let archive = File::open(repo_root().join(incident(&format!("{name}/evidence.tar.gz")))).unwrap();
-    tar::Archive::new(GzDecoder::new(archive)).unpack(sandbox.path(".")).unwrap();
+    let archive =
+        File::open(repo_root().join(incident(&format!("{name}/evidence.tar.gz")))).expect("the archive exists");
+    tar::Archive::new(GzDecoder::new(archive)).unpack(sandbox.path(".")).expect("the archive is valid");
     sandbox
 }
 
@@ -24,7 +25,10 @@ fn unpack(name: &str) -> Sandbox {
 fn logs_alone(name: &str, log: &str) -> Sandbox {
     let (source, sandbox) = (unpack(name), Sandbox::new());
     for node in NODES {
-        sandbox.write(&format!("{node}.log"), fs::read(source.path(&format!("{node}.node/{log}"))).unwrap());
+        sandbox.write(
+            &format!("{node}.log"),
+            fs::read(source.path(&format!("{node}.node/{log}"))).expect("the log exists"),
+        );
     }
     sandbox
 }

@@ -481,8 +481,8 @@ mod tests {
         let mut bursts = Bursts::default();
         for line in 1..=900 {
             let epoch = if line <= 5 { line } else { 6 + line / 500 };
-            bursts
-                .add(Phase::default(), Place { step: line, epoch }, hit_at(line, line as i64), || CaptureSource::None);
+            let (hit, place) = (hit_at(line, line as i64), Some(Place { step: line, epoch }));
+            bursts.add(Phase::default(), place, hit, hit.time.map(|time| time.time), 300, || CaptureSource::None);
         }
         let lines = Vec::from_iter(bursts.list.iter().map(|burst| burst.first.line));
         assert_eq!(lines, Vec::from_iter((1..=7).chain(499..=501).chain(891..=900)));

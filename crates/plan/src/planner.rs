@@ -397,9 +397,10 @@ impl Planner<'_> {
 
     /// Returns whether a stopped node has `safe_to_bootstrap: 1`, although another node is running or has newer data.
     fn has_stale_safe_flag(&self, node: &Node) -> bool {
+        // A seqno that was logged before an unclean end is only a lower bound.
+        let own = node.seqno().filter(|_| !matches!(node.position, Position::AtLeast(_)));
         let is_ahead = |other: &Node| {
-            other.condition == Condition::Member
-                || other.seqno().zip(node.seqno()).is_some_and(|(other, own)| other > own)
+            other.condition == Condition::Member || other.seqno().zip(own).is_some_and(|(other, own)| other > own)
         };
         let is_chosen = self.state.choices.keep.as_ref().or(self.state.bootstrap.as_ref()) == Some(&node.name);
         let is_flagged = node.is_marked_safe && node.condition == Condition::Down && node.unique.is_none();

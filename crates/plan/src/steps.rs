@@ -15,7 +15,7 @@ use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Ver
 use galera_rca_rules::tables::platform::Operation;
 
 use super::fault::{Check, DataDifference, Refutation, Remedy};
-use super::state::{ClusterState, Condition, EvidenceGap, Node, Origin, Position};
+use super::state::{ClusterState, Condition, EvidenceGap, LastService, Node, Origin, Position};
 use super::{Action, Branch, NodeRole, Outline, Postcondition, Precondition, Step};
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::host::{BootstrapSetting, BootstrapSettingKind};
@@ -990,7 +990,13 @@ impl<'a> Steps<'a> {
     pub(crate) fn collect_positions(self, recovered: &[Node]) -> Step {
         let known =
             self.state.nodes.iter().filter_map(|node| Some((node.seqno().filter(|seqno| *seqno > 0)?, &node.name)));
-        let highest = known.max().map(|(seqno, name)| format!(" So far, {name} has the highest known seqno, {seqno}."));
+        let is_unrecovered_last_member = |node: &&Node| {
+            node.last_service == LastService::LastMember && matches!(node.position, Position::AtLeast(_))
+        };
+        let highest = match self.state.nodes.iter().find(is_unrecovered_last_member) {
+            Some(last) => Some(format!(" {} was the last member, so it probably has the newest data.", last.name)),
+            None => known.max().map(|(seqno, name)| format!(" So far, {name} has the highest known seqno, {seqno}.")),
+        };
         let summary = "Let galera-rca runbook find the node to bootstrap.";
         self.collect_with(recovered).summarized(format!("{summary}{}", highest.unwrap_or_default()))
     }

@@ -105,7 +105,7 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
             ReportTimestamp::from(from.truncated_to_second() + TimeDelta::seconds(uncertain)).format_relative_to(from);
         let began = format!("The whole cluster went down between {start} and {latest}");
         return Some(match to {
-            Some(to) => format!("{began}, and was unavailable for {duration}, until {}.", to.format_relative_to(from)),
+            Some(to) => format!("{began}, and was unavailable until {} ({duration}).", to.format_relative_to(from)),
             None => format!("{began}, and has been unavailable since."),
         });
     }

@@ -14,6 +14,7 @@ use super::origin::OriginTracker;
 const MAX_BINARY_FIELD_BYTES: u64 = 1 << 20;
 
 /// One parsed item, with the number of its first raw line.
+#[expect(clippy::large_enum_variant, reason = "nearly every item is an entry, and none is stored")]
 pub(super) enum JournalExportItem<'a> {
     /// A journal entry that has a message.
     Entry(u64, Envelope<'static>),
