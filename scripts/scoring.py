@@ -1,4 +1,4 @@
-"""Runs galera-rca and compares its diagnoses with injected faults. Used by calibrate.py and upstream_suite.py."""
+"""Runs galera-rca and compares its diagnoses with injected faults. Used by upstream_suite.py."""
 
 import json
 import os

@@ -313,9 +313,9 @@ fn list_events(out: &mut impl Write) -> Result<u8> {
 fn print_schema(out: &mut impl Write, kind: SchemaKind) -> Result<u8> {
     let schema = match kind {
         SchemaKind::Rule => include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/rules/schema.json")),
-        SchemaKind::Diagnosis => include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/diagnosis.schema.json")),
-        SchemaKind::Report => include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/report.schema.json")),
-        SchemaKind::Event => include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/follow.schema.json")),
+        SchemaKind::Diagnosis => include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/schemas/diagnosis.schema.json")),
+        SchemaKind::Report => include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/schemas/report.schema.json")),
+        SchemaKind::Event => include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/schemas/follow.schema.json")),
     };
     out.write_all(schema.as_bytes())?;
     Ok(EXIT_OK)

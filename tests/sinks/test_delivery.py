@@ -38,7 +38,7 @@ class Delivery(SinkTestCase):
         self.assertEqual(self.read("out").count('"type":"opened"'), 1)
         for _, headers, body in hook.accepted:
             event = Webhook(SECRET).verify(body, headers)
-            jsonschema.validate(event, json.loads((ROOT / "docs/follow.schema.json").read_text()))
+            jsonschema.validate(event, json.loads((ROOT / "schemas/follow.schema.json").read_text()))
             self.assertEqual(headers["webhook-id"], event["event_id"])
             self.assertRaises(WebhookVerificationError, Webhook(SECRET).verify, body.replace(b"node3", b"node2"), headers)
 

@@ -340,3 +340,22 @@ fn layers_of_the_model_import_only_downward() {
         assert!(!forbidden.is_match(&file.code), "{} imports a higher layer", file.path.display());
     }
 }
+
+#[test]
+fn every_dependency_of_a_library_is_used() {
+    // The first only selects features, and the second is named by the expansion of a macro.
+    const IMPLICIT: [&str; 2] = ["galera-rca-features", "strum"];
+    for name in CRATE_ORDER.iter().filter(|name| **name != "features") {
+        let directory = repo_root().join("crates").join(name);
+        let manifest = fs::read_to_string(directory.join("Cargo.toml")).expect("a manifest");
+        let manifest: toml::Table = manifest.parse().expect("TOML");
+        for dependency in manifest["dependencies"].as_table().expect("a table").keys() {
+            let path = format!("{}::", dependency.replace('-', "_"));
+            let search = Command::new("grep").args(["-rqF", "--include=*.rs", &path]).arg(&directory).status();
+            assert!(
+                IMPLICIT.contains(&dependency.as_str()) || search.expect("grep").success(),
+                "{name} does not use {dependency}"
+            );
+        }
+    }
+}

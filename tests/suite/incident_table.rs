@@ -1,6 +1,6 @@
 //! Runs every labeled incident, and compares the answers with one table; see `tests/incidents/README.md`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZero;
 use std::sync::Mutex;
 use std::thread;
@@ -17,16 +17,20 @@ const HEADER: &str = "incident | truth | verdict | first diagnosis | data | plan
 /// Marks a violation of [`plan_properties`]. Unlike a miss, it must never be recorded.
 const UNSAFE: &str = "UNSAFE:";
 
+/// The numbers of right and of all first diagnoses, by confidence level.
+type Calibration = Mutex<BTreeMap<String, (usize, usize)>>;
+
 #[test]
 fn every_incident_has_the_recorded_answers() {
     let pending = Mutex::new(incident_directories());
     let rows = Mutex::new(Vec::new());
+    let calibration = Calibration::default();
     let take_next = || pending.lock().expect("no panic").pop();
     thread::scope(|scope| {
         for _ in 0..thread::available_parallelism().map_or(1, NonZero::get) {
             scope.spawn(|| {
                 while let Some(directory) = take_next() {
-                    let text = rows_of(&directory).join("\n");
+                    let text = rows_of(&directory, &calibration).join("\n");
                     rows.lock().expect("no panic").push((directory, text));
                 }
             });
@@ -37,6 +41,9 @@ fn every_incident_has_the_recorded_answers() {
     let rows = Vec::from_iter(rows.into_iter().map(|(_, text)| text));
     assert_snapshot("incident_table", &format!("{HEADER}\n{}", rows.join("\n")));
     assert_eq!(rows.iter().find(|row| row.contains(UNSAFE)), None);
+    let levels = calibration.into_inner().expect("no panic").into_iter();
+    let figures = levels.map(|(level, (right, all))| format!("{level}: {right} of {all} first diagnoses are right\n"));
+    assert_snapshot("confidence", &String::from_iter(figures));
 }
 
 #[test]
@@ -54,7 +61,7 @@ fn incidents_have_unique_names_and_name_only_existing_rules() {
 }
 
 /// Returns the rows of one incident: its evidence, each variant, and the plan for each node in `keep`.
-fn rows_of(directory: &str) -> Vec<String> {
+fn rows_of(directory: &str, calibration: &Calibration) -> Vec<String> {
     let mut incident = Incident::load(directory);
     if directory.starts_with("samples/healthy/") {
         incident.expected =
@@ -67,6 +74,12 @@ fn rows_of(directory: &str) -> Vec<String> {
     let row = |label: &str, arguments: &[String], expected: Option<&Expected>| {
         let document = run(directory, &[command], arguments).json();
         let truth = judge(&document, expected, &incident.must_not.rules);
+        let names_cause = expected.is_some_and(|expected| expected.rule.is_some() || !expected.any_of.is_empty());
+        if let Some(level) = document["diagnoses"][0]["confidence_level"].as_str().filter(|_| names_cause) {
+            let mut levels = calibration.lock().expect("no panic");
+            let (right, all) = levels.entry(level.to_owned()).or_default();
+            (*right, *all) = (*right + usize::from(truth == "ok"), *all + 1);
+        }
         let (verdict, data) = (text(&document["verdict"]), text(&document["data"]["answer"]));
         let (plan, fix) = (plan_outline(directory, command, arguments), text(&document["fix"]["text"]));
         format!("{label} | {truth} | {verdict} | {} | {data} | {plan} | {fix}", describe(&document["diagnoses"][0]))

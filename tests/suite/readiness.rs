@@ -48,9 +48,9 @@ impl Collection {
 
     fn apply(&self, node: &str, edit: &OptionEdit) {
         self.edit(node, &edit.file, |text| {
-            let mut lines = Vec::from_iter(text.lines());
+            let (new, mut lines) = (edit.new_line(), Vec::from_iter(text.lines()));
             match edit.line {
-                Some(number) => lines[number as usize - 1] = &edit.new,
+                Some(number) => lines[number as usize - 1] = &new,
                 None => lines.extend(["[mysqld]", &edit.new]),
             }
             lines.join("\n") + "\n"
@@ -122,18 +122,52 @@ fn check_added_fault(collection: &Collection) -> Result<bool, String> {
     Ok(true)
 }
 
+/// Unpacks each labeled archive that has option files, and returns it with the directory of its incident.
+fn labeled_collections() -> impl Iterator<Item = (String, Collection)> {
+    incident_directories().into_iter().filter_map(|directory| {
+        let arguments = Incident::load(&directory).arguments.unwrap_or_default();
+        let named = arguments.first().map(String::as_str).filter(|file| file.contains(".tar."));
+        let collection = Collection::unpack(&repo_root().join(&directory).join(evidence_in(&directory).or(named)?));
+        let mut nodes = fs::read_dir(collection.0.path("case")).expect("a directory").flatten();
+        nodes.any(|node| node.path().join("etc").exists()).then_some((directory, collection))
+    })
+}
+
+/// Returns the verdict, the answer about the data, and the rule and the nodes of each diagnosis in order.
+fn conclusions(document: &Value) -> Vec<String> {
+    let mut conclusions = vec![format!("{} {}", document["verdict"], document["data"]["answer"])];
+    for diagnosis in document["diagnoses"].as_array().expect("a list") {
+        conclusions.push(format!("{} {} {}", diagnosis["rule"], diagnosis["node"], diagnosis["severity"]));
+    }
+    conclusions
+}
+
+#[test]
+fn the_paths_and_the_order_of_the_inputs_do_not_change_the_diagnosis() {
+    let mut problems = Vec::new();
+    for (directory, collection) in labeled_collections() {
+        let before = conclusions(&collection.document());
+        let mut nodes = Vec::from_iter(fs::read_dir(collection.0.path("case")).expect("a directory").flatten());
+        nodes.retain(|node| node.path().is_dir());
+        nodes.sort_by_key(fs::DirEntry::file_name);
+        let mut arguments = ["analyze", "--json", "--year=2026"].map(str::to_owned).to_vec();
+        for (node, parent) in nodes.iter().rev().zip('a'..) {
+            fs::create_dir(collection.0.path(&parent.to_string())).expect("a directory");
+            fs::rename(node.path(), collection.0.path(&parent.to_string()).join(node.file_name())).expect("moved");
+            arguments.push(parent.to_string());
+        }
+        let after = conclusions(&collection.0.run(&Vec::from_iter(arguments.iter().map(String::as_str))).json());
+        if before != after {
+            problems.push(format!("{directory}: {before:?} became {after:?}"));
+        }
+    }
+    assert!(problems.is_empty(), "{}", problems.join("\n"));
+}
+
 #[test]
 fn an_added_fault_is_repaired_before_the_start_and_no_repair_is_asked_for_twice() {
     let (mut checked, mut problems) = (0, Vec::new());
-    for directory in incident_directories() {
-        let arguments = Incident::load(&directory).arguments.unwrap_or_default();
-        let named = arguments.first().map(String::as_str).filter(|file| file.contains(".tar."));
-        let Some(archive) = evidence_in(&directory).or(named) else { continue };
-        let collection = Collection::unpack(&repo_root().join(&directory).join(archive));
-        let mut nodes = fs::read_dir(collection.0.path("case")).expect("a directory").flatten();
-        if !nodes.any(|node| node.path().join("etc").exists()) {
-            continue;
-        }
+    for (directory, collection) in labeled_collections() {
         match check_added_fault(&collection) {
             Ok(is_checked) => checked += usize::from(is_checked),
             Err(problem) => problems.push(format!("{directory}: {problem}")),

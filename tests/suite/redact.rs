@@ -601,7 +601,7 @@ fn every_command_honors_or_rejects_redact() {
         assert_eq!(leaked_sentinels(&output.stdout), Vec::<String>::new(), "{command}");
         let refuses = output.code == 2 && output.stdout.is_empty() && output.stderr.contains("galera-rca redact");
         assert!(
-            refuses || output.stdout.len() > 100 || sandbox.path("page.md").exists(),
+            refuses || output.stdout.len() > 100 || (command == "report" && sandbox.path("page.md").exists()),
             "{command}: {}",
             output.stderr
         );

@@ -583,9 +583,9 @@ fn published_schemas_are_up_to_date() {
     let mut update_commands = Vec::new();
     for (arguments, file, schema) in [
         (&[][..], "rules/schema.json", galera_rca_rules::schema::rule_file_schema()),
-        (&["--of", "diagnosis"], "docs/diagnosis.schema.json", schema_for!(Document)),
-        (&["--of", "report"], "docs/report.schema.json", schema_for!(Ticket)),
-        (&["--of", "event"], "docs/follow.schema.json", schema_for!(FollowEvent)),
+        (&["--of", "diagnosis"], "schemas/diagnosis.schema.json", schema_for!(Document)),
+        (&["--of", "report"], "schemas/report.schema.json", schema_for!(Ticket)),
+        (&["--of", "event"], "schemas/follow.schema.json", schema_for!(FollowEvent)),
     ] {
         let current = serde_json::to_string_pretty(&schema).expect("JSON") + "\n";
         if !fs::read_to_string(file).is_ok_and(|text| text == current) {

@@ -1,12 +1,12 @@
 //! Hands the open diagnoses to the planner as typed faults, and writes its plan and FIX into the document.
 
 use galera_rca_document::headline::CheckRef;
-use galera_rca_document::{CheckResult, Diagnosis, DiagnosisCheck, Document, RemedyStep, Source};
-use galera_rca_plan::fault::{Basis, Check, Fault, Refutation, Remedy, Requirement, Start};
+use galera_rca_document::{CheckResult, CommandKind, Diagnosis, DiagnosisCheck, Document, Source};
+use galera_rca_plan::fault::{Basis, Check, Fault, Refutation, Requirement};
 use galera_rca_plan::state::Node;
-use galera_rca_plan::{ClusterState, FixOutline, NodeRole, Repairs, plan, success_check};
-use galera_rca_rules::schema::{RemedyKind, Risk, Role, RunOn, Severity, StepTarget};
-use galera_rca_rules::tables::{config_check, procedures_against};
+use galera_rca_plan::{ClusterState, FixOutline, Repairs, plan, success_check};
+use galera_rca_rules::schema::{CheckSubject, RemedyKind, Risk, Role, RunOn, Severity};
+use galera_rca_rules::tables::procedures_against;
 
 /// Limits the diagnoses that get a FIX of their own, because each takes time in proportion to the number of nodes.
 const MAX_DIAGNOSES_WITH_FIX: usize = 20;
@@ -14,10 +14,6 @@ const MAX_DIAGNOSES_WITH_FIX: usize = 20;
 /// Programs that minimal hosts usually lack.
 const OPTIONAL_PROGRAMS: [&str; 9] =
     ["chronyc", "iostat", "iptables", "last", "nc", "nm", "ping", "readelf", "tcpdump"];
-
-/// The status variables that the model reads from every snapshot.
-const MEMBERSHIP_VARIABLES: [&str; 4] =
-    ["wsrep_cluster_status", "wsrep_cluster_size", "wsrep_local_state_comment", "wsrep_cluster_state_uuid"];
 
 /// Plans the recovery of the `observed` cluster, and adds the result to a document that has its diagnoses and headline.
 pub fn add_plan(document: &mut Document, observed: &ClusterState) {
@@ -82,7 +78,15 @@ fn choose_check(document: &mut Document, state: &ClusterState) {
         let placed = place_check(check, state);
         let is_target = |node: &&Node| placed.nodes.is_empty() || placed.nodes.contains(&node.name);
         let nodes = Vec::from_iter(state.nodes.iter().filter(is_target));
-        if is_in_input(check, &nodes, document) {
+        let is_collected = match check.spec.reads {
+            Some(CheckSubject::Membership) => {
+                nodes.iter().any(|node| node.is_observed)
+                    && nodes.iter().all(|node| node.is_observed || node.host.is_none())
+            }
+            Some(CheckSubject::SavedState) => document.bootstrap.is_some(),
+            Some(CheckSubject::Tables) | None => false,
+        };
+        if is_collected {
             is_cause_confirmed = true;
         } else if nodes.is_empty()
             || (placed.nodes.is_empty() && state.has_unseen_members)
@@ -97,15 +101,6 @@ fn choose_check(document: &mut Document, state: &ClusterState) {
     let success = success_check(state, &at_fault, is_cause_confirmed)
         .filter(|_| chosen.is_none() && diagnosis.verified.is_none());
     (document.headline.next_check, document.success_check) = (chosen, success);
-}
-
-/// Returns whether a check only reads the status variables or the state files of `nodes`, and the input has those.
-fn is_in_input(check: &DiagnosisCheck, nodes: &[&Node], document: &Document) -> bool {
-    let reads = |names: &[&str]| names.iter().any(|name| check.spec.run.contains(name));
-    let has_status =
-        nodes.iter().any(|node| node.is_observed) && nodes.iter().all(|node| node.is_observed || node.host.is_none());
-    (reads(&MEMBERSHIP_VARIABLES) && has_status)
-        || (reads(&["grastate.dat"]) && reads(&["grep ", "cat "]) && document.bootstrap.is_some())
 }
 
 /// Returns the input of the planner for a document: its open failures or warnings about servers, and its obstacles.
@@ -125,7 +120,7 @@ pub fn repairs(document: &Document, observed: &ClusterState) -> Repairs {
         // The fix of a symptom is a guess at its cause, which would only distract from a known one.
         let is_observed_effect = diagnosis.source == Source::Status
             && diagnosis.role.is_none()
-            && !config_check(&diagnosis.rule).is_some_and(|check| check.is_root_cause);
+            && diagnosis.remedy.iter().all(|step| step.repair.is_none());
         let is_symptom = diagnosis.role == Some(Role::Symptom) || is_observed_effect;
         if has_cause && is_symptom && diagnosis.rank > 1 {
             fault.remedies.retain(|remedy| {
@@ -166,7 +161,9 @@ fn to_fault(diagnosis: &Diagnosis, cluster: &ClusterState) -> Fault {
     };
     // An outage without a known cause has no remedy besides the steps that the planner derives from the states.
     let steps = if basis == Basis::Effect { &[] } else { &diagnosis.remedy[..] };
-    let remedies = Vec::from_iter(steps.iter().map(|step| to_remedy(step, diagnosis, cluster)));
+    let nodes = Vec::from_iter(diagnosis.nodes().map(str::to_owned));
+    let remedies =
+        Vec::from_iter(steps.iter().map(|step| step.placed(diagnosis.node_known.then_some(&nodes), cluster)));
     let needs_restart = remedies.iter().any(|fix| fix.kind == RemedyKind::Fix && fix.risk >= Risk::Restart);
     let changes_tls_files = remedies.iter().any(|remedy| remedy.kind == RemedyKind::ReloadTls)
         || (diagnosis.category == "tls" && !needs_restart);
@@ -177,7 +174,7 @@ fn to_fault(diagnosis: &Diagnosis, cluster: &ClusterState) -> Fault {
         is_corrected: diagnosis.is_corrected,
         is_failure: diagnosis.severity >= Severity::Error,
         is_inconsistency: diagnosis.category == "consistency",
-        nodes: diagnosis.nodes().map(str::to_owned).collect(),
+        nodes,
         are_nodes_known: diagnosis.node_known,
         observed_by: diagnosis.observed_by.clone(),
         last_seen: diagnosis.latest.map(|(_, end)| end),
@@ -199,11 +196,9 @@ fn to_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Option<Check> {
 fn place_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Check {
     let spec = &check.spec;
     let (program, template) = (spec.run.split(' ').next().unwrap_or_default(), &spec.source.template);
-    let requires = match program {
-        "mariadb" | "mysql" if spec.run.contains("SELECT") && !spec.run.contains("wsrep_dirty_reads") => {
-            Requirement::Quorum
-        }
-        "mariadb" | "mysql" => Requirement::Connection,
+    let requires = match check.kind {
+        CommandKind::Sql if spec.reads == Some(CheckSubject::Tables) => Requirement::Quorum,
+        CommandKind::Sql => Requirement::Connection,
         _ if template.needs_running_server => Requirement::Process,
         _ if template.is_in_container && template.when_stopped.is_none() => Requirement::Process,
         _ if template.is_in_container => Requirement::Container,
@@ -238,55 +233,9 @@ fn place_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Check {
     }
 }
 
-fn to_remedy(remedy: &RemedyStep, diagnosis: &Diagnosis, cluster: &ClusterState) -> Remedy {
-    let detail = &remedy.detail;
-    let mut nodes: Vec<String> = Vec::new();
-    for target in &detail.targets {
-        match target.role {
-            StepTarget::Node if diagnosis.node_known => nodes.extend(diagnosis.nodes().map(str::to_owned)),
-            StepTarget::Every => nodes.extend(cluster.nodes.iter().map(|node| node.name.clone())),
-            _ => nodes.extend_from_slice(&target.nodes),
-        }
-    }
-    if let Some(repair) = &detail.repair {
-        nodes.clone_from(&repair.nodes);
-    }
-    nodes.sort();
-    nodes.dedup();
-    let role = match detail.targets.first().map(|target| target.role) {
-        None => NodeRole::Operator,
-        Some(StepTarget::Node) if !diagnosis.node_known => NodeRole::Peer,
-        Some(StepTarget::Node | StepTarget::Observer) => NodeRole::Faulty,
-        Some(StepTarget::Peer) => NodeRole::Peer,
-        Some(StepTarget::Donor) => NodeRole::Donor,
-        Some(StepTarget::Joiner) => NodeRole::Joiner,
-        Some(StepTarget::Every) => NodeRole::Every,
-    };
-    Remedy {
-        kind: detail.kind,
-        repair: detail.repair.clone(),
-        role,
-        nodes,
-        text: remedy.step.clone(),
-        then: detail.then.as_ref().map(|then| Start {
-            action: then.action,
-            fix_text: then.fix_text.clone(),
-            joiners: then.joiners.clone(),
-            completes_fix: detail.kind == RemedyKind::Fix,
-        }),
-        is_online: detail.is_online,
-        is_offline: detail.is_offline,
-        run: detail.run.clone(),
-        example: detail.example.clone(),
-        values: detail.values.clone(),
-        paste: remedy.paste.clone(),
-        risk: remedy.risk,
-    }
-}
-
 /// Returns the prevention advice of a diagnosis, and the built-in procedures that cover it.
 fn prevention(diagnosis: &Diagnosis) -> Vec<String> {
-    let remedies = diagnosis.remedy.iter().filter(|remedy| remedy.detail.kind == RemedyKind::Prevention);
+    let remedies = diagnosis.remedy.iter().filter(|remedy| remedy.kind == RemedyKind::Prevention);
     let related = procedures_against(&diagnosis.rule);
     let related = related.map(|procedure| format!("{}: see `galera-rca runbook {}`.", procedure.title, procedure.id));
     remedies.map(|remedy| remedy.step.clone()).chain(related).collect()
@@ -294,15 +243,14 @@ fn prevention(diagnosis: &Diagnosis) -> Vec<String> {
 
 /// Returns what keeps a resolved fault from recurring. No step that restores service is needed any more.
 fn prevention_fix(diagnosis: &Diagnosis) -> FixOutline {
-    let of_kind =
-        |kind| diagnosis.remedy.iter().find(|remedy| remedy.detail.kind == kind && remedy.risk != Risk::DataLoss);
+    let of_kind = |kind| diagnosis.remedy.iter().find(|remedy| remedy.kind == kind && remedy.risk != Risk::DataLoss);
     if let Some(remedy) = of_kind(RemedyKind::Prevention).or_else(|| of_kind(RemedyKind::Investigate)) {
         let lines = remedy.paste.lines().map(str::to_owned).collect();
         return FixOutline::advice(remedy.step.clone(), remedy.risk, lines);
     }
     let text = match of_kind(RemedyKind::Fix) {
         Some(fix) => {
-            let step = fix.detail.then.as_ref().map_or(&fix.step, |then| &then.fix_text);
+            let step = fix.then.as_ref().map_or(&fix.step, |then| &then.fix_text);
             format!("If the cause has not been fixed yet: {step}")
         }
         None => "Nothing is left to repair.".to_owned(),

@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_node::catalog::{Catalog, Fact};
 use galera_rca_node::configuration::ServerSetting;
-use galera_rca_rules::tables::{EqualSetting, SettingClass, SettingEffect, settings};
+use galera_rca_readiness::repair::{Change, Repair};
+use galera_rca_rules::tables::{EqualSetting, SettingClass, SettingEffect, TakesEffect, settings};
+use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
 use galera_rca_readiness::CitedFileLine;
@@ -51,17 +53,10 @@ pub(crate) struct NodeValue {
     key: String,
     /// The line of an option file that sets it.
     pub file_line: Option<CitedFileLine>,
+    /// Whether no other line would take its place.
+    is_only_line: bool,
     /// The line of the catalog, if this is a running value.
     running_line: Option<CitedFileLine>,
-}
-
-/// The change that makes a setting equal, or harmless.
-pub(crate) struct Correction {
-    pub nodes: Vec<String>,
-    /// One sentence in the imperative.
-    pub step: String,
-    /// The line for an option file. Empty if a line must be removed.
-    pub line: String,
 }
 
 /// Returns the differences. Those that the table knows come first, in its order.
@@ -92,13 +87,13 @@ pub(crate) fn compare(nodes: &[NodeSettings<'_>]) -> Vec<Difference> {
             if node.files.is_some() && line.is_none() && !value.is_secret {
                 default.get_or_insert_with(|| value.text.clone());
             }
-            at_runtime.push(node.name, &value, line.and_then(|line| line.line.clone()), value.line.clone());
+            at_runtime.push(node.name, &value, line, value.line.clone());
         }
         let default =
             Found::absent(if in_files.is_plugin() { NOT_LOADED } else { default.as_deref().unwrap_or(DEFAULT) });
         for (node, values) in nodes.iter().zip(&configured) {
             let Some(value) = values.as_ref().map(|values| values.get(name).unwrap_or(&default)) else { continue };
-            in_files.push(node.name, value, value.line.clone(), None);
+            in_files.push(node.name, value, Some(value), None);
         }
         differences.extend(choose_view(at_runtime, in_files, nodes));
     }
@@ -158,12 +153,14 @@ struct Found {
     text: String,
     /// The text may be a secret, or is the digest of one.
     is_secret: bool,
+    /// The line is the only one of an option file for this setting, and sets nothing else.
+    is_only_line: bool,
     line: Option<CitedFileLine>,
 }
 
 impl Found {
     fn absent(text: &str) -> Self {
-        Self { text: text.to_owned(), is_secret: false, line: None }
+        Self { text: text.to_owned(), is_secret: false, is_only_line: false, line: None }
     }
 }
 
@@ -181,7 +178,7 @@ fn running_values(catalog: &Catalog) -> BTreeMap<String, Found> {
         let is_secret = part == "digest";
         let cited = format!("{name} = {}", if is_secret { HIDDEN } else { &text });
         let line = Some(CitedFileLine { input: catalog.input.clone(), line: *line, text: cited });
-        values.insert(name, Found { text, is_secret, line });
+        values.insert(name, Found { text, is_secret, is_only_line: false, line });
     }
     values
 }
@@ -206,7 +203,8 @@ fn configured_values(node: &NodeConfig) -> BTreeMap<String, Found> {
         if is_secret {
             line.text = format!("{name} = …");
         }
-        values.insert(name.clone(), Found { text, is_secret, line: Some(line) });
+        let is_only_line = !values.contains_key(name);
+        values.insert(name.clone(), Found { text, is_secret, is_only_line, line: Some(line) });
     }
     values
 }
@@ -223,13 +221,7 @@ impl NodeValue {
 }
 
 impl Difference {
-    fn push(
-        &mut self,
-        node: &str,
-        value: &Found,
-        file_line: Option<CitedFileLine>,
-        running_line: Option<CitedFileLine>,
-    ) {
+    fn push(&mut self, node: &str, value: &Found, in_file: Option<&Found>, running_line: Option<CitedFileLine>) {
         let key = match self.spec.and_then(|spec| spec.safe.as_ref()) {
             Some(safe) => {
                 let is_harmful =
@@ -239,7 +231,8 @@ impl Difference {
             None => normalize(&value.text),
         };
         let text = if value.is_secret { HIDDEN.to_owned() } else { value.text.clone() };
-        self.values.push(NodeValue { node: node.to_owned(), text, key, file_line, running_line });
+        let (file_line, is_only_line) = in_file.map_or((None, false), |found| (found.line.clone(), found.is_only_line));
+        self.values.push(NodeValue { node: node.to_owned(), text, key, file_line, is_only_line, running_line });
     }
 
     fn is_plugin(&self) -> bool {
@@ -380,7 +373,7 @@ impl Difference {
     }
 
     /// Returns the change to the nodes with a wrong value.
-    pub(crate) fn correction(&self) -> Correction {
+    pub(crate) fn repair(&self) -> Repair {
         let (name, wrong, right) = (&self.name, self.wrong(), self.right());
         let paths =
             BTreeSet::from_iter(wrong.iter().map(|value| value.file_line.as_ref().map(CitedFileLine::path_on_node)));
@@ -415,7 +408,18 @@ impl Difference {
             ),
             _ => (format!("Give {name} the value that it has on {source}."), String::new()),
         };
-        Correction { nodes: wrong.iter().map(|value| value.node.clone()).collect(), step, line }
+        let new_line = if is_set_elsewhere { is_literal.then_some(line.as_str()) } else { Some("") };
+        let edit = match (&wrong[..], new_line) {
+            ([NodeValue { file_line: Some(old), is_only_line: true, .. }], Some(new)) => {
+                Change::replace_cited(old, new)
+            }
+            _ => None,
+        };
+        Repair {
+            nodes: wrong.iter().map(|value| sanitize(&value.node)).collect(),
+            change: edit.unwrap_or_else(|| Change::Manual { text: sanitize(&step), paste: sanitize(&line) }),
+            takes_effect: TakesEffect::AtNextStart,
+        }
     }
 }
 

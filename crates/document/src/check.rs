@@ -7,7 +7,7 @@ use galera_rca_log::keyword_enum;
 use galera_rca_model::ids::LogId;
 use galera_rca_rules::claim::Claim;
 use galera_rca_rules::command::platform::AdaptedCommand;
-use galera_rca_rules::schema::RunOn;
+use galera_rca_rules::schema::{CheckSubject, RunOn};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -190,6 +190,8 @@ pub struct CheckSpec {
     pub missing: Vec<String>,
     /// True if the command only reads the node's error log.
     pub reads_log: bool,
+    /// What else the rule declares that it reads.
+    pub reads: Option<CheckSubject>,
     /// The input logs that belong to the target nodes.
     pub logs: Vec<LogId>,
     /// True if every target node has its log in `logs`.

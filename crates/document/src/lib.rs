@@ -40,11 +40,13 @@ use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_log::parse::version::Version;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_plan::bootstrap::BootstrapAdvice;
+pub use galera_rca_plan::fault::RemedyStep;
 use galera_rca_plan::{FixOutline, Plan, SuccessCheck};
 use galera_rca_readiness::Obstacle;
 pub use galera_rca_readiness::corrections::OptionFilePatch;
 use galera_rca_rules::command::platform::Platform;
-use galera_rca_rules::schema::{Maturity, Risk, Role, RunOn, SettledBy, Severity};
+use galera_rca_rules::schema::{Maturity, Role, RunOn, SettledBy, Severity};
+use galera_rca_rules::tag::Tag;
 pub use galera_rca_text::{node_names, printable, prose, timestamp};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -413,6 +415,20 @@ pub struct Diagnosis {
     /// True if current files show that the cause has been removed, although the outage continues.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_corrected: bool,
+    /// The prerequisite that the log shows to have failed, if the input does not show whether it is met now.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undecided: Option<UndecidedPrerequisite>,
+    #[serde(skip)]
+    pub tags: Vec<Tag>,
+}
+
+/// A condition that a node must meet in order to start and join, and for which the input lacks a fact.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct UndecidedPrerequisite {
+    /// The condition, as a sentence.
+    pub requirement: String,
+    /// The read-only command that decides it.
+    pub run: String,
 }
 
 impl Diagnosis {
@@ -556,6 +572,8 @@ pub enum EvidenceRole {
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct FoldedSymptom {
     pub rule: String,
+    #[serde(skip)]
+    pub tags: Vec<Tag>,
     pub title: String,
     pub node: String,
     pub count: u64,
@@ -602,19 +620,6 @@ impl DecidedAlternative {
     pub fn summary(&self) -> String {
         format!("{} ({}): {}", if self.holds { "Confirmed" } else { "Ruled out" }, self.why, self.cause)
     }
-}
-
-/// One step of the fix.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-pub struct RemedyStep {
-    pub step: String,
-    pub risk: Risk,
-    /// Text to paste unchanged: lines for an option file, or a command if the step says so. May be empty.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub paste: String,
-    /// How a recovery plan uses the step. Not serialized.
-    #[serde(skip)]
-    pub detail: recovery::RemedyDetail,
 }
 
 /// A group of similar log messages that no rule explains.

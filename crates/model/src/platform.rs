@@ -14,6 +14,7 @@ use galera_rca_node::supervision::{PacemakerResource, Supervision};
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tables::platform::Manager;
+use galera_rca_rules::tag::Tag;
 
 /// The platform that the user has named.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,7 +34,8 @@ pub fn assign_platforms(
     hosts: &HostEvidence<'_>,
     table: &RuleTable,
 ) {
-    let is_agent_rule = |id| table.rule(id).is_some_and(|compiled| compiled.rule.id.starts_with("pacemaker-"));
+    let is_agent_rule =
+        |id| table.rule(id).is_some_and(|compiled| Tag::among(&compiled.rule.tags).contains(&Tag::PacemakerAgent));
     let has_agent_lines = logs.iter().any(|log| {
         log.facts.get(LogFact::PacemakerLines).is_some()
             || log.bursts.keys().chain(log.count_only_hits.keys()).any(|id| is_agent_rule(*id))

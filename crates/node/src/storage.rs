@@ -98,10 +98,16 @@ impl Storage {
         (bytes >= MIN_GROWTH_BYTES && seconds >= 1.0).then(|| bytes as f64 / seconds)
     }
 
-    /// Returns whether less than 1% of the file system of the data directory is free.
+    /// Returns whether the file system of the data directory [`is_full`].
     pub fn is_volume_full(&self) -> bool {
-        self.volume.as_ref().is_some_and(|volume| volume.free < volume.capacity / 100)
+        self.volume.as_ref().is_some_and(|volume| is_full(volume.used, volume.free))
     }
+}
+
+/// Returns whether a file system with so many bytes or inodes in use and available is full. That is when `df`, which
+/// rounds up, prints 100%. One that allocates inodes on demand reports none at all, and is not full.
+pub fn is_full(used: u64, available: u64) -> bool {
+    available.saturating_mul(99) < used
 }
 
 /// The least growth between two measurements that counts as received data.

@@ -2,12 +2,14 @@
 
 use chrono::NaiveDateTime;
 use galera_rca_readiness::repair::{Change, Repair};
-use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk};
+use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk, StepTarget};
 use galera_rca_rules::tables::TakesEffect;
 use galera_rca_text::fill::CommandValues;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 use crate::NodeRole;
-use crate::state::{Condition, Node};
+use crate::state::{ClusterState, Condition, Node};
 
 /// An open fault, with the steps that the planner does not generate itself. All text and names are escaped.
 #[derive(Clone, Debug, Default)]
@@ -31,7 +33,7 @@ pub struct Fault {
     pub last_seen: Option<NaiveDateTime>,
     /// The commands that confirm it, best first.
     pub checks: Vec<Check>,
-    pub remedies: Vec<Remedy>,
+    pub remedies: Vec<RemedyStep>,
     /// Whether its fixes may replace a certificate, key or CA file, which a running server must then load.
     pub changes_tls_files: bool,
     /// Advice for after the recovery.
@@ -110,29 +112,45 @@ pub enum Refutation {
     Conclusive(String),
 }
 
-/// A remedy step with the nodes on which it is done.
-#[derive(Clone, Debug)]
-pub struct Remedy {
-    pub kind: RemedyKind,
-    /// The repair of the obstacle that the step removes, if the files show one.
-    pub repair: Option<Repair>,
-    pub role: NodeRole,
-    /// Empty if the logs do not name the nodes.
-    pub nodes: Vec<String>,
+/// One step of the fix.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct RemedyStep {
     /// The instruction, followed by the sentence that says which start it needs.
-    pub text: String,
+    pub step: String,
+    pub risk: Risk,
+    /// Text to paste unchanged: lines for an option file, or a command if the step says so. May be empty.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub paste: String,
+    /// The change as a value, if the files show it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repair: Option<Repair>,
+    #[serde(default)]
+    pub kind: RemedyKind,
+    /// The roles in which nodes take part. Empty if the text says where the step is done.
+    #[serde(skip)]
+    pub targets: Vec<StepTarget>,
+    /// The nodes that the evidence names. [`Self::placed`] adds the nodes at fault, or all nodes, and sets `role`.
+    #[serde(skip)]
+    pub nodes: Vec<String>,
+    #[serde(skip)]
+    pub role: NodeRole,
+    #[serde(skip)]
     pub then: Option<Start>,
     /// Whether it needs a primary component.
+    #[serde(skip)]
     pub is_online: bool,
     /// Whether the server must be stopped for it.
+    #[serde(skip)]
     pub is_offline: bool,
-    /// The templates of the commands for a root shell on a systemd host, and their values.
+    /// The templates of the commands for a root shell on a systemd host.
+    #[serde(skip)]
     pub run: Vec<String>,
-    pub values: CommandValues,
     /// The templates of commands that a person reviews and adapts.
+    #[serde(skip)]
     pub example: Vec<String>,
-    pub paste: String,
-    pub risk: Risk,
+    /// The values that `run` and `example` refer to.
+    #[serde(skip)]
+    pub values: CommandValues,
 }
 
 /// The start or restart that follows a remedy step.
@@ -143,16 +161,71 @@ pub struct Start {
     pub fix_text: String,
     /// The joiner of the state transfer, if the logs name it.
     pub joiners: Vec<String>,
-    /// Whether the fault lasts until this start, because it completes a fix and not an optional step.
-    pub completes_fix: bool,
 }
 
-impl Remedy {
+impl RemedyStep {
+    /// Creates a step that has only its escaped text.
+    pub fn new(kind: RemedyKind, risk: Risk, step: String) -> Self {
+        let (paste, repair, targets, nodes, role, then, is_online, is_offline, run, example, values) =
+            Default::default();
+        Self {
+            step,
+            risk,
+            paste,
+            repair,
+            kind,
+            targets,
+            nodes,
+            role,
+            then,
+            is_online,
+            is_offline,
+            run,
+            example,
+            values,
+        }
+    }
+
+    /// Replaces the instruction by a typed repair. The start that follows it remains.
+    pub fn set_repair(&mut self, repair: Repair) {
+        (self.step, self.paste) = (repair.change.describe(), repair.change.paste().to_owned());
+        if let Some(then) = &mut self.then {
+            then.fix_text.clone_from(&self.step);
+            self.step = format!("{} {}", self.step, then.action.describe());
+        }
+        self.repair = Some(repair);
+    }
+
+    /// Returns the step with all nodes of `cluster` on which it is done. `at_fault` is `None` if those nodes are unknown.
+    #[must_use]
+    pub fn placed(&self, at_fault: Option<&[String]>, cluster: &ClusterState) -> Self {
+        let mut nodes = self.nodes.clone();
+        if let Some(repair) = &self.repair {
+            nodes.clone_from(&repair.nodes);
+        } else if self.targets.contains(&StepTarget::Every) {
+            nodes.extend(cluster.nodes.iter().map(|node| node.name.clone()));
+        } else if self.targets.contains(&StepTarget::Node) {
+            nodes.extend_from_slice(at_fault.unwrap_or_default());
+        }
+        nodes.sort();
+        nodes.dedup();
+        let role = match self.targets.first() {
+            None => NodeRole::Operator,
+            Some(StepTarget::Node) if at_fault.is_none() => NodeRole::Peer,
+            Some(StepTarget::Node | StepTarget::Observer) => NodeRole::Faulty,
+            Some(StepTarget::Peer) => NodeRole::Peer,
+            Some(StepTarget::Donor) => NodeRole::Donor,
+            Some(StepTarget::Joiner) => NodeRole::Joiner,
+            Some(StepTarget::Every) => NodeRole::Every,
+        };
+        Self { nodes, role, ..self.clone() }
+    }
+
     /// Returns the remedy as a value. That of a log rule is a manual change.
     pub(crate) fn as_repair(&self) -> Repair {
         self.repair.clone().unwrap_or_else(|| Repair {
             nodes: self.nodes.clone(),
-            change: Change::Manual { text: self.text.clone(), paste: self.paste.clone() },
+            change: Change::Manual { text: self.step.clone(), paste: self.paste.clone() },
             takes_effect: if self.then.is_some() || self.risk >= Risk::Restart {
                 TakesEffect::AtNextStart
             } else {

@@ -9,7 +9,7 @@ use galera_rca_rules::tables::RunbookStage;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::fault::{Fault, Remedy};
+use super::fault::{Fault, RemedyStep};
 use super::state::{ClusterState, Condition, Node};
 use super::steps::{Steps, list};
 use super::{Action, Outline, Plan, Precondition, Step};
@@ -78,7 +78,8 @@ impl FixOutline {
 
     /// Outlines the repairs of a fault that no plan covers, or else its first advice that operates no server.
     pub fn of_fault(state: &ClusterState, fault: &Fault) -> Option<Self> {
-        let is_safe = |remedy: &&Remedy| remedy.risk != Risk::DataLoss && !remedy.kind.is_left_to_planner(remedy.risk);
+        let is_safe =
+            |remedy: &&RemedyStep| remedy.risk != Risk::DataLoss && !remedy.kind.is_left_to_planner(remedy.risk);
         let mut safe = fault.remedies.iter().filter(is_safe);
         let mut remedies = Vec::from_iter(safe.clone().filter(|remedy| remedy.kind == RemedyKind::Fix));
         if remedies.is_empty() {

@@ -282,7 +282,7 @@ impl Action {
 }
 
 /// The role of a node in a step.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum NodeRole {
     /// The node at fault.
@@ -301,6 +301,7 @@ pub enum NodeRole {
     Member,
     Every,
     /// No node: the step is done on a workstation, or its text says where.
+    #[default]
     Operator,
 }
 

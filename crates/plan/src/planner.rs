@@ -4,12 +4,14 @@ mod obstacles;
 mod platform;
 mod saving;
 
+use std::ops::ControlFlow::{self, Break, Continue};
+
 use galera_rca_model::cluster::history::Reason;
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_text::prose::capitalized;
 
-use super::fault::{Basis, Check, Fault, Remedy, Requirement};
+use super::fault::{Basis, Check, Fault, RemedyStep, Requirement};
 use super::state::{ClusterState, Condition, LastTransfer, Node, Origin, Position, Side, Suspicion, UniqueData};
 use super::steps::{Steps, list};
 use super::{Action, FixOutline, NodeRole, Outline, Plan, Precondition, Repairs, Step, placeholders, safety};
@@ -70,14 +72,14 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
     planner.confirm(&urgent);
     planner.prepare_containers();
     planner.fix(&urgent, is_urgent);
-    let has_primary_component = planner.restore_primary_component();
+    let has_primary_component = planner.restore_primary_component().is_continue();
     if has_primary_component && (first.is_some() || !later.is_empty()) {
         let start = planner.planned.len();
         planner.confirm(&later);
         planner.fix(&later, |node| !is_urgent(node));
         planner.planned[start..].iter_mut().for_each(|step| step.stage = RunbookStage::Rejoin);
     }
-    if has_primary_component && planner.rejoin() {
+    if has_primary_component && planner.rejoin().is_continue() {
         planner.start_arbitrators();
         planner.apply_pending_changes();
         planner.allow_rollouts();
@@ -350,7 +352,7 @@ impl Planner<'_> {
                     let outline = if fault.basis == Basis::Stall { Outline::Omitted } else { Outline::Text };
                     self.push(Step {
                         outline,
-                        ..Step::new(RunbookStage::Isolate, Action::Protect, remedy.text.clone())
+                        ..Step::new(RunbookStage::Isolate, Action::Protect, remedy.step.clone())
                     });
                 }
             }
@@ -645,7 +647,7 @@ impl Planner<'_> {
                 RemedyKind::Alternative if remedy.is_online && !self.can_run_sql(&remedy.nodes) => {}
                 RemedyKind::Alternative if self.endangers_unique_data(remedy.risk, &remedy.nodes) => {}
                 RemedyKind::Alternative => match fixes.pop() {
-                    Some(fix) => fixes.push(fix.with_alternative(as_steps())),
+                    Some(fix) => fixes.push(fix.unless("Alternative:", as_steps())),
                     None => fixes.extend(as_steps()),
                 },
                 RemedyKind::Stop => {
@@ -686,7 +688,7 @@ impl Planner<'_> {
 
     /// Returns whether the planner cannot generate the steps for a remedy, because the evidence does not name its nodes
     /// or, for a rebuild, does not show their state.
-    fn lacks_nodes_for(&self, remedy: &Remedy) -> bool {
+    fn lacks_nodes_for(&self, remedy: &RemedyStep) -> bool {
         let is_unknown = |name: &String| {
             self.nodes
                 .iter()
@@ -702,30 +704,30 @@ impl Planner<'_> {
         }
     }
 
-    /// Returns whether there is a primary component after the planned steps.
-    fn restore_primary_component(&mut self) -> bool {
+    /// Restores the primary component, or ends the plan with what is needed for that.
+    fn restore_primary_component(&mut self) -> ControlFlow<()> {
         match self.situation {
-            Situation::Running | Situation::PresumedRunning => true,
+            Situation::Running | Situation::PresumedRunning => Continue(()),
             _ if self.is_left_to_manager() => self.defer_to_manager(),
             Situation::QuorumLost | Situation::Recovering => self.restore_quorum(),
             Situation::HostsMissing => {
                 let hosts = names(&self.select(|node| node.is_host_unreachable));
                 self.obstacles.push(format!("The state of the data on {} is unknown.", list(&hosts)));
                 self.push(self.steps.await_hosts(&hosts));
-                false
+                Break(())
             }
             Situation::EvidenceMissing => {
                 self.obstacles.extend(self.state.describe_unseen_cluster_risk());
                 self.push(self.steps.collect_before_joining());
-                false
+                Break(())
             }
             Situation::Stopped => self.bootstrap(),
             Situation::Undecided => self.ask_which_data(),
         }
     }
 
-    /// Ends the plan with the choice between the saved sides. Always returns false.
-    fn ask_which_data(&mut self) -> bool {
+    /// Ends the plan with the choice between the saved sides.
+    fn ask_which_data(&mut self) -> ControlFlow<()> {
         let contested = names(&self.select(Node::is_contested));
         if contested.is_empty() {
             return self.ask_for_source("No member has data that is known to be right.");
@@ -746,21 +748,21 @@ impl Planner<'_> {
         // Such a node serves no clients, and would rejoin by itself if the network recovered in the meantime.
         self.stop_diverged_nodes(RunbookStage::Rejoin, |condition| condition == Condition::NonPrimary);
         compare.into_iter().chain([choice]).for_each(|step| self.push(step));
-        false
+        Break(())
     }
 
-    /// Ends the plan because no node is known to have usable data. Always returns false.
-    fn ask_for_source(&mut self, obstacle: &str) -> bool {
+    /// Ends the plan because no node is known to have usable data.
+    fn ask_for_source(&mut self, obstacle: &str) -> ControlFlow<()> {
         self.obstacles.push(obstacle.to_owned());
         self.push(self.steps.choose_source(self.most_advanced_stopped_node().as_ref()));
-        false
+        Break(())
     }
 
-    /// Ends the plan because the files of every node are damaged. Always returns false.
-    fn ask_for_backup(&mut self) -> bool {
+    /// Ends the plan because the files of every node are damaged.
+    fn ask_for_backup(&mut self) -> ControlFlow<()> {
         self.obstacles.push("The files of every node are damaged or missing.".to_owned());
         self.push(self.steps.restore_cluster());
-        false
+        Break(())
     }
 
     fn has_no_usable_data(&self) -> bool {
@@ -776,7 +778,7 @@ impl Planner<'_> {
 
     /// Brings back the missing members, which loses nothing. `pc.bootstrap` is used only if all other nodes are known
     /// to be non-primary or to have unusable data.
-    fn restore_quorum(&mut self) -> bool {
+    fn restore_quorum(&mut self) -> ControlFlow<()> {
         let steps = self.steps;
         let is_recovering = self.situation == Situation::Recovering;
         let is_present = |node: &Node| node.condition == Condition::NonPrimary || (is_recovering && node.is_waiting());
@@ -806,7 +808,7 @@ impl Planner<'_> {
         let has_lost_votes = !self.state.choices.without.is_empty() || !self.nodes.iter().all(is_trusted);
         if can_force && has_lost_votes {
             force.into_iter().for_each(|step| self.push(step));
-            return true;
+            return Continue(());
         }
         let absent: Vec<&Node> =
             missing.iter().filter(|node| node.condition == Condition::Down || may_be_primary(node)).collect();
@@ -851,17 +853,17 @@ impl Planner<'_> {
         for node in absent {
             self.push(steps.wait_for_join(node).joining(2).omitted_from_outline());
         }
-        true
+        Continue(())
     }
 
-    fn bootstrap(&mut self) -> bool {
+    fn bootstrap(&mut self) -> ControlFlow<()> {
         let (state, steps) = (self.state, self.steps);
         let name = state.choices.keep.as_ref().or(state.bootstrap.as_ref());
         let chosen = self.nodes.iter().find(|node| Some(&node.name) == name).cloned();
         if self.has_pods_without_claims() {
             self.obstacles.push("The data of the pods is not on volume claims.".to_owned());
             self.push(Steps::protect_ephemeral_data());
-            return false;
+            return Break(());
         }
         if self.has_no_usable_data() {
             return self.ask_for_backup();
@@ -904,11 +906,11 @@ impl Planner<'_> {
         }
         self.push(steps.bootstrap(&chosen));
         self.end_bootstrap(&chosen);
-        true
+        Continue(())
     }
 
-    /// Ends the plan with the steps that let the next one choose a node to bootstrap. Always returns false.
-    fn gather_positions(&mut self) -> bool {
+    /// Ends the plan with the steps that let the next one choose a node to bootstrap.
+    fn gather_positions(&mut self) -> ControlFlow<()> {
         let steps = self.steps;
         let as_sentence = |doubt: &String| format!("{}.", capitalized(doubt.trim_end_matches('.')));
         let doubts = Vec::from_iter(self.state.bootstrap_doubts.iter().map(as_sentence));
@@ -927,7 +929,7 @@ impl Planner<'_> {
                 Some(node) => steps.choose_without_older_data(node, best.as_ref()),
                 None => steps.choose_source(None),
             });
-            return false;
+            return Break(());
         }
         // The log of a node that has none among the inputs may already show its position.
         let mut in_files = Vec::new();
@@ -939,11 +941,11 @@ impl Planner<'_> {
             }
         }
         self.push(steps.collect_positions(&in_files));
-        false
+        Break(())
     }
 
-    /// Rejoins the nodes one at a time, those with trusted data first. Returns whether all are members afterward.
-    fn rejoin(&mut self) -> bool {
+    /// Rejoins the nodes one at a time, those with trusted data first. Ends the plan if one cannot rejoin yet.
+    fn rejoin(&mut self) -> ControlFlow<()> {
         let (state, steps) = (self.state, self.steps);
         let mut members = state.nodes.iter().filter(|node| node.condition.is_member()).peekable();
         let has_no_intact_member = members.peek().is_some() && members.all(|node| node.is_damaged());
@@ -976,7 +978,7 @@ impl Planner<'_> {
         }
         let untrusted = [untrusted, self.excluded_pods()].concat();
         if !self.clear_data(&untrusted) {
-            return false;
+            return Break(());
         }
         if steps.has_stateful_set() {
             self.start_pods();
@@ -990,7 +992,7 @@ impl Planner<'_> {
             let dumped = Node { condition: observed.map_or(node.condition, |own| own.condition), ..node.clone() };
             self.push(steps.merge(&dumped, self.has_planned(Action::Dump, node)));
         }
-        true
+        Continue(())
     }
 
     /// Appends a step after which its node must be in one cluster with all members so far.

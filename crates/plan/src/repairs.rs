@@ -5,7 +5,7 @@ use galera_rca_readiness::Obstacle;
 use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk};
 
 use crate::NodeRole;
-use crate::fault::{Basis, DataDifference, Fault, Remedy, Start};
+use crate::fault::{Basis, DataDifference, Fault, RemedyStep, Start};
 use crate::state::{ClusterState, Condition, LastService, LastTransfer, Node, Suspicion};
 
 /// The input of the planner: the faults to repair, and the cluster as they qualify it.
@@ -77,7 +77,7 @@ impl Repairs {
             if let Some(then) = &remedy.then
                 && self.schedule_start(then, remedy, known_nodes)
             {
-                remedy.text.clone_from(&then.fix_text);
+                remedy.step.clone_from(&then.fix_text);
             }
         }
         for remedy in fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Restart || remedy.then.is_some())
@@ -100,7 +100,7 @@ impl Repairs {
 
     /// Marks the nodes that must be started after a remedy. Returns false if the plan will have no step for that,
     /// because they are unknown or are arbitrators.
-    fn schedule_start(&mut self, then: &Start, remedy: &Remedy, nodes_at_fault: &[String]) -> bool {
+    fn schedule_start(&mut self, then: &Start, remedy: &RemedyStep, nodes_at_fault: &[String]) -> bool {
         let nodes = &mut self.state.nodes;
         let names: Vec<String> = match (then.action, remedy.role) {
             (FollowUp::RollingRestart, _) => nodes.iter().map(|node| node.name.clone()).collect(),
@@ -112,12 +112,14 @@ impl Repairs {
             return nodes.iter().any(|node| !node.condition.is_member() && node.condition != Condition::Unknown);
         }
         let is_restart = matches!(then.action, FollowUp::Restart | FollowUp::RollingRestart);
+        // The fault lasts until a start that completes a fix, unlike one that follows an optional step.
+        let completes_fix = remedy.kind == RemedyKind::Fix;
         let mut is_planned = false;
         for node in nodes.iter_mut().filter(|node| names.contains(&node.name)) {
             node.needs.restart = true;
-            if then.completes_fix && is_restart {
+            if completes_fix && is_restart {
                 node.needs.has_pending_change = true;
-            } else if then.completes_fix {
+            } else if completes_fix {
                 presume_out_of_service(node);
             }
             is_planned |= node.condition != Condition::Unknown;

@@ -14,7 +14,7 @@ use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::Operation;
 
-use super::fault::{Check, DataDifference, Refutation, Remedy};
+use super::fault::{Check, DataDifference, Refutation, RemedyStep};
 use super::state::{ClusterState, Condition, EvidenceGap, LastService, Node, Origin, Position};
 use super::{Action, Branch, NodeRole, Outline, Postcondition, Precondition, Step};
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
@@ -210,19 +210,6 @@ impl Step {
             let steps = vec![Self { stage: self.stage, ..collect.clone() }];
             self.branches.push(Branch { text, on_failure: true, is_default: true, steps, skips: 0 });
         }
-    }
-
-    /// Adds the steps of a rule's alternative remedy. Their text may start with "Alternatively" for reports, which have
-    /// no branches. Here, the label of the branch already says so.
-    pub(crate) fn with_alternative(self, mut steps: Vec<Step>) -> Self {
-        for step in &mut steps {
-            if let Some(rest) = step.text.strip_prefix("Alternatively, ") {
-                let mut letters = rest.chars();
-                let first: String = letters.next().into_iter().flat_map(char::to_uppercase).collect();
-                step.text = format!("{first}{}", letters.as_str());
-            }
-        }
-        self.unless("Alternative:", steps)
     }
 
     /// Returns what the step changes on each of its nodes, if it is a repair.
@@ -541,7 +528,7 @@ impl<'a> Steps<'a> {
 
     /// Replaces the restart or rebuild of a node whose name or state the evidence does not show. Only a plan for that
     /// node checks for a primary component and saves the data first.
-    pub(crate) fn defer_to_complete_plan(remedy: &Remedy) -> Step {
+    pub(crate) fn defer_to_complete_plan(remedy: &RemedyStep) -> Step {
         let need = match remedy.kind {
             RemedyKind::Restart => "The server needs a restart, but these logs do not show whether that is safe.",
             RemedyKind::Rebuild | RemedyKind::Discard => {
@@ -582,7 +569,12 @@ impl<'a> Steps<'a> {
 
     /// Confirms a cause with `check`, which is run on `node` or, if that is unknown, where the check says. `other_title`
     /// names the fault unless it is the one that the plan is named after, and `fix` is its first repair.
-    pub(crate) fn confirm(other_title: Option<&str>, check: &Check, node: Option<&str>, fix: Option<&Remedy>) -> Step {
+    pub(crate) fn confirm(
+        other_title: Option<&str>,
+        check: &Check,
+        node: Option<&str>,
+        fix: Option<&RemedyStep>,
+    ) -> Step {
         let variant = check.variants.iter().find(|(name, _)| Some(name.as_str()) == node);
         let command = variant.map_or(&check.run, |(_, run)| run);
         let mut text = match other_title {
@@ -608,7 +600,7 @@ impl<'a> Steps<'a> {
                 Some(fix) => format!(
                     "{sentence} If the cause is not confirmed, skip the step \"{} …\" and see the other causes in \
                      `galera-rca --full`.",
-                    Vec::from_iter(fix.text.split(' ').take(4)).join(" ").trim_end_matches(['.', ','])
+                    Vec::from_iter(fix.step.split(' ').take(4)).join(" ").trim_end_matches(['.', ','])
                 ),
                 None => format!("{sentence} Continue with the next step in either case."),
             },
@@ -617,7 +609,7 @@ impl<'a> Steps<'a> {
     }
 
     /// Returns a rule's remedy as one step for each node, or as a single step if the nodes are unknown.
-    pub(crate) fn remedy(self, remedy: &Remedy, stage: RunbookStage, action: Action) -> Vec<Step> {
+    pub(crate) fn remedy(self, remedy: &RemedyStep, stage: RunbookStage, action: Action) -> Vec<Step> {
         if let Some(repair) = remedy.repair.as_ref().filter(|repair| !matches!(repair.change, Change::Manual { .. })) {
             let risk = if remedy.risk == Risk::DataLoss { Risk::DataLoss } else { Risk::Low };
             return vec![Step { risk, ..self.repair(repair, stage) }];
@@ -627,7 +619,7 @@ impl<'a> Steps<'a> {
         let risk = if remedy.risk == Risk::Restart && action == Action::Fix { Risk::Low } else { remedy.risk };
         let precondition = if remedy.is_offline { Precondition::NodeStopped } else { Precondition::None };
         let step =
-            Step { paste: remedy.paste.clone(), precondition, repair, ..Step::new(stage, action, remedy.text.clone()) };
+            Step { paste: remedy.paste.clone(), precondition, repair, ..Step::new(stage, action, remedy.step.clone()) };
         let step_on = |nodes: &[String]| {
             let shell = self.shell(nodes.first().map_or("", String::as_str));
             let step = step.clone().on(remedy.role, nodes).running(shell.remedy(&remedy.run, &remedy.values), risk);

@@ -14,7 +14,7 @@ use crate::finding::fix_text;
 use crate::node_config::collected_path;
 use crate::repair::{Change, Repair};
 use crate::tls::{TlsFileSet, TlsPurpose};
-use crate::{CheckFinding, NodeConfig};
+use crate::{CheckFinding, NodeConfig, cluster, configuration};
 
 /// A prerequisite, which may be narrowed to one option or one aspect of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,6 +35,11 @@ impl Requirement {
     /// Returns its entry in the table of prerequisites.
     pub fn prerequisite(&self) -> &'static Prerequisite {
         &prerequisites()[self.id]
+    }
+
+    /// Returns whether both are the same prerequisite, whatever their subjects.
+    pub fn has_prerequisite_of(&self, other: &Self) -> bool {
+        self.id == other.id
     }
 
     /// Returns whether both can be about the same fault.
@@ -59,6 +64,8 @@ pub enum Stage {
 pub struct Obstacle {
     /// The configuration check whose finding has the proof.
     pub check_id: &'static str,
+    /// What is wrong, in escaped sentences.
+    pub cause: String,
     pub fails: Requirement,
     pub blocks: Stage,
     /// Whether the next start is certain to fail.
@@ -70,6 +77,11 @@ impl Obstacle {
     /// Returns whether the obstacle is on the node with this escaped name.
     pub fn is_on(&self, node: &str) -> bool {
         self.repair.nodes.iter().any(|own| own == node)
+    }
+
+    /// Returns whether the obstacle causes the lines of the log rule with this id, which suggests another cause.
+    pub fn has_symptom(&self, rule: &str) -> bool {
+        rule != self.check_id && self.fails.prerequisite().symptoms.iter().any(|symptom| symptom == rule)
     }
 
     /// Returns `None` if the finding's check names no prerequisite.
@@ -90,20 +102,28 @@ impl Obstacle {
             change: change.unwrap_or_else(|| manual_change(node, check, finding)),
             takes_effect: fails.prerequisite().takes_effect,
         };
-        Some(Self { check_id: finding.check_id, fails, blocks, is_certain: outcome >= Some(DoesNotJoin), repair })
+        Some(Self {
+            check_id: finding.check_id,
+            cause: finding.render(&check.cause),
+            fails,
+            blocks,
+            is_certain: outcome >= Some(DoesNotJoin),
+            repair,
+        })
     }
 }
 
 /// Returns the text of a check's repair. If that is about a line of `node` in a collection, it says which.
 fn manual_change(node: Option<&NodeConfig>, check: &ConfigCheck, finding: &CheckFinding) -> Change {
-    let (mut text, paste) = (finding.render(&check.remedy().instruction()), fix_text(check, finding));
+    let (text, paste) = (finding.render(&check.remedy().instruction()), fix_text(check, finding));
     let pasted_option = normalize_option_name(paste.split('=').next().unwrap_or_default().trim());
     let setting =
         node.and_then(|node| node.server.get(&pasted_option).or(node.server.get(&finding.render(&check.subject))));
-    if let Some(position) = setting.map(|setting| &setting.position)
-        && let Some(file) = collected_path(&position.file)
+    if let Some(setting) = setting
+        && let Some(file) = collected_path(&setting.position.file)
     {
-        text = format!("{text} The line in effect is {}:{}.", sanitize(file), position.line);
+        let (option, line) = (sanitize(&setting.name), setting.position.line);
+        return Change::ChooseValue { option, file: sanitize(file), line, text, paste };
     }
     Change::Manual { text, paste }
 }
@@ -114,7 +134,29 @@ pub enum Status<'a> {
     /// Complete and current files prove it.
     Met,
     Unmet(Vec<&'a Obstacle>),
-    Unknown,
+    Unknown(MissingFact),
+}
+
+/// What must be known in order to decide a prerequisite.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MissingFact {
+    /// The complete and current files of the node.
+    OwnFiles,
+    /// Those of all nodes.
+    FilesOfAllNodes,
+    /// The files show no obstacle, but only a start can prove that there is none.
+    NextStart,
+}
+
+impl MissingFact {
+    /// Returns the read-only command that supplies the fact, if there is one.
+    pub fn command(self) -> Option<&'static str> {
+        match self {
+            Self::OwnFiles => Some("sudo galera-rca check"),
+            Self::FilesOfAllNodes => Some("galera-rca collect HOST..."),
+            Self::NextStart => None,
+        }
+    }
 }
 
 /// The obstacles on all nodes, and what is known about the nodes that have none.
@@ -140,8 +182,8 @@ struct NodeFacts {
 
 impl Readiness {
     /// Evaluates the `findings` of all checks on these option files and TLS files, and gives each finding its obstacle.
-    pub fn evaluate(
-        findings: &mut [CheckFinding],
+    pub fn evaluate<'f>(
+        findings: impl IntoIterator<Item = &'f mut CheckFinding>,
         configurations: &[NodeConfig],
         tls_files: &[TlsFileSet],
         model: &ClusterModel<'_>,
@@ -170,6 +212,13 @@ impl Readiness {
         readiness
     }
 
+    /// Evaluates option files without any other evidence. No prerequisite is then [`Status::Met`].
+    pub fn of_option_files(configurations: &[NodeConfig]) -> Self {
+        let mut findings = cluster::findings(configurations, &[]);
+        findings.extend(configurations.iter().flat_map(|node| configuration::findings(node, Default::default())));
+        Self::evaluate(&mut findings, configurations, &[], &ClusterModel::without_logs())
+    }
+
     /// Returns whether the node with this escaped name meets a requirement.
     pub fn status(&self, node: &str, requirement: &Requirement) -> Status<'_> {
         let related = || self.obstacles.iter().filter(|obstacle| obstacle.fails.overlaps(requirement));
@@ -178,8 +227,15 @@ impl Readiness {
             return Status::Unmet(own);
         }
         let Prerequisite { is_mutual, met_when, .. } = requirement.prerequisite();
-        let (Some(facts), Some(proof)) = (self.nodes.get(node), met_when) else { return Status::Unknown };
         let is_known = |facts: &NodeFacts| facts.has_options && facts.is_current;
+        let has_own_files = self.nodes.get(node).is_some_and(|facts| facts.has_options);
+        let has_all_files = has_own_files && self.nodes.values().all(|facts| facts.has_options);
+        let unknown = Status::Unknown(match is_mutual {
+            true if !has_all_files => MissingFact::FilesOfAllNodes,
+            false if !has_own_files => MissingFact::OwnFiles,
+            _ => MissingFact::NextStart,
+        });
+        let (Some(facts), Some(proof)) = (self.nodes.get(node), met_when) else { return unknown };
         let will_load_known_files = |facts: &NodeFacts| is_known(facts) && facts.is_stopped && facts.has_tls_files;
         let subject = &requirement.subject;
         let is_proven = match proof {
@@ -193,7 +249,7 @@ impl Readiness {
             Proof::AllTlsFiles => self.nodes.len() > 1 && self.nodes.values().all(will_load_known_files),
         };
         let is_blocked_by_peer = *is_mutual && related().next().is_some();
-        if is_proven && !is_blocked_by_peer { Status::Met } else { Status::Unknown }
+        if is_proven && !is_blocked_by_peer { Status::Met } else { unknown }
     }
 
     /// Returns whether the files of a node were checked for a requirement, and have no obstacle to it. Unlike

@@ -6,10 +6,10 @@
 //! about data.
 //!
 //! ```
-//! use galera_rca_readiness::{Readiness, Requirement, Status};
+//! use galera_rca_readiness::{MissingFact, Readiness, Requirement, Status};
 //!
 //! let requirement = Requirement::new("server-options", "max_conections").expect("a prerequisite");
-//! assert_eq!(Readiness::default().status("db1", &requirement), Status::Unknown);
+//! assert_eq!(Readiness::default().status("db1", &requirement), Status::Unknown(MissingFact::OwnFiles));
 //! ```
 
 pub mod cluster;
@@ -22,6 +22,6 @@ pub mod repair;
 pub mod tls;
 pub mod volumes;
 
-pub use evaluate::{Obstacle, Readiness, Requirement, Stage, Status};
+pub use evaluate::{MissingFact, Obstacle, Readiness, Requirement, Stage, Status};
 pub use finding::CheckFinding;
 pub use node_config::{CitedFileLine, NodeConfig};

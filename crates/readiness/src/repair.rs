@@ -6,7 +6,7 @@ use galera_rca_text::printable::is_invisible;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::node_config::{NodeConfig, collected_path};
+use crate::node_config::{CitedFileLine, NodeConfig, collected_path};
 
 /// One change on some nodes. It never starts or stops a server. All text is escaped, and has no secret.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -23,6 +23,18 @@ pub struct Repair {
 pub enum Change {
     /// An edit whose meaning is certain.
     SetOption(OptionEdit),
+    /// The line in effect for `option` is wrong, and only a person knows the right value.
+    ChooseValue {
+        option: String,
+        file: String,
+        line: u64,
+        #[serde(skip)]
+        text: String,
+        #[serde(skip)]
+        paste: String,
+    },
+    /// A person chooses what to delete from the file system that is mounted on `path`.
+    FreeSpace { path: String },
     /// The cluster's CA must issue a new certificate for the node.
     ReplaceCertificate { certificate: String, key: String, ca_file: String },
     /// The file `source` of `peer` replaces `ca_file`, which must then verify `certificate`.
@@ -44,7 +56,15 @@ pub struct OptionEdit {
     pub line: Option<u64>,
     /// The text of that line, or empty.
     pub old: String,
+    /// Empty if the option is removed.
     pub new: String,
+}
+
+impl OptionEdit {
+    /// Returns the line as it is written. A removed line becomes a comment, so that later lines keep their numbers.
+    pub fn new_line(&self) -> String {
+        if self.new.is_empty() { format!("# {}", self.old) } else { self.new.clone() }
+    }
 }
 
 impl Change {
@@ -52,19 +72,25 @@ impl Change {
     ///
     /// Returns `None` if the path on the node is unknown, or if either line has a masked secret or cannot be printed.
     pub(crate) fn replace_line(node: &NodeConfig, position: &FileLine, new: &str) -> Option<Self> {
-        Self::edit(node, &position.file, Some(position.line), &position.text, new)
+        Self::edit(node.is_local, &position.file, Some(position.line), &position.text, new)
     }
 
     /// Returns the edit that makes `new` the line in effect for the option `name`; see [`Self::replace_line`].
     pub(crate) fn set_option(node: &NodeConfig, name: &str, new: &str) -> Option<Self> {
         match node.server.get(name) {
             Some(setting) => Self::replace_line(node, &setting.position, new),
-            None => Self::edit(node, &node.server.get("wsrep_provider")?.position.file, None, "", new),
+            None => Self::edit(node.is_local, &node.server.get("wsrep_provider")?.position.file, None, "", new),
         }
     }
 
-    fn edit(node: &NodeConfig, input: &str, line: Option<u64>, old: &str, new: &str) -> Option<Self> {
-        let file = collected_path(input).or(node.is_local.then_some(input))?;
+    /// Returns the edit that replaces a line of a collected file, or `None` if its path on the node is unknown or either
+    /// line cannot be printed.
+    pub fn replace_cited(old: &CitedFileLine, new: &str) -> Option<Self> {
+        Self::edit(false, &old.input, Some(old.line), &old.text, new)
+    }
+
+    fn edit(is_local: bool, input: &str, line: Option<u64>, old: &str, new: &str) -> Option<Self> {
+        let file = collected_path(input).or(is_local.then_some(input))?;
         let is_literal = |text: &str| {
             !text.contains("***") && !text.contains(|letter| is_invisible(letter) || matches!(letter, '\\' | '…'))
         };
@@ -75,6 +101,9 @@ impl Change {
     /// Returns the instruction, without its nodes.
     pub fn describe(&self) -> String {
         match self {
+            Self::SetOption(OptionEdit { file, line: Some(line), old, new }) if new.is_empty() => {
+                format!("Remove `{}` from {file}:{line}.", collapse_spaces(old))
+            }
             Self::SetOption(OptionEdit { file, line: Some(line), old, new }) if self.paste().is_empty() => {
                 format!("In {file}:{line}, change `{}` to `{new}`.", collapse_spaces(old))
             }
@@ -86,6 +115,10 @@ impl Change {
                 format!("Replace {certificate} with a new certificate from the cluster's CA.")
             }
             Self::CopyCaFile { ca_file, peer, .. } => format!("Replace {ca_file} with the CA file of {peer}."),
+            Self::ChooseValue { file, line, text, .. } => format!("{text} The line in effect is {file}:{line}."),
+            Self::FreeSpace { path } => {
+                format!("Free disk space in {path}, but do not delete the server's own files by hand.")
+            }
             Self::Manual { text, .. } => text.clone(),
         }
     }
@@ -94,7 +127,7 @@ impl Change {
     pub fn paste(&self) -> &str {
         match self {
             Self::SetOption(edit) if edit.line.is_some() && edit.new.len() > MAX_INLINE_BYTES => &edit.new,
-            Self::Manual { paste, .. } => paste,
+            Self::Manual { paste, .. } | Self::ChooseValue { paste, .. } => paste,
             _ => "",
         }
     }

@@ -7,8 +7,10 @@ use galera_rca_model::cluster::ClusterModel;
 use galera_rca_node::activity::Activity;
 use galera_rca_node::activity::host::HostMetricValue;
 use galera_rca_rules::schema::CaptureType;
+use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_bytes;
 
+use super::repair::Change;
 use super::{CheckFinding, NodeConfig};
 
 /// The space to ask for on a joiner, as a multiple of the data. The gcache and the writes during the SST need the rest.
@@ -51,7 +53,9 @@ pub fn findings(
             by_mount.insert(mount, (check_id, metric));
         }
         for (mount, (check_id, metric)) in by_mount {
-            let finding = CheckFinding::new(check_id, node).with_value("path", mount, CaptureType::Path);
+            let mut finding = CheckFinding::new(check_id, node).with_value("path", mount, CaptureType::Path);
+            let lacks_space = matches!(metric.value, HostMetricValue::DiskFull(_));
+            finding.change = lacks_space.then(|| Change::FreeSpace { path: sanitize(mount) });
             findings.push(finding.with_evidence(&metric.position.input, metric.position.line, &metric.text));
         }
     }

@@ -35,4 +35,5 @@ pub mod schema;
 pub mod similarity;
 pub mod table;
 pub mod tables;
+pub mod tag;
 pub mod terms;

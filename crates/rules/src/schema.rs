@@ -81,7 +81,7 @@ pub struct Rule {
     /// that are over.
     #[serde(default)]
     pub threatens_service: bool,
-    /// Group names that `explains` and conditions can refer to as `"@tag"`.
+    /// Group names that `explains` and conditions can refer to as `"@tag"`. The analysis also reads some of them.
     #[serde(default)]
     pub tags: Vec<String>,
     /// The symptoms to fold under this rule's findings.
@@ -550,6 +550,9 @@ pub enum SettledBy {
 #[serde(deny_unknown_fields)]
 pub struct Verify {
     pub run: String,
+    /// What the command reads, if that decides whether it can run or is still needed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reads: Option<CheckSubject>,
     #[serde(default)]
     pub on: RunOn,
     #[serde(default)]
@@ -567,6 +570,18 @@ pub struct Verify {
     /// A regular expression that matches the command's output if the diagnosis is wrong.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refuted_by: Option<String>,
+}
+
+/// What a check reads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum CheckSubject {
+    /// The result of a `SELECT`, which a server outside a primary component refuses.
+    Tables,
+    /// The state of a node and of its component, which every status snapshot has.
+    Membership,
+    /// The position in `grastate.dat`.
+    SavedState,
 }
 
 /// Where to run a command.
@@ -599,6 +614,9 @@ pub enum CommandClass {
 #[serde(deny_unknown_fields)]
 pub struct Remedy {
     pub step: String,
+    /// The server option or provider option that the step edits. A plan shows how to find the files that set it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub option: Option<String>,
     /// The nodes on which the step is done, in the order of its text. The default is the node at fault. An empty list
     /// means that the text itself says where, as in "bootstrap the most advanced node".
     #[serde(default)]
@@ -644,8 +662,8 @@ pub enum ServerKind {
 impl Remedy {
     /// Creates a fix for the node at fault.
     pub fn fix(step: String, risk: Risk) -> Self {
-        let (run, example, online, offline) = Default::default();
-        Self { step, on: None, risk, kind: RemedyKind::Fix, then: None, online, offline, run, example, only: None }
+        let (option, on, then, run, example, online, offline) = Default::default();
+        Self { step, option, on, risk, kind: RemedyKind::Fix, then, online, offline, run, example, only: None }
     }
 
     /// Returns the text of the step, with the sentence for `offline`. Placeholders are not filled in.

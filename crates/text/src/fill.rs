@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use galera_rca_model::identity::id::host_of;
+use galera_rca_log::parse::address::host_of;
 use galera_rca_rules::duration::format_seconds;
 use galera_rca_rules::placeholder::{TemplateSegment, ends_inside_quotes, parse_template, push_fallback};
 use galera_rca_rules::schema::CaptureType;

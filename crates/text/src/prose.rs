@@ -24,6 +24,7 @@ pub fn format_name_list(names: &[&str]) -> String {
     }
 }
 
+/// Formats a size in binary units, such as `1.5 KiB` or `28 MiB`.
 pub fn format_bytes(bytes: f64) -> String {
     let units = [(1_u64 << 40, "TiB"), (1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")];
     let unit = units.into_iter().find(|(unit, _)| bytes >= *unit as f64);

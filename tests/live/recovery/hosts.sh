@@ -95,6 +95,17 @@ sign_certificate() {
 # configure HOST [LINE]: replaces the host's additional server option.
 configure() { printf '[galera]\n%s\n' "${2:-}" >"$lab/$1/root/etc/mysql/mariadb.conf.d/99-local.cnf"; }
 
+# edit_options HOST FILE SCRIPT: applies a sed script to the option file that has this path on the host.
+edit_options() { sed -i "$3" "$lab/$1/root$2"; }
+
+# intended_line HOST OPTION: prints the line with which the host was installed, or a comment if it had none.
+intended_line() {
+    grep -hs "^$2 *=" "$lab/$1.cnf" "$lab/$1/root/etc/mysql/mariadb.conf.d/60-galera.cnf" | head -n 1 | grep . || echo "# $2"
+}
+
+# delete_old_dumps HOST DIRECTORY: frees what a person could free in the file system of that directory.
+delete_old_dumps() { on "$1" "find $2 -xdev -name old-dump.sql -delete"; }
+
 stop() { on "$1" 'systemctl stop mariadb'; }
 # Returns when the start has failed, or has been hanging for a while.
 try_start() { on "$1" 'timeout 100 systemctl start mariadb' || true; }

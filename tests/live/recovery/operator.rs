@@ -57,7 +57,7 @@ impl Scenario {
     }
 }
 
-/// Something that only a person can supply.
+/// What a person does for a step that has only text, if that text matches `when_asked`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Provision {
@@ -268,6 +268,18 @@ impl<'a> Operator<'a> {
         match step.change() {
             // The printed command must make the change.
             Some(Change::SetOption(_)) if !step.run.is_empty() => return Ok(()),
+            Some(Change::SetOption(edit)) => {
+                let script = match edit.line {
+                    Some(line) => format!("{line}c {}", edit.new_line()),
+                    None => format!("$a [mysqld]\\n{}", edit.new),
+                };
+                return self.on_nodes_of(step, r#"edit_options "$@""#, &[&edit.file, &script]);
+            }
+            Some(Change::ChooseValue { option, file, line, .. }) => {
+                let script = r#"edit_options $1 "$2" "$3c $(intended_line $1 "$4")""#;
+                return self.on_nodes_of(step, script, &[file, &line.to_string(), option]);
+            }
+            Some(Change::FreeSpace { path }) => return self.on_nodes_of(step, r#"delete_old_dumps "$@""#, &[path]),
             Some(Change::ReplaceCertificate { certificate, key, .. }) => {
                 return self.on_nodes_of(step, r#"sign_certificate "$@""#, &[certificate, key]);
             }

@@ -1,7 +1,7 @@
 //! Tests following a pipe, and waking the follower when there is something to read.
 
 use std::io::{self, Read};
-use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::mpsc::{Receiver, Sender, channel, sync_channel};
 use std::time::{Duration, Instant};
 
 use galera_rca_input::tail::{ChangeWatcher, POLL_INTERVAL, StreamTail, TailNotice, WakeReason, WatchProblem};
@@ -75,15 +75,21 @@ fn read_error_on_a_pipe_is_reported() {
 
 #[test]
 fn slow_consumer_applies_backpressure_without_loss() {
+    const BLOCKS: usize = 2000;
     let wake = ChangeWatcher::new(Vec::new());
-    let (sender, mut stream) = pipe(&wake);
-    let mut expected = Vec::new();
-    for number in 0..2000 {
-        let block = format!("line {number} {}\n", "x".repeat(1000)).into_bytes();
-        expected.extend_from_slice(&block);
-        sender.send(Ok(block)).expect("read");
-    }
-    drop(sender);
+    // Without a buffer, a block is sent only when the stream reads it.
+    let (sender, receiver) = sync_channel(0);
+    let mut stream = StreamTail::new(FakePipe(receiver), Some(wake.waker())).expect("a thread");
+    let blocks = Vec::from_iter((0..BLOCKS).map(|number| format!("line {number} {}\n", "x".repeat(1000)).into_bytes()));
+    let (expected, (progress, sent)) = (blocks.concat(), channel());
+    std::thread::spawn(move || {
+        for block in blocks {
+            sender.send(Ok(block)).expect("read");
+            progress.send(()).expect("counted");
+        }
+    });
+    let read_ahead = std::iter::from_fn(|| sent.recv_timeout(Duration::from_millis(300)).ok()).count();
+    assert!(read_ahead < BLOCKS / 2, "{read_ahead} blocks were read, although none was consumed");
     let mut received = Received::default();
     poll_until(|stream, _| stream.has_ended(), &mut stream, &mut received, &wake);
     assert!(received.text == expected);

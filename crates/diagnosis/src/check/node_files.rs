@@ -235,7 +235,7 @@ impl NodeFiles {
         for finding in findings.iter_mut().chain(&mut observed) {
             finding.containers.clone_from(&platforms);
         }
-        let readiness = Readiness::evaluate(&mut findings, nodes, &files, model);
+        let readiness = Readiness::evaluate(findings.iter_mut().chain(&mut observed), nodes, &files, model);
         let configured = findings.into_iter().filter_map(|finding| to_finding(finding, Source::Check));
         let observed = observed.into_iter().filter_map(|finding| to_finding(finding, Source::Status));
         (configured.chain(observed).collect(), readiness)

@@ -40,14 +40,14 @@ pub(crate) fn findings(differences: &[Difference]) -> Vec<CheckFinding> {
 
 /// Returns a finding of the check `check_id` with the lines, the values and the correction of `difference`.
 pub(crate) fn describe(check_id: &'static str, difference: &Difference) -> CheckFinding {
-    let correction = difference.correction();
+    let change = difference.repair().change;
     let mut finding = CheckFinding::for_nodes(check_id, &difference.wrong_nodes())
         .with_text("variable", difference.label())
         .with_text("difference", difference.describe())
         .with_text("consequence", difference.spec.map_or("", |spec| &spec.consequence))
-        .with_text("correction", correction.step)
+        .with_text("correction", change.describe())
         .with_text("database", difference.excluded_databases().first().copied().unwrap_or("DATABASE"));
     finding.evidence = difference.evidence();
-    finding.fix.extend(Some(correction.line).filter(|line| !line.is_empty()));
+    finding.fix.extend(Some(change.paste().to_owned()).filter(|line| !line.is_empty()));
     finding
 }

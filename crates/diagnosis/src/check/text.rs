@@ -14,7 +14,6 @@ use crate::diagnose::matching::finding::{Finding, FindingText, ObservedFault, Sc
 use crate::diagnose::text::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
 use galera_rca_readiness::CitedFileLine;
 use galera_rca_readiness::finding::fix_text;
-use galera_rca_readiness::repair::Change;
 
 /// Returns the finding for the pipeline, or `None` if the check ID is unknown. A test ensures that none is.
 pub(crate) fn to_finding(values: CheckFinding, source: Source) -> Option<Finding<'static>> {
@@ -41,7 +40,6 @@ pub(crate) fn to_finding(values: CheckFinding, source: Source) -> Option<Finding
             effect: values.endangers_data.then_some(Effect::DataAtRisk),
             obstacle: values.obstacle.clone(),
             explains: &check.explains,
-            is_root_cause: check.is_root_cause,
             is_state: check.is_symptom,
             prevents_start: values.prevents_start,
             ..Scope::default()
@@ -60,21 +58,14 @@ impl FindingText for CheckText {
     fn write(&self, observed: ObservedFault) -> Diagnosis {
         let ConfigCheck { id, title, category, cause, why, impact, verify, sources, .. } = self.check;
         let (alternatives, remedy) = (&[], &[self.check.remedy()]);
+        let tags = &self.check.tags;
         let template =
-            DiagnosisTemplate { id, title, category, cause, why, impact, alternatives, verify, remedy, sources };
+            DiagnosisTemplate { id, title, category, tags, cause, why, impact, alternatives, verify, remedy, sources };
         let mut diagnosis = build_diagnosis(&template, observed, &self.values);
         if let Some(fix) = diagnosis.remedy.first_mut() {
             fix.paste = fix_text(self.check, &self.values);
             if let Some(obstacle) = &self.values.obstacle {
-                let change = &obstacle.repair.change;
-                (fix.step, fix.paste) = (change.describe(), change.paste().to_owned());
-                if let Some(then) = &mut fix.detail.then {
-                    (fix.step, then.fix_text) = (format!("{} {}", fix.step, then.action.describe()), fix.step.clone());
-                }
-                if !matches!(change, Change::Manual { .. }) {
-                    fix.detail.example.clear();
-                }
-                fix.detail.repair = Some(obstacle.repair.clone());
+                fix.set_repair(obstacle.repair.clone());
             }
         }
         diagnosis

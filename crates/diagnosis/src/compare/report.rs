@@ -218,18 +218,19 @@ impl FindingText for FindingGroup<'_> {
     fn write(&self, observed: ObservedFault) -> Diagnosis {
         let CompareRule { id, title, cause, why, impact, remedy, .. } = self.rule;
         let (category, alternatives, verify, sources) = ("consistency", &[], &[], &[]);
+        let tags = &[];
         let template =
-            DiagnosisTemplate { id, title, category, cause, why, impact, alternatives, verify, remedy, sources };
+            DiagnosisTemplate { id, title, category, tags, cause, why, impact, alternatives, verify, remedy, sources };
         let mut diagnosis = build_diagnosis(&template, observed, self);
-        if let Some(fix) = diagnosis.remedy.iter_mut().find(|step| step.detail.kind == RemedyKind::Fix) {
+        if let Some(fix) = diagnosis.remedy.iter_mut().find(|step| step.kind == RemedyKind::Fix) {
             let mut commands: Vec<String> = Vec::new();
             for command in self.findings.iter().filter_map(|finding| finding.command.clone()) {
                 if commands.len() < MAX_COMMANDS && !commands.contains(&command) {
                     commands.push(command);
                 }
             }
-            let mut nodes = Vec::from_iter(fix.detail.targets.iter().flat_map(|target| target.nodes.clone()));
-            if fix.detail.targets.iter().any(|target| target.role == StepTarget::Node) {
+            let mut nodes = fix.nodes.clone();
+            if fix.targets.contains(&StepTarget::Node) {
                 nodes.extend(self.command_target(RunOn::This).nodes);
             }
             let mut in_containers = Vec::new();

@@ -14,6 +14,7 @@ use galera_rca_model::thresholds::{
 use galera_rca_plan::FixOutline;
 use galera_rca_rules::schema::{ResolvedBy, Severity, TimeRelation};
 use galera_rca_rules::table::RuleTable;
+use galera_rca_rules::tag::Tag;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 use serde::{Deserialize, Serialize};
@@ -25,17 +26,6 @@ const MAX_EVIDENCE_LINES: usize = 6;
 
 /// The tag of the rules about a replicated statement that failed and was skipped.
 const SKIPPED_STATEMENT_TAG: &str = "ignored-error";
-
-/// The stalls that a backup, a schema change or a batch job causes for as long as it runs.
-const ROUTINE_STALLS: [&str; 7] = [
-    "stall-schema-change",
-    "stall-huge-transaction",
-    "stall-rsu",
-    "stall-backup-stage",
-    "stall-global-read-lock",
-    "stall-node-paused",
-    "stall-commits-wait",
-];
 
 /// The key that all failures without a log line share, because their rule changes from one poll to the next.
 const LIVE_FAILURE_KEY: &str = "live failure";
@@ -333,7 +323,7 @@ impl<'a> Observer<'a> {
     /// Returns how long a diagnosis that has taken no node out of service must last to be reported.
     fn wait_for(&self, diagnosis: &Diagnosis) -> TimeDelta {
         let is_failure = self.level_of(diagnosis) == Level::Failure;
-        let is_routine = ROUTINE_STALLS.iter().any(|prefix| diagnosis.rule.starts_with(prefix));
+        let is_routine = diagnosis.tags.contains(&Tag::RoutineStall);
         if is_live(diagnosis) && (is_routine || !is_failure) {
             MAX_ROUTINE_STALL
         } else if is_failure {

@@ -145,7 +145,7 @@ fn absorb(root: &mut Finding<'_>, symptom: Finding<'_>) {
     let count = *count;
     let written = symptom.text.write(symptom.observed);
     let (rule, title, node) = (written.rule, written.title, written.node.to_string());
-    root.observed.explains.push(FoldedSymptom { rule, title, node, count, first: None });
+    root.observed.explains.push(FoldedSymptom { rule, tags: written.tags, title, node, count, first: None });
 }
 
 impl<'a> Trace<'a> {

@@ -2,13 +2,14 @@
 
 use galera_rca_document::data::{DataAnswer, DataStatement};
 use galera_rca_document::incident::{EventKind, KeyEvent};
-use galera_rca_document::recovery::{FollowUpDetail, InconsistencyOrigin, RemedyDetail, RemedyTarget};
+use galera_rca_document::recovery::InconsistencyOrigin;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, DiagnosisCheck, EvidenceRole, RemedyStep, Source};
 use galera_rca_model::cluster::local_changes::{LocalChange, LocalChangeKind};
 use galera_rca_model::cluster::{ClusterModel, Moment};
 use galera_rca_model::statement::Subject;
 use galera_rca_plan::fault::DataDifference;
+use galera_rca_plan::fault::Start;
 use galera_rca_rules::schema::{CommandClass, FollowUp, RemedyKind, Risk, Role, RunOn, StepTarget, Verify};
 use galera_rca_rules::tables::{SettingEffect, settings};
 use galera_rca_text::printable::sanitize;
@@ -253,6 +254,7 @@ fn compare_command(suspects: &[&str], sources: &Sources<'_>) -> Vec<DiagnosisChe
         class: CommandClass::default(),
         confirms: "a node prints a line that the others do not".to_owned(),
         refutes: String::new(),
+        reads: None,
         claim: None,
         confirmed_by: None,
         refuted_by: None,
@@ -280,25 +282,18 @@ fn warn_of_return(trace: &Trace<'_>, suspects: &[&str]) -> Option<RemedyStep> {
 }
 
 fn remedy(kind: RemedyKind, step: String) -> RemedyStep {
-    let detail = RemedyDetail { kind, ..RemedyDetail::default() };
-    RemedyStep { step: sanitize(&step), detail, risk: Risk::None, paste: String::new() }
+    RemedyStep::new(kind, Risk::None, sanitize(&step))
 }
 
 /// Returns the step that corrects a setting. Appliers keep the values with which they were started, so it needs a restart.
 fn correction(difference: &Difference) -> RemedyStep {
-    let correction = difference.correction();
-    let (step, nodes) = (sanitize(&correction.step), correction.nodes.iter().map(|node| sanitize(node)).collect());
-    let detail = RemedyDetail {
-        then: Some(FollowUpDetail { action: FollowUp::Restart, fix_text: step.clone(), joiners: Vec::new() }),
-        targets: vec![RemedyTarget { role: StepTarget::Observer, nodes }],
-        ..RemedyDetail::default()
+    let mut step = RemedyStep {
+        then: Some(Start { action: FollowUp::Restart, fix_text: String::new(), joiners: Vec::new() }),
+        targets: vec![StepTarget::Observer],
+        ..RemedyStep::new(RemedyKind::Fix, Risk::Restart, String::new())
     };
-    RemedyStep {
-        step: format!("{step} {}", FollowUp::Restart.describe()),
-        detail,
-        risk: Risk::Restart,
-        paste: sanitize(&correction.line),
-    }
+    step.set_repair(difference.repair());
+    step
 }
 
 /// Returns the nodes on which a filter has kept rows, and a noun phrase for those rows.

@@ -12,7 +12,7 @@ use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck, Effect, Source};
 use galera_rca_model::thresholds::MAX_CAUSE_TO_STALL_GAP;
 use galera_rca_readiness::repair::Change;
-use galera_rca_readiness::{Obstacle, Readiness, Stage, Status};
+use galera_rca_readiness::{MissingFact, Obstacle, Readiness, Stage, Status};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 
 use crate::diagnose::matching::finding::Finding;
@@ -37,12 +37,26 @@ pub(super) struct Fault<'a> {
     pub verified: Option<CheckOutcome>,
     /// Whether current files prove that the prerequisite which the logs show to have failed is met.
     pub is_corrected: bool,
+    /// What would decide that prerequisite, if the input does not.
+    pub missing_fact: Option<MissingFact>,
+    /// Whether the files contradict or complete the log rule, so that the confirmations have the nodes and the cause.
+    pub is_overruled: bool,
 }
 
 impl<'a> Fault<'a> {
     pub(super) fn new(root: Finding<'a>) -> Self {
         let (id, confirmations, symptoms, effect, verified) = Default::default();
-        Self { id, root, confirmations, symptoms, effect, verified, is_corrected: false }
+        Self {
+            id,
+            root,
+            confirmations,
+            symptoms,
+            effect,
+            verified,
+            is_corrected: false,
+            missing_fact: None,
+            is_overruled: false,
+        }
     }
 
     /// Returns whether the executed checks have this combined result.
@@ -50,11 +64,11 @@ impl<'a> Fault<'a> {
         self.verified.as_ref().is_some_and(|outcome| outcome.result == result)
     }
 
-    fn add_confirmation(&mut self, mut check: Finding<'a>) {
+    fn add_confirmation(&mut self, check: Finding<'a>) {
         if check.severity >= Severity::Error {
             self.root.observed.resolved = None;
             // The files show which node is at fault, where the logs only show that two nodes disagree.
-            check.scope.is_root_cause |= check.source == Source::Check && self.root.observed.node.is_none();
+            self.is_overruled |= check.source == Source::Check && self.root.observed.node.is_none();
         }
         self.root.observed.confidence = self.root.observed.confidence.max(check.observed.confidence);
         self.root.precedence = self.root.precedence.max(check.precedence);
@@ -62,12 +76,19 @@ impl<'a> Fault<'a> {
     }
 
     /// Gives the fault the nodes, the cause and the repair of a check. Its times and its log lines remain.
-    fn replace_cause(&mut self, mut check: Finding<'a>) {
+    fn replace_cause(&mut self, check: Finding<'a>) {
         let root = &mut self.root;
         (root.rule, root.role, root.observed.confidence) = (check.rule, Some(Role::Cause), check.observed.confidence);
         root.observed.node.clone_from(&check.observed.node);
-        check.scope.is_root_cause = true;
+        root.observed.follows_error = false;
+        self.confirmations.clear();
+        self.is_overruled = true;
         self.add_confirmation(check);
+    }
+
+    /// Returns the first obstacle that the files show for this fault.
+    fn obstacle(&self) -> Option<&Obstacle> {
+        [&self.root].into_iter().chain(&self.confirmations).find_map(|finding| finding.scope.obstacle.as_ref())
     }
 
     fn add_symptom(&mut self, symptom: Self) {
@@ -94,18 +115,14 @@ pub(super) fn fold<'a>(
         {
             finding.scope.effect = Some(Effect::MemberOut);
         }
-        if finding.scope.is_root_cause
-            && let Some(mut fault) = take_consequences(&mut faults, &finding)
-        {
-            fault.add_confirmation(finding);
-            faults.push(fault);
-            continue;
-        }
         let is_overruled = |other: &mut Fault<'_>| {
-            finding.scope.obstacle.as_ref().is_some_and(|obstacle| overrules(obstacle, other, readiness))
+            let Some(obstacle) = &finding.scope.obstacle else { return false };
+            overrules(obstacle, other, readiness)
+                || (is_symptom_of_obstacle(other, obstacle) && !finding.scope.prevents_start)
         };
         let mut overruled = Vec::from_iter(faults.extract_if(.., is_overruled));
-        let is_same_fault = |root: &Finding<'_>| confirms(&finding, root) && (root.is_open() || overruled.is_empty());
+        let is_same_fault =
+            |root: &Finding<'_>| has_same_cause(&finding, root) && (root.is_open() || overruled.is_empty());
         if !finding.scope.prevents_start
             && let Some(confirmed) = most_current(&mut faults, is_same_fault)
         {
@@ -113,7 +130,9 @@ pub(super) fn fold<'a>(
             overruled.into_iter().for_each(|symptom| confirmed.add_symptom(symptom));
             continue;
         }
-        overruled.sort_by_key(|fault| (fault.root.severity, fault.root.observed.last_seen));
+        overruled.sort_by_key(|Fault { root, .. }| {
+            (root.severity, finding.nodes().any(|node| root.involves(node)), root.observed.last_seen)
+        });
         if let Some(mut fault) = overruled.pop() {
             fault.replace_cause(finding);
             overruled.into_iter().for_each(|symptom| fault.add_symptom(symptom));
@@ -135,6 +154,10 @@ pub(super) fn fold<'a>(
         let (Some(requirement), Some(nodes)) = (&fault.root.scope.fails, &fault.root.observed.node) else { continue };
         fault.is_corrected =
             until.is_none() && nodes.iter().all(|node| readiness.status(node, requirement) == Status::Met);
+        fault.missing_fact = nodes.iter().find_map(|node| match readiness.status(node, requirement) {
+            Status::Unknown(fact) => Some(fact),
+            Status::Met | Status::Unmet(_) => None,
+        });
     }
     fold_other_ends(&mut faults);
     faults
@@ -162,22 +185,16 @@ fn fold_other_ends(faults: &mut Vec<Fault<'_>>) {
     }
 }
 
-/// Removes the open faults that a check of files has found the `cause` of, and returns the worst of them with the others
-/// as its symptoms. Returns `None` if the nodes of `cause` have logged none.
-fn take_consequences<'a>(faults: &mut Vec<Fault<'a>>, cause: &Finding<'_>) -> Option<Fault<'a>> {
-    let own = faults.iter().enumerate().filter(|(_, fault)| fault.root.is_open() && confirms(cause, &fault.root));
-    let (index, _) = own.max_by_key(|(_, fault)| (fault.root.severity, fault.root.observed.last_seen))?;
-    let mut worst = faults.remove(index);
-    // The peers log symptoms and warnings about the same fault, but a failure of their own has a cause of its own.
-    let is_consequence = |other: &Finding<'_>| {
-        let is_minor = other.role == Some(Role::Symptom) || other.severity < Severity::Error;
-        let is_listed = cause.scope.explains.iter().any(|rule| rule == other.rule);
-        other.source == Source::Log && other.is_open() && is_listed && (is_minor || confirms(cause, other))
-    };
-    for consequence in faults.extract_if(.., |other| is_consequence(&other.root)) {
-        worst.add_symptom(consequence);
-    }
-    Some(worst)
+/// Returns whether an open fault in the logs, which no other obstacle explains, is a known symptom of `obstacle`.
+fn is_symptom_of_obstacle(fault: &Fault<'_>, obstacle: &Obstacle) -> bool {
+    let logged = &fault.root;
+    let is_involved = |node: &String| logged.involves(node) || logged.observed.peers.contains(node);
+    let is_related = obstacle.repair.nodes.iter().any(is_involved) || logged.observed.node.is_none();
+    logged.source == Source::Log
+        && logged.is_open()
+        && fault.obstacle().is_none()
+        && obstacle.has_symptom(logged.rule)
+        && is_related
 }
 
 /// Returns the fault that is most likely to be in force among those whose root satisfies `predicate`.
@@ -198,9 +215,9 @@ fn most_current<'f, 'a>(
 }
 
 /// Returns whether a check of files or settings shows the same cause as a finding in the logs.
-fn confirms(check: &Finding<'_>, logged: &Finding<'_>) -> bool {
+fn has_same_cause(check: &Finding<'_>, logged: &Finding<'_>) -> bool {
     let has_same_subject = match (&check.scope.obstacle, &logged.scope.fails) {
-        (Some(obstacle), Some(failed)) => obstacle.fails.overlaps(failed),
+        (Some(obstacle), Some(failed)) if obstacle.fails.has_prerequisite_of(failed) => obstacle.fails.overlaps(failed),
         _ => check.rule == logged.rule,
     };
     let is_same_cause = has_same_subject || check.scope.explains.iter().any(|rule| rule == logged.rule);
@@ -224,7 +241,7 @@ fn overrules(obstacle: &Obstacle, fault: &Fault<'_>, readiness: &Readiness) -> b
     let blames_other_file = match obstacle.repair.change {
         Change::ReplaceCertificate { .. } => logged.scope.blames_ca_file,
         Change::CopyCaFile { .. } => !logged.scope.blames_ca_file,
-        Change::SetOption(_) | Change::Manual { .. } => false,
+        _ => false,
     };
     logged.nodes().any(|node| readiness.has_correct_files(node, failed) || (blames_other_file && obstacle.is_on(node)))
 }
@@ -245,7 +262,8 @@ fn keeps_out_same_nodes(cause: &Finding<'_>, other: &Finding<'_>) -> bool {
     }
     let is_affected = |node: &String| cause.involves(node);
     let is_own = other.observed.observed_by.iter().any(is_affected);
-    if is_own && cause.scope.explains.iter().any(|rule| rule == other.rule) {
+    let is_symptom = cause.scope.obstacle.as_ref().is_some_and(|obstacle| obstacle.has_symptom(other.rule));
+    if is_own && (is_symptom || cause.scope.explains.iter().any(|rule| rule == other.rule)) {
         return true;
     }
     let nodes_out = &other.scope.nodes_out;

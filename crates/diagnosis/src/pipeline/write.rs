@@ -5,14 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::NaiveDateTime;
 use galera_rca_document::data::{DataAnswer, DataReport};
 use galera_rca_document::node_status::NodeStatus;
-use galera_rca_document::recovery::RemedyDetail;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
-    CheckResult, Diagnosis, Document, Evidence, EvidenceRole, FoldedSymptom, InputSummary, RemedyStep, Verdict,
+    CheckResult, Diagnosis, Document, Evidence, EvidenceRole, FoldedSymptom, InputSummary, RemedyStep,
+    UndecidedPrerequisite, Verdict,
 };
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::IncidentId;
 use galera_rca_model::thresholds::INCIDENT_GAP;
+use galera_rca_readiness::MissingFact;
 use galera_rca_readiness::repair::Change;
 use galera_rca_rules::schema::{RemedyKind, Risk, Severity};
 use galera_rca_rules::table::RuleTable;
@@ -250,7 +251,12 @@ fn write_fault(fault: Fault<'_>) -> Diagnosis {
     // An obstacle has no effect only while its nodes are in service.
     let awaits_restart =
         effect.is_none() && fault.root.scope.obstacle.as_ref().is_some_and(|obstacle| obstacle.is_certain);
-    let mut diagnosis = Diagnosis { id, rule, effect, verified, is_corrected, ..write_finding(fault.root) };
+    let command = fault.missing_fact.and_then(MissingFact::command);
+    let undecided = fault.root.scope.fails.as_ref().zip(command).map(|(failed, run)| UndecidedPrerequisite {
+        requirement: failed.prerequisite().requirement.clone(),
+        run: run.to_owned(),
+    });
+    let mut diagnosis = Diagnosis { id, rule, effect, verified, is_corrected, undecided, ..write_finding(fault.root) };
     if awaits_restart && diagnosis.severity == Severity::Warning {
         diagnosis.title = format!("{} will not rejoin after a restart: {}", diagnosis.node, diagnosis.title);
     }
@@ -260,53 +266,63 @@ fn write_fault(fault: Fault<'_>) -> Diagnosis {
             format!("The current files of {nodes} no longer have the fault that the log reports: {cause}");
         diagnosis.verify.clear();
     }
-    for finding in fault.confirmations {
-        let is_root_cause = finding.scope.is_root_cause;
-        let check = write_finding(finding);
+    let mut checks = Vec::from_iter(fault.confirmations.into_iter().map(write_finding));
+    if fault.is_overruled {
+        adopt_cause(&mut diagnosis, &mut checks);
+    }
+    for check in checks {
         add_supporting_lines(&mut diagnosis, check.evidence);
-        if is_root_cause {
-            (diagnosis.title, diagnosis.cause, diagnosis.why) = (check.title, check.cause, check.why);
-            (diagnosis.impact, diagnosis.verify) = (check.impact, check.verify);
-            (diagnosis.node, diagnosis.node_known) = (check.node, check.node_known);
-            diagnosis.alternatives.clear();
-            diagnosis.remedy.clear();
-        }
         check.remedy.into_iter().for_each(|fix| prefer_fix(&mut diagnosis.remedy, fix));
     }
     for symptom in fault.symptoms.into_iter().map(write_fault) {
-        let Diagnosis { rule, title, node, count, evidence, explains, .. } = symptom;
+        let Diagnosis { rule, tags, title, node, count, evidence, explains, .. } = symptom;
         add_supporting_lines(&mut diagnosis, evidence);
-        diagnosis.explains.push(FoldedSymptom { rule, title, node: node.to_string(), count, first: None });
+        diagnosis.explains.push(FoldedSymptom { rule, tags, title, node: node.to_string(), count, first: None });
         diagnosis.explains.extend(explains);
     }
     diagnosis
+}
+
+/// Replaces what a log rule has concluded by the first of `checks` that is an error. Other nodes may fail the same check.
+fn adopt_cause(diagnosis: &mut Diagnosis, checks: &mut [Diagnosis]) {
+    checks.sort_by_key(|check| check.severity < Severity::Error);
+    let Some(first) = checks.first().cloned() else { return };
+    let same = checks.iter().filter(|check| check.rule == first.rule);
+    let nodes = BTreeSet::from_iter(same.flat_map(Diagnosis::nodes));
+    let others = Vec::from_iter(nodes.iter().copied().filter(|node| !first.node.contains(node)));
+    let also_on = if others.is_empty() { String::new() } else { format!(" (also on {})", others.join(", ")) };
+    (diagnosis.title, diagnosis.cause, diagnosis.why) = (first.title + &also_on, first.cause, first.why);
+    (diagnosis.impact, diagnosis.verify) = (first.impact, first.verify);
+    (diagnosis.node, diagnosis.node_known) = (nodes.into_iter().collect(), true);
+    diagnosis.alternatives.clear();
+    diagnosis.remedy.clear();
 }
 
 /// Puts the `fix` of a check before the `remedies` of a log rule. The repair of an obstacle replaces the rule's fix, which
 /// was written without the files.
 fn prefer_fix(remedies: &mut Vec<RemedyStep>, mut fix: RemedyStep) {
     let is_guess = |remedy: &RemedyStep| {
-        remedy.detail.repair.is_none() && matches!(remedy.detail.kind, RemedyKind::Fix | RemedyKind::Alternative)
+        remedy.repair.is_none() && matches!(remedy.kind, RemedyKind::Fix | RemedyKind::Alternative)
     };
     // The rule knows whether the server has run in a way that makes this change a risk to its data.
-    if fix.detail.repair.is_some()
+    if fix.repair.is_some()
         && remedies.iter().find(|remedy| is_guess(remedy)).is_some_and(|guess| guess.risk == Risk::DataLoss)
     {
         fix.risk = Risk::DataLoss;
     }
-    let has_repair = remedies.iter().any(|remedy| remedy.detail.repair.is_some());
-    match (fix.detail.repair.as_ref().map(|repair| &repair.change), remedies.iter().position(is_guess)) {
+    let has_repair = remedies.iter().any(|remedy| remedy.repair.is_some());
+    match (fix.repair.as_ref().map(|repair| &repair.change), remedies.iter().position(is_guess)) {
         (Some(Change::Manual { .. }), Some(index)) if !has_repair => {
-            let RemedyDetail { example, values, .. } = remedies.remove(index).detail;
-            (fix.detail.example, fix.detail.values) = (example, values);
+            let RemedyStep { example, values, .. } = remedies.remove(index);
+            (fix.example, fix.values) = (example, values);
         }
         (Some(Change::Manual { .. }), _) | (None, None) => {}
         (Some(_), _) => remedies.retain(|remedy| !is_guess(remedy)),
         (None, Some(_)) if fix.paste.is_empty() => {}
-        (None, Some(index)) => remedies[index].detail.kind = RemedyKind::Alternative,
+        (None, Some(index)) => remedies[index].kind = RemedyKind::Alternative,
     }
-    if fix.detail.repair.is_none() || remedies.iter().all(|other| other.detail.repair != fix.detail.repair) {
-        remedies.insert(remedies.iter().take_while(|other| other.detail.repair.is_some()).count(), fix);
+    if fix.repair.is_none() || remedies.iter().all(|other| other.repair != fix.repair) {
+        remedies.insert(remedies.iter().take_while(|other| other.repair.is_some()).count(), fix);
     }
 }
 

@@ -158,14 +158,7 @@ impl FindingText for StallDiagnosisBuilder<'_> {
             first.step = format!("This connection is only a suspect, so check with its owner first. {}", first.step);
         }
         if !stall.avoid.is_empty() {
-            let mut warning = RemedyStep {
-                step: stall.avoid.clone(),
-                risk: Risk::None,
-                paste: String::new(),
-                detail: Default::default(),
-            };
-            warning.detail.kind = RemedyKind::Protect;
-            result.remedy.push(warning);
+            result.remedy.push(RemedyStep::new(RemedyKind::Protect, Risk::None, stall.avoid.clone()));
         }
         Diagnosis { connection, stall: Some(stall), ..result }
     }
@@ -347,7 +340,8 @@ fn template(rule: &StallRule) -> DiagnosisTemplate<'_> {
     let StallRule {
         id, title, category, cause, why, verify, remedy, alternative: alternatives, source: sources, ..
     } = rule;
-    DiagnosisTemplate { id, title, category, cause, why, impact: "", alternatives, verify, remedy, sources }
+    let tags = &rule.tags;
+    DiagnosisTemplate { id, title, category, tags, cause, why, impact: "", alternatives, verify, remedy, sources }
 }
 
 fn to_evidence(line: &StallCitation) -> Evidence {

@@ -5,8 +5,10 @@ use std::path::{Path, PathBuf};
 
 use galera_rca_model::facts::LogFact;
 use galera_rca_node::certificate::{read_certificates, read_key};
+use galera_rca_readiness::{Obstacle, Readiness, Requirement, Status};
 use galera_rca_rules::claim::{ClaimKind, ClusterClaim, NodeClaim};
 use galera_rca_rules::tables::value::parse_size;
+use galera_rca_text::printable::sanitize;
 
 use super::context::ClaimProbe;
 use super::local_node::{self, LocalNode};
@@ -18,6 +20,9 @@ use super::{ProbeResult, access, certificates, clock, file, option, port, space,
 pub(crate) fn probe_claim(probe: &ClaimProbe<'_>, nodes: &[String], covers_all_nodes: bool) -> ProbeResult {
     let local_nodes: Vec<&LocalNode> =
         probe.context.local_nodes.iter().filter(|node| nodes.contains(&node.name)).collect();
+    if let Some(obstacle) = find_obstacle(probe, &local_nodes) {
+        return ProbeResult::confirmed(obstacle.cause.trim_end_matches('.'));
+    }
     match probe.claim.claim.kind {
         ClaimKind::Cluster(claim) => probe.check_cluster(claim, &local_nodes, covers_all_nodes),
         ClaimKind::Node(_) if local_nodes.is_empty() => {
@@ -34,6 +39,23 @@ pub(crate) fn probe_claim(probe: &ClaimProbe<'_>, nodes: &[String], covers_all_n
             covers_all_nodes,
         ),
     }
+}
+
+/// Asks the evaluator about a claim that option files can prove. If it finds nothing, a probe looks for what was logged.
+fn find_obstacle(probe: &ClaimProbe<'_>, nodes: &[&LocalNode]) -> Option<Obstacle> {
+    let requirement = match probe.claim.claim.kind {
+        ClaimKind::Node(NodeClaim::OptionBad | NodeClaim::OptionUnknown) => Requirement::new("provider-options", ""),
+        ClaimKind::Node(NodeClaim::OptionSet) => Requirement::new("server-options", probe.logged_argument(0)?),
+        ClaimKind::Cluster(ClusterClaim::ClusterNameDiffers) => {
+            Requirement::new("same-as-cluster", "wsrep_cluster_name")
+        }
+        _ => None,
+    }?;
+    let readiness = Readiness::of_option_files(&Vec::from_iter(nodes.iter().filter_map(|node| node.config())));
+    nodes.iter().find_map(|node| match readiness.status(&sanitize(&node.name), &requirement) {
+        Status::Unmet(obstacles) => obstacles.first().copied().cloned(),
+        Status::Met | Status::Unknown(_) => None,
+    })
 }
 
 fn unknown_from_other_host(reason: &str) -> ProbeResult {
@@ -146,8 +168,11 @@ impl ClaimProbe<'_> {
                 self.logged_argument(0).unwrap_or_default(),
                 self.logged_argument(1).unwrap_or_default(),
             ),
-            NodeClaim::OptionBad => option::check_invalid_value(node, self.logged_argument(0), self.logged_argument(1)),
-            NodeClaim::OptionUnknown => option::check_unknown_option(node, self.logged_argument(0)),
+            NodeClaim::OptionBad => {
+                let value = self.logged_argument(1);
+                option::check_provider_options(node, value.and(self.logged_argument(0)), value)
+            }
+            NodeClaim::OptionUnknown => option::check_provider_options(node, self.logged_argument(0), None),
             NodeClaim::OptionSet => match self.logged_argument(0) {
                 Some(name) => option::check_set(node, name, self.logged_argument(1)),
                 None => ProbeResult::unknown("the log does not show the option"),

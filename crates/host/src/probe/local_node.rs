@@ -7,9 +7,10 @@ use galera_rca_model::facts::{LogFact, LogFacts};
 use galera_rca_model::identity::address_source;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_model::log::Log;
+use galera_rca_node::configuration::load;
 use galera_rca_node::configuration::load::OPTION_FILES;
-use galera_rca_node::configuration::provider::{ProviderOption, ProviderOptionSet};
-use galera_rca_node::configuration::{ServerSettings, load};
+use galera_rca_node::configuration::provider::ProviderOption;
+use galera_rca_readiness::NodeConfig;
 
 use super::access::SystemUser;
 use super::file::{self, LocalFiles};
@@ -38,8 +39,7 @@ pub struct LocalSettings {
     pub file: PathBuf,
     /// Whether only root and the caller can modify the option files.
     is_trusted: bool,
-    server: ServerSettings,
-    provider: ProviderOptionSet,
+    config: NodeConfig,
 }
 
 /// What the user specified about the nodes.
@@ -145,24 +145,31 @@ impl LocalSettings {
         let to_absolute = |path: &Path| absolute(path).unwrap_or_else(|_| path.to_path_buf());
         let is_trusted =
             configuration.files.iter().all(|file| ensure_trusted(&to_absolute(Path::new(&file.path))).is_ok());
-        let server = ServerSettings::new(&configuration, None);
-        let provider = server.value("wsrep_provider_options").map(ProviderOptionSet::parse).unwrap_or_default();
         let file = files.last().map_or_else(PathBuf::new, |file| to_absolute(file));
-        Self { file, is_trusted, server, provider }
+        Self { file, is_trusted, config: NodeConfig::new(None, configuration, None) }
     }
 
     /// Returns the value of a server variable or, if `name` contains a dot, of a provider option.
     pub fn get(&self, name: &str) -> Option<&str> {
-        if name.contains('.') { self.provider.get(name) } else { self.server.value(&name.replace('-', "_")) }
+        if name.contains('.') {
+            self.config.provider.get(name)
+        } else {
+            self.config.server.value(&name.replace('-', "_"))
+        }
     }
 
     /// Returns all options set in `wsrep_provider_options`.
     pub fn provider(&self) -> &[ProviderOption] {
-        &self.provider.options
+        &self.config.provider.options
     }
 }
 
 impl LocalNode {
+    /// Returns the input of the evaluator, or `None` if the option files were not found.
+    pub(crate) fn config(&self) -> Option<NodeConfig> {
+        Some(NodeConfig { name: self.name.clone(), ..self.settings.as_ref()?.config.clone() })
+    }
+
     /// Returns the value of a setting in the node's option files.
     pub(crate) fn setting(&self, setting: &str) -> Option<&str> {
         self.settings.as_ref()?.get(setting)

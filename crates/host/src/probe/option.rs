@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use galera_rca_model::facts::LogFact;
 use galera_rca_node::configuration::provider::ProviderOption;
-use galera_rca_rules::tables::provider_option_specs;
 use galera_rca_text::quote::node_argument;
 
 use super::ProbeResult;
@@ -26,34 +25,19 @@ pub(crate) fn check_set(node: &LocalNode, name: &str, value: Option<&str>) -> Pr
     })
 }
 
-/// Checks the claim that a provider option has the logged value or another invalid one. `name` is `None` for log
-/// messages that give only the value.
-pub(crate) fn check_invalid_value(node: &LocalNode, name: Option<&str>, value: Option<&str>) -> ProbeResult {
-    let value = value.map(str::trim);
+/// Checks the claim that the provider still refuses the option whose `name` and `value` it has logged. A message
+/// may give only one of them.
+pub(crate) fn check_provider_options(node: &LocalNode, name: Option<&str>, value: Option<&str>) -> ProbeResult {
+    let is_logged = |option: &&ProviderOption| {
+        name.or(value).is_some()
+            && name.is_none_or(|name| name == option.key)
+            && value.is_none_or(|value| value.trim() == option.value)
+    };
     with_settings(node, |settings| {
-        let is_refused = |option: &&ProviderOption| {
-            let logged = name.is_none_or(|name| name == option.key) && value == Some(&option.value);
-            logged || provider_option_specs().get(&option.key).is_some_and(|known| !known.allows(&option.value))
-        };
-        match settings.provider().iter().find(is_refused) {
-            Some(option) => {
-                ProbeResult::confirmed(format!("{} has {} = '{}'", settings.file.display(), option.key, option.value))
-            }
-            None => ProbeResult::refuted(format!("{} has no value that the provider rejects", settings.file.display())),
-        }
-    })
-}
-
-/// Checks the claim that the logged provider option, or another one that the provider does not know, is set.
-pub(crate) fn check_unknown_option(node: &LocalNode, name: Option<&str>) -> ProbeResult {
-    with_settings(node, |settings| {
-        let is_unknown = |option: &&ProviderOption| {
-            Some(option.key.as_str()) == name
-                || provider_option_specs().get(&option.key).is_none_or(|known| !known.is_in_standard_provider())
-        };
-        match settings.provider().iter().find(is_unknown) {
-            Some(option) => ProbeResult::confirmed(format!("{} still has {}", settings.file.display(), option.key)),
-            None => ProbeResult::refuted(format!("all provider options in {} are valid", settings.file.display())),
+        let file = settings.file.display();
+        match settings.provider().iter().find(is_logged) {
+            Some(option) => ProbeResult::confirmed(format!("{file} still has {} = '{}'", option.key, option.value)),
+            None => ProbeResult::refuted(format!("{file} no longer has what the provider refused")),
         }
     })
 }

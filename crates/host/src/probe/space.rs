@@ -2,30 +2,28 @@
 
 use std::path::Path;
 
+use galera_rca_node::storage::is_full;
+use galera_rca_text::prose::format_bytes;
 use rustix::fs::{StatVfs, StatVfsMountFlags, statvfs};
 
 use super::ProbeResult;
 
-/// A file system with less free space counts as full, because the server can hardly operate.
-const MIN_FREE_BYTES: u64 = 8 << 20;
-
-/// Checks the claim that less than [`MIN_FREE_BYTES`] or 1% of the file system is available to non-root users.
+/// Checks the claim that the file system is full for users other than root.
 pub(crate) fn check_disk_full(path: &Path) -> ProbeResult {
     with_file_system(path, |stats, description| {
         let (free, total) = (stats.f_bavail * stats.f_frsize, stats.f_blocks * stats.f_frsize);
         ProbeResult::decided(
-            free < MIN_FREE_BYTES || free < total / 100,
-            format!("{description} has {} of {} free", format_size(free), format_size(total)),
+            is_full(stats.f_blocks.saturating_sub(stats.f_bfree), stats.f_bavail),
+            format!("{description} has {} of {} free", format_bytes(free as f64), format_bytes(total as f64)),
         )
     })
 }
 
-/// Checks the claim that the file system is out of inodes. File systems that allocate inodes on demand report a total
-/// of zero and are never full.
+/// Checks the claim that the file system is out of inodes.
 pub(crate) fn check_inodes_full(path: &Path) -> ProbeResult {
     with_file_system(path, |stats, description| {
         let why = format!("{description} has {} of {} inodes free", stats.f_favail, stats.f_files);
-        ProbeResult::decided(stats.f_files > 0 && stats.f_favail < 16, why)
+        ProbeResult::decided(is_full(stats.f_files.saturating_sub(stats.f_ffree), stats.f_favail), why)
     })
 }
 
@@ -47,7 +45,11 @@ pub(crate) fn check_insufficient_space(path: &Path, bytes: u64) -> ProbeResult {
         let free = stats.f_bavail * stats.f_frsize + allocated;
         ProbeResult::decided(
             free < bytes,
-            format!("{} is needed, and {description} has {} free", format_size(bytes), format_size(free)),
+            format!(
+                "{} is needed, and {description} has {} free",
+                format_bytes(bytes as f64),
+                format_bytes(free as f64)
+            ),
         )
     })
 }
@@ -64,26 +66,9 @@ fn with_file_system(path: &Path, evaluate: impl Fn(&StatVfs, &str) -> ProbeResul
     }
 }
 
-/// Formats a size in whole KiB, MiB, GiB or TiB.
-fn format_size(bytes: u64) -> String {
-    const UNITS: [&str; 4] = ["KiB", "MiB", "GiB", "TiB"];
-    let mut value = bytes as f64 / 1024.0;
-    let mut unit = 0;
-    while value >= 1024.0 && unit + 1 < UNITS.len() {
-        value /= 1024.0;
-        unit += 1;
-    }
-    format!("{value:.0} {}", UNITS[unit])
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn sizes_are_formatted_with_binary_units() {
-        assert_eq!([format_size(512), format_size(28 << 20), format_size(3 << 40)], ["0 KiB", "28 MiB", "3 TiB"]);
-    }
 
     #[test]
     fn missing_path_uses_nearest_existing_ancestor() {

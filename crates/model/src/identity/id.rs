@@ -1,6 +1,8 @@
 //! Parses and compares node IDs and addresses, whose printed form depends on the provider version and on the component
 //! that logs them.
 
+pub use galera_rca_log::parse::address::host_of;
+use galera_rca_log::parse::address::split_at_byte;
 use galera_rca_log::parse::sensitive::NameKind;
 
 /// First group of the UUID that is logged for a peer that never answered the initial handshake.
@@ -9,15 +11,6 @@ const NIL_UUID_PREFIX: &str = "00000000";
 /// Returns the part of a full UUID or short ID before the first dash. All forms of an ID start with it.
 pub fn first_group(id: &str) -> &str {
     split_at_byte(id, b'-').0
-}
-
-/// Splits `text` at the first `separator`. A plain loop is faster than `str::split_once` on strings this short.
-#[inline(always)]
-fn split_at_byte(text: &str, separator: u8) -> (&str, Option<&str>) {
-    match text.as_bytes().iter().position(|byte| *byte == separator) {
-        Some(at) => (&text[..at], Some(&text[at + 1..])),
-        None => (text, None),
-    }
 }
 
 /// Returns whether `id` is the [`short_id`] form of `other`.
@@ -63,20 +56,6 @@ fn groups(id: &str) -> (&str, Option<&str>) {
     let (first, second) = split_at_byte(id, b'-');
     let fourth = second.and_then(|rest| split_at_byte(split_at_byte(rest, b'-').1?, b'-').1);
     (first, fourth.or(second).map(first_group))
-}
-
-/// Returns the host part of an address such as `tcp://10.0.0.1:4567`, `ssl://[::1]:4567`, `10.0.0.1:4444/rsync_sst` or
-/// `fd00::2`.
-pub fn host_of(address: &str) -> &str {
-    let rest =
-        address.as_bytes().array_windows().position(|window| window == b"://").map_or(address, |at| &address[at + 3..]);
-    if let Some((host, _)) = rest.strip_prefix('[').and_then(|inner| inner.split_once(']')) {
-        return host;
-    }
-    let host_and_port = split_at_byte(split_at_byte(rest, b'/').0, b'?').0;
-    let (host, port) = split_at_byte(host_and_port, b':');
-    let is_ipv6 = port.is_some_and(|port| split_at_byte(port, b':').1.is_some());
-    if is_ipv6 { host_and_port } else { host }
 }
 
 /// Returns whether `host` has the form of an IPv4 or IPv6 address rather than of a host name. It need not be valid.

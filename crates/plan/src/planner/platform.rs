@@ -1,5 +1,7 @@
 //! Decides on the steps that only containers, StatefulSets and cluster managers need.
 
+use std::ops::ControlFlow::{self, Break};
+
 use galera_rca_node::supervision::Hold;
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_rules::tables::platform::Operation;
@@ -65,12 +67,12 @@ impl Planner<'_> {
         self.steps.platform().claims.is_some_and(|claims| claims.is_empty())
     }
 
-    /// Ends the plan with the manager's own procedure. Always returns false.
-    pub(super) fn defer_to_manager(&mut self) -> bool {
+    /// Ends the plan with the manager's own procedure.
+    pub(super) fn defer_to_manager(&mut self) -> ControlFlow<()> {
         let name = self.state.choices.keep.as_ref().or(self.state.bootstrap.as_ref());
         self.push(self.steps.show_positions());
         self.push(self.steps.recover_cluster(name.map(String::as_str)));
-        false
+        Break(())
     }
 
     /// Does what must precede any fix: a fix must not touch the volume of another container, and a change to the

@@ -17,7 +17,12 @@ impl Steps<'_> {
         let step = Step::new(stage, Action::Fix, change.describe()).on(NodeRole::Faulty, &repair.nodes);
         let step = Step { repair: Some(repair.clone()), paste: change.paste().to_owned(), risk: Risk::Low, ..step };
         let (operation, values) = match change {
-            Change::Manual { .. } => return step,
+            Change::Manual { .. } | Change::ChooseValue { .. } => return step,
+            Change::FreeSpace { path } => {
+                let values = paths([("path", path)]);
+                let example = shell.commands_with(Operation::ListLargestFiles, "", values.clone()).join("\n");
+                return Step { example, ..step }.printing(&shell, Operation::VerifyFreeSpace, "", values, "free");
+            }
             Change::SetOption(edit) => return editing(step, &shell, edit),
             Change::ReplaceCertificate { certificate, key, ca_file } => (
                 Operation::ReplaceCertificate,
@@ -36,7 +41,7 @@ impl Steps<'_> {
 
 /// Adds the command that edits an option file, if the platform has one.
 fn editing(step: Step, shell: &Shell, edit: &OptionEdit) -> Step {
-    let OptionEdit { file, line, old, new } = edit;
+    let (OptionEdit { file, line, old, .. }, new) = (edit, edit.new_line());
     let operation = if line.is_some() { Operation::ReplaceOptionLine } else { Operation::AppendOptionLine };
     // Such a word would be taken for an option of the program.
     if !shell.supports(operation) || old.starts_with('-') {

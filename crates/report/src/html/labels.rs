@@ -24,26 +24,7 @@ pub fn highlight_range(line: &str, evidence: &Evidence) -> Range<usize> {
     }
 }
 
-/// Formats a byte count in decimal units (kB, MB or GB).
-pub fn format_size(bytes: u64) -> String {
-    let units = [(1_000_000_000, "GB"), (1_000_000, "MB"), (1_000, "kB")];
-    match units.into_iter().find(|(size, _)| bytes >= *size) {
-        Some((size, unit)) => format!("{:.1} {unit}", bytes as f64 / size as f64),
-        None => format!("{bytes} B"),
-    }
-}
-
 /// Formats a count with its noun, adding `s` for the plural.
 pub fn count_with_noun(count: usize, noun: &str) -> String {
     if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn sizes_use_decimal_units() {
-        assert_eq!([format_size(12), format_size(1_500), format_size(104_857_600)], ["12 B", "1.5 kB", "104.9 MB"]);
-    }
 }

@@ -18,6 +18,7 @@ use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::{FixOutline, SuccessCheck};
 use galera_rca_rules::schema::{Risk, Severity};
+use galera_rca_rules::tag::Tag;
 use layout::LayoutPriority::{Always, High, Higher, Highest, Important, Low, Lowest, Medium, VeryHigh};
 use layout::{MAX_ROWS, ScreenLayout, wrap_truncated};
 use story::Story;
@@ -37,9 +38,6 @@ const MAX_DATA_STATEMENTS: usize = 2;
 
 /// The room for a colon and a line number after a file name that takes half of a row.
 const MAX_LINE_NUMBER_CHARS: usize = 4;
-
-/// The rule that reports automatic restarts by systemd.
-const RESTART_LOOP_RULE: &str = "service-restart-loop";
 
 /// Replaces a command or a fix that does not fit. They are never truncated, because a part may do something different.
 const TOO_LONG: &str = "Too long for this screen; add --full to see it.";
@@ -302,7 +300,7 @@ impl<'a> SummaryScreen<'a> {
     fn add_restart_loop(&mut self) {
         let document = self.document;
         let mut open = document.diagnoses.iter().filter(|other| !other.is_resolved() && !other.is_refuted());
-        let Some(restarts) = open.find(|other| other.rule == RESTART_LOOP_RULE) else { return };
+        let Some(restarts) = open.find(|other| other.tags.contains(&Tag::RestartLoop)) else { return };
         let nodes = restarts.nodes().collect::<Vec<_>>().join(", ");
         let last = match restarts.last_seen.zip(document.end_time()) {
             Some((at, end)) => format!(" (last restart at {})", at.format_relative_to(end)),
@@ -320,7 +318,7 @@ impl<'a> SummaryScreen<'a> {
         let complete = self.layout.wrap(&format!("{} {time}", diagnosis.cause));
         let variants = match essential.filter(|essential| !essential.is_empty()) {
             // The arithmetic is the cause itself if the diagnosis is about the quorum.
-            Some(_) if diagnosis.rule.starts_with("quorum-") => vec![(Higher, complete)],
+            Some(_) if diagnosis.tags.contains(&Tag::QuorumArithmetic) => vec![(Higher, complete)],
             Some(essential) => vec![(Higher, self.layout.wrap(&format!("{essential} {time}"))), (Medium, complete)],
             None => vec![(Higher, self.layout.wrap(&diagnosis.cause)), (Higher, complete)],
         };

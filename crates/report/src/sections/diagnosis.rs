@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use galera_rca_document::{CheckResult, Diagnosis, DiagnosisCheck, Document, Evidence, EvidenceRole, RemedyStep};
 use galera_rca_model::template::template;
 use galera_rca_plan::FixOutline;
+use galera_rca_rules::schema::RemedyKind;
 
 use super::{Block, Detail, Item, field, text_field};
 use crate::labels::describe_faulty_node;
@@ -37,7 +38,7 @@ pub(super) fn details<'a>(document: &Document, diagnosis: &'a Diagnosis, detail:
     blocks.push(field("EVIDENCE", [Item::Evidence(diagnosis, lines)]));
     blocks.extend(diagnosis.verify.iter().map(check_field));
     let steps = diagnosis.remedy.iter().zip(1..).flat_map(|(remedy, number)| step_items(remedy, Some(number)));
-    let needs_plan = diagnosis.remedy.iter().any(|remedy| remedy.detail.kind.is_left_to_planner(remedy.risk));
+    let needs_plan = diagnosis.remedy.iter().any(|remedy| remedy.kind.is_left_to_planner(remedy.risk));
     let steps = steps.chain(needs_plan.then(|| Item::Text(USE_PLAN.to_owned())));
     let sources = Item::Sources(if is_condensed { &[] } else { &diagnosis.references });
     // The remedies of a rule are written for any cluster, and the next step is the one for this cluster.
@@ -50,6 +51,7 @@ pub(super) fn details<'a>(document: &Document, diagnosis: &'a Diagnosis, detail:
     blocks.extend([
         text_field("WHY", Some(&diagnosis.why)),
         text_field("IMPACT", Some(&diagnosis.impact)),
+        field("UNKNOWN", undecided_items(diagnosis)),
         field("SYMPTOMS", symptom_items(diagnosis)),
         field("OTHER CAUSES", alternative_items(diagnosis)),
         field("RULE", [Item::Command(format!("galera-rca rules show {}", diagnosis.rule)), sources]),
@@ -114,7 +116,8 @@ fn cause_and_result(diagnosis: &Diagnosis) -> [Block<'_>; 2] {
 const USE_PLAN: &str = "Start, stop or rebuild a server only as galera-rca runbook says, because it protects the data.";
 
 fn step_items(remedy: &RemedyStep, number: Option<usize>) -> [Item<'_>; 2] {
-    [Item::Step(number, remedy.step.clone(), remedy.risk), Item::Command(remedy.paste.clone())]
+    let label = if remedy.kind == RemedyKind::Alternative { "Alternative: " } else { "" };
+    [Item::Step(number, format!("{label}{}", remedy.step), remedy.risk), Item::Command(remedy.paste.clone())]
 }
 
 /// Returns a check command with its result if it was run, and how to interpret its output unless the result is
@@ -136,6 +139,12 @@ fn check_field(check: &DiagnosisCheck) -> Block<'_> {
         items.push(Item::Text(format!("{} {}", check.confirmation(), check.refutation())));
     }
     field(label, items)
+}
+
+fn undecided_items(diagnosis: &Diagnosis) -> Vec<Item<'_>> {
+    let Some(undecided) = &diagnosis.undecided else { return Vec::new() };
+    let question = format!("The input does not show whether this is true now: {}", undecided.requirement);
+    vec![Item::Text(question), Item::Command(undecided.run.clone())]
 }
 
 /// Returns the symptoms that are folded under a diagnosis, with one entry per rule.

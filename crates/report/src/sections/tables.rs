@@ -4,9 +4,9 @@ use galera_rca_document::history::LogPosition;
 use galera_rca_document::printable::truncate_chars;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Document, NodeInfo};
+use galera_rca_text::prose::format_bytes;
 
 use super::{Block, Cell, CellKind, Item, Section, SectionKind, Table, field, text_field};
-use crate::html::labels::format_size;
 use crate::html::picture::time::{ClockOffsets, format_duration};
 use crate::summary;
 use crate::ticket::Ticket;
@@ -75,8 +75,12 @@ pub(super) fn inputs<'a>(document: &'a Document, ticket: Option<&Ticket>) -> Sec
         if let Some(ticket) = ticket {
             let stored = ticket.files.iter().find(|file| file.name == input.name);
             let on_disk = stored.filter(|file| file.bytes != input.bytes);
-            let on_disk = on_disk.map(|file| format!(" ({} on disk)", format_size(file.bytes))).unwrap_or_default();
-            row.extend([text(format_size(input.bytes) + &on_disk), code(stored.map_or("-", |file| &file.sha256))]);
+            let on_disk =
+                on_disk.map(|file| format!(" ({} on disk)", format_bytes(file.bytes as f64))).unwrap_or_default();
+            row.extend([
+                text(format_bytes(input.bytes as f64) + &on_disk),
+                code(stored.map_or("-", |file| &file.sha256)),
+            ]);
         }
         table.rows.push(row);
     }

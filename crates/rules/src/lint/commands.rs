@@ -38,6 +38,10 @@ pub(crate) fn check_verify(output: &mut FileDiagnostics, key_path: &str, verify:
     if let Some(claim) = &verify.claim {
         check_claim(output, &format!("{key_path}.claim"), claim);
     }
+    let selects = verify.run.starts_with("mariadb ") && verify.run.contains("SELECT");
+    if selects && verify.reads.is_none() && !verify.run.contains("wsrep_dirty_reads") {
+        output.report(&format!("{key_path}.run"), "", "a SELECT needs a primary component; add reads = \"tables\"");
+    }
     check_output_regexes(output, key_path, verify);
 }
 

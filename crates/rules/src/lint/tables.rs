@@ -43,7 +43,13 @@ pub fn lint_tables(rules: &[LoadedRule]) -> Vec<LintDiagnostic> {
             repairs::check_remedies(output, &format!("rule.{index}.remedy"), &rule.remedy);
         }
     }));
-    diagnostics.extend(lint_file(&PREREQUISITES, |_, _| {}));
+    diagnostics.extend(lint_file(&PREREQUISITES, |output, table| {
+        for (id, prerequisite) in table {
+            for rule in &prerequisite.symptoms {
+                check_exists(output, &format!("{id}.symptoms"), "rule", rule, &names.rules);
+            }
+        }
+    }));
     diagnostics.extend(lint_file(&PREVENTION, |_, _| {}));
     diagnostics.extend(lint_file(&PROCEDURES, |output, table| check_procedures(output, &table.procedure, &names)));
     diagnostics.extend(

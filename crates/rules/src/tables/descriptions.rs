@@ -5,6 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::schema::{FollowUp, Remedy, RemedyKind, Risk, Severity, Source, Verify};
+use crate::tag::Tag;
 
 /// The text of a configuration check. `{name}` placeholders are filled in from the values of a finding.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -15,6 +16,8 @@ pub struct ConfigCheck {
     pub title: String,
     /// A rule area, such as `tls` or `config`.
     pub category: String,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tags: Vec<Tag>,
     pub severity: Severity,
     /// The id of the prerequisite to which a finding is an obstacle. A plan removes it before it starts the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -63,13 +66,9 @@ pub struct ConfigCheck {
     /// under that failure.
     #[serde(default)]
     pub is_symptom: bool,
-    /// The rules whose log-based diagnoses this finding explains.
+    /// The log rules whose diagnoses this finding supports. A check with `fails` has those of its prerequisite.
     #[serde(default)]
     pub explains: Vec<String>,
-    /// True if the finding is a deeper cause than the diagnoses that it explains. They then become one diagnosis with
-    /// the text of this check. Otherwise the finding only supports them.
-    #[serde(default)]
-    pub is_root_cause: bool,
 }
 
 impl ConfigCheck {

@@ -117,6 +117,10 @@ pub enum Operation {
     AppendOptionLine,
     /// Prints `changed` if `{file}` has the line `{new}`.
     VerifyOptionLine,
+    /// Lists the largest files and directories of the file system at `{path}`.
+    ListLargestFiles,
+    /// Prints `free` unless the file system at `{path}` is full.
+    VerifyFreeSpace,
     /// Shows how the cluster's CA issues a new `{certificate}` for `{key}`.
     ReplaceCertificate,
     /// Shows how `{ca_file}` is replaced by the file `{source}` of `{peer}`.

@@ -18,6 +18,9 @@ pub struct Prerequisite {
     pub takes_effect: TakesEffect,
     /// The facts that prove the condition if no check finds an obstacle. `None` if the checks can miss one.
     pub met_when: Option<Proof>,
+    /// The log rules whose lines an obstacle causes, although they suggest another cause. Its diagnosis replaces theirs.
+    #[serde(default)]
+    pub symptoms: Vec<String>,
 }
 
 /// When a repair takes effect on a running server.

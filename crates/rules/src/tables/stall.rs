@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::condition::{ConnectionColumn, StallCondition};
 use crate::schema::{Alternative, Remedy, Role, Severity, Source, Verify};
+use crate::tag::Tag;
 
 /// The name of the indicator that holds when a node's commits are blocked.
 pub const COMMITS_BLOCKED_INDICATOR: &str = "hangs";
@@ -99,6 +100,8 @@ pub struct StallRule {
     pub id: String,
     pub title: String,
     pub category: String,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tags: Vec<Tag>,
     /// A warning is raised to an error while the affected commits are blocked.
     pub severity: Severity,
     pub role: Role,

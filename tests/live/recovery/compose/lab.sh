@@ -39,6 +39,9 @@ crash() {
 # configure NODE [LINE]: replaces the additional option in the node's mounted option file.
 configure() { printf '[mariadbd]\n%s\n' "${2:-}" >"$desk/$1/local.cnf"; }
 
+# edit_options NODE FILE SCRIPT: applies a sed script to the source of the file that has this path in the container.
+edit_options() { sed -i "$3" "$desk/$1/${2#/etc/mysql/conf.d/}"; }
+
 # set_command NODE [ARGUMENT]: replaces the additional argument of the service in the Compose file.
 set_command() {
     sed -i "s/\(--wsrep-node-name=$1\)[^]]*/\1${2:+, $2}/" $desk/compose.yaml

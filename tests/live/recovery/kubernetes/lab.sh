@@ -47,6 +47,13 @@ configure() {
         kube apply -f -
 }
 
+# edit_options POD FILE SCRIPT: applies a sed script to the entry of the ConfigMap that has this path in the pod.
+edit_options() {
+    local key=${2#/etc/mysql/conf.d/} text
+    text=$(kube get configmap mariadb -o "jsonpath={.data.${key//./\\.}}" | sed "$3")
+    kube create configmap mariadb --from-literal="$key=$text" --dry-run=client -o yaml | kube apply -f -
+}
+
 # server_process POD: prints the process ID of a pod's server, as the lab sees it.
 server_process() { pgrep -of "^mariadbd --wsrep-node-name=$1 "; }
 

@@ -230,7 +230,7 @@ fn build_check(definition: &schema::Verify, values: &dyn Placeholders) -> Diagno
         lookup_command: lookup_command(&spec),
         missing: run.missing,
         answer: None,
-        spec: CheckSpec { claim, confirmed_by, refuted_by, ..spec },
+        spec: CheckSpec { reads: definition.reads, claim, confirmed_by, refuted_by, ..spec },
     }
 }
 

@@ -57,17 +57,12 @@ fn statement_forms(text: &str) -> Option<(String, String)> {
 
 #[cfg(test)]
 mod tests {
-    use galera_rca_rules::schema::Risk;
+    use galera_rca_rules::schema::{RemedyKind, Risk};
 
     use super::*;
 
     fn adapted_step(setting: &str, servers: &[&str]) -> String {
-        let remedy = RemedyStep {
-            step: format!("{SET_OPTIONS_PREFIX}{setting}'."),
-            risk: Risk::Low,
-            paste: String::new(),
-            detail: Default::default(),
-        };
+        let remedy = RemedyStep::new(RemedyKind::Fix, Risk::Low, format!("{SET_OPTIONS_PREFIX}{setting}'."));
         adapt_remedy(remedy, || servers.iter().copied().filter_map(Version::parse).collect()).step
     }
 

@@ -1,31 +1,32 @@
-//! Describes the remedy steps of a rule as typed values for the recovery planner.
+//! Builds the remedy steps of a rule.
 
-use galera_rca_document::recovery::{FollowUpDetail, RemedyDetail, RemedyTarget};
+use galera_rca_plan::fault::{RemedyStep, Start};
 use galera_rca_rules::schema::{Remedy, RemedyKind, RunOn, StepTarget};
-
-use super::checks::Placeholders;
 use galera_rca_text::fill::bind;
 
-/// Fills in the nodes and commands of a rule's remedy step.
-pub(crate) fn remedy_detail(remedy: &Remedy, values: &dyn Placeholders) -> RemedyDetail {
-    let roles = remedy.on.clone().unwrap_or_else(|| vec![StepTarget::Node]);
-    let mut targets = Vec::new();
-    for role in roles {
-        let on = match role {
-            StepTarget::Node | StepTarget::Every => None,
-            StepTarget::Observer => Some(RunOn::This),
-            StepTarget::Peer => Some(RunOn::Peer),
-            StepTarget::Donor => Some(RunOn::Donor),
-            StepTarget::Joiner => Some(RunOn::Joiner),
+use super::checks::Placeholders;
+
+/// Fills in the text, the nodes and the commands of a rule's remedy step.
+pub(crate) fn build_remedy(remedy: &Remedy, values: &dyn Placeholders) -> RemedyStep {
+    let targets = remedy.on.clone().unwrap_or_else(|| vec![StepTarget::Node]);
+    let mut nodes = Vec::new();
+    for target in &targets {
+        let on = match target {
+            // The diagnoses of several nodes are merged later.
+            StepTarget::Node | StepTarget::Every => continue,
+            StepTarget::Observer => RunOn::This,
+            StepTarget::Peer => RunOn::Peer,
+            StepTarget::Donor => RunOn::Donor,
+            StepTarget::Joiner => RunOn::Joiner,
         };
-        targets.push(RemedyTarget { role, nodes: on.map(|on| values.command_target(on).nodes).unwrap_or_default() });
+        nodes.extend(values.command_target(on).nodes);
     }
-    let example =
-        if remedy.example.is_empty() { Vec::from_iter(search_for_option(remedy)) } else { remedy.example.clone() };
-    RemedyDetail {
-        kind: remedy.kind,
-        repair: None,
-        then: remedy.then.map(|action| FollowUpDetail {
+    let mut example = remedy.example.clone();
+    if example.is_empty() && remedy.run.is_empty() && remedy.kind == RemedyKind::Fix {
+        example.extend(remedy.option.as_deref().map(list_files_with));
+    }
+    RemedyStep {
+        then: remedy.then.map(|action| Start {
             action,
             fix_text: values.render_text(&remedy.instruction()),
             joiners: values.command_target(RunOn::Joiner).nodes,
@@ -37,21 +38,14 @@ pub(crate) fn remedy_detail(remedy: &Remedy, values: &dyn Placeholders) -> Remed
         example,
         run: remedy.run.clone(),
         targets,
+        nodes,
+        ..RemedyStep::new(remedy.kind, remedy.risk, values.render_text(&remedy.text()))
     }
 }
 
-/// Returns the command that lists the option files with the first option that a fix without commands names. It prints no
-/// values, because they can be passwords.
-fn search_for_option(remedy: &Remedy) -> Option<String> {
-    const OPTION_PREFIXES: [&str; 8] = ["wsrep_", "innodb_", "socket.", "gcache.", "gmcast.", "evs.", "ist.", "pc."];
-    let mut words = remedy.step.split(|letter: char| !letter.is_ascii_alphanumeric() && !"_.".contains(letter));
-    let option = words.find(|word| OPTION_PREFIXES.iter().any(|prefix| word.starts_with(prefix)))?;
+/// Returns the command that lists the option files with `option`. It prints no values, because they can be passwords.
+fn list_files_with(option: &str) -> String {
     // An option file may write the name with hyphens.
-    let pattern = option.trim_end_matches('.').replace('_', ".");
-    let is_edit = remedy.kind == RemedyKind::Fix && remedy.run.is_empty() && !remedy.step.contains("SET SESSION");
-    is_edit.then(|| {
-        format!(
-            "sudo grep -rlsE '^[^#]*({pattern}|wsrep.provider *=)' /etc/mysql /etc/my.cnf*  # lists the files to edit"
-        )
-    })
+    let pattern = option.replace(|letter: char| !letter.is_ascii_alphanumeric(), ".");
+    format!("sudo grep -rlsE '^[^#]*({pattern}|wsrep.provider *=)' /etc/mysql /etc/my.cnf*  # lists the files to edit")
 }

@@ -25,6 +25,7 @@ use galera_rca_readiness::Requirement;
 use galera_rca_rules::placeholder::generic_title;
 use galera_rca_rules::schema::{Maturity, Remedy, RemedyKind, ResolvedBy, Role, Rule, Severity};
 use galera_rca_rules::table::{CompiledRule, MatchId, RuleTable};
+use galera_rca_rules::tag::Tag;
 
 use super::blame::BlamedNode;
 use super::causality::Causality;
@@ -477,6 +478,7 @@ impl<'a> FindingBuilder<'a> {
                 let rule = &self.table.rule(rule)?.rule;
                 let title = generic_title(&rule.title);
                 Some(FoldedSymptom {
+                    tags: Tag::among(&rule.tags),
                     rule: rule.id.clone(),
                     title,
                     node: sanitize(node),

@@ -110,8 +110,6 @@ pub(crate) struct Scope<'a> {
     pub obstacle: Option<Obstacle>,
     /// The ids of the rules from other sources whose findings this one confirms or causes.
     pub explains: &'a [String],
-    /// The finding is a deeper cause than those that it explains, so its text replaces theirs.
-    pub is_root_cause: bool,
     /// The finding shows only that a node is out of service, which a failure of that node explains.
     pub is_state: bool,
     /// The platform shows that the fault keeps the servers of its nodes from running now.

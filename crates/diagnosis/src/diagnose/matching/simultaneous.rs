@@ -13,6 +13,7 @@ use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::thresholds::{EvsTimeouts, SAME_EVENT_WINDOW};
 use galera_rca_rules::schema::{Blame, CaptureType, Maturity, Rule, Severity};
+use galera_rca_rules::tag::Tag;
 
 use super::finding::{Finding, FindingText, ObservedFault, Scope};
 use super::rule_match::RuleMatch;
@@ -198,8 +199,9 @@ impl LogText<'_> {
     fn write_rule_text(&self, observed: ObservedFault) -> Diagnosis {
         let Rule { id, title, area: category, alternatives, verify, remedy, sources, diagnosis: texts, .. } = self.rule;
         let (cause, why, impact) = (&texts.cause, &texts.why, &texts.impact);
+        let tags = &Tag::among(&self.rule.tags);
         let template =
-            DiagnosisTemplate { id, title, category, cause, why, impact, alternatives, verify, remedy, sources };
+            DiagnosisTemplate { id, title, category, tags, cause, why, impact, alternatives, verify, remedy, sources };
         let mut diagnosis = build_diagnosis(&template, observed, &self.values);
         diagnosis.maturity = self.maturity;
         for (node, values) in &self.others {

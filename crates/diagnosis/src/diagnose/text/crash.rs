@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use chrono::NaiveDate;
 use galera_rca_document::crash::CrashSummary;
 use galera_rca_document::history::LogPosition;
-use galera_rca_document::recovery::{RemedyDetail, RemedyTarget};
 use galera_rca_document::{Diagnosis, Evidence, EvidenceRole, RemedyStep};
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
 use galera_rca_log::parse::version::Version;
@@ -142,12 +141,6 @@ impl DiagnosedCrash<'_> {
     /// Puts what keeps the crash from recurring before the start of the server, and adds what the vendor needs.
     fn add_remedies(&self, diagnosis: &mut Diagnosis, model: &ClusterModel<'_>) {
         let (node, is_shared) = (sanitize(self.log.name()), !self.recurrence.other_nodes.is_empty());
-        let remedy = |kind, risk, step| RemedyStep {
-            step,
-            risk,
-            paste: String::new(),
-            detail: RemedyDetail { kind, ..RemedyDetail::default() },
-        };
         let fix = match self.record.thread {
             _ if is_shared => Some("Pause the job or application that wrote at the time of the crash, so that it cannot repeat its statement.".to_owned()),
             _ if !self.recurrence.is_loop => None,
@@ -156,22 +149,22 @@ impl DiagnosedCrash<'_> {
             Some(ThreadKind::Applier) => Some(format!("Pause the job whose writes {node} was applying, or install the newest release of its series on {node}.")),
             _ => Some(format!("Undo any recent change of the packages or options of {node}, or install the newest release of its series.")),
         };
-        diagnosis.remedy.splice(0..0, fix.map(|step| remedy(RemedyKind::Fix, Risk::Low, step)));
+        diagnosis.remedy.splice(0..0, fix.map(|step| RemedyStep::new(RemedyKind::Fix, Risk::Low, step)));
         // An SST replaces damaged files and passes over the write-set, but does not keep a client from sending its query.
         let has_donor = model
             .nodes_of(self.log.cluster)
             .any(|peer| peer.present_state().is_some_and(OperationalState::is_available));
         let may_need_sst = !is_shared && !matches!(self.record.thread, Some(ThreadKind::Client | ThreadKind::Replica));
         if self.recurrence.is_loop && may_need_sst && has_donor {
-            let mut rebuild = remedy(
+            let mut rebuild = RemedyStep::new(
                 RemedyKind::Rebuild,
                 Risk::DataLoss,
                 format!("If {node} still crashes, rebuild it with an SST."),
             );
-            rebuild.detail.targets = vec![RemedyTarget { role: StepTarget::Observer, nodes: vec![node] }];
+            (rebuild.targets, rebuild.nodes) = (vec![StepTarget::Observer], vec![node]);
             diagnosis.remedy.push(rebuild);
         }
-        diagnosis.remedy.push(remedy(RemedyKind::Prevention, Risk::None, FOR_VENDOR.to_owned()));
+        diagnosis.remedy.push(RemedyStep::new(RemedyKind::Prevention, Risk::None, FOR_VENDOR.to_owned()));
     }
 
     fn summarize(&self, release: Option<ProductRelease>) -> CrashSummary {

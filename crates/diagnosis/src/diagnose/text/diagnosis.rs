@@ -1,12 +1,13 @@
 //! Builds a `Diagnosis` from the text of a rule or configuration check and the data that was observed. All diagnoses
 //! are created here.
 
-use galera_rca_document::{ConfidenceLevel, Diagnosis, RemedyStep};
+use galera_rca_document::{ConfidenceLevel, Diagnosis};
 use galera_rca_rules::schema::{self, Severity, Source};
+use galera_rca_rules::tag::Tag;
 
 use crate::diagnose::commands::checks::{Placeholders, build_alternative, build_checks};
 use crate::diagnose::commands::provider_plugin::adapt_remedy;
-use crate::diagnose::commands::remedy::remedy_detail;
+use crate::diagnose::commands::remedy::build_remedy;
 use crate::diagnose::matching::finding::ObservedFault;
 
 /// Limits the evidence lines of one diagnosis, to keep it readable.
@@ -17,6 +18,7 @@ pub(crate) struct DiagnosisTemplate<'a> {
     pub id: &'a str,
     pub title: &'a str,
     pub category: &'a str,
+    pub tags: &'a [Tag],
     pub cause: &'a str,
     pub why: &'a str,
     pub impact: &'a str,
@@ -36,12 +38,6 @@ pub(crate) fn build_diagnosis(
     values: &dyn Placeholders,
 ) -> Diagnosis {
     let confidence = (observed.confidence * 100.0).round() / 100.0;
-    let to_remedy = |definition: &schema::Remedy| RemedyStep {
-        step: values.render_text(&definition.text()),
-        detail: remedy_detail(definition, values),
-        risk: definition.risk,
-        paste: String::new(),
-    };
     let platform = values.platform();
     let is_host = platform.is_host();
     let applies = |kind| match kind {
@@ -80,7 +76,7 @@ pub(crate) fn build_diagnosis(
             .remedy
             .iter()
             .filter(|definition| definition.only.is_none_or(applies))
-            .map(to_remedy)
+            .map(|definition| build_remedy(definition, values))
             .map(|step| adapt_remedy(step, || values.server_versions()))
             .collect(),
         references: template.sources.iter().map(format_reference).collect(),
@@ -106,6 +102,8 @@ pub(crate) fn build_diagnosis(
         explains: observed.explains,
         verified: None,
         is_corrected: false,
+        undecided: None,
+        tags: template.tags.to_vec(),
     }
 }
 

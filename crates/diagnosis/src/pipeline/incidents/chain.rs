@@ -17,6 +17,7 @@ use galera_rca_model::cluster::{ClusterModel, Moment};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::thresholds::{CLOCK_SKEW, EvsTimeouts, SAME_EVENT_WINDOW};
 use galera_rca_rules::schema::Severity;
+use galera_rca_rules::tag::Tag;
 use galera_rca_text::printable::sanitize;
 
 use super::{prevention, sentences};
@@ -197,7 +198,7 @@ fn explain<'a>(events: Vec<ChainEvent<'a>>, diagnoses: &[&'a Diagnosis]) -> Vec<
 
 /// Returns whether a diagnosis says that a server process was killed or died.
 fn is_about_death(diagnosis: &Diagnosis) -> bool {
-    diagnosis.rule.split('-').any(|word| matches!(word, "killed" | "died" | "oom")) && diagnosis.category != "sst"
+    diagnosis.tags.contains(&Tag::ServerDeath)
 }
 
 /// Returns the diagnosis that blames a node of the event at its time. One that began during the event is preferred.
@@ -254,9 +255,7 @@ fn may_explain(diagnosis: &Diagnosis, event: &ChainEvent<'_>) -> bool {
 
 /// Returns whether a diagnosis says why a node lost its place in the primary component.
 fn is_about_departure(diagnosis: &Diagnosis) -> bool {
-    diagnosis.rule.starts_with("quorum-lost")
-        || diagnosis.rule.ends_with("cut-off")
-        || diagnosis.rule.contains("stalled")
+    diagnosis.tags.contains(&Tag::Departure)
 }
 
 /// Removes the starts that the bootstrap of the same server already implies.

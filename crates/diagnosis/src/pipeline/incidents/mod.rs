@@ -18,14 +18,12 @@ use galera_rca_model::ids::ClusterId;
 use galera_rca_model::thresholds::{CLOCK_SKEW, DISK_FULL_RETRY, MAX_CONNECT_TIME};
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
+use galera_rca_rules::tag::Tag;
 
 use super::effect::ClusterEffects;
 use super::fold::Fault;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
-
-/// The rules that show two primary components at the same time.
-const SPLIT_BRAIN_RULES: [&str; 3] = ["second-group-bootstrapped", "two-primary-components", "split-brain-ignored"];
 
 /// An incident of the model that reports list.
 pub(super) struct ListedIncident<'a> {
@@ -173,7 +171,7 @@ impl ListedIncident<'_> {
         };
         let symptoms =
             || diagnoses.iter().filter(|found| found.source == Source::Log).flat_map(|found| &found.explains);
-        let mut rules = diagnoses.iter().map(|found| &found.rule).chain(symptoms().map(|symptom| &symptom.rule));
+        let mut tags = diagnoses.iter().map(|found| &found.tags).chain(symptoms().map(|symptom| &symptom.tags));
         Incident {
             number: self.number,
             kind: self.kind(),
@@ -189,7 +187,7 @@ impl ListedIncident<'_> {
             nodes: nodes.into_iter().map(str::to_owned).collect(),
             cluster_outages: cluster_outages.iter().filter(is_own).copied().collect(),
             blocked_commits: Vec::new(),
-            split_brain: rules.any(|rule| SPLIT_BRAIN_RULES.contains(&rule.as_str())),
+            split_brain: tags.any(|tags| tags.contains(&Tag::SplitBrain)),
             data: None,
             cause: root.map(|root| root.cause.clone()),
             trigger: None,

@@ -17,7 +17,7 @@ pub(super) fn measures(incident: &Incident, diagnoses: &[&Diagnosis]) -> Vec<Str
     let mut place = if incident.events.iter().any(|event| event.endangers_data) { measures.len() } else { 0 };
     for rank in [incident.root, trigger].into_iter().flatten() {
         let Some(diagnosis) = diagnoses.iter().find(|diagnosis| diagnosis.rank == rank) else { continue };
-        let own = diagnosis.remedy.iter().find(|remedy| remedy.detail.kind == RemedyKind::Prevention);
+        let own = diagnosis.remedy.iter().find(|remedy| remedy.kind == RemedyKind::Prevention);
         let general = prevention().against_cause(&diagnosis.rule, &diagnosis.category);
         for measure in general.into_iter().chain(own.map(|remedy| remedy.step.as_str())) {
             if !measures.iter().any(|known| known == measure) {

@@ -136,18 +136,13 @@ fn logs_to_request(transfer: &StateTransfer<'_>, outcome: TransferOutcome, metho
 }
 
 fn collect_steps(logs: &[Log], transfer: &StateTransfer<'_>) -> Vec<TransferStep> {
-    let candidates = transfer.events.iter().filter_map(|(log, timed)| {
-        let what = describe_step(&timed.event)?;
-        Some(TransferStep {
-            node: node_name(&logs[*log]),
-            what: sanitize(&what),
-            place: log_position(&logs[*log], event_position(timed)),
-        })
-    });
     let mut steps: Vec<TransferStep> = Vec::new();
-    for step in candidates {
+    for (log, timed) in &transfer.events {
+        let Some(what) = describe_step(&timed.event) else { continue };
+        let place = log_position(&logs[*log], event_position(timed));
+        let step = TransferStep { node: node_name(&logs[*log]), what: sanitize(&what), place };
         // All members log the result, so it is kept only once.
-        let is_result = step.what.contains(", reported by the ");
+        let is_result = matches!(timed.event, Event::TransferResult { .. });
         let is_duplicate = steps.iter().any(|known| known.what == step.what && (is_result || known.node == step.node));
         if !is_duplicate && steps.len() < MAX_STEPS_PER_TRANSFER {
             steps.push(step);

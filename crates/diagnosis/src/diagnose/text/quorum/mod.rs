@@ -8,7 +8,6 @@ pub(crate) mod sentences;
 
 use std::collections::BTreeSet;
 
-use galera_rca_document::recovery::RemedyDetail;
 use galera_rca_document::{Diagnosis, RemedyStep};
 use galera_rca_model::cluster::quorum::QuorumLoss;
 use galera_rca_model::cluster::votes::Ballot;
@@ -159,9 +158,7 @@ pub(crate) fn with_loss_of<'a>(finding: Finding<'a>, model: &ClusterModel<'a>, n
 fn append_loss(diagnosis: &mut Diagnosis, loss: &QuorumLoss<'_>) {
     append(diagnosis, &sentences::quorum_loss(loss));
     for flaw in loss.layout_flaws() {
-        let detail = RemedyDetail { kind: RemedyKind::Prevention, ..RemedyDetail::default() };
-        let step = sentences::prevention(&flaw);
-        diagnosis.remedy.push(RemedyStep { step, risk: Risk::Low, paste: String::new(), detail });
+        diagnosis.remedy.push(RemedyStep::new(RemedyKind::Prevention, Risk::Low, sentences::prevention(&flaw)));
     }
 }
 
