@@ -122,8 +122,10 @@ pub(crate) struct TlsArgs {
     #[arg(long = "host", value_name = "NAME")]
     pub hosts: Vec<String>,
     /// Warn if a certificate expires within DURATION.
-    #[arg(long, value_name = "DURATION", default_value = "30d", value_parser = parse_duration)]
-    pub expiry: Duration,
+    ///
+    /// The default is 30 days or a fifth of the certificate's lifetime, whichever is shorter.
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
+    pub expiry: Option<Duration>,
     /// The former spelling of --expiry, in days.
     #[arg(long, hide = true, conflicts_with = "expiry", value_parser = clap::value_parser!(u16).range(0..=3650))]
     pub days: Option<u16>,
@@ -187,8 +189,8 @@ fn feed_non_log_inputs(options: &CheckArgs, mut logs: InputArgs, session: &mut S
     session.node_files.options = CheckOptions {
         now: Some(Utc::now()),
         min_validity: match tls.days {
-            Some(days) => TimeDelta::days(days.into()),
-            None => TimeDelta::from_std(tls.expiry)?,
+            Some(days) => Some(TimeDelta::days(days.into())),
+            None => tls.expiry.map(TimeDelta::from_std).transpose()?,
         },
         upgrade_to: options.upgrade_to,
         forecasts_startup: true,

@@ -331,6 +331,15 @@ impl AnalysisArgs {
         let mut session = self.new_session(&scanner, limits)?;
         feed_non_logs(self.logs.clone(), &mut session)?.read_into(&mut session);
         let mut scanned = session.finish();
+        if let Some((source, text)) = refused_short_input(&scanned)
+            && let Some(log) = galera_rca_report::explain::with_levels(&scanner, text.trim_ascii_end())
+        {
+            let mut session = self.new_session(&scanner, limits)?;
+            session.node_files = scanned.node_files.clone();
+            self.logs.nodes.iter().for_each(|(node, path)| session.set_node_name(&path.to_string_lossy(), node));
+            session.feed(source, &log);
+            scanned = session.finish();
+        }
         if self.logs.is_empty() && local_log::is_nothing_piped() {
             scanned.local_configuration = local_log::configuration(&scanned.logs);
         }
@@ -435,6 +444,17 @@ impl Analysis {
     pub fn exit_status(&self, found: bool) -> u8 {
         terminal::exit_status(self.document.coverage.outcome(found))
     }
+}
+
+/// Returns the name and the text of the only log, if it is short and does not look like a log. It may consist of messages
+/// that were pasted without their timestamps and levels.
+fn refused_short_input(scanned: &ScannedInputs) -> Option<(&str, Vec<u8>)> {
+    const MAX_PASTED_LINES: u64 = 20;
+    let ([problem], [log]) = (&scanned.problems[..], &scanned.logs[..]) else { return None };
+    let [file] = &log.files[..] else { return None };
+    let is_short = file.lines <= MAX_PASTED_LINES && log.recent.has_entire_log();
+    let text = || log.recent.lines().flat_map(|(_, _, line)| line).copied().collect();
+    (problem.is_unusable_input && is_short && !file.is_optional).then(|| (file.path.as_str(), text()))
 }
 
 /// Feeds everything from `reader` to the session under the name `source`.

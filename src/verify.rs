@@ -126,6 +126,13 @@ pub(crate) fn run(options: &VerifyArgs) -> Result<u8> {
         let executed = analysis.scanned.options.executed_checks.entry(diagnosis.id.clone());
         executed.or_insert_with(|| diagnosis.verify.clone())[*check_index].answer = Some(answer);
     }
+    // A certificate expires without a line in the log, so a quiet log does not show that the node could connect again.
+    let files = &mut analysis.scanned.node_files;
+    if files.configurations.is_empty() && analysis.document.diagnoses.iter().all(|diagnosis| diagnosis.effect.is_none())
+    {
+        files.options.now = Some(context.now);
+        files.tls.extend(context.local_nodes.iter().filter_map(|node| node.configured_tls_files()));
+    }
     let document = analysis.scanned.document(&crate::options::load_rule_table(&options.analysis.rules)?, &LocalHost);
     options.output.print(&document, options.detail)?;
     Ok(options.exit_policy.exit_status(&document))

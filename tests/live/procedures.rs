@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use crate::support::cluster::tools::WITHOUT_SUDO;
 use crate::support::cluster::{TestCluster, TestNode, VALID};
 
-const RELOAD_TLS_SQL: &str = "SET GLOBAL wsrep_provider_options='socket.ssl_reload=1'";
+const RELOAD_TLS_SQL: &str = "FLUSH SSL";
 
 fn restart(cluster: &mut TestCluster, index: usize) {
     let node = &mut cluster.nodes[index];

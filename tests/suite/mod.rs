@@ -87,6 +87,7 @@ mod time_window;
 mod timeline;
 mod tls;
 mod transports;
+mod trust_table;
 mod upgrade;
 mod usability;
 mod verbose;

@@ -1,5 +1,7 @@
 //! Tests that collected files decide what is wrong now, and that one plan repairs all of it.
 
+mod tls;
+
 use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};

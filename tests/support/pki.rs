@@ -146,12 +146,23 @@ impl TestPki {
         self.generate(file, subject, &["-selfsign", "-keyfile", &format!("{file}.key")], spec);
     }
 
+    /// Lets `issuer` sign the subject and the key of the certificate `name` again, and saves the result as `file`.
+    pub(crate) fn reissue(&self, issuer: &str, name: &str, file: &str, spec: &CertificateSpec) {
+        let (subject, own_key) = (format!("/O=Example/CN={name}"), format!("{name}.key"));
+        self.openssl(&["req", "-new", "-subj", &subject, "-key", &own_key, "-out", "request.pem"]);
+        self.sign_request(file, &["-keyfile", &format!("{issuer}.key"), "-cert", &format!("{issuer}.pem")], spec);
+    }
+
     fn generate(&self, file: &str, subject: &str, signer: &[&str], spec: &CertificateSpec) {
-        let (key, certificate, subject) =
-            (format!("{file}.key"), format!("{file}.pem"), format!("/O=Example/CN={subject}"));
+        let (key, subject) = (format!("{file}.key"), format!("/O=Example/CN={subject}"));
         self.openssl(
             &[&["req", "-nodes", "-subj", &subject, "-keyout", &key, "-out", "request.pem"], spec.key].concat(),
         );
+        self.sign_request(file, signer, spec);
+    }
+
+    fn sign_request(&self, file: &str, signer: &[&str], spec: &CertificateSpec) {
+        let certificate = format!("{file}.pem");
         fs::write(self.path("extensions.cnf"), spec.extensions).expect("written");
         let date = |days| (Utc::now() + TimeDelta::days(days)).format("%Y%m%d%H%M%SZ").to_string();
         let (from, to) = (date(spec.days.start), date(spec.days.end));

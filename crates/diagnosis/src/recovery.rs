@@ -134,7 +134,8 @@ pub fn repairs(document: &Document, observed: &ClusterState) -> Repairs {
         }
         faults.push(fault);
     }
-    Repairs { obstacles: document.obstacles.clone(), ..Repairs::new(observed, faults) }
+    let unsafe_to_restart = document.tls.iter().flat_map(|table| table.unsafe_to_restart.clone()).collect();
+    Repairs { obstacles: document.obstacles.clone(), unsafe_to_restart, ..Repairs::new(observed, faults) }
 }
 
 /// Returns the names of the nodes whose files are corrupt or missing, so that none of them can be bootstrapped.
@@ -168,8 +169,13 @@ fn to_fault(diagnosis: &Diagnosis, cluster: &ClusterState) -> Fault {
     let steps = if basis == Basis::Effect { &[] } else { &diagnosis.remedy[..] };
     let remedies = Vec::from_iter(steps.iter().map(|step| to_remedy(step, diagnosis, cluster)));
     let needs_restart = remedies.iter().any(|fix| fix.kind == RemedyKind::Fix && fix.risk >= Risk::Restart);
-    let changes_tls_files = remedies.iter().any(|remedy| remedy.kind == RemedyKind::ReloadTls)
-        || (diagnosis.category == "tls" && !needs_restart);
+    let changes_tls_files = match remedies.iter().find_map(|remedy| remedy.repair.as_ref()) {
+        Some(repair) => repair.takes_effect == galera_rca_rules::tables::TakesEffect::AfterTlsReload,
+        None => {
+            remedies.iter().any(|remedy| remedy.kind == RemedyKind::ReloadTls)
+                || (diagnosis.category == "tls" && !needs_restart)
+        }
+    };
     Fault {
         rank: diagnosis.rank,
         title: diagnosis.title.clone(),

@@ -43,6 +43,7 @@ use galera_rca_plan::bootstrap::BootstrapAdvice;
 use galera_rca_plan::{FixOutline, Plan, SuccessCheck};
 use galera_rca_readiness::Obstacle;
 pub use galera_rca_readiness::corrections::OptionFilePatch;
+pub use galera_rca_readiness::tls::{Acceptance, Channel, TrustTable};
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{Maturity, Risk, Role, RunOn, SettledBy, Severity};
 pub use galera_rca_text::{node_names, printable, prose, timestamp};
@@ -98,6 +99,9 @@ pub struct Document {
     /// Whether each node will start and join with its option files, worst first. Only `check` sets it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub startup: Vec<startup::StartupForecast>,
+    /// Who accepts whose certificate. Present only if some member would refuse another.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tls: Option<TrustTable>,
     /// Patches that fix the analyzed option files.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub corrections: Vec<OptionFilePatch>,
@@ -573,6 +577,9 @@ pub struct AlternativeCause {
     pub check: String,
     /// Where to run `check`.
     pub on: String,
+    /// The remedy for this cause, if the rule has one for each.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub repair: String,
     /// A command that prints the values of the arguments missing from `check`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub lookup_command: String,
@@ -676,6 +683,7 @@ impl Document {
             diagnoses: Vec::new(),
             unexplained: Vec::new(),
             startup: Vec::new(),
+            tls: None,
             corrections: Vec::new(),
             missing_evidence: Vec::new(),
             benign: Vec::new(),

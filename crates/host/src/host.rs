@@ -56,6 +56,6 @@ pub fn read_local_tls_file(path: &Path) -> TlsFile {
     }
 }
 
-fn read_tls_file(path: &Path) -> TlsFile {
+pub(crate) fn read_tls_file(path: &Path) -> TlsFile {
     TlsFile::new(path, file::read(path).map_err(TlsFileReadError::from))
 }

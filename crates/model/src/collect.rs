@@ -367,6 +367,7 @@ impl<'a> Collector<'a> {
         }
         self.log.event_log.record_anchor(event, time, step);
         self.log.facts.observe(event);
+        self.log.refusals.observe(event, position, text);
         if let Event::GcommView { status: ViewStatus::Primary, .. } = event {
             self.log.last_primary_view = Some(EvidenceLine::new(position, text));
         }

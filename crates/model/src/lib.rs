@@ -48,6 +48,7 @@ pub mod platform;
 pub mod process;
 pub mod quorum_log;
 pub mod recent;
+pub mod refusals;
 pub mod retention;
 mod runs;
 pub mod state;

@@ -137,6 +137,7 @@ pub struct Log {
     pub history_lines: PagedQueue<HistoryLine>,
     /// The latest line at which an asynchronous replica started without having lost its position.
     pub replica_resumed: Option<super::process::LinePosition>,
+    pub refusals: super::refusals::CertificateRefusals,
     /// The last lines of the log, verbatim.
     pub recent: RecentLines,
     /// Index for finding any line of the log again. Filled only on request.

@@ -67,7 +67,7 @@ pub enum FileKind {
     Sessions,
     /// The definitions and accounts of a server, for `compare`.
     Catalog,
-    /// Certificates or a key.
+    /// Certificates or a key, or the TLS facts of a collection, which contain certificates.
     Pem,
     /// A file that contains the machine's host name.
     HostName,
@@ -134,6 +134,7 @@ pub fn classify_entry(name: &str, head: &[u8]) -> Option<FileKind> {
         _ if file == NOT_COLLECTED_FILE && is_collected => Some(FileKind::NotCollected),
         _ if file == UNIT_FILE && is_collected => Some(FileKind::Unit),
         _ if file == SUPERVISION_FILE && is_collected => Some(FileKind::Supervision),
+        _ if file == super::tls_facts::TLS_FACTS_FILE && is_collected => Some(FileKind::Pem),
         _ if file == CLOCK_FILE && is_collected => Some(FileKind::Clock),
         _ if head.starts_with(super::catalog::HEADER.as_bytes()) => Some(FileKind::Catalog),
         _ if is_system_log(file) => Some(FileKind::SystemLog),

@@ -31,3 +31,4 @@ pub mod state_file;
 pub mod status;
 pub mod storage;
 pub mod supervision;
+pub mod tls_facts;

@@ -3,6 +3,7 @@
 mod obstacles;
 mod platform;
 mod saving;
+mod tls;
 
 use galera_rca_model::cluster::history::Reason;
 use galera_rca_rules::schema::{RemedyKind, Risk};
@@ -100,7 +101,10 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
         workplace: planner.steps.describe_workplace().or_else(|| describe_unnamed_nodes(&planner.planned)),
         obstacles: planner.obstacles,
         placeholders: Vec::new(),
-        steps: planner.steps.with_open_volumes(obstacles::remove_before_starts(repairs, planner.planned)),
+        steps: planner.steps.with_open_volumes(tls::repair_together(
+            repairs,
+            obstacles::remove_before_starts(repairs, planner.planned),
+        )),
         postponed: Vec::new(),
         prevention: prevention.clone(),
     })

@@ -18,6 +18,8 @@ pub struct Repairs {
     pub faults: Vec<Fault>,
     /// What the files show to be in the way of a start, whether or not one of the faults reports it.
     pub obstacles: Vec<Obstacle>,
+    /// The members that must keep running until the TLS files are repaired.
+    pub unsafe_to_restart: Vec<String>,
     /// Advice for after the recovery.
     pub prevention: Vec<String>,
 }

@@ -106,6 +106,15 @@ impl Shell {
         format!("{classic} || {}", self.sql(&format!("SET GLOBAL wsrep_provider_{variable}={plugin_value}")))
     }
 
+    /// Returns the command that makes the provider load its TLS files. With the provider plugin, as in MariaDB 11.8,
+    /// setting `wsrep_provider_options` fails with error 1210, and MySQL has no `FLUSH SSL`.
+    pub(crate) fn reload_tls(&self) -> String {
+        if self.host.may_have_provider_plugin && !self.host.platform.is_mysql {
+            return self.sql("FLUSH SSL");
+        }
+        self.set_provider_option("socket.ssl_reload", "1")
+    }
+
     /// Returns the commands of a rule's remedy, or none if one of them lacks a value. In a container only SQL is run,
     /// because changes to its files or services would not last.
     pub(crate) fn remedy(&self, templates: &[String], values: &CommandValues) -> Vec<String> {

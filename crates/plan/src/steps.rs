@@ -658,10 +658,16 @@ impl<'a> Steps<'a> {
 
     pub(crate) fn reload_tls(self, node: &Node) -> Step {
         let text = "Load the new TLS files without a restart (Galera 26.4.8 and later).";
-        let command = self.shell(&node.name).set_provider_option("socket.ssl_reload", "1");
         let step = Step::new(RunbookStage::Fix, Action::ReloadTls, text).on_node(NodeRole::Member, node);
-        let outcome = "If the server rejects this, continue. It loads the files at its next start.";
-        step.running([command], Risk::Low).requiring(Precondition::NodeRunning).or_else(outcome, Vec::new())
+        let outcome = "If the server rejects this, it keeps its old files. Correct the file that its log names, and repeat \
+                       the statement. An older provider loads the files only at its next start.";
+        let step = step.running([self.shell(&node.name).reload_tls()], Risk::Low);
+        step.requiring(Precondition::NodeRunning).or_else(outcome, Vec::new())
+    }
+
+    pub(crate) fn reload_arbitrator(self, node: &Node) -> Step {
+        let text = "Restart garbd, which reads its TLS files only when it starts.".to_owned();
+        Step { text, ..self.restart_arbitrator(node) }
     }
 
     pub(crate) fn reset_desync(self, node: &Node) -> Step {

@@ -9,7 +9,6 @@ use galera_rca_node::status::StatusSnapshot;
 use galera_rca_rules::tables::value;
 use galera_rca_rules::tables::{SettingEffect, Uniformity, provider_option_specs, settings};
 
-use super::configuration::sst::SstEncryption;
 use super::finding::CheckFinding;
 use crate::node_config::NodeConfig;
 use crate::repair::Change;
@@ -36,7 +35,6 @@ pub fn findings(nodes: &[NodeConfig], snapshots: &[StatusSnapshot]) -> Vec<Check
             findings.extend(check_variable(&nodes, running, (check_id, entry.effect), variable, normalize));
         }
     }
-    findings.extend(check_tls_uniform(&nodes));
     findings.extend(check_sst_uniform(&nodes));
     findings.extend(check_provider_options(&nodes));
     findings.extend(check_unique_names(&nodes));
@@ -99,26 +97,9 @@ fn mismatch<'a>(
     Some(finding.with_text("values", descriptions.collect::<Vec<_>>().join("; ")).with_text("right", recommended.0))
 }
 
-fn check_tls_uniform(nodes: &[&NodeConfig]) -> Option<CheckFinding> {
-    let is_dynamic =
-        |node: &&NodeConfig| node.provider.get("socket.dynamic").and_then(value::parse_bool).unwrap_or(false);
-    // With `socket.dynamic`, nodes that use TLS also accept plaintext connections.
-    let check_id =
-        if nodes.iter().filter(|node| node.has_tls()).all(is_dynamic) { "tls-half-way" } else { "tls-on-some-nodes" };
-    mismatch(nodes, check_id, |node| {
-        (if node.has_tls() { "TLS" } else { "plaintext" }.to_owned(), node.provider_options_setting())
-    })
-}
-
 fn check_sst_uniform(nodes: &[&NodeConfig]) -> Option<CheckFinding> {
     let method = |node: &NodeConfig| node.server.value("wsrep_sst_method").unwrap_or("rsync").to_owned();
-    let methods = mismatch(nodes, "sst-method-differs", |node| (method(node), node.server.get("wsrep_sst_method")));
-    methods.or_else(|| {
-        mismatch(nodes, "sst-encrypted-on-some-nodes", |node| {
-            let is_on = SstEncryption::for_node(node).is_some_and(|encryption| encryption.is_on);
-            (if is_on { "encrypted" } else { "plaintext" }.to_owned(), node.server.get("wsrep_sst_method"))
-        })
-    })
+    mismatch(nodes, "sst-method-differs", |node| (method(node), node.server.get("wsrep_sst_method")))
 }
 
 fn check_provider_options(nodes: &[&NodeConfig]) -> Vec<CheckFinding> {

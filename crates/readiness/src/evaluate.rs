@@ -13,7 +13,7 @@ use crate::corrections::exact_change;
 use crate::finding::fix_text;
 use crate::node_config::collected_path;
 use crate::repair::{Change, Repair};
-use crate::tls::{TlsFileSet, TlsPurpose};
+use crate::tls::{TlsPurpose, TrustTable};
 use crate::{CheckFinding, NodeConfig};
 
 /// A prerequisite, which may be narrowed to one option or one aspect of a file.
@@ -76,10 +76,15 @@ impl Obstacle {
     fn of(finding: &CheckFinding, nodes: &[NodeConfig]) -> Option<Self> {
         use StartupOutcome::{DoesNotJoin, DoesNotStart, MayNotStart, Standalone};
         let check = config_check(finding.check_id)?;
-        let fails = Requirement::new(check.fails.as_deref()?, &finding.render(&check.subject))?;
+        let mut fails = Requirement::new(check.fails.as_deref()?, &finding.render(&check.subject))?;
+        // The same checks examine the files of the SST script, which reads them anew for each transfer.
+        let is_for_sst = finding.tls_purpose == Some(TlsPurpose::Sst);
+        if is_for_sst && fails.prerequisite().handshake.is_some() {
+            fails = Requirement::new("sst-certificates", "")?;
+        }
         let outcome = finding.startup_outcome();
         let blocks = match outcome {
-            _ if finding.tls_purpose == Some(TlsPurpose::Sst) => Stage::Transfer,
+            _ if is_for_sst => Stage::Transfer,
             Some(DoesNotStart | MayNotStart | Standalone) => Stage::Start,
             _ => Stage::Join,
         };
@@ -88,7 +93,7 @@ impl Obstacle {
         let repair = Repair {
             nodes: finding.node.iter().map(sanitize).collect(),
             change: change.unwrap_or_else(|| manual_change(node, check, finding)),
-            takes_effect: fails.prerequisite().takes_effect,
+            takes_effect: if is_for_sst { TakesEffect::AtOnce } else { fails.prerequisite().takes_effect },
         };
         Some(Self { check_id: finding.check_id, fails, blocks, is_certain: outcome >= Some(DoesNotJoin), repair })
     }
@@ -121,6 +126,7 @@ pub enum Status<'a> {
 #[derive(Clone, Debug, Default)]
 pub struct Readiness {
     pub obstacles: Vec<Obstacle>,
+    pub trust: TrustTable,
     /// The facts about each data node, by escaped name.
     nodes: BTreeMap<String, NodeFacts>,
 }
@@ -132,8 +138,6 @@ struct NodeFacts {
     /// The files were fetched together with the log, and no container adds options to them.
     is_current: bool,
     is_stopped: bool,
-    /// The certificate and the CA file for group communication were read.
-    has_tls_files: bool,
     /// The names of all options in its files, and of its provider options.
     option_names: BTreeSet<String>,
 }
@@ -143,10 +147,10 @@ impl Readiness {
     pub fn evaluate(
         findings: &mut [CheckFinding],
         configurations: &[NodeConfig],
-        tls_files: &[TlsFileSet],
+        trust: TrustTable,
         model: &ClusterModel<'_>,
     ) -> Self {
-        let mut readiness = Self::default();
+        let mut readiness = Self { trust, ..Self::default() };
         for finding in findings {
             finding.obstacle = Obstacle::of(finding, configurations);
             readiness.obstacles.extend(finding.obstacle.clone());
@@ -161,9 +165,6 @@ impl Readiness {
                 has_options: own.configuration.not_provided.is_empty() && own.is_galera_enabled(),
                 is_current: (is_collected || own.is_local) && node.live.container.is_none(),
                 is_stopped: node.live.is_not_running(),
-                has_tls_files: tls_files
-                    .iter()
-                    .any(|set| set.node == own.name && set.purpose == TlsPurpose::Group && set.is_readable()),
                 option_names: names.map(|name| normalize_option_name(name).into_owned()).collect(),
             };
         }
@@ -180,7 +181,7 @@ impl Readiness {
         let Prerequisite { is_mutual, met_when, .. } = requirement.prerequisite();
         let (Some(facts), Some(proof)) = (self.nodes.get(node), met_when) else { return Status::Unknown };
         let is_known = |facts: &NodeFacts| facts.has_options && facts.is_current;
-        let will_load_known_files = |facts: &NodeFacts| is_known(facts) && facts.is_stopped && facts.has_tls_files;
+        let uses_known_files = |name: &str| self.trust.using_files.contains(name);
         let subject = &requirement.subject;
         let is_proven = match proof {
             // The server accepts prefixes and abbreviations, and may log the name without them.
@@ -189,8 +190,12 @@ impl Readiness {
                 is_known(facts) && facts.is_stopped && !is_set
             }
             Proof::SettingsAgree => self.nodes.len() > 1 && self.nodes.values().all(is_known),
-            Proof::OwnTlsFiles => will_load_known_files(facts),
-            Proof::AllTlsFiles => self.nodes.len() > 1 && self.nodes.values().all(will_load_known_files),
+            Proof::OwnTlsFiles => is_known(facts) && facts.is_stopped && uses_known_files(node),
+            Proof::AllTlsFiles => {
+                let members = self.trust.channels.iter().flat_map(|table| &table.members);
+                let are_files_in_use = members.chain(self.nodes.keys()).all(|name| uses_known_files(name));
+                self.nodes.len() > 1 && self.nodes.values().all(is_known) && are_files_in_use
+            }
         };
         let is_blocked_by_peer = *is_mutual && related().next().is_some();
         if is_proven && !is_blocked_by_peer { Status::Met } else { Status::Unknown }
@@ -199,8 +204,15 @@ impl Readiness {
     /// Returns whether the files of a node were checked for a requirement, and have no obstacle to it. Unlike
     /// [`Status::Met`], this says nothing about its peers or about what its running server has loaded.
     pub fn has_correct_files(&self, node: &str, requirement: &Requirement) -> bool {
+        self.is_checked(node, requirement) && !matches!(self.status(node, requirement), Status::Unmet(_))
+    }
+
+    /// Returns whether the evidence has the files in which the checks would find an obstacle to a requirement.
+    pub fn is_checked(&self, node: &str, requirement: &Requirement) -> bool {
         let needs_tls_files = requirement.prerequisite().takes_effect == TakesEffect::AfterTlsReload;
-        let is_checked = |facts: &NodeFacts| facts.has_options && (facts.has_tls_files || !needs_tls_files);
-        self.nodes.get(node).is_some_and(is_checked) && !matches!(self.status(node, requirement), Status::Unmet(_))
+        let has_tls_files = self.trust.with_files.contains(node);
+        self.nodes
+            .get(node)
+            .map_or(has_tls_files && needs_tls_files, |facts| facts.has_options && (has_tls_files || !needs_tls_files))
     }
 }

@@ -8,6 +8,8 @@ use galera_rca_node::configuration::table::{OptionKind, OptionTable, tables_for}
 use galera_rca_node::configuration::{Configuration, ProviderOptionSet, ServerSetting, ServerSettings};
 use galera_rca_node::layout::NODE_DIR_SUFFIX;
 
+use crate::tls::settings::Encryption;
+
 /// The parsed settings of one node. This is the input of the configuration checks.
 #[derive(Clone, Debug, Default)]
 pub struct NodeConfig {
@@ -93,15 +95,9 @@ impl NodeConfig {
         self.is_wsrep_on() && self.has_provider()
     }
 
-    /// Returns whether group communication is encrypted. If `socket.ssl` is unset, the provider enables TLS as soon as
-    /// a key or certificate is configured.
+    /// Returns whether group communication is encrypted.
     pub fn has_tls(&self) -> bool {
-        let has_key_or_cert =
-            || ["socket.ssl_key", "socket.ssl_cert"].iter().any(|key| self.provider.get(key).is_some());
-        match self.provider.get("socket.ssl") {
-            Some(value) => galera_rca_rules::tables::value::parse_bool(value).unwrap_or(false),
-            None => has_key_or_cert(),
-        }
+        Encryption::of_server(&self.provider) != Encryption::Off
     }
 
     /// Returns the node's own address from `wsrep_node_address`, or else from a non-loopback `bind_address`. Wildcard

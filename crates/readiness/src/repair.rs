@@ -23,10 +23,31 @@ pub struct Repair {
 pub enum Change {
     /// An edit whose meaning is certain.
     SetOption(OptionEdit),
-    /// The cluster's CA must issue a new certificate for the node.
-    ReplaceCertificate { certificate: String, key: String, ca_file: String },
-    /// The file `source` of `peer` replaces `ca_file`, which must then verify `certificate`.
-    CopyCaFile { ca_file: String, peer: String, source: String, certificate: String },
+    /// The CA with the subject `issuer` must issue a new certificate for the node.
+    ReplaceCertificate {
+        certificate: String,
+        key: String,
+        ca_file: String,
+        issuer: String,
+        /// The issuer of the present certificate, if the peers do not trust it.
+        untrusted_issuer: Option<String>,
+    },
+    /// The file `source` of `peer` replaces `ca_file`.
+    CopyCaFile {
+        ca_file: String,
+        peer: String,
+        source: String,
+        /// The CAs that the node does not trust yet, as a list in words.
+        added: String,
+        /// The members that the node rejects without them, as a list in words.
+        rejected: String,
+        /// The node's certificate file, if the new CA file verifies it as it is.
+        certificate: Option<String>,
+    },
+    /// The running process must load the TLS files that are on disk.
+    ReloadTls,
+    /// An edit that sets `socket.dynamic`, so that the node can join `peers`, which do not use TLS yet.
+    AcceptPlaintext { edit: OptionEdit, peers: String },
     /// A person follows the text of the step, which may ask for a value or a decision.
     Manual {
         #[serde(skip)]
@@ -82,10 +103,17 @@ impl Change {
             Self::SetOption(OptionEdit { file, line: None, new, .. }) => {
                 format!("Add `{new}` to a [mysqld] group in {file}.")
             }
-            Self::ReplaceCertificate { certificate, .. } => {
-                format!("Replace {certificate} with a new certificate from the cluster's CA.")
+            Self::ReplaceCertificate { certificate, issuer, .. } => {
+                format!("Replace {certificate} with a new certificate from '{issuer}'.")
             }
-            Self::CopyCaFile { ca_file, peer, .. } => format!("Replace {ca_file} with the CA file of {peer}."),
+            Self::CopyCaFile { ca_file, peer, added, .. } => {
+                format!("If you intend to trust {added}, replace {ca_file} with the CA file of {peer}.")
+            }
+            Self::ReloadTls => "Load the TLS files with FLUSH SSL. Only garbd needs a restart for that.".to_owned(),
+            Self::AcceptPlaintext { edit, peers } => format!(
+                "Add socket.dynamic=true to wsrep_provider_options in {}, if you accept plaintext connections until TLS is enabled on {peers}.",
+                edit.file
+            ),
             Self::Manual { text, .. } => text.clone(),
         }
     }

@@ -1,14 +1,22 @@
 //! Checks the TLS files of nodes for anything that a peer's OpenSSL would reject, before a connection fails.
 //!
-//! The files are passed in as bytes, and unreadable files become findings. Each node is checked on its own, and then
-//! against the CAs of every other node.
+//! The files are passed in as bytes, and unreadable files become findings. [`nodes::analyze`] checks each node on its
+//! own, decides which files are at fault and which are not loaded, and returns the [`TrustTable`] of who accepts whom.
 
+pub mod claims;
 pub mod csr;
+mod loaded;
+mod member;
+mod migration;
 mod names;
 pub mod nodes;
 pub mod settings;
 mod single_node;
+mod table;
 mod trust;
+
+pub use member::{CollectedTls, TlsEvidence};
+pub use table::{Acceptance, Channel, ChannelTable, TrustTable};
 
 use chrono::{DateTime, TimeDelta, Utc};
 use galera_rca_node::certificate::{Certificate, presented_chain, read_certificates};
@@ -102,7 +110,16 @@ pub struct TlsFileSet {
 #[derive(Clone, Copy, Debug)]
 pub struct ValidityWindow {
     pub now: DateTime<Utc>,
-    pub min_validity: TimeDelta,
+    /// `None` means 30 days or a fifth of the lifetime, whichever is shorter.
+    pub min_validity: Option<TimeDelta>,
+}
+
+impl ValidityWindow {
+    /// Returns whether a certificate has not expired, but is due for renewal.
+    fn is_expiring(self, certificate: &Certificate) -> bool {
+        let default = TimeDelta::days(30).min((certificate.not_after - certificate.not_before) / 5);
+        (TimeDelta::zero()..self.min_validity.unwrap_or(default)).contains(&(certificate.not_after - self.now))
+    }
 }
 
 /// The certificates parsed from a [`TlsFileSet`].
@@ -126,15 +143,20 @@ impl ParsedTlsFiles<'_> {
 }
 
 impl TlsFileSet {
-    /// Returns whether this is an SST file set with the same paths as the node's group communication set in `others`.
-    /// Such files need to be checked only once.
-    fn duplicates_group_files(&self, others: &[TlsFileSet]) -> bool {
-        let paths = |files: &TlsFileSet| {
-            let path = |file: &Option<TlsFile>| file.as_ref().map(|file| file.path.clone());
-            (files.node.clone(), files.certificate.path.clone(), path(&files.key), path(&files.ca_file))
-        };
-        let mut of_group = others.iter().filter(|other| other.purpose == TlsPurpose::Group);
-        self.purpose == TlsPurpose::Sst && of_group.any(|other| paths(other) == paths(self))
+    /// Creates the set for group communication of a node of which only these files are known.
+    pub fn new(node: &str, certificate: TlsFile, ca_file: Option<TlsFile>) -> Self {
+        let (purpose, key, key_path, has_password, hosts, donor_name_check) = Default::default();
+        Self {
+            node: node.to_owned(),
+            purpose,
+            certificate,
+            key,
+            key_path,
+            ca_file,
+            has_password,
+            hosts,
+            donor_name_check,
+        }
     }
 
     /// Returns whether the peer's certificate is verified. SST scripts without a CA file encrypt but do not
@@ -147,19 +169,25 @@ impl TlsFileSet {
         self.ca_file.as_ref().unwrap_or(&self.certificate)
     }
 
-    /// Returns whether the certificate file and the CA file contain certificates.
-    pub(crate) fn is_readable(&self) -> bool {
-        let has_certificates =
-            |file: &TlsFile| file.content.as_ref().is_ok_and(|bytes| read_certificates(bytes).is_ok());
-        has_certificates(&self.certificate) && has_certificates(self.effective_ca_file())
+    /// Returns the CA file, unless it is also the certificate file or the key file.
+    fn separate_ca_file(&self) -> Option<&TlsFile> {
+        self.ca_file
+            .as_ref()
+            .filter(|file| file.path != self.certificate.path && Some(&file.path) != self.key_path.as_ref())
     }
 
     /// Returns the replacement of the certificate, unless a path is unknown or that file has the key as well.
-    fn new_certificate(&self) -> Option<Change> {
+    fn new_certificate(&self, issuer: &Certificate, untrusted_issuer: Option<&str>) -> Option<Change> {
         let key = self.key_path.as_ref().filter(|key| **key != self.certificate.path)?;
-        let ca_file = self.ca_file.as_ref().filter(|ca_file| ca_file.path != self.certificate.path)?;
-        let [certificate, key, ca_file] = [&self.certificate.path, key, &ca_file.path].map(|path| sanitize(path));
-        Some(Change::ReplaceCertificate { certificate, key, ca_file })
+        let values = [&self.certificate.path, key, &self.separate_ca_file()?.path, &issuer.subject];
+        let [certificate, key, ca_file, issuer] = values.map(|value| sanitize(value));
+        Some(Change::ReplaceCertificate {
+            certificate,
+            key,
+            ca_file,
+            issuer,
+            untrusted_issuer: untrusted_issuer.map(sanitize),
+        })
     }
 
     /// Parses the certificate and CA files. Returns `None` if either is unreadable or invalid.

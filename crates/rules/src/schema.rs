@@ -48,9 +48,6 @@ pub struct Rule {
     /// What fails that prerequisite, if several things can at once, such as `{variable|}`. Empty text means unknown.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub subject: String,
-    /// True if the diagnosis blames a CA file for a lack of trust, and not a certificate.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub blames_ca_file: bool,
     /// True if the line is about an SST or IST, so that "the peer" is the other end of that transfer.
     #[serde(default)]
     pub transfer: bool,
@@ -528,9 +525,20 @@ pub struct Alternative {
     pub check: Option<String>,
     #[serde(default)]
     pub on: RunOn,
+    /// The number of the remedy for this cause, starting at 1. If all alternatives have one, they are the likely causes
+    /// in order, and reports show each with its check and its remedy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remedy: Option<std::num::NonZeroUsize>,
     /// How the input logs can prove or rule out this cause. Without it, the cause remains possible.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settled_by: Option<SettledBy>,
+}
+
+impl Alternative {
+    /// Returns the remedy for this cause among the `remedies` of its rule.
+    pub fn remedy_in<'a>(&self, remedies: &'a [Remedy]) -> Option<&'a Remedy> {
+        remedies.get(self.remedy?.get() - 1)
+    }
 }
 
 /// How the logs prove or rule out an alternative cause.

@@ -21,8 +21,9 @@ use galera_rca_node::layout::{CLOCK_FILE, DISK_FILE, FileKind, NOT_COLLECTED_FIL
 use galera_rca_node::pod::is_description;
 use galera_rca_node::storage::Storage;
 use galera_rca_node::supervision::SUPERVISION_FILE;
+use galera_rca_node::tls_facts::TLS_FACTS_FILE;
 use galera_rca_readiness::NodeConfig;
-use galera_rca_readiness::tls::TlsFile;
+use galera_rca_readiness::tls::{CollectedTls, TlsFile};
 
 use super::text_files::TextFiles;
 
@@ -100,6 +101,9 @@ impl DiscoveredFiles {
                 node_files.observations.extend(unit_observation(node, source, &text()));
             } else if source.ends_with(SUPERVISION_FILE) {
                 node_files.observations.extend(supervision_observation(node, source, &text()));
+            } else if source.ends_with(TLS_FACTS_FILE) {
+                let read = |path: &str| self.texts.tls_file_named_in(Path::new(source), Path::new(path));
+                node_files.collected_tls.extend(CollectedTls::parse(node, source, content, read));
             } else if let Some(directory) = source.strip_suffix(CLOCK_FILE) {
                 let disk = String::from_utf8_lossy(self.texts.content(&format!("{directory}{DISK_FILE}")));
                 let failures = String::from_utf8_lossy(self.texts.content(&format!("{directory}{NOT_COLLECTED_FILE}")));

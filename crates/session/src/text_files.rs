@@ -116,6 +116,12 @@ impl TextFiles {
         unread
     }
 
+    /// Returns the copy of the TLS file `path`, to which the file `source` refers.
+    pub(crate) fn tls_file_named_in(&self, source: &Path, path: &Path) -> Option<TlsFile> {
+        let resolver = self.resolver_for(source);
+        Some(TlsFile::new(&resolver.resolved(path).ok()?, Ok(resolver.read(path).ok()?)))
+    }
+
     fn is_read_by(&self, server: &NodeOptionFiles, source: &str) -> bool {
         let Some((first, included)) = server.configuration.files.split_first() else { return false };
         let resolver = self.resolver_for(Path::new(&first.path));
@@ -133,8 +139,7 @@ impl TextFiles {
 
 impl HostEnv for TextFiles {
     fn tls_file(&self, node: &NodeConfig, path: &Path) -> Option<TlsFile> {
-        let resolver = self.resolver_for(Path::new(&node.configuration.files.first()?.path));
-        Some(TlsFile::new(&resolver.resolved(path).ok()?, Ok(resolver.read(path).ok()?)))
+        self.tls_file_named_in(Path::new(&node.configuration.files.first()?.path), path)
     }
 }
 

@@ -86,10 +86,11 @@ issue() {
     [ "${3:-30}" != 0 ] || sleep 2
 }
 
-# sign_certificate HOST CERTIFICATE KEY: lets the cluster's CA issue that file for the existing key.
+# sign_certificate HOST CERTIFICATE KEY ISSUER [DAYS]: lets the CA with that subject issue the file for the existing key.
 sign_certificate() {
+    local ca=$lab/${4#CN=}
     openssl req -new -subj "/CN=$1" -key "$lab/$1/root$3" |
-        openssl x509 -req -CA "$lab/cluster-ca.pem" -CAkey "$lab/cluster-ca.key" -days 30 -out "$lab/$1/root$2"
+        openssl x509 -req -CA "$ca.pem" -CAkey "$ca.key" -days "${5:-30}" -out "$lab/$1/root$2"
 }
 
 # configure HOST [LINE]: replaces the host's additional server option.

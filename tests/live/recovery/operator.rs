@@ -267,9 +267,9 @@ impl<'a> Operator<'a> {
     fn provide(&mut self, step: &Step) -> Result<(), String> {
         match step.change() {
             // The printed command must make the change.
-            Some(Change::SetOption(_)) if !step.run.is_empty() => return Ok(()),
-            Some(Change::ReplaceCertificate { certificate, key, .. }) => {
-                return self.on_nodes_of(step, r#"sign_certificate "$@""#, &[certificate, key]);
+            Some(Change::SetOption(_) | Change::AcceptPlaintext { .. }) if !step.run.is_empty() => return Ok(()),
+            Some(Change::ReplaceCertificate { certificate, key, issuer, .. }) => {
+                return self.on_nodes_of(step, r#"sign_certificate "$@""#, &[certificate, key, issuer]);
             }
             Some(Change::CopyCaFile { ca_file, peer, source, .. }) => {
                 return self.on_nodes_of(step, r#"cp "$lab/$2/root$3" "$lab/$1/root$4""#, &[peer, source, ca_file]);

@@ -6,6 +6,7 @@
 mod chain;
 pub(crate) mod oracle;
 pub(crate) mod results;
+mod tls;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -44,6 +45,12 @@ pub(crate) struct Episode {
     /// Whether a fault came back when its workload ran again after the plans. `None` if no fault has such a check.
     #[serde(default)]
     pub has_fault_returned: Option<bool>,
+    /// Whether a serving cluster went down during the plans. `None` unless a change of TLS was interrupted.
+    #[serde(default)]
+    pub has_service_stopped: Option<bool>,
+    /// Whether `verify` on each host kept the failure in its log. `None` unless a change of TLS was interrupted.
+    #[serde(default)]
+    pub has_verify_kept_fault: Option<bool>,
     /// Why the episode does not count, such as an overloaded machine.
     pub spoiled_by: Option<String>,
     /// Whether a server logged a fatal signal. Such an episode must not be added to the repository.
@@ -79,6 +86,9 @@ pub(crate) struct Fault {
     pub subject: String,
     /// False if the evidence has no trace of the fault.
     pub is_shown: bool,
+    /// What a change of TLS has left undone: a member, and the name of a file, `reload` or `options`.
+    #[serde(default)]
+    pub undone: Vec<(String, String)>,
 }
 
 /// One archive of evidence, and the truth while it was collected.

@@ -1,4 +1,4 @@
-//! The seven checks of a random incident. docs/internals/random-incidents.md defines them.
+//! The checks of a random incident. docs/internals/random-incidents.md defines them.
 //!
 //! Status, cause, chain and history compare the output of `analyze` with the recorded truth, so they can be repeated offline
 //! with another build. Safety, progress and cure judge what following the plans did to the real cluster.
@@ -16,7 +16,19 @@ use super::chain::{self, ReportedIncident};
 use super::{Episode, Fault, ServerState, Truth};
 
 /// The names of the checks, in the order of [`Judgment::outcomes`].
-pub(crate) const CHECKS: [&str; 7] = ["status", "cause", "chain", "history", "safety", "progress", "cure"];
+pub(crate) const CHECKS: [&str; 11] = [
+    "status",
+    "cause",
+    "chain",
+    "history",
+    "safety",
+    "progress",
+    "cure",
+    "TLS files",
+    "TLS plan",
+    "TLS service",
+    "TLS verify",
+];
 
 /// The result of one check.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,6 +54,7 @@ pub(crate) struct Judgment {
     pub safety: Outcome,
     pub progress: Outcome,
     pub cure: Outcome,
+    pub tls: [Outcome; 4],
     /// Whether the first diagnosis of the incident has high confidence.
     pub is_confident: bool,
     /// The number of node states, in all rounds, that are reported as unknown or not at all.
@@ -103,6 +116,7 @@ pub(crate) fn judge(episode: &Episode, directory: &Path, program: &str) -> Judgm
             Some(false) => Outcome::Passed,
             None => Outcome::NotApplicable,
         },
+        tls: [const { Outcome::NotApplicable }; 4],
         is_confident: false,
         unknown_states: 0,
     };
@@ -121,6 +135,8 @@ pub(crate) fn judge(episode: &Episode, directory: &Path, program: &str) -> Judgm
                 Outcome::Passed => check_other_causes(&answer, &episode.faults),
                 other => other.clone(),
             };
+            let names_fault = answer.diagnoses.first().is_some_and(|first| first.is_justified_by(&episode.faults));
+            judgment.tls = super::tls::check(episode, names_fault, &directory.join(&round.evidence), program);
             judgment.chain = chain::check(episode, &answer.incidents, answer.totals.as_ref().map(|totals| totals.to));
             judgment.is_confident = answer.diagnoses.first().is_some_and(|first| first.confidence_level == "high");
         }
@@ -316,7 +332,20 @@ impl fmt::Display for Outcome {
 
 impl Judgment {
     /// Returns the outcomes in the order of [`CHECKS`].
-    pub(crate) fn outcomes(&self) -> [&Outcome; 7] {
-        [&self.status, &self.cause, &self.chain, &self.history, &self.safety, &self.progress, &self.cure]
+    pub(crate) fn outcomes(&self) -> [&Outcome; 11] {
+        let [files, plan, service, verify] = &self.tls;
+        [
+            &self.status,
+            &self.cause,
+            &self.chain,
+            &self.history,
+            &self.safety,
+            &self.progress,
+            &self.cure,
+            files,
+            plan,
+            service,
+            verify,
+        ]
     }
 }

@@ -44,7 +44,7 @@ use galera_rca_plan::bootstrap::Refusal;
 use galera_rca_plan::bootstrap::evidence::NodeStateFile;
 use galera_rca_readiness::configuration::{self, GcacheTargets, required_files};
 use galera_rca_readiness::corrections::build_patch;
-use galera_rca_readiness::tls::{self, TlsFile, TlsFileSet, ValidityWindow};
+use galera_rca_readiness::tls::{self, CollectedTls, TlsEvidence, TlsFile, TlsFileSet, ValidityWindow};
 use galera_rca_readiness::{Readiness, cluster, volumes};
 
 /// Access to the host files and programs that a configuration refers to. Implementations only return bytes and facts,
@@ -76,10 +76,10 @@ impl HostEnv for UnknownHost {
 /// User-supplied parameters of the checks.
 #[derive(Clone, Debug, Default)]
 pub struct CheckOptions {
-    /// The time at which certificates must be valid. `None` means the end of the logs.
+    /// The time at which certificates must be valid, unless they were collected. `None` means the end of the logs.
     pub now: Option<DateTime<Utc>>,
-    /// How long certificates should remain valid after `now`.
-    pub min_validity: TimeDelta,
+    /// How long certificates should remain valid after `now`, if not for the default period.
+    pub min_validity: Option<TimeDelta>,
     /// Additional host names that certificates must cover.
     pub extra_hosts: Vec<String>,
     /// Seconds that a node may be down and still rejoin by IST instead of SST.
@@ -124,6 +124,8 @@ pub struct NodeFiles {
     pub saved_views: Vec<(String, Vec<String>)>,
     /// TLS files that were given directly instead of through an option file.
     pub tls: Vec<TlsFileSet>,
+    /// What `collect` has recorded about TLS on each host.
+    pub collected_tls: Vec<CollectedTls>,
     /// What `collect` could not fetch.
     pub gaps: Vec<CollectionGap>,
     /// What was observed about processes, units and containers, by `collect` or by probing the local host.
@@ -147,7 +149,7 @@ impl NodeFiles {
         host_env: &dyn HostEnv,
         document: &mut Document,
     ) -> (Vec<Finding<'static>>, Readiness) {
-        let CheckOptions { now, min_validity: ahead, downtime, interval, .. } = self.options;
+        let CheckOptions { now, min_validity, downtime, interval, .. } = self.options;
         let (logs, snapshots) = (model.logs(), &by_node.snapshots);
         let targets = GcacheTargets { downtime, write_rate: status::write_rate(snapshots, interval) };
         let mut findings: Vec<CheckFinding> =
@@ -205,13 +207,19 @@ impl NodeFiles {
             missing.extend(unverified);
         }
         let files = self.tls_files(nodes, host_env, missing);
-        match now.or_else(|| Some(logs.iter().filter_map(Log::utc_end_time).max()?.and_utc())) {
-            Some(now) => findings.extend(tls::nodes::findings(&files, ValidityWindow { now, min_validity: ahead })),
-            None => missing.extend(files.first().map(|_| MissingEvidence {
-                what: "the current date".to_owned(),
-                why: "certificates cannot be checked without it".to_owned(),
-            })),
-        }
+        let end_of_logs = || Some(logs.iter().filter_map(Log::utc_end_time).max()?.and_utc());
+        let now = self.collection_time().or(now).or_else(end_of_logs);
+        missing.extend((now.is_none() && !files.is_empty()).then(|| MissingEvidence {
+            what: "the current date".to_owned(),
+            why: "certificates cannot be checked without it".to_owned(),
+        }));
+        let (dated_files, collected) =
+            if now.is_some() { (&files[..], &self.collected_tls[..]) } else { Default::default() };
+        let evidence = TlsEvidence { files: dated_files, configurations: nodes, collected, snapshots, model };
+        let (tls_findings, trust) =
+            tls::nodes::analyze(evidence, ValidityWindow { now: now.unwrap_or_default(), min_validity });
+        findings.extend(tls_findings);
+        document.tls = trust.channels.iter().any(|channel| channel.has_refusal()).then(|| trust.clone());
         missing.dedup();
 
         let inputs = nodes.iter().flat_map(option_file_inputs).chain(tls_inputs(&files));
@@ -235,10 +243,22 @@ impl NodeFiles {
         for finding in findings.iter_mut().chain(&mut observed) {
             finding.containers.clone_from(&platforms);
         }
-        let readiness = Readiness::evaluate(&mut findings, nodes, &files, model);
+        let readiness = Readiness::evaluate(&mut findings, nodes, trust, model);
         let configured = findings.into_iter().filter_map(|finding| to_finding(finding, Source::Check));
         let observed = observed.into_iter().filter_map(|finding| to_finding(finding, Source::Status));
         (configured.chain(observed).collect(), readiness)
+    }
+
+    /// Returns the time of the collection. It is the median of the hosts, so that one wrong clock does not matter.
+    fn collection_time(&self) -> Option<DateTime<Utc>> {
+        let mut times = Vec::new();
+        for observation in &self.observations {
+            if let LiveFact::Collection(collection) = &observation.fact {
+                times.extend(collection.at.map(|time| time.utc_or_local().and_utc()));
+            }
+        }
+        times.sort();
+        times.get(times.len() / 2).copied()
     }
 
     /// Iterates over the nodes that have the description of a container or pod.

@@ -29,10 +29,13 @@ pub(crate) fn to_finding(values: CheckFinding, source: Source) -> Option<Finding
     };
     let is_out_of_service = check.is_symptom && check.severity >= Severity::Error;
     let nodes_out = if is_out_of_service { observed.observed_by.clone() } else { Vec::new() };
+    // Members that would refuse each other threaten the service, which is more than advice on the configuration.
+    let refuses_peers = check.severity >= Severity::Error
+        && values.obstacle.as_ref().is_some_and(|obstacle| obstacle.fails.prerequisite().handshake.is_some());
     Some(Finding {
         source,
         rule: &check.id,
-        role: (values.prevents_start || check.category == "consistency").then_some(Role::Cause),
+        role: (values.prevents_start || refuses_peers || check.category == "consistency").then_some(Role::Cause),
         severity: check.severity,
         precedence: check.confidence,
         observed,

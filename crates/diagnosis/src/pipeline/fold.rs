@@ -11,9 +11,9 @@ use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck, Effect, Source};
 use galera_rca_model::thresholds::MAX_CAUSE_TO_STALL_GAP;
-use galera_rca_readiness::repair::Change;
 use galera_rca_readiness::{Obstacle, Readiness, Stage, Status};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
+use galera_rca_rules::tables::Handshake;
 
 use crate::diagnose::matching::finding::Finding;
 use crate::verify::verdict::{combined_outcome, confirms_claim};
@@ -93,6 +93,10 @@ pub(super) fn fold<'a>(
             && finding.observed.resolved.take_if(|resolved| resolved.since.truncated_to_second() > until).is_some()
         {
             finding.scope.effect = Some(Effect::MemberOut);
+        }
+        if finding.scope.obstacle.as_ref().is_some_and(|obstacle| obstacle.fails.prerequisite().handshake.is_some()) {
+            add_handshake_obstacle(&mut faults, finding, readiness);
+            continue;
         }
         if finding.scope.is_root_cause
             && let Some(mut fault) = take_consequences(&mut faults, &finding)
@@ -210,7 +214,7 @@ fn confirms(check: &Finding<'_>, logged: &Finding<'_>) -> bool {
         && check.nodes().any(|node| logged.involves(node))
 }
 
-/// Returns whether an open fault in the logs blames a node or a file that is correct, while `obstacle` shows which one
+/// Returns whether an open fault in the logs blames a node whose files are correct, while `obstacle` shows which one
 /// is not. The logs of a refused connection look the same whichever end has the wrong file.
 fn overrules(obstacle: &Obstacle, fault: &Fault<'_>, readiness: &Readiness) -> bool {
     let logged = &fault.root;
@@ -221,12 +225,36 @@ fn overrules(obstacle: &Obstacle, fault: &Fault<'_>, readiness: &Readiness) -> b
     if !is_about_group || !logged.is_open() || !fault.confirmations.is_empty() || logged.observed.node.is_none() {
         return false;
     }
-    let blames_other_file = match obstacle.repair.change {
-        Change::ReplaceCertificate { .. } => logged.scope.blames_ca_file,
-        Change::CopyCaFile { .. } => !logged.scope.blames_ca_file,
-        Change::SetOption(_) | Change::Manual { .. } => false,
+    logged.nodes().any(|node| readiness.has_correct_files(node, failed))
+}
+
+/// Makes an obstacle to a TLS handshake the cause of the refusals that the logs show. Each end of a refused connection has
+/// only guessed the node and the file, and the table of who accepts whom has decided them.
+fn add_handshake_obstacle<'a>(faults: &mut Vec<Fault<'a>>, check: Finding<'a>, readiness: &Readiness) {
+    let obstacle = check.scope.obstacle.as_ref().filter(|_| check.severity >= Severity::Error);
+    let is_explained = |fault: &mut Fault<'_>| {
+        let is_decided = fault.confirmations.iter().any(|other| other.scope.obstacle.is_some());
+        !is_decided && obstacle.is_some_and(|obstacle| explains_refusal(obstacle, &fault.root, readiness))
     };
-    logged.nodes().any(|node| readiness.has_correct_files(node, failed) || (blames_other_file && obstacle.is_on(node)))
+    let mut refusals = Vec::from_iter(faults.extract_if(.., is_explained));
+    refusals.sort_by_key(|fault| (fault.root.severity, fault.root.observed.last_seen));
+    let Some(mut fault) = refusals.pop() else { return faults.push(Fault::new(check)) };
+    fault.confirmations.clear();
+    fault.replace_cause(check);
+    refusals.into_iter().for_each(|symptom| fault.add_symptom(symptom));
+    faults.push(fault);
+}
+
+/// Returns whether `obstacle` is the best explanation of an open finding in the logs about a refused handshake.
+fn explains_refusal(obstacle: &Obstacle, logged: &Finding<'_>, readiness: &Readiness) -> bool {
+    let Some(failed) = logged.scope.fails.as_ref().filter(|_| logged.is_open()) else { return false };
+    let Some(handshake) = failed.prerequisite().handshake else { return false };
+    // The SST script often shares the files of the group, and the repair of those is listed only once.
+    let is_on_channel = handshake == Handshake::Sst || obstacle.fails.prerequisite().handshake == Some(handshake);
+    let has_closer_obstacle =
+        !obstacle.fails.overlaps(failed) && readiness.obstacles.iter().any(|other| other.fails.overlaps(failed));
+    let is_covered = |node| obstacle.is_on(node) || readiness.is_checked(node, &obstacle.fails);
+    is_on_channel && !has_closer_obstacle && logged.nodes().all(is_covered)
 }
 
 /// Returns whether a stall is the cause of an open finding on one of its nodes.

@@ -16,6 +16,7 @@ mod processes;
 mod shell;
 pub mod ssh;
 mod stopped;
+mod tls;
 mod window;
 
 pub use bundle::{CollectObserver, CollectOptions, NodeBundle};

@@ -27,14 +27,14 @@ use galera_rca_node::layout::{self, is_safe_host_name};
 use galera_rca_node::status::parse_snapshots;
 use galera_rca_node::supervision::{Hold, PacemakerResource, SUPERVISION_FILE, ServerProcess, Supervision};
 use galera_rca_plan::RECOVERY_UNIT;
-use galera_rca_readiness::{NodeConfig, tls};
+use galera_rca_readiness::NodeConfig;
 use galera_rca_rules::command::check_read_only;
 
 use super::bundle::{CollectOptions, NodeBundle};
 use super::commands::{COLLECT_COMMANDS, CollectCommand, OutputKind, STATUS_FILE};
 use super::processes::{LIST_PROCESSES, ProcessTable, control_group};
 use super::shell::{MAX_OUTPUT_BYTES, RemoteOutput, RemoteShell, read_text};
-use super::{pacemaker, window};
+use super::{pacemaker, tls, window};
 use crate::probe::activation::{self, ActivationError, Endpoint};
 use crate::probe::container::client_argv;
 use crate::probe::journal::{SERVER_UNITS, journal_matches};
@@ -199,13 +199,6 @@ impl NodeCollector<'_> {
         for name in STATE_FILES {
             self.collect_small_file(&datadir.join(name), InputKind::SavedState)?;
         }
-        for tls_file in tls::settings::tls_settings(&node)
-            .into_iter()
-            .flat_map(|files| [Some(files.certificate), files.ca_file])
-            .flatten()
-        {
-            self.collect_small_file(&datadir.join(tls_file.path), InputKind::Pem)?;
-        }
         let location = self.location;
         let mut commands = COLLECT_COMMANDS.iter().filter(|command| match command.kind {
             OutputKind::Journal | OutputKind::ServerJournal => location == ShellLocation::Host,
@@ -216,9 +209,24 @@ impl NodeCollector<'_> {
         let status = self.bundle.files.get(Path::new(STATUS_FILE)).map(read_text).unwrap_or_default();
         let result = result.and_then(|()| if status.contains("\nUptime\t") { self.collect_catalog() } else { Ok(()) });
         let result = result.and_then(|()| self.save_supervision());
+        let result = result.and_then(|()| self.collect_tls(&node, &datadir, &status));
         self.bundle.peers =
             find_peers(&node, &status, &[&self.bundle.name, host_identity.lines().next().unwrap_or_default()]);
         result
+    }
+
+    fn collect_tls(&mut self, node: &NodeConfig, datadir: &Path, status: &str) -> io::Result<()> {
+        let options = read_text(&self.run(&tls::SHOW_ARBITRATOR_OPTIONS)?.output);
+        let process = read_text(&self.run(&tls::SHOW_ARBITRATOR_PROCESS)?.output);
+        let requests = tls::TlsRequests::new(node, datadir, status, [&options, &process]);
+        let (mut reads, mut probes) = (Vec::new(), Vec::new());
+        for argv in requests.reads() {
+            reads.push(read_text(&self.run(&Vec::from_iter(argv.iter().map(String::as_str)))?.output));
+        }
+        for argv in requests.probes() {
+            probes.push(read_text(&self.send(&[&tls::PROBE_TIME_LIMIT[..], &argv].concat())?.output));
+        }
+        requests.save(&reads, &probes, self.bundle)
     }
 
     /// Finds out what runs the server on this host. Returns the arguments of the server, as its process has them or as

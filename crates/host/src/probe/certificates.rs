@@ -1,197 +1,119 @@
-//! Checks claims about the certificate and key files currently on disk. The result is unknown if a file cannot be read.
+//! Gathers the TLS files of a local node and the certificates on the group ports of its cluster, which
+//! [`LiveTls`] then judges.
 
-use std::path::Path;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
 
 use chrono::{DateTime, Utc};
-use galera_rca_node::certificate::{
-    CertError, Certificate, PemError, key_matches_certificate, read_certificates, read_key, validate_chain,
-};
+use galera_rca_model::facts::LogFact;
+use galera_rca_node::certificate::{presented_chain, read_certificates, read_key};
+use galera_rca_readiness::tls::claims::{Judgment, LiveTls, ProbedPort};
+use galera_rca_readiness::tls::{TlsFile, TlsFileSet};
+use galera_rca_rules::claim::NodeClaim;
 
-use super::{ProbeResult, file};
+use super::context::ClaimProbe;
+use super::handshake::{ClientIdentity, HANDSHAKE_TIMEOUT, HandshakeOutcome};
+use super::local_node::{LocalNode, is_local_host};
+use super::peer::{handshake_with_any, parse_cluster_address};
+use super::{ProbeResult, port};
+use crate::host::read_tls_file;
 
-/// Reads and parses a file, and passes the result to `evaluate`. The result is unknown if reading or parsing fails.
-fn with_parsed_file<T>(
-    path: &Path,
-    parse: fn(&[u8]) -> Result<T, PemError>,
-    evaluate: impl Fn(T) -> ProbeResult,
-) -> ProbeResult {
-    match file::read(path).map(|text| parse(&text)) {
-        Ok(Ok(parsed)) => evaluate(parsed),
-        Ok(Err(parse_error)) => ProbeResult::unknown(format!("{}: {parse_error}", path.display())),
-        Err(error) => ProbeResult::unknown(format!("{}: {error}", path.display())),
+impl LocalNode {
+    /// Returns the certificate file and the CA file, if the option files enable TLS and this user can read both.
+    pub fn configured_tls_files(&self) -> Option<TlsFileSet> {
+        let is_readable =
+            |set: &TlsFileSet| set.ca_file.iter().chain([&set.certificate]).all(|file| file.content.is_ok());
+        self.settings.as_ref().filter(|settings| settings.has_tls()).and_then(|_| self.tls_files()).filter(is_readable)
+    }
+
+    /// Reads the files with which the node encrypts group communication. Returns `None` if it has no certificate.
+    fn tls_files(&self) -> Option<TlsFileSet> {
+        let read = |setting, fact| Some(read_tls_file(&self.resolve_path(self.setting_or_fact(setting, fact)?)));
+        let certificate = read("socket.ssl_cert", LogFact::SslCert)?;
+        let key_path = self.setting_or_fact("socket.ssl_key", LogFact::SslKey).map(|path| self.resolve_path(path));
+        let files = TlsFileSet::new(&self.name, certificate, read("socket.ssl_ca", LogFact::SslCa));
+        Some(TlsFileSet { key_path: key_path.map(|path| path.display().to_string()), ..files })
     }
 }
 
-/// Checks the claim that `parse` cannot parse the file.
-pub(crate) fn check_malformed<T>(path: &Path, parse: fn(&[u8]) -> Result<T, PemError>) -> ProbeResult {
-    match file::read(path).map(|text| parse(&text)) {
-        Ok(Ok(_)) => ProbeResult::refuted(format!("{} is valid", path.display())),
-        // An encrypted key is intact. It only cannot be decrypted here.
-        Ok(Err(PemError::Encrypted { .. })) => ProbeResult::refuted(format!("{} is an encrypted key", path.display())),
-        Ok(Err(parse_error)) => ProbeResult::confirmed(format!("{}: {parse_error}", path.display())),
-        Err(error) => ProbeResult::unknown(format!("{}: {error}", path.display())),
-    }
-}
-
-/// Checks the claim that the node's certificate, or any certificate in its chain, has expired. If `is_bundle` marks the
-/// file as a CA bundle, all its certificates must have expired, because an old CA stays in the bundle during a
-/// rollover.
-pub(crate) fn check_expired(path: &Path, is_bundle: bool, now: DateTime<Utc>) -> ProbeResult {
-    with_parsed_file(path, read_certificates, |certificates| {
-        let is_expired = |certificate: &&Certificate| certificate.not_after < now;
-        let deciding = if is_bundle {
-            certificates.iter().max_by_key(|certificate| certificate.not_after)
+impl ClaimProbe<'_> {
+    /// Tests a claim about the TLS file `path`. `related` is its CA file or key, or is empty.
+    pub(super) fn check_tls_files(
+        &self,
+        claim: NodeClaim,
+        node: &LocalNode,
+        path: &Path,
+        related: &Path,
+    ) -> ProbeResult {
+        use NodeClaim::{
+            CertificateExpired, CertificateNotYetValid, CertificateUntrusted, CertificateWeak, CertificateWrongUsage,
+        };
+        let is_about_chain = matches!(
+            claim,
+            CertificateExpired
+                | CertificateNotYetValid
+                | CertificateUntrusted
+                | CertificateWeak
+                | CertificateWrongUsage
+        );
+        let is_named = |file: &TlsFile| Path::new(&file.path) == path;
+        let group = node.tls_files().filter(|own| is_named(&own.certificate) || own.ca_file.iter().any(is_named));
+        let facts = if let Some(files) = group.filter(|_| is_about_chain) {
+            let others = self.context.local_nodes.iter().filter(|other| other.name != node.name);
+            LiveTls {
+                neighbors: others.filter_map(LocalNode::tls_files).collect(),
+                ports: self.probe_group_ports(node, &files),
+                may_have_older_ca_file: self.may_have_older_ca_file(node, &files).unwrap_or(false),
+                files,
+            }
         } else {
-            certificates.iter().min_by_key(|certificate| certificate.not_after)
+            let related = (related != Path::new("")).then(|| read_tls_file(related));
+            let (ca_file, key) = if is_about_chain { (related, None) } else { (None, related) };
+            let has_password = node.setting("socket.ssl_password_file").is_some();
+            let files = TlsFileSet { key, has_password, ..TlsFileSet::new(&node.name, read_tls_file(path), ca_file) };
+            LiveTls { files, neighbors: Vec::new(), ports: Vec::new(), may_have_older_ca_file: false }
         };
-        let Some(deciding) = deciding else { return ProbeResult::unknown("no certificate was found") };
-        ProbeResult::decided(
-            is_expired(&deciding),
-            format!("notAfter of {} {}", path.display(), format_relative_time(deciding.not_after, now)),
-        )
-    })
-}
+        match facts.judge(claim, self.context.now) {
+            Judgment::Present(reason) => ProbeResult::confirmed(reason),
+            Judgment::Absent(reason) => ProbeResult::refuted(reason),
+            Judgment::Unknown(reason) => ProbeResult::unknown(reason),
+        }
+    }
 
-/// Checks the claim that a certificate in the file is not valid yet.
-pub(crate) fn check_not_yet_valid(path: &Path, now: DateTime<Utc>) -> ProbeResult {
-    with_parsed_file(path, read_certificates, |certificates| {
-        let Some(newest) = certificates.iter().max_by_key(|certificate| certificate.not_before) else {
-            return ProbeResult::unknown("no certificate was found");
-        };
-        ProbeResult::decided(
-            now < newest.not_before,
-            format!("notBefore of {} {}", path.display(), format_relative_time(newest.not_before, now)),
-        )
-    })
-}
-
-/// Checks the claim that at least one of the CA files does not trust the certificate.
-pub(crate) fn check_untrusted(path: &Path, ca_files: &[&Path], now: DateTime<Utc>) -> ProbeResult {
-    let is_trust_error = |error: &CertError| {
-        !matches!(
-            error,
-            CertError::Expired { .. }
-                | CertError::NotYetValid { .. }
-                | CertError::UncheckedSignature { .. }
-                | CertError::WrongUsage { .. }
-                | CertError::WeakKey { .. }
-                | CertError::WeakSignature { .. }
-        )
-    };
-    check_chain(path, ca_files, now, is_trust_error, "verifies")
-}
-
-/// Checks the claim that a key or signature in the chain is too weak for OpenSSL.
-pub(crate) fn check_weak(path: &Path, ca_files: &[&Path], now: DateTime<Utc>) -> ProbeResult {
-    check_chain(
-        path,
-        ca_files,
-        now,
-        |error| matches!(error, CertError::WeakKey { .. } | CertError::WeakSignature { .. }),
-        "accepts the key and signature strength of",
-    )
-}
-
-/// Checks the claim that the certificate cannot be used as both TLS client and server. Every node acts as both.
-pub(crate) fn check_wrong_usage(path: &Path, ca_files: &[&Path], now: DateTime<Utc>) -> ProbeResult {
-    check_chain(
-        path,
-        ca_files,
-        now,
-        |error| matches!(error, CertError::WrongUsage { .. }),
-        "allows both client and server use of",
-    )
-}
-
-/// Verifies the chain against each CA file. The claim holds at the first error that `is_relevant` accepts.
-fn check_chain(
-    path: &Path,
-    ca_files: &[&Path],
-    now: DateTime<Utc>,
-    is_relevant: impl Fn(&CertError) -> bool,
-    success_phrase: &str,
-) -> ProbeResult {
-    with_parsed_file(path, read_certificates, |chain| {
-        let mut checked_files = Vec::new();
-        for ca_file in ca_files {
-            let authorities = match file::read(ca_file).map(|text| read_certificates(&text)) {
-                Ok(Ok(authorities)) => authorities,
-                Ok(Err(parse_error)) => return ProbeResult::unknown(format!("{}: {parse_error}", ca_file.display())),
-                Err(error) => return ProbeResult::unknown(format!("{}: {error}", ca_file.display())),
+    /// Offers the node's certificate to each member that its option files list.
+    fn probe_group_ports(&self, node: &LocalNode, files: &TlsFileSet) -> Vec<ProbedPort> {
+        let certificates =
+            |file: &TlsFile| read_certificates(file.content.as_deref().unwrap_or_default()).unwrap_or_default();
+        let ca_certificates = files.ca_file.as_ref().map(certificates).unwrap_or_default();
+        let chain = presented_chain(&certificates(&files.certificate), &ca_certificates, self.context.now);
+        let key = files.key_path.as_ref().and_then(|path| read_key(&read_tls_file(Path::new(path)).content.ok()?).ok());
+        let identity = key.as_ref().map(|key| ClientIdentity { chain: &chain, key });
+        let mut ports = Vec::new();
+        for address in node.setting("wsrep_cluster_address").map(parse_cluster_address).unwrap_or_default() {
+            let (host, number) = port::split_host_port(&address);
+            let ips = port::resolve_host(host, self.context.timeout).unwrap_or_default();
+            let report = handshake_with_any(&ips, number, identity, self.context.timeout.min(HANDSHAKE_TIMEOUT));
+            let has_accepted = match report.as_ref().map(|report| &report.outcome) {
+                Some(HandshakeOutcome::Greeting { .. }) => Some(true),
+                Some(HandshakeOutcome::Refused(_)) if identity.is_some() => Some(false),
+                _ => None,
             };
-            if let Some(cert_error) = validate_chain(&chain, &authorities, now).into_iter().find(&is_relevant) {
-                return ProbeResult::confirmed(format!(
-                    "verification against {} failed: {cert_error}",
-                    ca_file.display()
-                ));
-            }
-            checked_files.push(ca_file.display().to_string());
+            let is_local = ips.iter().any(|ip| is_local_host(&ip.to_string()));
+            ports.push(ProbedPort {
+                address,
+                is_local,
+                chain: report.map(|report| report.chain).unwrap_or_default(),
+                has_accepted,
+            });
         }
-        ProbeResult::refuted(format!("{} {success_phrase} {}", checked_files.join(", "), path.display()))
-    })
-}
-
-/// Checks the claim that the key does not belong to the first certificate in the file.
-pub(crate) fn check_key_mismatch(certificate: &Path, key: &Path) -> ProbeResult {
-    with_parsed_file(certificate, read_certificates, |chain| {
-        with_parsed_file(key, read_key, |private_key| {
-            match chain.first().and_then(|leaf| key_matches_certificate(leaf, &private_key)) {
-                Some(true) => ProbeResult::refuted(format!("{} matches {}", key.display(), certificate.display())),
-                Some(false) => {
-                    ProbeResult::confirmed(format!("{} does not match {}", key.display(), certificate.display()))
-                }
-                None => ProbeResult::unknown(format!("{} has a key type that cannot be compared", key.display())),
-            }
-        })
-    })
-}
-
-/// Checks the claim that the key is encrypted and the provider has no password file for it.
-pub(crate) fn check_key_encrypted(key: &Path, password_file: Option<&str>) -> ProbeResult {
-    let is_encrypted = match file::read(key).map(|text| read_key(&text)) {
-        Ok(Err(PemError::Encrypted { .. })) => true,
-        Ok(_) => false,
-        Err(error) => return ProbeResult::unknown(format!("{}: {error}", key.display())),
-    };
-    match (is_encrypted, password_file) {
-        (false, _) => ProbeResult::refuted(format!("{} is not encrypted", key.display())),
-        (true, None) => {
-            ProbeResult::confirmed(format!("{} is encrypted, and socket.ssl_password_file is not set", key.display()))
-        }
-        (true, Some(file)) => {
-            ProbeResult::refuted(format!("{} is encrypted, and {file} contains the password", key.display()))
-        }
+        ports
     }
-}
 
-/// Formats a time relative to `now`, as in `was 3 days ago (2026-12-14)` or `is in 5 hours (2026-12-17)`.
-fn format_relative_time(time: DateTime<Utc>, now: DateTime<Utc>) -> String {
-    let distance = (time - now).abs();
-    let (number, unit) = match (distance.num_days(), distance.num_hours()) {
-        (0, 0) => (distance.num_minutes(), "minute"),
-        (0, hours) => (hours, "hour"),
-        (days, _) => (days, "day"),
-    };
-    let plural = if number == 1 { "" } else { "s" };
-    let date = time.format("%Y-%m-%d");
-    if time < now {
-        format!("was {number} {unit}{plural} ago ({date})")
-    } else {
-        format!("is in {number} {unit}{plural} ({date})")
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use chrono::TimeDelta;
-
-    use super::*;
-
-    #[test]
-    fn relative_times_are_human_readable() {
-        let now = DateTime::from_timestamp(1_797_000_000, 0).expect("a time");
-        let format_offset = |delta| format_relative_time(now + delta, now);
-        assert_eq!(format_offset(TimeDelta::days(-3)), "was 3 days ago (2026-12-08)");
-        assert_eq!(format_offset(TimeDelta::hours(1)), "is in 1 hour (2026-12-11)");
+    /// Returns whether the CA file was changed between the start of the server and the last line of the fault.
+    fn may_have_older_ca_file(&self, node: &LocalNode, files: &TlsFileSet) -> Option<bool> {
+        let started =
+            PathBuf::from(format!("/proc/{}", node.server_process()?.pid)).metadata().ok()?.modified().ok()?;
+        let changed = DateTime::from_timestamp(Path::new(&files.ca_file.as_ref()?.path).metadata().ok()?.ctime(), 0)?;
+        Some(DateTime::<Utc>::from(started) < changed && changed < self.last_seen?)
     }
 }

@@ -1,10 +1,9 @@
 //! Tests a claim on the nodes that run on this host, by dispatching to the matching probe and combining the results of
 //! the nodes. A claim that cannot be tested from here yields an unknown result.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use galera_rca_model::facts::LogFact;
-use galera_rca_node::certificate::{read_certificates, read_key};
 use galera_rca_rules::claim::{ClaimKind, ClusterClaim, NodeClaim};
 use galera_rca_rules::tables::value::parse_size;
 
@@ -12,7 +11,7 @@ use super::context::ClaimProbe;
 use super::local_node::{self, LocalNode};
 use super::process::{self, PortListener};
 use super::program::CommandSpec;
-use super::{ProbeResult, access, certificates, clock, file, option, port, space, status};
+use super::{ProbeResult, access, clock, file, option, port, space, status};
 
 /// Tests the claim on the local nodes named in `nodes`. `covers_all_nodes` says that the claim concerns no other nodes.
 pub(crate) fn probe_claim(probe: &ClaimProbe<'_>, nodes: &[String], covers_all_nodes: bool) -> ProbeResult {
@@ -111,21 +110,21 @@ impl ClaimProbe<'_> {
         }
         let [path, related_path] = paths.map(Result::unwrap_or_default);
         let path = path.as_path();
-        let (now, timeout) = (self.context.now, self.context.timeout);
-        let is_bundle = self.claim.arguments.first().is_some_and(|argument| argument.name == "ssl_ca");
+        let timeout = self.context.timeout;
         let as_user = |check_access: fn(&access::SystemUser, &Path) -> ProbeResult| match node.user() {
             Some(user) => self.account_for_security_module(check_access(&user, path), path),
             None => ProbeResult::unknown("the server's user is unknown"),
         };
         match claim {
-            NodeClaim::CertificateExpired => certificates::check_expired(path, is_bundle, now),
-            NodeClaim::CertificateMalformed => certificates::check_malformed(path, read_certificates),
-            NodeClaim::CertificateNotYetValid => certificates::check_not_yet_valid(path, now),
-            NodeClaim::CertificateUntrusted => self.check_mutual_trust(node, path, &related_path),
-            NodeClaim::CertificateWeak => certificates::check_weak(path, &[&self.ca_file(node, path)], now),
-            NodeClaim::CertificateWrongUsage => {
-                certificates::check_wrong_usage(path, &[&self.ca_file(node, path)], now)
-            }
+            NodeClaim::CertificateExpired
+            | NodeClaim::CertificateMalformed
+            | NodeClaim::CertificateNotYetValid
+            | NodeClaim::CertificateUntrusted
+            | NodeClaim::CertificateWeak
+            | NodeClaim::CertificateWrongUsage
+            | NodeClaim::KeyEncrypted
+            | NodeClaim::KeyMalformed
+            | NodeClaim::KeyMismatch => self.check_tls_files(claim, node, path, &related_path),
             NodeClaim::CipherUnknown => option::check_cipher_unknown(node, self.logged_argument(0), timeout),
             NodeClaim::DiskFull => space::check_disk_full(path),
             NodeClaim::FileMissing => file::check_missing(path),
@@ -135,12 +134,6 @@ impl ClaimProbe<'_> {
             NodeClaim::FileUnwritable => as_user(access::check_unwritable),
             NodeClaim::GcacheDoesNotFit => self.check_gcache_space(node, path),
             NodeClaim::InodesFull => space::check_inodes_full(path),
-            NodeClaim::KeyEncrypted => {
-                // No fact from the log holds this setting, hence the empty fact name.
-                certificates::check_key_encrypted(path, node.setting("socket.ssl_password_file"))
-            }
-            NodeClaim::KeyMalformed => certificates::check_malformed(path, read_key),
-            NodeClaim::KeyMismatch => certificates::check_key_mismatch(path, &related_path),
             NodeClaim::LimitBelow => status::check_limit_below(
                 node,
                 self.logged_argument(0).unwrap_or_default(),
@@ -173,27 +166,6 @@ impl ClaimProbe<'_> {
             }
             _ => result,
         }
-    }
-
-    /// Returns the CA file used to verify a certificate. If none is configured, the provider uses the certificate file
-    /// itself.
-    fn ca_file(&self, node: &LocalNode, certificate: &Path) -> PathBuf {
-        node.setting_or_fact("socket.ssl_ca", LogFact::SslCa)
-            .map_or_else(|| certificate.to_path_buf(), |file| node.resolve_path(file))
-    }
-
-    /// Checks trust in both directions: the other local nodes must accept this node's certificate, and this node must
-    /// accept theirs.
-    fn check_mutual_trust(&self, node: &LocalNode, certificate: &Path, ca_file: &Path) -> ProbeResult {
-        let others = || self.context.local_nodes.iter().filter(|other| other.name != node.name);
-        let peer_ca_files: Vec<PathBuf> = others().map(|other| self.ca_file(other, ca_file)).collect();
-        let ca_files: Vec<&Path> = [ca_file].into_iter().chain(peer_ca_files.iter().map(PathBuf::as_path)).collect();
-        let own_result = certificates::check_untrusted(certificate, &ca_files, self.context.now);
-        let peer_certificates = others()
-            .filter_map(|other| Some(other.resolve_path(other.setting_or_fact("socket.ssl_cert", LogFact::SslCert)?)));
-        peer_certificates
-            .map(|peer_certificate| certificates::check_untrusted(&peer_certificate, &[ca_file], self.context.now))
-            .fold(own_result, more_severe)
     }
 
     /// Checks the claim that `galera.cache` does not fit on its file system. The current configuration overrides the

@@ -10,6 +10,7 @@ use galera_rca_model::log::Log;
 use galera_rca_node::configuration::load::OPTION_FILES;
 use galera_rca_node::configuration::provider::{ProviderOption, ProviderOptionSet};
 use galera_rca_node::configuration::{ServerSettings, load};
+use galera_rca_readiness::tls::settings::Encryption;
 
 use super::access::SystemUser;
 use super::file::{self, LocalFiles};
@@ -154,6 +155,10 @@ impl LocalSettings {
     /// Returns the value of a server variable or, if `name` contains a dot, of a provider option.
     pub fn get(&self, name: &str) -> Option<&str> {
         if name.contains('.') { self.provider.get(name) } else { self.server.value(&name.replace('-', "_")) }
+    }
+
+    pub(super) fn has_tls(&self) -> bool {
+        Encryption::of_server(&self.provider) != Encryption::Off
     }
 
     /// Returns all options set in `wsrep_provider_options`.

@@ -149,7 +149,7 @@ impl ClaimProbe<'_> {
 
 /// Performs the handshake with the first of `ips` that accepts a connection. If none does, returns the report for the
 /// first one, or `None` if `ips` is empty.
-fn handshake_with_any(
+pub(super) fn handshake_with_any(
     ips: &[IpAddr],
     port: u16,
     identity: Option<ClientIdentity<'_>>,

@@ -51,6 +51,9 @@ pub enum CertError {
     /// The signature algorithm is not supported by this tool. The certificate may well be valid.
     #[error("the signature of {certificate} ({algorithm}) cannot be verified by galera-rca")]
     UncheckedSignature { certificate: String, algorithm: SignatureAlgorithm },
+    /// The CA restricts the names in its certificates. They may well be within those limits.
+    #[error("the name constraints of {certificate} cannot be verified by galera-rca")]
+    UncheckedConstraints { certificate: String },
     #[error("{certificate} issued another certificate, but is not a CA")]
     NotAnAuthority { certificate: String },
     #[error("the chain exceeds the path length limit of {certificate}")]
@@ -77,6 +80,7 @@ impl CertError {
             | CertError::MissingRoot { certificate, .. }
             | CertError::BadSignature { certificate, .. }
             | CertError::UncheckedSignature { certificate, .. }
+            | CertError::UncheckedConstraints { certificate }
             | CertError::NotAnAuthority { certificate }
             | CertError::PathTooLong { certificate }
             | CertError::WrongUsage { certificate, .. }
@@ -87,6 +91,6 @@ impl CertError {
 
     /// Returns whether a peer with default OpenSSL settings rejects the connection because of this problem.
     pub fn is_fatal(&self) -> bool {
-        !matches!(self, CertError::UncheckedSignature { .. })
+        !matches!(self, CertError::UncheckedSignature { .. } | CertError::UncheckedConstraints { .. })
     }
 }

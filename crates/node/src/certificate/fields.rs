@@ -163,6 +163,7 @@ impl CertExtensions {
                 ParsedExtension::SubjectAlternativeName(names) => extensions.add_names(&names.general_names),
                 ParsedExtension::BasicConstraints(constraints) => {
                     extensions.is_ca = Some(constraints.ca);
+                    extensions.issuer_info.has_basic_constraints = true;
                     extensions.issuer_info.path_length = constraints.path_len_constraint;
                 }
                 ParsedExtension::KeyUsage(usage) => {
@@ -176,6 +177,11 @@ impl CertExtensions {
                     TlsRole::Client => usage.client_auth,
                     TlsRole::Server => usage.server_auth,
                 }),
+                ParsedExtension::NSCertType(kind) => key_usage_roles.retain(|role| match role {
+                    TlsRole::Client => kind.ssl_client(),
+                    TlsRole::Server => kind.ssl_server(),
+                }),
+                ParsedExtension::NameConstraints(_) => extensions.issuer_info.has_name_constraints = true,
                 ParsedExtension::SubjectKeyIdentifier(key) => {
                     extensions.issuer_info.subject_key_id = Some(key.0.to_vec())
                 }
@@ -226,6 +232,8 @@ pub(super) struct IssuerInfo {
     pub issuer_serial: Option<Vec<u8>>,
     /// Maximum number of intermediate CAs between this certificate and a node's certificate.
     pub path_length: Option<u32>,
+    pub has_basic_constraints: bool,
+    pub has_name_constraints: bool,
 }
 
 impl Certificate {

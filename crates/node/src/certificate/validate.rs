@@ -81,10 +81,14 @@ fn check_ca_constraints(path: &CertPath) -> Vec<CertError> {
     let mut intermediates: u32 = 0;
     for issuer in path.certificates.iter().skip(1) {
         let certificate = issuer.subject.clone();
-        if !issuer.is_ca {
+        let info = &issuer.details.issuer_info;
+        // OpenSSL accepts a CA without basic constraints only as the root.
+        if !issuer.is_ca || !(info.has_basic_constraints || issuer.is_self_signed()) {
             errors.push(CertError::NotAnAuthority { certificate });
-        } else if issuer.details.issuer_info.path_length.is_some_and(|max| intermediates > max) {
+        } else if info.path_length.is_some_and(|max| intermediates > max) {
             errors.push(CertError::PathTooLong { certificate });
+        } else if info.has_name_constraints {
+            errors.push(CertError::UncheckedConstraints { certificate });
         }
         intermediates += u32::from(issuer.details.issuer != issuer.details.subject);
     }

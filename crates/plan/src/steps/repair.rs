@@ -16,21 +16,38 @@ impl Steps<'_> {
         let (change, shell) = (&repair.change, self.shell(repair.nodes.first().map_or("", String::as_str)));
         let step = Step::new(stage, Action::Fix, change.describe()).on(NodeRole::Faulty, &repair.nodes);
         let step = Step { repair: Some(repair.clone()), paste: change.paste().to_owned(), risk: Risk::Low, ..step };
-        let (operation, values) = match change {
-            Change::Manual { .. } => return step,
-            Change::SetOption(edit) => return editing(step, &shell, edit),
-            Change::ReplaceCertificate { certificate, key, ca_file } => (
-                Operation::ReplaceCertificate,
-                paths([("certificate", certificate), ("key", key), ("ca_file", ca_file)]),
-            ),
-            Change::CopyCaFile { ca_file, peer, source, certificate } => {
-                let mut values = paths([("certificate", certificate), ("source", source), ("ca_file", ca_file)]);
-                values.insert("peer".to_owned(), (peer.clone(), CaptureType::Node));
-                (Operation::CopyCaFile, values)
+        match change {
+            Change::Manual { .. } | Change::ReloadTls => step,
+            Change::SetOption(edit) => editing(step, &shell, edit),
+            Change::AcceptPlaintext { edit, peers } => {
+                let alternative = format!(
+                    "Then finish with `galera-rca runbook enable-tls`. If plaintext is not acceptable, enable TLS on {peers} \
+                     instead. That takes the cluster down, and it must then be bootstrapped."
+                );
+                editing(step, &shell, edit).unless(alternative, Vec::new())
             }
-        };
-        let example = shell.commands_with(operation, "", values.clone()).join("\n");
-        Step { example, ..step }.printing(&shell, Operation::VerifyCertificate, "", values, "OK")
+            Change::ReplaceCertificate { certificate, key, ca_file, untrusted_issuer, .. } => {
+                let values = paths([("certificate", certificate), ("key", key), ("ca_file", ca_file)]);
+                let example = shell.commands_with(Operation::ReplaceCertificate, "", values.clone()).join("\n");
+                let step = Step { example, ..step }.printing(&shell, Operation::VerifyCertificate, "", values, "OK");
+                let Some(issuer) = untrusted_issuer else { return step };
+                let alternative = format!(
+                    "If '{issuer}' is an intermediate of the cluster's CA, append its certificate to the file instead. If \
+                     you intend to trust it as a new CA, add it to all CA files; see `galera-rca runbook rotate-ca`."
+                );
+                step.unless(alternative, Vec::new())
+            }
+            Change::CopyCaFile { ca_file, peer, source, rejected, certificate, .. } => {
+                let mut values = paths([("source", source), ("ca_file", ca_file)]);
+                values.insert("peer".to_owned(), (peer.clone(), CaptureType::Node));
+                let example = shell.commands_with(Operation::CopyCaFile, "", values).join("\n");
+                let alternative = format!("Otherwise, give {rejected} a certificate from a CA that all members trust.");
+                let step = Step { example, ..step }.unless(alternative, Vec::new());
+                let Some(certificate) = certificate else { return step };
+                let values = paths([("certificate", certificate), ("ca_file", ca_file)]);
+                step.printing(&shell, Operation::VerifyCertificate, "", values, "OK")
+            }
+        }
     }
 }
 

@@ -1,22 +1,114 @@
 //! Loads the TLS files that the nodes' configurations name, and runs all TLS checks on them.
 
-use super::settings::{ConfiguredPath, TlsSettings, configured_hosts, tls_settings};
-use super::{ParsedTlsFiles, TlsFile, TlsFileSet, TlsPurpose, ValidityWindow, names, single_node, trust};
+use galera_rca_node::configuration::ProviderOptionSet;
+use galera_rca_node::tls_facts::TlsFacts;
+use galera_rca_rules::schema::CaptureType;
+use galera_rca_text::prose::format_name_list;
+
+use super::member::Member;
+use super::settings::{ConfiguredPath, Encryption, TlsSettings, configured_hosts, tls_settings};
+use super::table::Handshakes;
+use super::trust::Trust;
+use super::{
+    CollectedTls, TlsEvidence, TlsFile, TlsFileSet, TlsPurpose, TrustTable, ValidityWindow, loaded, migration,
+    single_node,
+};
 use crate::{CheckFinding, NodeConfig};
 
-/// Returns the findings for each file set on its own, and for the trust between nodes.
-pub fn findings(files: &[TlsFileSet], window: ValidityWindow) -> Vec<CheckFinding> {
-    let (repeated, files): (Vec<&TlsFileSet>, Vec<&TlsFileSet>) =
-        files.iter().partition(|set| set.duplicates_group_files(files));
-    let mut findings: Vec<CheckFinding> = files.iter().flat_map(|set| single_node::findings(set, window)).collect();
-    findings.extend(repeated.iter().filter_map(|set| names::check_names(&set.parse(window.now)?)));
-    for purpose in [TlsPurpose::Group, TlsPurpose::Sst] {
-        let compared = files.iter().filter(|set| set.purpose == purpose && set.verifies_peer());
-        let compared: Vec<ParsedTlsFiles> = compared.filter_map(|set| set.parse(window.now)).collect();
-        trust::blame_files(&mut findings, &compared, window);
-        findings.extend(trust::findings(&compared, window));
+/// Returns all findings about TLS, in the order in which they must be repaired, and the table of who accepts whom.
+pub fn analyze(evidence: TlsEvidence<'_>, window: ValidityWindow) -> (Vec<CheckFinding>, TrustTable) {
+    if evidence.files.is_empty() && evidence.configurations.is_empty() {
+        return Default::default();
     }
-    findings
+    let files = [evidence.files, &evidence.arbitrator_files()].concat();
+    let members = evidence.members(&files, window.now);
+    let mut findings = Vec::from_iter(files.iter().flat_map(|set| single_node::findings(set, window)));
+    findings.extend(members.iter().filter_map(|member| check_owner(member, evidence)));
+    let [group, sst] = [TlsPurpose::Group, TlsPurpose::Sst].map(|purpose| Trust::new(&members, purpose, window));
+    findings.extend(group.findings());
+    let logged = match group.reference_files() {
+        Some(reference) => loaded::add_findings(&mut findings, &members, reference, window),
+        None => Vec::new(),
+    };
+    findings.extend(migration::group_findings(&members));
+    findings.extend(sst.findings());
+    findings.extend(migration::check_sst(&members));
+
+    let handshakes = Handshakes { members: &members, now: window.now, logged: &logged };
+    let proof = findings.iter().find(|finding| finding.is_error()).map(|finding| finding.evidence.clone());
+    for (index, member) in members.iter().enumerate() {
+        if let Some((first, second)) = handshakes.pair_relayed_by(index) {
+            let pair = format_name_list(&[members[first].name, members[second].name]);
+            let finding = CheckFinding::new("tls-relay-needed", member.name).with_text("pair", pair);
+            findings.push(CheckFinding { evidence: proof.clone().unwrap_or_default(), ..finding });
+        }
+    }
+    (combine(findings), handshakes.table())
+}
+
+/// Reports a file that only root can read, according to the modes that `collect` has recorded.
+fn check_owner(member: &Member<'_>, evidence: TlsEvidence<'_>) -> Option<CheckFinding> {
+    let (files, collected) = (member.group.as_ref()?.files, member.collected?);
+    // Only the unit is known to run the server as another user.
+    let live = &evidence.model.nodes().find(|node| node.name == member.name)?.live;
+    let is_outside_unit = live.supervision?.process.as_ref().is_some_and(|process| !process.is_in_server_unit());
+    if live.unit.is_none() || is_outside_unit || member.configuration?.server.value("user") == Some("root") {
+        return None;
+    }
+    let paths = files.key_path.iter().chain([&files.certificate.path, &files.effective_ca_file().path]);
+    let status = paths.filter_map(|path| collected.facts.file(path)).find(|status| status.is_only_for_root())?;
+    let reason = format!("the file belongs to root and has mode {}", status.mode);
+    let finding = files.finding("certificate-file-denied").with_value("path", &status.path, CaptureType::Path);
+    Some(finding.with_evidence(&collected.input, 1, &format!("{}: {reason}", status.path)).with_text("reason", reason))
+}
+
+/// Makes one finding of the same fault in the same file on several nodes, or for both purposes. The reason is that of the
+/// first node.
+fn combine(findings: Vec<CheckFinding>) -> Vec<CheckFinding> {
+    let mut combined: Vec<CheckFinding> = Vec::new();
+    for finding in findings {
+        let has_same = |known: &CheckFinding, names: &[&str]| {
+            known.check_id == finding.check_id
+                && names.iter().all(|name| known.values.get(name) == finding.values.get(name))
+        };
+        let has_nodes = |known: &CheckFinding| finding.node.iter().all(|node| known.node.contains(node));
+        if combined.iter().any(|known| has_same(known, &["path"]) && has_nodes(known)) {
+            continue;
+        }
+        let is_same_fault = |known: &&mut CheckFinding| {
+            known.change == finding.change && has_same(known, &["purpose", "path", "missing", "remaining", "pair"])
+        };
+        let Some(known) = combined.iter_mut().find(is_same_fault) else {
+            combined.push(finding);
+            continue;
+        };
+        finding.node.iter().for_each(|node| known.node.push(node));
+        for line in finding.evidence {
+            if !known.evidence.contains(&line) {
+                known.evidence.push(line);
+            }
+        }
+    }
+    combined
+}
+
+impl CollectedTls {
+    /// Parses the TLS facts of a node directory. `read` returns the copy of a file of that host.
+    pub fn parse(node: &str, input: &str, content: &[u8], read: impl Fn(&str) -> Option<TlsFile>) -> Option<Self> {
+        let facts = TlsFacts::parse(content)?;
+        let options = ProviderOptionSet::parse(facts.arbitrator.as_ref().map_or("", |own| &own.options));
+        let file = |path: &str| Some(TlsFile { path: path.to_owned(), ..read(path)? });
+        let files = || {
+            let ca_file = match options.get("socket.ssl_ca") {
+                Some(path) => Some(file(path)?),
+                None => None,
+            };
+            let key_path = options.get("socket.ssl_key").map(str::to_owned);
+            Some(TlsFileSet { key_path, ..TlsFileSet::new(node, file(options.get("socket.ssl_cert")?)?, ca_file) })
+        };
+        let arbitrator_files = files().filter(|_| Encryption::of_arbitrator(&options) != Encryption::Off);
+        Some(Self { node: node.to_owned(), input: input.to_owned(), facts, arbitrator_files })
+    }
 }
 
 /// Loads the TLS files that the configuration of `node` names, with one result per purpose.

@@ -2,12 +2,54 @@
 //! here.
 
 use galera_rca_model::identity::id::host_of;
-use galera_rca_node::configuration::address::{is_loopback, is_wildcard};
+use galera_rca_node::configuration::ProviderOptionSet;
+use galera_rca_node::configuration::address::{HostAndPort, is_loopback, is_wildcard};
 use galera_rca_node::configuration::load::FileLine;
+use galera_rca_rules::tables::value::parse_bool;
 
 use super::{DonorNameCheck, TlsPurpose};
 use crate::NodeConfig;
 use crate::configuration::sst::{SstEncryption, script_option};
+
+/// Whether a member uses TLS on a channel.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Encryption {
+    Off,
+    /// With `socket.dynamic`, a member uses TLS if its peer does.
+    Optional,
+    Required,
+}
+
+impl Encryption {
+    /// Reads the provider options of a server. If `socket.ssl` is unset, a key or a certificate enables TLS.
+    pub fn of_server(options: &ProviderOptionSet) -> Self {
+        let has_files = ["socket.ssl_key", "socket.ssl_cert"].iter().any(|key| options.get(key).is_some());
+        let is_on = |key, default| options.get(key).map_or(default, |value| parse_bool(value) == Some(true));
+        match (is_on("socket.ssl", has_files), is_on("socket.dynamic", false)) {
+            (false, _) => Self::Off,
+            (true, true) => Self::Optional,
+            (true, false) => Self::Required,
+        }
+    }
+
+    /// Reads the options of `garbd`, which does not enable TLS because of the file names alone.
+    pub fn of_arbitrator(options: &ProviderOptionSet) -> Self {
+        if options.get("socket.ssl").is_some() { Self::of_server(options) } else { Self::Off }
+    }
+}
+
+/// Returns `HOST:PORT` at which a member with these provider options is reached from its own host.
+pub fn group_address(options: &ProviderOptionSet, node_address: Option<&str>) -> String {
+    let listen = options.get("gmcast.listen_addr").and_then(HostAndPort::parse);
+    let base_port = options.get("base_port").and_then(|port| port.parse().ok());
+    let advertised_port = node_address.and_then(HostAndPort::parse).and_then(|address| address.port);
+    let port = listen.as_ref().and_then(|address| address.port).or(base_port).or(advertised_port).unwrap_or(4567);
+    match listen.map(|address| address.host).filter(|host| !is_wildcard(host)) {
+        Some(host) if host.contains(':') => format!("[{}]:{port}", host.trim_matches(['[', ']'])),
+        Some(host) => format!("{host}:{port}"),
+        None => format!("127.0.0.1:{port}"),
+    }
+}
 
 /// The path of a TLS file, and the option file line that names it.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,14 +5,16 @@ use std::collections::BTreeMap;
 
 use galera_rca_node::certificate::{
     CertError, Certificate, PemError, build_path, certificate_lines, key_matches_certificate, read_certificates,
-    read_key, validate_chain,
+    read_key,
 };
 use galera_rca_rules::schema::CaptureType;
 
+use super::table::Acceptance;
 use super::{ParsedTlsFiles, TlsFile, TlsFileSet, ValidityWindow, names};
 use crate::finding::CheckFinding;
+use crate::repair::Change;
 
-/// Returns the findings for one file set. The chain, expiry and names are checked only if peers verify the certificate.
+/// Returns the findings for one file set. The names are checked only if peers verify the certificate.
 pub(super) fn findings(files: &TlsFileSet, window: ValidityWindow) -> Vec<CheckFinding> {
     let mut findings: Vec<CheckFinding> = [Some(&files.certificate), files.ca_file.as_ref()]
         .into_iter()
@@ -25,8 +27,6 @@ pub(super) fn findings(files: &TlsFileSet, window: ValidityWindow) -> Vec<CheckF
     );
     if let Some(parsed) = files.parse(window.now) {
         if files.verifies_peer() {
-            findings.extend(check_chain(&parsed, window));
-            findings.extend(check_expires_soon(&parsed, window));
             findings.extend(names::check_names(&parsed));
             findings.extend(check_ca_count(&parsed));
         }
@@ -78,10 +78,12 @@ fn check_permissions(files: &TlsFileSet) -> Vec<CheckFinding> {
 }
 
 /// Returns the ID of the check that reports a verification error, or `None` if the error is not reported.
-pub(super) fn check_id_for(error: &CertError) -> Option<&'static str> {
+fn check_id_for(error: &CertError) -> Option<&'static str> {
     Some(match error {
         // Being unable to verify something is not evidence of a problem.
-        CertError::NoCertificate | CertError::UncheckedSignature { .. } => return None,
+        CertError::NoCertificate | CertError::UncheckedSignature { .. } | CertError::UncheckedConstraints { .. } => {
+            return None;
+        }
         CertError::Expired { .. } => "certificate-expired",
         CertError::NotYetValid { .. } => "certificate-not-yet-valid",
         CertError::SelfSigned { .. } | CertError::UnknownAuthority { .. } => "certificate-untrusted",
@@ -93,34 +95,51 @@ pub(super) fn check_id_for(error: &CertError) -> Option<&'static str> {
     })
 }
 
-/// Verifies the node's chain against its own CA file, and returns one finding per violated check.
-fn check_chain(parsed: &ParsedTlsFiles, window: ValidityWindow) -> Vec<CheckFinding> {
-    let mut by_check: BTreeMap<&'static str, Vec<CertError>> = BTreeMap::new();
-    for error in validate_chain(&parsed.presented_chain, &parsed.ca_certificates, window.now) {
-        if let Some(check_id) = check_id_for(&error) {
+/// Returns one finding for each check that the chain of `owner` violates. `errors` are those with the CA file of
+/// `verifier`, and `issuer` is the CA whose certificates that file accepts.
+pub(super) fn chain_findings(
+    owner: &ParsedTlsFiles,
+    verifier: &ParsedTlsFiles,
+    errors: &[CertError],
+    issuer: Option<&Certificate>,
+) -> Vec<CheckFinding> {
+    let mut by_check: BTreeMap<&'static str, Vec<&CertError>> = BTreeMap::new();
+    for error in errors {
+        if let Some(check_id) = check_id_for(error) {
             by_check.entry(check_id).or_default().push(error);
         }
     }
-    by_check.into_iter().map(|(check_id, errors)| chain_finding(parsed, check_id, &errors)).collect()
-}
-
-fn chain_finding(parsed: &ParsedTlsFiles, check_id: &'static str, errors: &[CertError]) -> CheckFinding {
-    let reasons: Vec<String> = errors.iter().map(CertError::to_string).collect();
-    let mut finding = parsed.files.finding(check_id).with_value("reason", reasons.join("; "), CaptureType::Text);
-    for (error, reason) in errors.iter().zip(&reasons) {
-        let (file, line) = parsed.locate(|certificate| Some(certificate.subject.as_str()) == error.certificate());
-        finding = finding.with_value("path", &file.path, CaptureType::Path);
-        finding = file.cite(finding, line, reason);
+    let mut findings = Vec::new();
+    for (check_id, errors) in by_check {
+        let reasons = Vec::from_iter(errors.iter().map(ToString::to_string));
+        let mut finding = owner.files.finding(check_id).with_text("reason", reasons.join("; "));
+        if !std::ptr::eq(owner, verifier) {
+            finding = finding.with_value("peer", &verifier.files.node, CaptureType::Node);
+        }
+        for (error, reason) in errors.into_iter().zip(&reasons) {
+            let (file, line) = owner.locate(|certificate| Some(certificate.subject.as_str()) == error.certificate());
+            finding = file.cite(finding.with_value("path", &file.path, CaptureType::Path), line, reason);
+            let is_untrusted = Acceptance::of_error(error) == Acceptance::Untrusted;
+            let untrusted_issuer = owner.chain.first().filter(|_| is_untrusted).map(|leaf| leaf.issuer.as_str());
+            finding.change = match error {
+                CertError::Expired { .. }
+                | CertError::SelfSigned { .. }
+                | CertError::UnknownAuthority { .. }
+                | CertError::BadSignature { .. } => {
+                    issuer.and_then(|ca| owner.files.new_certificate(ca, untrusted_issuer))
+                }
+                _ => None,
+            };
+            if matches!(error, CertError::MissingRoot { .. }) {
+                let text =
+                    "Append the certificate of the root CA to {authorities}. An intermediate CA alone is not enough.";
+                finding.change = Some(Change::Manual { text: finding.render(text), paste: String::new() });
+            }
+        }
+        finding.evidence.extend(owner.files.certificate.setting_evidence());
+        findings.push(finding);
     }
-    finding.evidence.extend(parsed.files.certificate.setting_evidence());
-    // With an intermediate certificate in the file, a new certificate alone would not be the whole content.
-    if let ([error @ CertError::Expired { .. }], [own]) = (errors, &parsed.chain[..])
-        && error.certificate() == Some(&own.subject)
-        && !own.is_self_signed()
-    {
-        finding.change = parsed.files.new_certificate();
-    }
-    finding
+    findings
 }
 
 fn check_ca_count(parsed: &ParsedTlsFiles) -> Option<CheckFinding> {
@@ -132,25 +151,25 @@ fn check_ca_count(parsed: &ParsedTlsFiles) -> Option<CheckFinding> {
     })
 }
 
-/// Reports the first certificate of the chain to expire, if it is still valid but expires within the minimum validity
-/// period.
-fn check_expires_soon(parsed: &ParsedTlsFiles, window: ValidityWindow) -> Option<CheckFinding> {
+/// Reports the first certificate of the chain that is due for renewal.
+pub(super) fn check_expires_soon(parsed: &ParsedTlsFiles, window: ValidityWindow) -> Option<CheckFinding> {
     let path = build_path(&parsed.presented_chain, &parsed.ca_certificates, window.now);
-    let is_unexpired = |certificate: &&&Certificate| certificate.not_after >= window.now;
-    let first_to_expire =
-        path.certificates.iter().filter(is_unexpired).min_by_key(|certificate| certificate.not_after)?;
-    let remaining = first_to_expire.not_after - window.now;
-    (remaining < window.min_validity).then(|| {
-        let (file, line) = parsed.locate(|certificate| certificate == *first_to_expire);
-        let reason = format!("{} expires at {}", first_to_expire.subject, first_to_expire.not_after);
-        let finding = parsed.files.finding("certificate-ends-soon");
-        let finding = finding
-            .with_value("path", &file.path, CaptureType::Path)
-            .with_value("subject", &first_to_expire.subject, CaptureType::Text)
-            .with_value("date", first_to_expire.not_after.format("%Y-%m-%d %H:%M UTC"), CaptureType::Text)
-            .with_value("days", remaining.num_days(), CaptureType::Number);
-        file.cite(finding, line, &reason)
-    })
+    let expiring = path.certificates.into_iter().filter(|certificate| window.is_expiring(certificate));
+    let first = expiring.min_by_key(|certificate| certificate.not_after)?;
+    let remaining = match first.not_after - window.now {
+        left if left.num_days() > 1 => format!("{} days", left.num_days()),
+        left if left.num_hours() > 1 => format!("{} hours", left.num_hours()),
+        _ => "less than 2 hours".to_owned(),
+    };
+    let (file, line) = parsed.locate(|certificate| certificate == first);
+    let finding = parsed
+        .files
+        .finding("certificate-ends-soon")
+        .with_value("path", &file.path, CaptureType::Path)
+        .with_text("subject", &first.subject)
+        .with_text("date", first.not_after.format("%Y-%m-%d %H:%M UTC"))
+        .with_text("remaining", remaining);
+    Some(file.cite(finding, line, &format!("{} expires at {}", first.subject, first.not_after)))
 }
 
 /// Reports a key that does not belong to the first certificate of the file. If it matches a later one, the certificates

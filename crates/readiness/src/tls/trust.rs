@@ -1,108 +1,202 @@
-//! Checks whether nodes trust each other's certificates, and reports the progress of a CA rotation.
+//! Decides which certificate files and CA files on disk are at fault, and reports the progress of a CA rotation.
+//!
+//! A refusal looks the same whichever end has the wrong file. So the CA file of each member is tried as the reference for
+//! all, and the one that leaves the fewest files to replace is taken to be intended.
 
+use std::cmp::Reverse;
+
+use chrono::{DateTime, Utc};
 use galera_rca_node::certificate::{CertError, Certificate, build_path, validate_chain};
 use galera_rca_rules::schema::CaptureType;
 use galera_rca_text::node_names::NodeNames;
 use galera_rca_text::printable::sanitize;
+use galera_rca_text::prose::format_name_list;
 
-use super::single_node::check_id_for;
-use super::{ParsedTlsFiles, ValidityWindow};
+use super::member::Member;
+use super::single_node::{chain_findings, check_expires_soon};
+use super::table::Acceptance;
+use super::{ParsedTlsFiles, TlsPurpose, ValidityWindow};
 use crate::finding::CheckFinding;
 use crate::repair::Change;
 
-/// Compares the file sets of one purpose across nodes. A CA rotation is reported only if all nodes trust each other and
-/// none uses a public CA bundle.
-pub(super) fn findings(nodes: &[ParsedTlsFiles], window: ValidityWindow) -> Vec<CheckFinding> {
-    let mut findings: Vec<CheckFinding> =
-        nodes.iter().filter_map(|node| check_trusted_by_peers(node, nodes, window)).collect();
-    if findings.is_empty() && nodes.len() > 1 && !nodes.iter().any(ParsedTlsFiles::uses_public_ca_bundle) {
-        findings.extend(check_ca_rotation(nodes, window));
-    }
-    findings
+/// The files of one purpose on all members that verify their peers. Members are identified by their index.
+pub(super) struct Trust<'a> {
+    nodes: Vec<&'a ParsedTlsFiles<'a>>,
+    is_serving: Vec<bool>,
+    /// `trusts[verifier][owner]` says whether the chain of `owner` leads to a valid CA in the CA file of `verifier`.
+    trusts: Vec<Vec<bool>>,
+    window: ValidityWindow,
 }
 
-/// Decides which file is wrong on each node whose CA file does not know the issuer of its certificate. The nodes that
-/// accept themselves are the reference. If they do not single out one file, the finding keeps both possibilities.
-pub(super) fn blame_files(findings: &mut [CheckFinding], nodes: &[ParsedTlsFiles], window: ValidityWindow) {
-    let accepts = |verifier: &ParsedTlsFiles, owner: &ParsedTlsFiles| {
-        trust_error(&owner.presented_chain, &verifier.ca_certificates, window).is_none()
-    };
-    for finding in findings.iter_mut().filter(|finding| finding.check_id == "certificate-untrusted") {
-        let is_own = |node: &&ParsedTlsFiles| {
-            finding.node.contains(&node.files.node) && finding.tls_purpose == Some(node.files.purpose)
-        };
-        let peers = Vec::from_iter(nodes.iter().filter(|peer| accepts(peer, peer)));
-        let (Some(own), Some(first)) = (nodes.iter().find(is_own), peers.first()) else { continue };
-        if peers.iter().all(|peer| accepts(own, peer) && !accepts(peer, own)) {
-            finding.change = own.files.new_certificate();
-        } else if peers.iter().all(|peer| accepts(peer, own) && !accepts(own, peer))
-            && let (Some(ca_file), Some(source)) = (&own.files.ca_file, &first.files.ca_file)
-            && ca_file.path != own.files.certificate.path
-        {
-            let values = [&ca_file.path, &first.files.node, &source.path, &own.files.certificate.path];
-            let [ca_file, peer, source, certificate] = values.map(|value| sanitize(value));
-            finding.check_id = "ca-file-rejects-cluster";
-            finding.change = Some(Change::CopyCaFile { ca_file, peer, source, certificate });
+/// What it takes to make all members agree with one CA file. The smallest value wins.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Effort {
+    replaced_files: usize,
+    /// The members in service that would get both another certificate and another CA file.
+    moved_members: usize,
+    /// A member would trust an older CA again, which would reverse a rotation.
+    restores_older_ca: bool,
+    /// The members whose CA files already give the same answers.
+    agreeing_members: Reverse<usize>,
+    replaced_certificates: usize,
+}
+
+impl<'a> Trust<'a> {
+    pub(super) fn new(members: &'a [Member<'a>], purpose: TlsPurpose, window: ValidityWindow) -> Self {
+        let with_files = members.iter().filter_map(|member| Some((member.files(purpose)?, member.is_serving())));
+        let (nodes, is_serving): (Vec<_>, _) = with_files.filter(|(node, _)| node.files.verifies_peer()).unzip();
+        let row = |verifier| nodes.iter().map(|owner| trust_error(verifier, owner, window.now).is_none()).collect();
+        Self { trusts: nodes.iter().copied().map(row).collect(), nodes, is_serving, window }
+    }
+
+    /// Returns the files of the member whose CA file is the reference, or `None` if nobody trusts anybody.
+    pub(super) fn reference_files(&self) -> Option<&'a ParsedTlsFiles<'a>> {
+        Some(self.nodes[self.reference()?])
+    }
+
+    /// Returns the findings about CA files, and then those about certificates. That is the order of their repairs.
+    pub(super) fn findings(&self) -> Vec<CheckFinding> {
+        let (reference, mut findings) = (self.reference(), Vec::new());
+        if let Some(reference) = reference {
+            findings.extend(self.indexes().filter_map(|verifier| self.check_ca_file(verifier, reference)));
+        }
+        let issuer = reference.and_then(|reference| self.issuer(reference));
+        for (index, owner) in self.nodes.iter().enumerate() {
+            let verifier = self.nodes[reference.unwrap_or(index)];
+            findings.extend(chain_findings(owner, verifier, &self.chain_errors(owner, verifier), issuer));
+            findings.extend(check_expires_soon(owner, self.window));
+        }
+        let has_public_cas = self.nodes.iter().any(|node| node.uses_public_ca_bundle());
+        if self.nodes.len() > 1 && !has_public_cas && self.trusts.iter().flatten().all(|trusts| *trusts) {
+            findings.extend(check_ca_rotation(&self.nodes, self.window));
+        }
+        findings
+    }
+
+    fn indexes(&self) -> std::ops::Range<usize> {
+        0..self.nodes.len()
+    }
+
+    fn reference(&self) -> Option<usize> {
+        self.indexes().filter(|index| self.trusts[*index].contains(&true)).min_by_key(|index| self.effort(*index))
+    }
+
+    /// Iterates over the members that `reference` trusts and `verifier` does not.
+    fn missed(&self, verifier: usize, reference: usize) -> impl Iterator<Item = usize> {
+        self.indexes().filter(move |owner| self.trusts[reference][*owner] && !self.trusts[verifier][*owner])
+    }
+
+    fn effort(&self, reference: usize) -> Effort {
+        let trusted = &self.trusts[reference];
+        let ca_files = Vec::from_iter(self.indexes().filter(|index| self.missed(*index, reference).next().is_some()));
+        let oldest = |index: usize| self.nodes[index].ca_certificates.iter().map(|ca| ca.not_before).min();
+        let replaced_certificates = trusted.iter().filter(|is_trusted| !**is_trusted).count();
+        Effort {
+            replaced_files: ca_files.len() + replaced_certificates,
+            moved_members: ca_files.iter().filter(|index| self.is_serving[**index] && !trusted[**index]).count(),
+            restores_older_ca: ca_files.iter().any(|index| oldest(reference) < oldest(*index)),
+            agreeing_members: Reverse(self.trusts.iter().filter(|row| *row == trusted).count()),
+            replaced_certificates,
         }
     }
+
+    /// Returns the CA that should issue new certificates: the newest one in use. Returns `None` unless the CA file of
+    /// `reference` contains it, because a new certificate alone would not be accepted then.
+    fn issuer(&self, reference: usize) -> Option<&'a Certificate> {
+        let ca_certificates = &self.nodes[reference].ca_certificates;
+        let trusted = self.indexes().filter(|owner| self.trusts[reference][*owner]);
+        let paths =
+            trusted.map(|owner| build_path(&self.nodes[owner].presented_chain, ca_certificates, self.window.now));
+        let issuers = paths.filter_map(|path| path.certificates.get(1).copied());
+        issuers.max_by_key(|issuer| issuer.not_before).filter(|issuer| ca_certificates.contains(issuer))
+    }
+
+    /// Validates a chain. An unknown issuer whose certificate another member sends is a missing intermediate.
+    fn chain_errors(&self, owner: &ParsedTlsFiles, verifier: &ParsedTlsFiles) -> Vec<CertError> {
+        let mut errors = validate_chain(&owner.presented_chain, &verifier.ca_certificates, self.window.now);
+        if let Some(CertError::UnknownAuthority { certificate, issuer }) = errors.first().cloned() {
+            let sent_by_all = self.nodes.iter().flat_map(|node| &node.presented_chain);
+            let completed = Vec::from_iter(owner.presented_chain.iter().chain(sent_by_all).cloned());
+            if build_path(&completed, &verifier.ca_certificates, self.window.now).is_trusted {
+                errors[0] = CertError::MissingIntermediate { certificate, issuer };
+            }
+        }
+        errors
+    }
+
+    /// Reports a CA file that refuses a certificate which the reference trusts.
+    fn check_ca_file(&self, verifier: usize, reference: usize) -> Option<CheckFinding> {
+        let (own, source, now) = (self.nodes[verifier], self.nodes[reference], self.window.now);
+        let missed = Vec::from_iter(self.missed(verifier, reference).map(|owner| self.nodes[owner]));
+        let error = trust_error(own, missed.first()?, now)?;
+        let root = *build_path(&missed.first()?.presented_chain, &source.ca_certificates, now).certificates.last()?;
+        let has_foreign_certificate = !self.trusts[reference][verifier];
+        let check_id = match error {
+            CertError::Expired { .. } => "ca-file-expired",
+            _ if self.trusts[verifier].contains(&true) => "certificate-distrusted",
+            _ => "ca-file-rejects-cluster",
+        };
+        let rejected = format_name_list(&Vec::from_iter(missed.iter().map(|node| node.files.node.as_str())));
+        let ca_file = own.files.effective_ca_file();
+        let mut finding = own
+            .files
+            .finding(check_id)
+            .with_value("path", &ca_file.path, CaptureType::Path)
+            .with_value("peer", &source.files.node, CaptureType::Node)
+            .with_text("rejected", &rejected)
+            .with_text("needed", &root.subject)
+            .with_text("contained", subjects(own.ca_certificates.iter()))
+            .with_text("reason", &error);
+        if has_foreign_certificate {
+            let remark = format!(", and they reject its {}", own.files.certificate.path);
+            finding = finding.with_text("remark", remark);
+        }
+        if let (Some(_), Some(original)) = (own.files.separate_ca_file(), source.files.separate_ca_file())
+            && !source.uses_public_ca_bundle()
+        {
+            let is_verifiable = Acceptance::of(&own.chain, &source.ca_certificates, now) == Acceptance::Accepted;
+            finding.change = Some(Change::CopyCaFile {
+                ca_file: sanitize(&ca_file.path),
+                peer: sanitize(&source.files.node),
+                source: sanitize(&original.path),
+                added: sanitize(&subjects(
+                    source.ca_certificates.iter().filter(|ca| !own.ca_certificates.contains(ca)),
+                )),
+                rejected: sanitize(&rejected),
+                certificate: is_verifiable.then(|| sanitize(&own.files.certificate.path)),
+            });
+        }
+        Some(ca_file.cite(finding, 1, &error.to_string()))
+    }
 }
 
-/// Returns the first trust error of `chain`: an unknown issuer, an incomplete chain or a bad signature. Errors of
-/// validity, usage or strength do not depend on the verifying node and are ignored.
-fn trust_error(chain: &[Certificate], trusted_cas: &[Certificate], window: ValidityWindow) -> Option<CertError> {
-    let is_about_trust = |error: &CertError| {
-        let kinds = ["certificate-untrusted", "certificate-chain-incomplete", "certificate-signature-wrong"];
-        check_id_for(error).is_some_and(|check_id| kinds.contains(&check_id))
+/// Returns why the CA file of `verifier` does not trust the chain of `owner`. Errors that no other CA file would remove
+/// are ignored.
+fn trust_error(verifier: &ParsedTlsFiles, owner: &ParsedTlsFiles, now: DateTime<Utc>) -> Option<CertError> {
+    let is_about_ca_file = |error: &CertError| match error {
+        CertError::Expired { certificate, since } => {
+            verifier.ca_certificates.iter().any(|ca| ca.subject == *certificate && ca.not_after == *since)
+        }
+        _ => Acceptance::of_error(error) == Acceptance::Untrusted,
     };
-    validate_chain(chain, trusted_cas, window.now).into_iter().find(is_about_trust)
+    validate_chain(&owner.presented_chain, &verifier.ca_certificates, now).into_iter().find(is_about_ca_file)
 }
 
-/// Reports a certificate that its own node trusts but some of its peers reject.
-fn check_trusted_by_peers(
-    owner: &ParsedTlsFiles,
-    nodes: &[ParsedTlsFiles],
-    window: ValidityWindow,
-) -> Option<CheckFinding> {
-    if trust_error(&owner.presented_chain, &owner.ca_certificates, window).is_some() {
-        return None;
-    }
-    let others = || nodes.iter().filter(|other| other.files.node != owner.files.node);
-    // A CA file that rejects its own node, although this one accepts that node, has a finding of its own.
-    let is_reported = |other: &ParsedTlsFiles| {
-        trust_error(&other.presented_chain, &other.ca_certificates, window).is_some()
-            && trust_error(&other.presented_chain, &owner.ca_certificates, window).is_none()
-    };
-    let rejecting: Vec<(&ParsedTlsFiles, CertError)> = others()
-        .filter(|other| !is_reported(other))
-        .filter_map(|other| Some((other, trust_error(&owner.presented_chain, &other.ca_certificates, window)?)))
-        .collect();
-    let (_, reason) = rejecting.first()?;
-    let names = node_names(rejecting.iter().map(|(other, _)| *other));
-    let mut finding = owner.files.finding("certificate-distrusted");
-    // If all peers reject the certificate, its owner is at fault. Otherwise the rejecting peers are.
-    if rejecting.len() < others().count() {
-        finding.node.clone_from(&names);
-    }
-    let finding = finding
-        .with_value("owner", &owner.files.node, CaptureType::Node)
-        .with_value("peers", &names, CaptureType::Text)
-        .with_value("reason", reason, CaptureType::Text);
-    let (file, line) = owner.locate(|certificate| certificate == &owner.chain[0]);
-    let finding = file.cite(finding, line, &format!("issued by {}", owner.chain[0].issuer));
-    Some(rejecting.iter().fold(finding, |finding, (other, reason)| {
-        other.files.effective_ca_file().cite(finding, 1, &format!("{}: {reason}", other.files.node))
-    }))
+/// Lists the subjects of certificates in quotes, because they contain commas.
+fn subjects<'a>(certificates: impl Iterator<Item = &'a Certificate>) -> String {
+    let quoted = Vec::from_iter(certificates.map(|certificate| format!("'{}'", certificate.subject)));
+    format_name_list(&Vec::from_iter(quoted.iter().map(String::as_str)))
 }
 
 /// Reports a CA rotation that is in progress: some node trusts a root CA that is newer than the oldest root in use.
-fn check_ca_rotation(nodes: &[ParsedTlsFiles], window: ValidityWindow) -> Option<CheckFinding> {
+fn check_ca_rotation(nodes: &[&ParsedTlsFiles], window: ValidityWindow) -> Option<CheckFinding> {
     let root = |node: &ParsedTlsFiles| {
         build_path(&node.presented_chain, &node.ca_certificates, window.now)
             .certificates
             .last()
             .map(|root| (*root).clone())
     };
-    let used_roots: Vec<Certificate> = nodes.iter().filter_map(root).collect();
+    let used_roots: Vec<Certificate> = nodes.iter().copied().filter_map(root).collect();
     let trusted_roots = nodes.iter().flat_map(|node| node.ca_certificates.iter().filter(|ca| ca.is_self_signed()));
     // The most recently issued root is taken to be the target of the rotation.
     let newest = trusted_roots.max_by_key(|ca| ca.not_before)?;
@@ -111,13 +205,13 @@ fn check_ca_rotation(nodes: &[ParsedTlsFiles], window: ValidityWindow) -> Option
         return None;
     }
     let names_where = |wanted: bool, predicate: &dyn Fn(&ParsedTlsFiles) -> bool| {
-        node_names(nodes.iter().filter(|node| predicate(node) == wanted))
+        node_names(nodes.iter().copied().filter(|node| predicate(node) == wanted))
     };
     let has_new = |node: &ParsedTlsFiles| node.ca_certificates.contains(newest);
     let uses_new = |node: &ParsedTlsFiles| root(node).as_ref() == Some(newest);
     let holder = nodes.iter().find(|node| has_new(node))?;
     let finding = holder.files.finding("certificate-authority-change");
-    let finding = CheckFinding { node: node_names(nodes.iter()), ..finding }
+    let finding = CheckFinding { node: node_names(nodes.iter().copied()), ..finding }
         .with_value("old", &oldest.subject, CaptureType::Text)
         .with_value("new", &newest.subject, CaptureType::Text)
         .with_value("with", names_where(true, &has_new), CaptureType::Text)

@@ -172,6 +172,22 @@ pub fn explain_text(scanner: &Scanner, text: &[u8], year: i32) -> Explanation {
     explain_messages(scanner, &distinct_messages(text, year))
 }
 
+/// Returns pasted messages with a level before each line, so that they can be analyzed as a log. Returns `None` unless a
+/// rule or an event recognizes one of them.
+pub fn with_levels(scanner: &Scanner, text: &[u8]) -> Option<Vec<u8>> {
+    let (mut log, mut is_recognized) = (Vec::new(), false);
+    for line in text.split(|byte| *byte == b'\n') {
+        if let Some(pasted) = split_messages(line, None).pop() {
+            let is_note = has_matches(&scanner.scan_text(pasted.record.clone()));
+            let is_warning = !is_note && has_matches(&scan_message(scanner, &pasted));
+            is_recognized |= is_note || is_warning;
+            log.extend(format!("[{}] {}", if is_warning { "Warning" } else { "Note" }, pasted.message).bytes());
+        }
+        log.push(b'\n');
+    }
+    is_recognized.then_some(log)
+}
+
 fn explain_messages(scanner: &Scanner, messages: &[PastedMessage]) -> Explanation {
     Explanation {
         messages: messages.iter().take(MAX_MESSAGES).map(|pasted| explain_message(scanner, pasted)).collect(),

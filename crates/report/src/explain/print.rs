@@ -147,9 +147,18 @@ impl TextWriter<'_> {
         let best = message.meanings.iter().find(|meaning| message.suffices_for(meaning));
         if let Some(meaning) = best {
             self.write_meaning_headline(meaning)?;
-            self.write_check_commands("CHECK", "Confirmed if ", &meaning.verify[..meaning.verify.len().min(1)])?;
-            if let Some(remedy) = meaning.remedy.first() {
-                self.write_field("FIX", &format!("{}{}", remedy.step, risk_suffix(remedy.risk)))?;
+            let likely =
+                Vec::from_iter(meaning.alternatives.iter().filter_map(|cause| Some((cause, cause.repair.as_ref()?))));
+            for ((cause, repair), number) in likely.iter().zip(1..) {
+                self.write_field(&format!("CAUSE {number}"), &format!("{} Check on {}.", cause.text, cause.on))?;
+                self.write_copyable_command("CHECK", &cause.run)?;
+                self.write_field("FIX", repair)?;
+            }
+            if likely.is_empty() {
+                self.write_check_commands("CHECK", "Confirmed if ", &meaning.verify[..meaning.verify.len().min(1)])?;
+                if let Some(remedy) = meaning.remedy.first() {
+                    self.write_field("FIX", &format!("{}{}", remedy.step, risk_suffix(remedy.risk)))?;
+                }
             }
             self.write_field("RULE", meaning.rule.as_deref().unwrap_or_default())?;
         }

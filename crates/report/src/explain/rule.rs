@@ -65,6 +65,9 @@ pub struct ExplainedCheck {
     pub run: String,
     /// Where to run the command.
     pub on: &'static str,
+    /// The remedy for an alternative cause, if the rule has one for each.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub repair: Option<String>,
 }
 
 /// One step of a remedy.
@@ -123,6 +126,7 @@ pub fn rule_meaning(table: &RuleTable, subject: MatchId, captured: &CapturedValu
                 text: render(&alternative.cause),
                 run: alternative.check.as_deref().map(|run| fill::fill_command(run, &lookup).text).unwrap_or_default(),
                 on: run_on_label(alternative.on),
+                repair: alternative.remedy_in(&rule.remedy).map(|remedy| render(&remedy.step)),
             })
             .collect(),
         verify: rule
@@ -132,6 +136,7 @@ pub fn rule_meaning(table: &RuleTable, subject: MatchId, captured: &CapturedValu
                 text: render(&check.confirms),
                 run: fill::fill_command(&check.run, &lookup).text,
                 on: run_on_label(check.on),
+                repair: None,
             })
             .collect(),
         remedy: rule

@@ -119,7 +119,11 @@ impl<'a> SummaryScreen<'a> {
             &[(High, 3)],
         );
         self.add_data();
-        if diagnosis.is_symptom() {
+        // A message that names no cause has no single check or fix.
+        let lists_causes = diagnosis.alternatives.iter().any(|alternative| !alternative.repair.is_empty())
+            && !diagnosis.is_resolved()
+            && diagnosis.verified.is_none();
+        if diagnosis.is_symptom() && !lists_causes {
             self.add_possible_causes(diagnosis);
         }
         if let Some(line) = diagnosis.evidence.iter().find(|line| line.role == EvidenceRole::Decisive) {
@@ -140,6 +144,9 @@ impl<'a> SummaryScreen<'a> {
         }
         if diagnosis.is_refuted() {
             return;
+        }
+        if lists_causes {
+            return self.add_likely_causes(diagnosis);
         }
         if let Some(check) = self.document.next_check() {
             self.add_check(check);
@@ -193,6 +200,23 @@ impl<'a> SummaryScreen<'a> {
             variants.push((priority, rows.clone()));
         }
         self.layout.add_section("POSSIBLE", variants);
+    }
+
+    /// Adds the likely causes in order with their checks, and then their repairs under the same numbers.
+    fn add_likely_causes(&mut self, diagnosis: &Diagnosis) {
+        let (mut checks, mut repairs) = (Vec::new(), Vec::new());
+        for (likely, number) in diagnosis.alternatives.iter().zip(1..) {
+            let lead_in = format!("{number}. {} On {}:", likely.cause, describe_location(&likely.on));
+            checks.extend(self.layout.format_command(&lead_in, &likely.check));
+            repairs.extend(self.layout.wrap(&format!("{number}. {}", likely.repair)));
+        }
+        let mut variants = vec![(Always, self.layout.wrap(TOO_LONG)), (Highest, checks.clone())];
+        if let Some(likely) = diagnosis.alternatives.iter().find(|likely| !likely.lookup_command.is_empty()) {
+            checks.extend(self.layout.format_command("To find the missing values, run:", &likely.lookup_command));
+            variants.push((High, checks));
+        }
+        self.layout.add_section("CHECK", variants);
+        self.layout.add_section("FIX", [(Always, self.layout.wrap(TOO_LONG)), (Highest, repairs)]);
     }
 
     /// Adds up to three more evidence lines, because no single status row proves a stall.

@@ -163,6 +163,7 @@ fn alternative_items(diagnosis: &Diagnosis) -> Vec<Item<'_>> {
         if !lookup.is_empty() && diagnosis.verify.first().is_none_or(|first| first.lookup_command != *lookup) {
             items.extend([Item::Lead("To find the missing values, run:".to_owned()), Item::Command(lookup.clone())]);
         }
+        items.push(Item::Text(alternative.repair.clone()));
         items.extend(alternative.answer.as_ref().map(Item::Outcome));
     }
     items

@@ -8,6 +8,7 @@ pub(crate) mod incidents;
 pub(crate) mod runbook;
 pub(crate) mod support;
 mod tables;
+mod trust;
 
 use std::collections::BTreeSet;
 
@@ -53,6 +54,8 @@ pub(crate) enum SectionKind<'a> {
     /// The versions and the main settings of the nodes.
     Settings,
     Crashes,
+    /// Who accepts whose certificate.
+    Trust,
     Recovery,
     /// A plan on a page of its own.
     Runbook,
@@ -126,7 +129,7 @@ pub(crate) enum Item<'a> {
 pub(crate) struct Table<'a> {
     /// What the rows are, in the plural.
     pub noun: &'static str,
-    pub header: Vec<&'static str>,
+    pub header: Vec<&'a str>,
     pub rows: Vec<Vec<Cell<'a>>>,
     /// Whether the last rows matter most, if not all can be shown.
     pub keeps_last_rows: bool,
@@ -202,6 +205,7 @@ pub(crate) fn build<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Secti
     let mut list = (unplanned > usize::from(ticket.is_none())).then(|| incidents::list(document));
     sections.extend(list.take_if(|_| document.leads_with_incidents()));
     sections.extend(diagnosis_sections(document, detail));
+    sections.extend(document.tls.as_ref().map(trust::section));
     sections.extend(ticket.map(support::crashes));
     for plan in ticket.iter().flat_map(|ticket| &ticket.runbooks) {
         sections.push(Section::new(SectionKind::Recovery, "Recovery steps", runbook::plan_blocks(plan)));

@@ -110,6 +110,8 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
         "-brief -CAfile: -connect: -host: -port: -servername: -showcerts -tls1_2 -tls1_3 -verify_return_error",
         "",
     ),
+    // Without `-certs`, a private key in the file would be printed.
+    automatic("openssl storeutl", "!-certs -noout -text", "FILE"),
     automatic(
         "openssl verify",
         "-CAfile: -CApath: -partial_chain -purpose: -show_chain -untrusted: -verbose -x509_strict",

@@ -52,6 +52,7 @@ openssl errstr 0A000086
 openssl pkey -in x -noout -check
 openssl pkey -in x -pubout
 openssl s_client -connect x:4567 -brief
+openssl storeutl -noout -text -certs x
 openssl verify -CAfile x y
 openssl version -a
 openssl x509 -in x -noout -subject -dates
@@ -244,6 +245,7 @@ openssl pkey -in x
 openssl pkey -in x -noout -out y
 openssl s_client -connect x:4568
 openssl s_client -connect x:4567 -keylogfile y
+openssl storeutl -text x
 openssl x509 -in x -out y
 openssl x509 -engine x
 openssl x509 -in x -outform DER

@@ -15,6 +15,13 @@ pub(super) fn check(context: &mut RuleLintContext<'_>) {
         self::check_verify(&mut context.output, &format!("verify.{index}"), verify);
     }
     for (index, alternative) in rule.alternatives.iter().enumerate() {
+        if alternative.remedy.is_some() && alternative.remedy_in(&rule.remedy).is_none() {
+            context.output.report(
+                &format!("alternative.{index}.remedy"),
+                "",
+                "the rule has no remedy with this number",
+            );
+        }
         if let Some(check) = &alternative.check {
             check_read_only(&mut context.output, &format!("alternative.{index}.check"), check);
         }

@@ -13,11 +13,23 @@ pub struct Prerequisite {
     /// member also keeps other nodes out.
     #[serde(default)]
     pub is_mutual: bool,
+    /// The TLS handshake that fails without it. The table of who accepts whom then decides the node and the file.
+    pub handshake: Option<Handshake>,
     /// When a running server notices a repair.
     #[serde(default)]
     pub takes_effect: TakesEffect,
     /// The facts that prove the condition if no check finds an obstacle. `None` if the checks can miss one.
     pub met_when: Option<Proof>,
+}
+
+/// A kind of TLS handshake between members.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Handshake {
+    /// That of group communication and IST.
+    Group,
+    /// That of the SST script.
+    Sst,
 }
 
 /// When a repair takes effect on a running server.
@@ -40,6 +52,6 @@ pub enum Proof {
     SettingsAgree,
     /// The server is stopped, and its TLS files are known. A running server may have loaded other files.
     OwnTlsFiles,
-    /// The same for all nodes.
+    /// The TLS files of all members are known, and each is stopped or presents the certificate on disk.
     AllTlsFiles,
 }

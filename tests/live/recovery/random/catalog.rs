@@ -40,6 +40,7 @@ pub(super) struct Primitive {
     pub(super) departure: Vec<String>,
     pub(super) start: Vec<String>,
     pub(super) subject: String,
+    pub(super) undone: String,
     pub(super) returns: String,
     pub(super) when_asked: Option<String>,
     pub(super) repair: String,

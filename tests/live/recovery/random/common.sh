@@ -234,7 +234,7 @@ end_observation() {
     states=$(join $lab/before $lab/after | awk -v restarted=" $restarted " '
         { printf "%s\"%s\": \"%s\"", (NR > 1 ? ", " : ""), $1, ($2 == $6 && !index(restarted, " " $1 " ") ? $2 : "changing") }')
     find_gone_writes
-    [ -e $lab/gone-before-plans ] || cp $lab/gone $lab/gone-before-plans
+    [ -e $lab/gone-before-plans ] || { cp $lab/gone $lab/gone-before-plans; cp $lab/after $lab/before-plans; }
     rm -rf $evidence
     mkdir $evidence
     tar -C $evidence -xf "$desk/$1"

@@ -140,6 +140,9 @@ describe_workload() {
 
 has_workload_split_nodes() { observe | grep -q ' disconnected ' || objects_differ; }
 
+# shellcheck source=/dev/null
+source "$(dirname "${BASH_SOURCE[0]}")/tls.sh"
+
 # The rest replaces functions of ../hosts.sh, to build the cluster that was drawn.
 
 provider_options() {

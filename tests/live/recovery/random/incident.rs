@@ -197,6 +197,9 @@ impl<'a> Incident<'a> {
             };
             break;
         }
+        if self.episode.faults.iter().any(|fault| !fault.undone.is_empty()) {
+            self.episode.has_service_stopped = Some(self.lab.run("has_service_stopped", &[]).is_ok());
+        }
         self.episode.writes_lost_by_plans = self.count("count_lost_writes")?;
         if self.episode.obstacle.is_none()
             && let Err(problem) = self
@@ -244,7 +247,17 @@ impl<'a> Incident<'a> {
                 let (name, nodes) = (instance.name(), instance.blamed(&self.nodes));
                 let is_shown = self.holds(instance, shown_by);
                 let (rules, subject) = (rules.clone(), self.subject(instance));
-                self.episode.faults.push(Fault { name, nodes, rules, subject, is_shown });
+                let lines = self.lab.run(&instance.script(&instance.primitive.undone), &[])?;
+                let pairs = lines.lines().filter_map(|line| line.split_once(' '));
+                let undone = Vec::from_iter(pairs.map(|(member, what)| (member.to_owned(), what.to_owned())));
+                if !undone.is_empty() {
+                    let result = self.lab.run("does_verify_keep_fault", &[]);
+                    self.episode.has_verify_kept_fault = Some(result.is_ok());
+                    operator.note(&result.unwrap_or_else(|output| output));
+                }
+                let nodes =
+                    if undone.is_empty() { nodes } else { undone.iter().map(|(member, _)| member.clone()).collect() };
+                self.episode.faults.push(Fault { name, nodes, rules, subject, is_shown, undone });
             }
         }
         Ok(is_whole)

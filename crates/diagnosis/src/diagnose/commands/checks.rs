@@ -189,6 +189,7 @@ pub(crate) fn build_alternative(definition: &schema::Alternative, values: &dyn P
         on: target.describe_for(&check),
         lookup_command: lookup_command(&spec),
         check,
+        repair: String::new(),
         answer: None,
         spec,
         settled_by: definition.settled_by,

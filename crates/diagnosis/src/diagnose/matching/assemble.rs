@@ -241,7 +241,6 @@ impl<'a> FindingBuilder<'a> {
             is_retried: matches!(progress, Progress::Retrying),
             prevents_bootstrap: rule.prevents_bootstrap,
             fails: rule.fails.as_ref().and_then(|id| Requirement::new(id, &values.render_text(&rule.subject))),
-            blames_ca_file: rule.blames_ca_file,
             ..Scope::default()
         };
         let last_occurrence = LastOccurrence::from_match(self.model, newest, is_silent_end);

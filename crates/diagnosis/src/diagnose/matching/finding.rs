@@ -104,8 +104,6 @@ pub(crate) struct Scope<'a> {
     pub prevents_bootstrap: bool,
     /// The prerequisite that the lines of a log rule show to have been unmet.
     pub fails: Option<Requirement>,
-    /// The rule blames a CA file for a lack of trust, and not a certificate.
-    pub blames_ca_file: bool,
     /// The obstacle that a check has found in the files.
     pub obstacle: Option<Obstacle>,
     /// The ids of the rules from other sources whose findings this one confirms or causes.

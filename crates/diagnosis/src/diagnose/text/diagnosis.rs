@@ -70,7 +70,13 @@ pub(crate) fn build_diagnosis(
         alternatives: template
             .alternatives
             .iter()
-            .map(|definition| build_alternative(definition, values))
+            .map(|definition| galera_rca_document::AlternativeCause {
+                repair: definition
+                    .remedy_in(template.remedy)
+                    .map(|own| values.render_text(&own.step))
+                    .unwrap_or_default(),
+                ..build_alternative(definition, values)
+            })
             .filter(|alternative| !platform.is_foreign(&alternative.check))
             .collect(),
         verify: build_checks(template.verify, values),

@@ -1,0 +1,213 @@
+//! Collects the certificates of a server and of `garbd`, the times and modes of their TLS files, and the certificates that
+//! they present on their group ports. Only certificates are read from a file, so no private key leaves the host.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::path::Path;
+
+use galera_rca_node::configuration::ProviderOptionSet;
+use galera_rca_node::status::parse_snapshots;
+use galera_rca_node::tls_facts::{ArbitratorTls, FileStatus, TLS_FACTS_FILE, TlsFacts};
+use galera_rca_readiness::NodeConfig;
+use galera_rca_readiness::tls::settings::{Encryption, group_address, tls_settings};
+use galera_rca_rules::command::check_read_only;
+
+use super::bundle::NodeBundle;
+
+/// Prints the options of `garbd` in the files that its Debian and RPM packages read.
+pub(super) const SHOW_ARBITRATOR_OPTIONS: [&str; 7] =
+    ["grep", "-s", "-H", "-E", "^ *(export +)?GALERA_OPTIONS=", "/etc/default/garb", "/etc/sysconfig/garb"];
+pub(super) const SHOW_ARBITRATOR_PROCESS: [&str; 4] = ["pgrep", "-a", "-x", "garbd"];
+
+/// Precedes each command of [`TlsRequests::probes`].
+pub(super) const PROBE_TIME_LIMIT: [&str; 2] = ["timeout", "2"];
+
+/// Matches one certificate. One that lacks its last line ends before the next block, whatever that contains.
+const CERTIFICATE_PATTERN: &str = "[-]{5}BEGIN [A-Z0-9 ]*CERTIFICATE[-]{5}[^-]*([-]{5}END [A-Z0-9 ]*[-]{5})?";
+const STATUS_FORMAT: &str = "%a:%u:%Y:%Z:%n";
+const ARBITRATOR_OPTIONS: [&str; 7] = [
+    "socket.ssl",
+    "socket.ssl_cert",
+    "socket.ssl_key",
+    "socket.ssl_ca",
+    "socket.dynamic",
+    "gmcast.listen_addr",
+    "base_port",
+];
+
+/// The commands that one host needs. None depends on the result of another.
+pub(super) struct TlsRequests<'a> {
+    datadir: &'a Path,
+    /// The configured paths of the certificate files and CA files.
+    certificates: BTreeSet<String>,
+    keys: BTreeSet<String>,
+    arbitrator: Option<ArbitratorTls>,
+    /// The group ports of the server and of the arbitrator, if those run with TLS.
+    addresses: [Option<String>; 2],
+}
+
+impl<'a> TlsRequests<'a> {
+    /// `status` has the variables of the running server. `arbitrator` is the output of [`SHOW_ARBITRATOR_OPTIONS`] and
+    /// [`SHOW_ARBITRATOR_PROCESS`]. Each may be empty.
+    pub(super) fn new(node: &NodeConfig, datadir: &'a Path, status: &str, arbitrator: [&str; 2]) -> Self {
+        let (mut certificates, mut keys) = (BTreeSet::new(), BTreeSet::new());
+        for settings in tls_settings(node) {
+            certificates.extend(settings.ca_file.into_iter().chain([settings.certificate]).map(|file| file.path));
+            keys.extend(settings.key.map(|file| file.path));
+        }
+        let arbitrator = parse_arbitrator(arbitrator);
+        let options = ProviderOptionSet::parse(arbitrator.as_ref().map_or("", |own| &own.options));
+        let path_of = |key| options.get(key).filter(|path| path.starts_with('/')).map(str::to_owned);
+        certificates.extend(["socket.ssl_cert", "socket.ssl_ca"].into_iter().filter_map(path_of));
+        keys.extend(path_of("socket.ssl_key"));
+
+        // The option files may be newer than the process, and a port without TLS would log the probe as a warning.
+        let address = |running: Option<&str>, encryption: fn(&ProviderOptionSet) -> Encryption| {
+            let options = ProviderOptionSet::parse(running?);
+            (encryption(&options) != Encryption::Off).then(|| group_address(&options, None))
+        };
+        let snapshots = parse_snapshots(status);
+        let addresses = [
+            address(
+                snapshots.iter().find_map(|snapshot| snapshot.text("wsrep_provider_options")),
+                Encryption::of_server,
+            ),
+            address(arbitrator.as_ref().and_then(|own| own.running_options.as_deref()), Encryption::of_arbitrator),
+        ];
+        // The allowlist refuses the ports of state transfers.
+        let addresses = addresses.map(|address| address.filter(|address| check_read_only(&probe(address)).is_ok()));
+        Self { datadir, certificates, keys, arbitrator, addresses }
+    }
+
+    /// Returns the commands that examine files, and that may need `sudo`.
+    pub(super) fn reads(&self) -> Vec<Vec<String>> {
+        let command = |words: &[&str], paths: &[&String]| {
+            let paths = paths.iter().map(|path| self.datadir.join(path).to_string_lossy().into_owned());
+            Vec::from_iter(words.iter().map(|word| (*word).to_owned()).chain(paths))
+        };
+        let grep = ["grep", "-a", "-z", "-o", "-E", "-e", CERTIFICATE_PATTERN];
+        let mut commands = Vec::from_iter(self.certificates.iter().map(|path| command(&grep, &[path])));
+        if !commands.is_empty() {
+            let all = Vec::from_iter(self.certificates.union(&self.keys));
+            commands.extend([
+                command(&["stat", "-L", "-c", STATUS_FORMAT], &all),
+                command(&["stat", "-c", STATUS_FORMAT], &all),
+            ]);
+        }
+        commands
+    }
+
+    /// Returns the handshakes with the group ports. They offer no certificate, so each one ends with a refusal.
+    pub(super) fn probes(&self) -> Vec<[&str; 5]> {
+        self.addresses.iter().flatten().map(|address| probe(address)).collect()
+    }
+
+    /// Stores the standard output of the commands of [`Self::reads`] and [`Self::probes`], whatever their exit status.
+    pub(super) fn save(&self, reads: &[String], probes: &[String], bundle: &mut NodeBundle) -> io::Result<()> {
+        let mut facts = TlsFacts { arbitrator: self.arbitrator.clone(), ..TlsFacts::default() };
+        if let [contents @ .., targets, links] = reads {
+            for (path, content) in self.certificates.iter().zip(contents) {
+                if content.starts_with("-----BEGIN ") && !content.contains("PRIVATE KEY") {
+                    bundle.append_text(self.datadir.join(path), &content.replace('\0', "\n"))?;
+                }
+            }
+            for path in self.certificates.union(&self.keys) {
+                let Some((target, link)) = self.status_of(path, targets).zip(self.status_of(path, links)) else {
+                    continue;
+                };
+                facts.files.push(FileStatus { changed: target.changed.max(link.changed), ..target });
+            }
+        }
+        let mut outputs = probes.iter();
+        let [of_server, of_arbitrator] = self
+            .addresses
+            .each_ref()
+            .map(|address| address.as_ref().and_then(|_| outputs.next()).map(|text| certificates_in(text)));
+        facts.presented = of_server.unwrap_or_default();
+        if let Some(arbitrator) = &mut facts.arbitrator {
+            arbitrator.presented = of_arbitrator.unwrap_or_default();
+        }
+        if facts == TlsFacts::default() { Ok(()) } else { bundle.append_text(TLS_FACTS_FILE, &facts.to_json()) }
+    }
+
+    fn status_of(&self, path: &str, output: &str) -> Option<FileStatus> {
+        output.lines().find_map(|line| {
+            let [mode, owner, modified, changed, name] = Vec::from_iter(line.splitn(5, ':'))[..] else { return None };
+            let (owner_id, modified, changed) = (owner.parse().ok()?, modified.parse().ok()?, changed.parse().ok()?);
+            let status = FileStatus { path: path.to_owned(), mode: mode.to_owned(), owner_id, modified, changed };
+            (Path::new(name) == self.datadir.join(path)).then_some(status)
+        })
+    }
+}
+
+fn probe(address: &str) -> [&str; 5] {
+    ["openssl", "s_client", "-showcerts", "-connect", address]
+}
+
+/// Returns the certificates in the output of `openssl s_client`, without the secrets of its session.
+fn certificates_in(output: &str) -> String {
+    const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
+    const END: &str = "-----END CERTIFICATE-----\n";
+    let bodies = output.split(BEGIN).skip(1).filter_map(|rest| rest.split_once(END));
+    bodies.flat_map(|(body, _)| [BEGIN, body, END]).collect()
+}
+
+/// Returns `None` if neither the file nor the command line shows the options of an arbitrator.
+fn parse_arbitrator([configuration, processes]: [&str; 2]) -> Option<ArbitratorTls> {
+    let tls_options = |text: &str| {
+        let options = ProviderOptionSet::parse(text);
+        Vec::from_iter(ARBITRATOR_OPTIONS.iter().filter_map(|key| Some(format!("{key}={}", options.get(key)?))))
+            .join(";")
+    };
+    let command = processes.lines().next().filter(|_| processes.lines().count() == 1).unwrap_or_default();
+    let argument = [" -o ", " --options ", " --options="].iter().find_map(|name| command.split_once(name));
+    let running_options = argument.map(|(_, rest)| tls_options(rest.split(" -").next().unwrap_or_default()));
+    let configured = configuration.lines().last().and_then(|line| {
+        let (file, assignment) = line.split_once(':')?;
+        // The file is a shell script, and only the shell could expand a variable.
+        let value =
+            shlex::Shlex::new(assignment.split_once('=')?.1).next().filter(|value| !value.contains(['$', '`']))?;
+        Some((file.to_owned(), tls_options(&value)))
+    });
+    let (file, options) = configured.or(running_options.clone().map(|options| (String::new(), options)))?;
+    Some(ArbitratorTls { file, options, running_options, presented: String::new() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CONFIGURATION: &str =
+        "/etc/default/garb:GALERA_OPTIONS=\"socket.ssl=yes;socket.ssl_cert=/c.pem;socket.ssl_key=/k.pem\"";
+
+    fn requests(running_options: &str) -> TlsRequests<'static> {
+        let process = format!("7 /usr/bin/garbd -g shop -o {running_options} -w /var/tmp");
+        TlsRequests::new(&NodeConfig::default(), Path::new("/data"), "", [CONFIGURATION, &process])
+    }
+
+    #[test]
+    fn only_a_group_port_that_runs_with_tls_is_probed() {
+        assert_eq!(requests("socket.ssl=yes; base_port=5567").probes(), [probe("127.0.0.1:5567")]);
+        assert!(requests("gmcast.segment=1").probes().is_empty());
+        assert!(requests("socket.ssl=yes;base_port=4568").probes().is_empty());
+    }
+
+    #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "needs the GNU tools of a database host")]
+    fn a_key_in_a_certificate_file_is_not_read() {
+        let mut commands = requests("").reads();
+        assert!(commands.iter().all(|argv| check_read_only(&Vec::from_iter(argv.iter().map(String::as_str))).is_ok()));
+        assert!(commands.iter().all(|argv| argv[0] == "stat" || !argv.contains(&"/k.pem".to_owned())));
+        let block = |label, body| format!("-----BEGIN {label}-----\n{body}\n-----END {label}-----\n");
+        let (key, file) = (block("PRIVATE KEY", "secret"), tempfile::NamedTempFile::new().unwrap());
+        std::fs::write(
+            &file,
+            format!("{key}{}-----BEGIN CERTIFICATE-----\ncut\n{key}", block("CERTIFICATE", "public")),
+        )
+        .unwrap();
+        commands[0].pop();
+        let output = std::process::Command::new("grep").args(&commands[0][1..]).arg(file.path()).output().unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        assert!(text.contains("public") && text.contains("cut") && !text.contains("secret"), "{text}");
+    }
+}

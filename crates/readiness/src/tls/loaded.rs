@@ -1,0 +1,176 @@
+//! Finds the running members that have other TLS files in memory than on disk.
+//!
+//! The certificate on the group port proves that. Nothing shows the loaded CA file, and a reload logs nothing, so an
+//! older CA file can only be inferred from a refusal that no file on disk explains.
+
+use chrono::TimeDelta;
+use galera_rca_node::certificate::{Certificate, validate_chain};
+use galera_rca_rules::schema::CaptureType;
+
+use super::member::{LoggedRefusal, Member};
+use super::settings::group_address;
+use super::{ParsedTlsFiles, TlsPurpose, ValidityWindow};
+use crate::CheckFinding;
+use crate::repair::Change;
+
+/// The last lines of the two ends belong to the same attempts if they are at most this far apart.
+const MAX_GAP_BETWEEN_ENDS: TimeDelta = TimeDelta::seconds(60);
+/// A host whose clock is further off may refuse certificates for that reason.
+const MAX_CLOCK_OFFSET: TimeDelta = TimeDelta::minutes(5);
+
+/// Adds to `findings`, which has those about the files on disk. `reference` has the intended CA file. Returns the verifier
+/// and the owner of each certificate that only the logs show to be refused.
+pub(super) fn add_findings(
+    findings: &mut Vec<CheckFinding>,
+    members: &[Member<'_>],
+    reference: &ParsedTlsFiles<'_>,
+    window: ValidityWindow,
+) -> Vec<(usize, usize)> {
+    let is_at_fault = |findings: &[CheckFinding], member: &Member<'_>| {
+        let is_about_group = |finding: &&CheckFinding| finding.tls_purpose == Some(TlsPurpose::Group);
+        findings.iter().filter(is_about_group).any(|finding| finding.is_error() && finding.node.contains(member.name))
+    };
+    for member in members {
+        // The repair of a file includes its reload, and a wrong file must not be loaded before.
+        if !is_at_fault(findings, member) {
+            findings.extend(check_presented(member, reference, window));
+        }
+    }
+    let has_right_files =
+        Vec::from_iter(members.iter().map(|member| member.group.is_some() && !is_at_fault(findings, member)));
+    let are_clocks_right = members
+        .iter()
+        .filter_map(|member| member.collected_at)
+        .all(|time| (time - window.now).abs() <= MAX_CLOCK_OFFSET);
+    let mut refused_pairs = Vec::new();
+    for (index, member) in members.iter().enumerate().filter(|_| are_clocks_right) {
+        let is_unseen_arbitrator = member.is_arbitrator && member.group.is_none();
+        if !(is_unseen_arbitrator || (has_right_files[index] && member.may_have_older_files())) {
+            continue;
+        }
+        let unexplained = Unexplained { members, has_right_files: &has_right_files, index };
+        let refused = unexplained.peers(member.has_refused.as_ref(), |peer| peer.was_refused.as_ref());
+        // A certificate that was probed is known to be acceptable.
+        let own_refusal = member.was_refused.as_ref().filter(|_| member.presented.is_none());
+        let refusing = unexplained.peers(own_refusal, |peer| peer.has_refused.as_ref());
+        let (peer, line) = match (refused.first(), refusing.first()) {
+            (Some(peer), _) => (*peer, member.has_refused.as_ref()),
+            (None, Some(peer)) => (*peer, own_refusal),
+            (None, None) => continue,
+        };
+        let mut finding = reload_finding(member, "tls-files-probably-not-loaded").unwrap_or_else(|| CheckFinding {
+            tls_purpose: Some(TlsPurpose::Group),
+            ..CheckFinding::new("arbitrator-tls-files-differ", member.name)
+        });
+        finding.evidence.extend(line.map(|refusal| refusal.line.clone()));
+        let issuer = members[peer].group.as_ref().and_then(|files| files.chain.first()).map_or("", |own| &own.issuer);
+        findings.push(finding.with_value("peer", members[peer].name, CaptureType::Node).with_text("issuer", issuer));
+        refused_pairs
+            .extend(refused.iter().map(|peer| (index, *peer)).chain(refusing.iter().map(|peer| (*peer, index))));
+    }
+    // A first refusal hides a second one, and a reload costs nothing next to another failed start.
+    if members.iter().any(|member| is_at_fault(findings, member)) {
+        for member in members.iter().filter(|member| member.may_have_older_files()) {
+            if !is_at_fault(findings, member) {
+                findings.extend(check_changed_files(member));
+            }
+        }
+    }
+    refused_pairs
+}
+
+/// Pairs the refusals in the log of the member `index` with those at the other end.
+struct Unexplained<'a> {
+    members: &'a [Member<'a>],
+    has_right_files: &'a [bool],
+    index: usize,
+}
+
+impl<'a> Unexplained<'a> {
+    /// Returns the peers for which the refusal `own` has not ended. Returns none if the files of any peer that logged the
+    /// `opposite` line are wrong or unknown, or have been changed since.
+    fn peers(
+        &self,
+        own: Option<&LoggedRefusal>,
+        opposite: fn(&'a Member<'a>) -> Option<&'a LoggedRefusal>,
+    ) -> Vec<usize> {
+        let member = &self.members[self.index];
+        let Some(own) = own.filter(|own| own.is_open || Some(own.at) >= member.started_at) else { return Vec::new() };
+        let mut peers = Vec::new();
+        for (index, peer) in self.members.iter().enumerate().filter(|(index, _)| *index != self.index) {
+            let Some(other) = opposite(peer).filter(|other| (other.at - own.at).abs() <= MAX_GAP_BETWEEN_ENDS) else {
+                continue;
+            };
+            let issued_at = peer.group.as_ref().and_then(|files| files.chain.first()).map(|leaf| leaf.not_before);
+            if !self.has_right_files[index] || peer.files_changed_at().max(issued_at) > Some(other.at) {
+                return Vec::new();
+            }
+            peers.extend((other.is_open || (own.is_open && !member.is_serving())).then_some(index));
+        }
+        peers
+    }
+}
+
+/// Reports a member that presents another certificate than the one on disk.
+fn check_presented(
+    member: &Member<'_>,
+    reference: &ParsedTlsFiles<'_>,
+    window: ValidityWindow,
+) -> Option<CheckFinding> {
+    let chain = member.outdated_chain()?;
+    let leaf = chain.first()?;
+    let error =
+        validate_chain(chain, &reference.ca_certificates, window.now).into_iter().find(|error| error.is_fatal());
+    let check_id = match error {
+        Some(_) => "tls-files-not-loaded",
+        None if window.is_expiring(leaf) => "loaded-certificate-ends-soon",
+        None => "tls-reload-pending",
+    };
+    let reason = error.map_or_else(|| describe(leaf), |error| error.to_string());
+    let finding = reload_finding(member, check_id)?.with_text("reason", reason);
+    Some(finding.with_evidence(
+        &member.collected?.input,
+        1,
+        &format!("presented on the group port: {}", describe(leaf)),
+    ))
+}
+
+fn describe(certificate: &Certificate) -> String {
+    format!("{}, issued by {}, valid until {}", certificate.subject, certificate.issuer, certificate.not_after)
+}
+
+/// Reports a member whose files are known to be newer than its process.
+fn check_changed_files(member: &Member<'_>) -> Option<CheckFinding> {
+    let text = format!("the TLS files were changed at {}", member.files_changed_at()?);
+    Some(reload_finding(member, "tls-reload-unproven")?.with_evidence(&member.collected?.input, 1, &text))
+}
+
+/// Returns a finding whose repair is a reload, or `None` if the files of the member are unknown.
+fn reload_finding(member: &Member<'_>, check_id: &'static str) -> Option<CheckFinding> {
+    let files = member.group.as_ref()?.files;
+    // A reload reads the paths with which the server was started.
+    let mut copies = Vec::new();
+    let paths = [Some(&files.certificate.path), files.key_path.as_ref(), files.ca_file.as_ref().map(|file| &file.path)];
+    for (option, configured) in ["socket.ssl_cert", "socket.ssl_key", "socket.ssl_ca"].into_iter().zip(paths) {
+        let running = member.running_options.as_ref().and_then(|options| options.get(option));
+        if let Some((new, old)) = configured.zip(running).filter(|(new, old)| new != old && !member.is_arbitrator) {
+            copies.push(format!("{new} to {old}"));
+        }
+    }
+    let node_address = member.configuration.and_then(|node| node.server.value("wsrep_node_address"));
+    let options = member.running_options.as_ref().or(member.configuration.map(|node| &node.provider));
+    let address = group_address(&options.cloned().unwrap_or_default(), node_address);
+    let finding = files.finding(check_id).with_value("address", address, CaptureType::Address);
+    let leaf = member.group.as_ref()?.chain.first()?;
+    let finding = finding.with_text("expected", format!("on {}: {}, {}", member.name, leaf.issuer, leaf.not_after));
+    let change = if copies.is_empty() {
+        Change::ReloadTls
+    } else {
+        let text = format!(
+            "The running server reloads only its former paths. Save those files, and copy {}.",
+            copies.join(", ")
+        );
+        Change::Manual { text: galera_rca_text::printable::sanitize(&text), paste: String::new() }
+    };
+    Some(CheckFinding { change: Some(change), ..finding })
+}

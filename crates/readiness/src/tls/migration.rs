@@ -1,0 +1,111 @@
+//! Finds the members that cannot connect because only some use TLS. No repair turns encryption off.
+
+use galera_rca_text::printable::sanitize;
+use galera_rca_text::prose::format_name_list;
+
+use super::member::Member;
+use super::settings::Encryption;
+use crate::configuration::sst::{SstEncryption, script_option};
+use crate::repair::Change;
+use crate::{CheckFinding, NodeConfig};
+
+/// The options of the SST scripts that concern TLS.
+const SST_TLS_OPTIONS: [&str; 8] = ["encrypt", "ssl_mode", "tcert", "tkey", "tca", "ssl_cert", "ssl_key", "ssl_ca"];
+
+/// Returns the findings about the encryption of group communication.
+pub(super) fn group_findings(members: &[Member<'_>]) -> Vec<CheckFinding> {
+    let select =
+        |is_wanted: &dyn Fn(&Member<'_>) -> bool| Vec::from_iter(members.iter().filter(|member| is_wanted(member)));
+    let plain = select(&|member| [member.configured, member.encryption()].contains(&Some(Encryption::Off)));
+    let strict = select(&|member| member.configured == Some(Encryption::Required));
+    let dynamic = select(&|member| member.configured == Some(Encryption::Optional));
+    let encrypting = select(&|member| member.configured > Some(Encryption::Off));
+    let names = |members: &[&Member<'_>]| Vec::from_iter(members.iter().map(|member| member.name)).join(", ");
+    let values = match plain[..] {
+        [] => format!("TLS on {}", names(&encrypting)),
+        _ => format!("TLS on {}; plaintext on {}", names(&encrypting), names(&plain)),
+    };
+    let finding = |check_id, member: &Member<'_>| {
+        let configurations = member
+            .configuration
+            .into_iter()
+            .chain(members.iter().filter(|other| other.name != member.name).filter_map(|other| other.configuration));
+        let lines = configurations.filter_map(|node| node.provider_options_setting().or(node.server.get("wsrep_on")));
+        CheckFinding::new(check_id, member.name).with_settings(lines).with_text("values", &values)
+    };
+    if members.len() < 2 {
+        return Vec::new();
+    }
+    if plain.is_empty() || strict.is_empty() {
+        let unfinished = if plain.is_empty() || dynamic.is_empty() { dynamic } else { plain };
+        return unfinished.iter().map(|member| finding("tls-half-way", member)).collect();
+    }
+    // Enabling TLS takes a restart, so the members in service keep what they have until the others have joined them.
+    let is_in_use = |wanted| members.iter().any(|member| member.is_serving() && member.encryption() == Some(wanted));
+    let keeps_plaintext =
+        !is_in_use(Encryption::Required) && (is_in_use(Encryption::Off) || plain.len() > encrypting.len());
+    let mut findings = Vec::new();
+    if keeps_plaintext {
+        let peers = sanitize(&format_name_list(&Vec::from_iter(plain.iter().map(|member| member.name))));
+        for member in strict {
+            let change = member.configuration.and_then(|node| accept_plaintext(node, &peers));
+            findings.push(CheckFinding { change, ..finding("tls-on-some-nodes", member) });
+        }
+        return findings;
+    }
+    for member in plain.into_iter().filter(|member| member.configured == Some(Encryption::Off)) {
+        let model = strict.iter().find_map(|other| other.configuration);
+        findings.push(CheckFinding { change: Some(enable_tls(member, model)), ..finding("tls-on-some-nodes", member) });
+    }
+    findings
+}
+
+fn accept_plaintext(node: &NodeConfig, peers: &str) -> Option<Change> {
+    let line = node.provider.render_with_changes(&[("socket.dynamic", Some("true"))]);
+    let Change::SetOption(edit) = Change::set_option(node, "wsrep_provider_options", &line)? else { return None };
+    Some(Change::AcceptPlaintext { edit, peers: peers.to_owned() })
+}
+
+/// Returns the instruction to give a member TLS files of its own, at the paths that `model` uses.
+fn enable_tls(member: &Member<'_>, model: Option<&NodeConfig>) -> Change {
+    let mut options = vec![("socket.ssl", Some("yes"))];
+    for key in ["socket.ssl_cert", "socket.ssl_key", "socket.ssl_ca"] {
+        let own = member.configuration.and_then(|node| node.provider.get(key));
+        options.push((key, own.or(model.and_then(|node| node.provider.get(key)))));
+    }
+    let (place, paste) = match member.configuration {
+        Some(node) => ("replace wsrep_provider_options with this line", node.provider.render_with_changes(&options)),
+        None => {
+            let pairs = options.iter().filter_map(|(key, value)| Some(format!("{key}={}", (*value)?)));
+            ("add these options to GALERA_OPTIONS", Vec::from_iter(pairs).join(";"))
+        }
+    };
+    let text =
+        format!("Enable TLS. Install the cluster's CA file and the node's own certificate and key, and {place}.");
+    Change::Manual { text, paste: sanitize(&paste) }
+}
+
+/// Reports the nodes that do not encrypt an SST although others with the same method do.
+pub(super) fn check_sst(members: &[Member<'_>]) -> Option<CheckFinding> {
+    let nodes = members
+        .iter()
+        .filter_map(|member| Some((member.configuration?, SstEncryption::for_node(member.configuration?)?)));
+    let (encrypting, mut plain): (Vec<_>, Vec<_>) = nodes.partition(|(_, encryption)| encryption.is_on);
+    let (model, method) = encrypting.first()?;
+    plain.retain(|(_, encryption)| encryption.is_rsync == method.is_rsync);
+    let [encrypting_names, plain_names] =
+        [&encrypting, &plain].map(|nodes| Vec::from_iter(nodes.iter().map(|(node, _)| node.name.as_str())));
+    let mut finding = CheckFinding::for_nodes("sst-encrypted-on-some-nodes", &plain_names)
+        .with_text(
+            "values",
+            format!("encrypted on {}; plaintext on {}", encrypting_names.join(", "), plain_names.join(", ")),
+        )
+        .with_fix("[sst]");
+    for name in SST_TLS_OPTIONS {
+        if let Some(option) = script_option(model, name) {
+            finding =
+                finding.with_line(option.location).with_fix(format!("{} = {}", name.replace('_', "-"), option.value));
+        }
+    }
+    (!plain.is_empty()).then_some(finding)
+}
