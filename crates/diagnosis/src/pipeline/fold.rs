@@ -238,11 +238,22 @@ fn add_handshake_obstacle<'a>(faults: &mut Vec<Fault<'a>>, check: Finding<'a>, r
     };
     let mut refusals = Vec::from_iter(faults.extract_if(.., is_explained));
     refusals.sort_by_key(|fault| (fault.root.severity, fault.root.observed.last_seen));
+    let is_split = |other: &mut Fault<'_>| refusals.iter().any(|refusal| is_split_by(&other.root, &refusal.root));
+    let splits = Vec::from_iter(faults.extract_if(.., is_split));
     let Some(mut fault) = refusals.pop() else { return faults.push(Fault::new(check)) };
     fault.confirmations.clear();
     fault.replace_cause(check);
-    refusals.into_iter().for_each(|symptom| fault.add_symptom(symptom));
+    refusals.into_iter().chain(splits).for_each(|symptom| fault.add_symptom(symptom));
     faults.push(fault);
+}
+
+/// Returns whether an open loss of contact lasts because of refused handshakes. A node that logs those can reach its peer.
+fn is_split_by(loss: &Finding<'_>, refusal: &Finding<'_>) -> bool {
+    let Some(((began, _), (_, last_refusal))) = loss.observed.latest.zip(refusal.observed.latest) else { return false };
+    let handshake = refusal.scope.fails.as_ref().and_then(|failed| failed.prerequisite().handshake);
+    let is_lost_contact = loss.scope.resolved_by == Some(ResolvedBy::Reconnect) && !loss.scope.prevents_bootstrap;
+    let has_same_nodes = loss.nodes().any(|node| refusal.involves(node));
+    is_lost_contact && loss.is_open() && handshake == Some(Handshake::Group) && has_same_nodes && began <= last_refusal
 }
 
 /// Returns whether `obstacle` is the best explanation of an open finding in the logs about a refused handshake.
