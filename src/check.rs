@@ -12,6 +12,7 @@ use galera_rca_diagnosis::check::node_files::{CheckOptions, NodeOptionFiles};
 use galera_rca_document::Document;
 use galera_rca_host::host::{LocalHost, installed_server_series, read_local_tls_file};
 use galera_rca_host::probe::file::{self, CopiedFiles, LocalFiles};
+use galera_rca_host::probe::host_facts::gather_local;
 use galera_rca_input::{STDIN, roots};
 use galera_rca_log::decode::first_timestamp_millis;
 use galera_rca_log::parse::version::Series;
@@ -19,6 +20,7 @@ use galera_rca_model::event_log;
 use galera_rca_node::certificate::read_certificates;
 use galera_rca_node::configuration::load::{OPTION_FILES, OptionFileSource as _, load};
 use galera_rca_node::kind::{InputKind, detect_kind, is_snapshot};
+use galera_rca_readiness::NodeConfig;
 use galera_rca_readiness::tls::{TlsFile, TlsFileSet, TlsPurpose, csr};
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::tables::Release;
@@ -289,10 +291,12 @@ impl CheckInputClassifier<'_, '_> {
         let dir = top_level.first().and_then(|path| path.parent()).unwrap_or(Path::new("")).to_path_buf();
         let configuration =
             if is_here { load(&LocalFiles, &top_level) } else { load(&CopiedFiles { dir }, &top_level) };
+        let host = is_here.then(|| gather_local(&NodeConfig::new(None, configuration.clone(), None)));
         self.session.node_files.configurations.push(NodeOptionFiles {
             node: node.map(str::to_owned),
             configuration,
             is_local: is_here,
+            host: host.unwrap_or_default().into(),
         });
     }
 }

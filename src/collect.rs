@@ -3,30 +3,36 @@
 //!
 //! A file that cannot be fetched is reported and does not stop the collection.
 
+mod progress;
+
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, BufWriter, IsTerminal, Seek, Write};
 use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context, Error, Result, anyhow, bail};
-use chrono::{Local, Utc};
+use chrono::{DateTime, Local, Utc};
 use clap::Args;
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use galera_rca_host::collect::containers::SelectedContainer;
+use galera_rca_host::collect::pods::ClusterPods;
 use galera_rca_host::collect::ssh::SshTarget;
-use galera_rca_host::collect::{CollectObserver, CollectOptions, NodeBundle};
-use galera_rca_node::layout::NODE_DIR_SUFFIX;
+use galera_rca_host::collect::{CollectObserver as _, CollectOptions, CollectedNode, FollowUp, NodeBundle, TimeLimits};
+use galera_rca_node::layout::{COMMANDS_FILE, NODE_DIR_SUFFIX};
 use galera_rca_report::redact::Redactor;
-use indicatif::{ProgressBar, ProgressStyle};
 
+use self::progress::{CollectProgress, NodeProgress};
 use super::analyze::{self, AnalyzeArgs};
 use super::containers::{ContainerArgs, SELECTING_OPTIONS, Selection};
 use super::incidents::IncidentArgs;
 use super::logs::{AnalysisArgs, InputArgs};
 use super::options::{DetailArgs, ExportSplitArgs, FailOnArgs, IgnoreArgs, OutputArgs, RuleDirArgs};
 use super::output::{FileVisibility, OutputFile};
+use super::progress::Progress;
 use super::secrets::{RedactionArgs, collection, read_pseudonym_map};
 use super::{terminal, time_spec};
 
@@ -36,7 +42,12 @@ const KUBECTL_PLUGIN_NAME: &str = "kubectl-galera_rca";
 /// Limits how many peers from a node's untrusted member list are contacted. Real clusters are smaller.
 const MAX_PEERS: usize = 32;
 
+/// This level takes half the time of the default one, for a quarter more bytes.
+const GZIP_LEVEL: u32 = 2;
+
 const AFTER_HELP: &str = "\
+The first Ctrl-C writes and analyzes what has been collected so far.
+
 To run this command as 'kubectl galera-rca', create a symbolic link named
 kubectl-galera_rca on your PATH that points to galera-rca.
 
@@ -86,6 +97,18 @@ pub(crate) struct CollectArgs {
     /// Needed only if the file is not in a standard location.
     #[arg(long, value_name = "PATH", alias = "defaults-file")]
     pub config: Option<PathBuf>,
+    /// Time limit for a host, server or command that does not respond.
+    ///
+    /// By default, a host has 20 seconds, or 8 once the other nodes are done. A server has 5 seconds, and a command has
+    /// 10. A login or the search of a log has at least 90 seconds.
+    #[arg(long, value_name = "DURATION", value_parser = time_spec::parse_wait)]
+    pub timeout: Option<Duration>,
+    /// Read the table definitions, however many tables there are.
+    ///
+    /// With more than 500 tables, they are otherwise read only if the logs or settings suggest an inconsistency. They are
+    /// needed to run 'galera-rca compare' on the archive.
+    #[arg(long)]
+    pub definitions: bool,
     #[command(flatten)]
     pub platform: ContainerArgs,
     #[command(flatten)]
@@ -113,7 +136,7 @@ pub(crate) fn run(options: CollectArgs) -> Result<u8> {
     options.ignore.validate(&RuleDirArgs::default())?;
     let default_path = || Local::now().format("galera-%Y%m%d-%H%M%S.tar.gz").to_string().into();
     let path = options.output.clone().unwrap_or_else(default_path);
-    options.write_archive(&path, &options.redaction, &|job, progress| options.fetch(job, progress))?;
+    options.write_archive(&path, &options.redaction, &|since, progress| options.fetch(since, progress))?;
     terminal::print_message(&format!("wrote {}", path.display()));
     let CollectArgs { exit_policy, report_output: output, detail, ignore, .. } = options;
     let logs = InputArgs { inputs: vec![path], ..InputArgs::default() };
@@ -128,20 +151,23 @@ pub(crate) fn run(options: CollectArgs) -> Result<u8> {
     })
 }
 
-/// Fetches the files of all nodes, over ssh, kubectl or compose.
-type FetchFn<'a> = dyn Fn(CollectOptions<'_>, &CollectProgress) -> Result<Vec<NodeBundle>> + 'a;
+/// Fetches the files of all nodes since a time, over ssh, kubectl or compose.
+type FetchFn<'a> = dyn Fn(DateTime<Utc>, &CollectProgress) -> Result<Vec<NodeBundle>> + 'a;
 
 impl CollectArgs {
     /// Fetches exactly these nodes over ssh and writes an unredacted archive to `path`. Each node is a pair of its name
     /// and `[USER@]HOST`.
     pub(crate) fn archive_named_nodes(&self, nodes: &[(&str, &str)], path: &Path) -> Result<()> {
-        self.write_archive(path, &RedactionArgs::default(), &|job, progress| {
-            progress.fetch_in_parallel(nodes, |(name, login)| {
-                let login = SshTarget::parse(login).ok_or(io::ErrorKind::InvalidInput)?;
-                let mut bundle = login.fetch(self.ssh_config.as_deref(), job)?;
+        self.write_archive(path, &RedactionArgs::default(), &|since, progress| {
+            let mut jobs = Vec::new();
+            for (_, login) in nodes {
+                jobs.push(NodeJob::of_host(parse_target(login)?, progress));
+            }
+            let mut bundles = finish_nodes(&jobs, self.fetch_nodes(&jobs, since)?)?;
+            for (bundle, (name, _)) in bundles.iter_mut().zip(nodes) {
                 bundle.name = (*name).to_owned();
-                Ok(bundle)
-            })
+            }
+            Ok(bundles)
         })
     }
 
@@ -159,11 +185,10 @@ impl CollectArgs {
         // that an interrupted run leaves no temporary file behind.
         drop(OutputFile::new(path, FileVisibility::Owner)?);
         read_pseudonym_map(redaction.redact_map.as_deref())?;
-        let progress = CollectProgress::new();
+        let progress = CollectProgress::new()?;
         let since = now.to_utc() - (now.naive_local() - since);
-        let bundles =
-            fetch(CollectOptions { since, option_file: self.config.as_deref(), observer: &progress }, &progress);
-        progress.0.finish_and_clear();
+        let bundles = fetch(since, &progress);
+        drop(progress);
 
         let with_archive_paths = |NodeBundle { name, path_prefix: above, files, .. }| {
             files
@@ -175,41 +200,65 @@ impl CollectArgs {
             files = redact_files(files, redaction)
                 .context("cannot redact the files in the local temporary directory (TMPDIR)")?;
         }
-        write_tar(files, GzEncoder::new(OutputFile::new(path, FileVisibility::Owner)?, Compression::default()))?
+        write_tar(files, GzEncoder::new(OutputFile::new(path, FileVisibility::Owner)?, Compression::new(GZIP_LEVEL)))?
             .finish()?
             .finish()
     }
 
     /// Fetches from containers, pods or ssh hosts, depending on the options.
-    fn fetch(&self, job: CollectOptions<'_>, progress: &CollectProgress) -> Result<Vec<NodeBundle>> {
-        match self.platform.select(&self.names, self.ssh_config.as_deref(), progress)? {
-            Some(Selection::Containers(all)) => progress.fetch_in_parallel(&all, |container| container.fetch(job)),
-            Some(Selection::Pods(pods)) => progress.fetch_in_parallel(&pods.names, |name| pods.fetch(name, job)),
-            None => self.fetch_over_ssh(job, progress),
-        }
+    fn fetch(&self, since: DateTime<Utc>, progress: &CollectProgress) -> Result<Vec<NodeBundle>> {
+        let selection = self.platform.select(&self.names, self.ssh_config.as_deref(), progress)?;
+        let job = |name: &str, target| NodeJob { target, progress: progress.add_node(name) };
+        let jobs: Vec<NodeJob<'_>> = match &selection {
+            Some(Selection::Containers(all)) => {
+                all.iter().map(|container| job(&container.shell().name, Target::Container(container))).collect()
+            }
+            Some(Selection::Pods(pods)) => pods.names.iter().map(|name| job(name, Target::Pod(pods, name))).collect(),
+            None => return self.fetch_over_ssh(since, progress),
+        };
+        finish_nodes(&jobs, self.fetch_nodes(&jobs, since)?)
     }
 
     /// Fetches from the named hosts. If there is only one, also fetches from the cluster members that it lists, once
     /// the user agrees.
-    fn fetch_over_ssh(&self, job: CollectOptions<'_>, progress: &CollectProgress) -> Result<Vec<NodeBundle>> {
-        let parse_target = |name: &String| {
-            SshTarget::parse(name).with_context(|| {
-                format!("invalid host '{name}'; use HOST or USER@HOST, and put other SSH options in ~/.ssh/config")
-            })
-        };
-        let mut targets = self.names.iter().map(parse_target).collect::<Result<Vec<_>>>()?;
+    fn fetch_over_ssh(&self, since: DateTime<Utc>, progress: &CollectProgress) -> Result<Vec<NodeBundle>> {
+        let mut targets = self.names.iter().map(|name| parse_target(name)).collect::<Result<Vec<_>>>()?;
         targets.sort();
         targets.dedup_by(|target, other| target.host == other.host);
-        let fetch = |target: &SshTarget| target.fetch(self.ssh_config.as_deref(), job);
-        let mut bundles = progress.fetch_in_parallel(&targets, fetch)?;
-        if let ([target], [first]) = (&targets[..], &bundles[..]) {
-            let peers = progress.0.suspend(|| self.confirm_peers(target, &first.peers))?;
-            let mut peer_bundles = progress.fetch_in_parallel(&peers, fetch)?;
-            // The member list may contain the first node under a name that the node does not recognize as its own.
-            peer_bundles.retain(|bundle| bundle.server_identity != first.server_identity);
-            bundles.extend(peer_bundles);
-        }
-        Ok(bundles)
+        let jobs = Vec::from_iter(targets.iter().map(|target| NodeJob::of_host(target.clone(), progress)));
+        let mut peer_jobs = Vec::new();
+        let mut nodes = self.fetch_nodes(&jobs, since)?;
+        let ([target], [first], false) = (&targets[..], &nodes[..], progress.is_interrupted()) else {
+            return finish_nodes(&jobs, nodes);
+        };
+        let peers = progress.while_prompting(|| self.confirm_peers(target, &first.bundle().peers))?;
+        peer_jobs.extend(peers.into_iter().map(|peer| NodeJob::of_host(peer, progress)));
+        // The member list may contain the first node under a name that the node does not recognize as its own.
+        let fetched = peer_jobs.iter().zip(self.fetch_nodes(&peer_jobs, since)?);
+        let (other_jobs, others): (Vec<_>, Vec<_>) =
+            fetched.filter(|(_, peer)| peer.bundle().server_identity != first.bundle().server_identity).unzip();
+        nodes.extend(others);
+        finish_nodes(jobs.iter().chain(other_jobs), nodes)
+    }
+
+    /// Collects from all nodes at the same time.
+    fn fetch_nodes<'a>(&'a self, jobs: &'a [NodeJob<'_>], since: DateTime<Utc>) -> Result<Vec<CollectedNode<'a>>> {
+        in_parallel(jobs.iter(), |job| {
+            let options = CollectOptions {
+                since,
+                option_file: self.config.as_deref(),
+                reads_all_definitions: self.definitions,
+                limits: TimeLimits::new(self.timeout),
+                observer: &job.progress,
+            };
+            let node = match &job.target {
+                Target::Host(host) => host.fetch(self.ssh_config.as_deref(), options),
+                Target::Container(container) => container.fetch(options),
+                Target::Pod(pods, name) => pods.fetch(name, options),
+            };
+            job.progress.wait_for_others();
+            node
+        })
     }
 
     /// Asks the user before connecting to the peers that a node lists. Returns no peers if the user declines, or if
@@ -243,50 +292,58 @@ impl CollectArgs {
     }
 }
 
-/// Prints each remote command and each finished node on standard error. On a terminal, a byte counter appears below
-/// them.
-struct CollectProgress(ProgressBar);
+fn parse_target(name: &str) -> Result<SshTarget> {
+    SshTarget::parse(name).with_context(|| {
+        format!("invalid host '{name}'; use HOST or USER@HOST, and put other SSH options in ~/.ssh/config")
+    })
+}
 
-impl CollectProgress {
-    fn new() -> Self {
-        let style = ProgressStyle::with_template("collecting: {bytes}, {elapsed}");
-        Self(ProgressBar::new_spinner().with_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner())))
-    }
+/// A node to collect from.
+enum Target<'a> {
+    Host(SshTarget),
+    Container(&'a SelectedContainer),
+    Pod(&'a ClusterPods, &'a str),
+}
 
-    fn print_line(&self, line: &str) {
-        self.0.suspend(|| terminal::print_unprefixed(line));
-    }
+/// A target with its line on the screen.
+struct NodeJob<'a> {
+    target: Target<'a>,
+    progress: NodeProgress<'a>,
+}
 
-    /// Runs `fetch` for all nodes in parallel, and prints what could not be collected from each.
-    fn fetch_in_parallel<T: Sync>(
-        &self,
-        nodes: &[T],
-        fetch: impl Fn(&T) -> io::Result<NodeBundle> + Sync,
-    ) -> Result<Vec<NodeBundle>> {
-        let fetch_node = |node| {
-            let bundle = fetch(node)?;
-            bundle.gaps.iter().for_each(|gap| self.print_line(&format!("{}: {gap}", bundle.name)));
-            self.print_line(&format!("{}: done", bundle.name));
-            Ok(bundle)
-        };
-        std::thread::scope(|scope| {
-            let threads: Vec<_> = nodes.iter().map(|node| scope.spawn(move || fetch_node(node))).collect();
-            threads
-                .into_iter()
-                .map(|thread| thread.join().map_err(|_| anyhow!("internal error while collecting from a node"))?)
-                .collect()
-        })
+impl<'a> NodeJob<'a> {
+    fn of_host(target: SshTarget, progress: &'a CollectProgress) -> Self {
+        Self { progress: progress.add_node(&target.host), target: Target::Host(target) }
     }
 }
 
-impl CollectObserver for CollectProgress {
-    fn on_command(&self, node: &str, command: &str) {
-        self.print_line(&format!("{node}$ {command}"));
-    }
+/// Completes the nodes, which are parallel to `jobs`, and prints what could not be collected from each.
+fn finish_nodes<'a>(
+    jobs: impl IntoIterator<Item = &'a NodeJob<'a>>,
+    nodes: Vec<CollectedNode<'_>>,
+) -> Result<Vec<NodeBundle>> {
+    let follow_up = FollowUp::new(&nodes);
+    in_parallel(jobs.into_iter().zip(nodes), |(job, node)| {
+        let mut bundle = node.finish(follow_up)?;
+        bundle.append_text(COMMANDS_FILE, &job.progress.commands())?;
+        job.progress.finish(bundle.gaps.iter().chain(&bundle.notices));
+        Ok(bundle)
+    })
+}
 
-    fn on_bytes_received(&self, bytes: u64) {
-        self.0.inc(bytes);
-    }
+/// Runs `task` for all items at the same time, and returns the results in their order.
+fn in_parallel<T: Send, R: Send>(
+    items: impl Iterator<Item = T>,
+    task: impl Fn(T) -> io::Result<R> + Sync,
+) -> Result<Vec<R>> {
+    std::thread::scope(|scope| {
+        let threads = Vec::from_iter(items.map(|item| scope.spawn(|| task(item))));
+        let mut results = Vec::new();
+        for thread in threads {
+            results.push(thread.join().map_err(|_| anyhow!("internal error while collecting from a node"))??);
+        }
+        Ok(results)
+    })
 }
 
 /// Writes the files to `out` as a tar archive, each with mode 0600.
@@ -294,12 +351,13 @@ fn write_tar<W: Write>(files: Vec<(PathBuf, File)>, out: W) -> Result<W> {
     let mut archive = tar::Builder::new(out);
     for (name, mut file) in files {
         let mut header = tar::Header::new_gnu();
-        header.set_size(file.metadata()?.len());
+        let size = file.metadata()?.len();
+        header.set_size(size);
         header.set_mode(0o600);
         header.set_mtime(Utc::now().timestamp().unsigned_abs());
         file.rewind()?;
         archive
-            .append_data(&mut header, &name, file)
+            .append_data(&mut header, &name, Progress::new("compressing").track(file, Some(size)))
             .with_context(|| format!("cannot add {} to the archive", name.display()))?;
     }
     Ok(archive.into_inner()?)

@@ -4,8 +4,7 @@
 use std::collections::BTreeMap;
 use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
@@ -25,7 +24,6 @@ use galera_rca_readiness::NodeConfig;
 use galera_rca_report::redact::Redactor;
 use galera_rca_report::{json, runbook};
 use galera_rca_session::read_option_files;
-use signal_hook::consts::{SIGINT, SIGTERM};
 
 use super::containers::ContainerArgs;
 use super::help;
@@ -155,13 +153,7 @@ fn compare_servers(
     addresses: Vec<ServerAddress>,
     choices: CompareOptions,
 ) -> Result<(Comparison, Vec<String>)> {
-    let is_interrupted = Arc::new(AtomicBool::new(false));
-    for signal in [SIGINT, SIGTERM] {
-        // A second signal ends the program at once.
-        signal_hook::flag::register_conditional_default(signal, Arc::clone(&is_interrupted))
-            .and_then(|_| signal_hook::flag::register(signal, Arc::clone(&is_interrupted)))
-            .context("cannot install signal handlers")?;
-    }
+    let is_interrupted = terminal::catch_first_interrupt()?;
     let progress = Progress::of_rows("comparing");
     let on_progress = |rows, total| progress.update(rows, || Some(total));
     let mut reader = options

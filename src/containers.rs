@@ -1,6 +1,7 @@
 //! The options with which `collect`, `stall` and `compare` select containers or pods.
 
 use std::path::PathBuf;
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use clap::Args;
@@ -69,12 +70,12 @@ pub(crate) struct ContainerServer {
 }
 
 /// Discards the progress of a selection.
-struct NoProgress;
+struct NoProgress(Instant);
 
 impl CollectObserver for NoProgress {
-    fn on_command(&self, _node: &str, _command: &str) {}
-
-    fn on_bytes_received(&self, _bytes: u64) {}
+    fn elapsed(&self) -> Duration {
+        self.0.elapsed()
+    }
 }
 
 impl ContainerArgs {
@@ -108,7 +109,7 @@ impl ContainerArgs {
     pub(crate) fn servers(&self, arguments: &[PathBuf]) -> Result<Option<Vec<ContainerServer>>> {
         let names = Vec::from_iter(arguments.iter().map(|argument| argument.to_string_lossy().into_owned()));
         let server = |shell, container| ContainerServer { address: ServerAddress::Container(shell), container };
-        Ok(self.select(&names, None, &NoProgress)?.map(|selection| match selection {
+        Ok(self.select(&names, None, &NoProgress(Instant::now()))?.map(|selection| match selection {
             Selection::Containers(all) => {
                 all.iter().map(|container| server(container.shell(), container.describe())).collect()
             }

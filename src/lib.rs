@@ -78,8 +78,8 @@ enum CliCommand {
     /// Fetch logs from hosts or pods, then analyze them.
     ///
     /// Copies the logs, state files, status and configuration of each node into one archive, using ssh, kubectl or
-    /// Compose, and then runs 'galera-rca analyze' on the archive. Every remote command is read-only and is printed
-    /// before it runs. No passwords are requested or stored.
+    /// Compose, and then runs 'galera-rca analyze' on the archive. Every remote command is read-only and is listed in
+    /// the archive. No passwords are requested or stored.
     Collect(collect::CollectArgs),
     /// Browse the diagnoses and logs in a full-screen viewer.
     ///

@@ -33,8 +33,14 @@ pub(crate) fn find(session: &mut Session<'_>) -> Option<Vec<PathBuf>> {
     if logs.len() <= 1 {
         session.journal = journal::read(since).ok().filter(|journal| !journal.is_empty());
     }
-    if session.journal.is_some() {
+    if let Some(entries) = &session.journal {
         print_message("reading the server and SST messages in the journal");
+        if since.is_none() && journal::is_at_limit(entries) {
+            print_message(&format!(
+                "only the latest {} entries were read; to read older ones, use --since",
+                journal::MAX_ENTRIES
+            ));
+        }
     } else if logs.is_empty() {
         print_message("no server log found on this host; pass the log files, or try sudo if this is a database host");
         return None;

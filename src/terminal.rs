@@ -2,12 +2,15 @@
 //! exit statuses.
 
 use std::io::{self, IsTerminal, Write};
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use anyhow::{Context, Result};
 use clap::{Args, ValueEnum};
 use galera_rca_document::outcome::ExitOutcome;
 use galera_rca_document::printable::printable;
 use galera_rca_report::text;
+use signal_hook::consts::{SIGINT, SIGTERM};
 
 /// Exit status when nothing at or above `--fail-on` was found.
 pub(crate) const EXIT_OK: u8 = 0;
@@ -86,6 +89,17 @@ pub(crate) fn confirm(question: &str) -> Result<bool> {
     let mut answer = String::new();
     io::stdin().read_line(&mut answer).context("cannot read the reply from standard input")?;
     Ok(["y", "yes"].contains(&answer.trim().to_lowercase().as_str()))
+}
+
+/// Returns a flag that Ctrl-C or SIGTERM sets. Once the flag is set, these signals end the program.
+pub(crate) fn catch_first_interrupt() -> Result<Arc<AtomicBool>> {
+    let is_interrupted = Arc::new(AtomicBool::new(false));
+    for signal in [SIGINT, SIGTERM] {
+        signal_hook::flag::register_conditional_default(signal, Arc::clone(&is_interrupted))
+            .and_then(|_| signal_hook::flag::register(signal, Arc::clone(&is_interrupted)))
+            .context("cannot install signal handlers")?;
+    }
+    Ok(is_interrupted)
 }
 
 /// Maps the outcome of an analysis to an exit status.

@@ -148,7 +148,10 @@ fn describe(kind: FileKind) -> &'static str {
         FileKind::Sessions => "connections, transactions and locks",
         FileKind::Catalog => "catalog",
         FileKind::Pem => "certificate",
-        FileKind::HostName | FileKind::Clock | FileKind::HostInfo => "versions or other facts of the host",
+        FileKind::HostName | FileKind::Clock | FileKind::HostInfo | FileKind::HostFacts => {
+            "versions or other facts of the host"
+        }
+        FileKind::Commands => "commands of the collection",
         FileKind::NotCollected => "what could not be collected, and why",
         FileKind::Supervision => "what runs the server",
         FileKind::Unit => "state of the systemd unit",

@@ -81,6 +81,7 @@ impl NodeFile {
             Content::Text(text) if self.kind == FileKind::NotCollected => {
                 text.lines().for_each(|line| redactor.learn_from_platform_message(line));
             }
+            Content::Text(text) if self.kind == FileKind::HostFacts => redactor.learn_from_host_facts(text),
             // A statement in an option ends with its line.
             Content::Text(text) if self.kind == FileKind::OptionFile => {
                 redactor.learn_from_file(text.as_bytes());
@@ -113,6 +114,7 @@ impl NodeFile {
             Content::Text(text) if self.kind == FileKind::OptionFile => {
                 text.lines().map(|line| redactor.redact(line) + "\n").collect()
             }
+            Content::Text(text) if self.kind == FileKind::HostFacts => redactor.redact_host_facts(&text),
             Content::Text(text) => redactor.redact(&text),
         };
         Ok(out.write_all(text.as_bytes())?)
@@ -247,6 +249,7 @@ impl NodeFiles {
         match kind {
             FileKind::Pem => return withhold("certificates and keys are never shared"),
             FileKind::Catalog => return withhold("table definitions and accounts are never shared"),
+            FileKind::Commands => return withhold("the commands of a collection are never shared"),
             FileKind::Pods | FileKind::HostName => return None,
             _ if kind.is_log() => return None,
             _ => {}

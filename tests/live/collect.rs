@@ -100,12 +100,17 @@ fn three_servers_are_collected_through_sshd() {
     let (ran, archive) = run_collect(&sandbox, "db1 --yes");
     assert_eq!(ran.json()["cluster"]["nodes"].as_array().map(Vec::len), Some(3), "{}", ran.stderr);
     assert!(
-        ran.stderr.contains(&format!("db1$ sudo -n cat {}", cluster.nodes[0].log_path().display())),
+        archive
+            .file("db1", "commands.txt")
+            .contains(&format!("db1$ sudo -n cat {}", cluster.nodes[0].log_path().display())),
         "{}",
         ran.stderr
     );
     assert_eq!(archive.file("db1", "not-collected.txt"), "");
+    // Opening the shell takes one more.
+    assert!(archive.file("db1", "commands.txt").matches("# round trip ").count() < 25);
     for (file, text) in [
+        ("host-facts.tsv", "data-entry\tibdata1\tfile"),
         ("status-1.txt", "wsrep_cluster_status\tPrimary"),
         ("processlist.txt", "\tsystem user\t"),
         ("catalog.tsv", "end\t\tviews\t\t0"),
@@ -121,6 +126,8 @@ fn three_servers_are_collected_through_sshd() {
     }
     archive.assert_no_secrets(&["hunter22", "PRIVATE KEY"]);
     run_collect(&sandbox, "db1 --redact").1.assert_no_secrets(&["node1", "db1", "hunter22"]);
+
+    check_many_tables(&sandbox, &cluster.nodes[0]);
 
     // Stop all nodes so that node1 has the last write, then make node3 fail at startup.
     cluster.nodes[2].stop();
@@ -147,6 +154,22 @@ fn three_servers_are_collected_through_sshd() {
     let cause = find_diagnosis(&ran, "log-not-collected")["cause"].to_string();
     assert!(cause.contains("error.log: Permission denied") && cause.contains("passwordless sudo"), "{cause}");
     assert_eq!(ran.json()["bootstrap"]["node"], Value::Null);
+}
+
+/// Checks that the tables of `node`, which is db1, are opened only on request if there are many.
+fn check_many_tables(sandbox: &Sandbox, node: &TestNode) {
+    let tables =
+        String::from_iter((0..600).map(|number| format!("CREATE TABLE many.t{number} (id INT) ENGINE=MEMORY;")));
+    node.sql(&format!("SET wsrep_on=OFF; CREATE DATABASE many; {tables} FLUSH LOCAL TABLES"));
+    let query = "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'Opened_tables'";
+    let opened = || node.sql(query).trim().parse::<u64>().expect("a number");
+    let before = opened();
+    let (ran, _) = run_collect(sandbox, "db1 db2 db3");
+    assert!(opened() - before < 100 && ran.stderr.contains("--definitions"), "{}", ran.stderr);
+    let comparison = sandbox.run(&["compare", "--json", "all.tar.gz"]).json();
+    assert!(comparison["missing_evidence"].to_string().contains("--definitions"), "{comparison:#}");
+    assert!(run_collect(sandbox, "db1 --definitions").1.file("db1", "catalog.tsv").contains("column\tmany\tt599\t"));
+    node.sql("SET wsrep_on=OFF; DROP DATABASE many");
 }
 
 /// Writes the data that the mock API server serves: three pods of a StatefulSet with four replicas, the last of which

@@ -2,6 +2,9 @@
 //! `ssh` and `kubectl`. The simulated nodes share this machine's `/proc`, so the tests need Linux.
 #![cfg(target_os = "linux")]
 
+mod host_facts;
+mod waits;
+
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::time::{Duration, SystemTime};
@@ -31,6 +34,10 @@ fn fake_hosts(incident: &str) -> Sandbox {
     ["mariadb", "mariadbd", "mariadb-backup", "timedatectl"].iter().for_each(|name| write_stub(&sandbox, name, ""));
     write_stub(&sandbox, "pgrep", "echo 812 /usr/sbin/mariadbd");
     write_stub(&sandbox, "systemctl", "");
+    // The facts of this machine are not those of the simulated nodes.
+    ["getent", "ip", "ss", "sudo"]
+        .iter()
+        .for_each(|name| write_stub(&sandbox, name, "echo $0: not found >&2; exit 127"));
     for node in 1..=3 {
         let data = sandbox.path(&format!("db{node}/it's $(touch pwned)"));
         let members = "gcomm://db1,db2,db3";

@@ -64,7 +64,7 @@ pub(crate) fn check_text(text: &str, series: Option<&str>) -> Document {
     let configuration = load(&in_memory_files(&files), &[Path::new(files[0].0)]);
     let server_series = series.map(|series| series.parse().expect("a series"));
     let node_files = NodeFiles {
-        configurations: vec![NodeOptionFiles { node: None, configuration, is_local: false }],
+        configurations: vec![NodeOptionFiles { node: None, configuration, is_local: false, host: Default::default() }],
         options: CheckOptions { forecasts_startup: true, server_series, ..CheckOptions::default() },
         ..NodeFiles::default()
     };

@@ -136,6 +136,16 @@ pub fn differing_values<'a>(
     found
 }
 
+/// Returns whether a setting differs between the named catalogs that can make the definitions of their tables differ.
+pub fn may_have_different_definitions<'a>(catalogs: impl Iterator<Item = (&'a str, &'a Catalog)>) -> bool {
+    compare(&of_nodes(&[], catalogs)).iter().any(may_change_definitions)
+}
+
+/// Returns whether the same statement can define different tables because of this difference.
+pub(crate) fn may_change_definitions(difference: &Difference) -> bool {
+    matches!(difference.effect(), None | Some(SettingEffect::Definitions | SettingEffect::SkipsStatements))
+}
+
 /// Chooses between the running values and the option files, or returns `None` if neither shows a problem.
 fn choose_view(at_runtime: Difference, in_files: Difference, nodes: &[NodeSettings<'_>]) -> Option<Difference> {
     let digest_keys = BTreeSet::from_iter(nodes.iter().filter_map(|node| Some(node.running?.value("digest_key"))));

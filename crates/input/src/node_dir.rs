@@ -73,6 +73,7 @@ impl NodeDir {
             FileKind::Unit,
             FileKind::Supervision,
             FileKind::Clock,
+            FileKind::HostFacts,
             FileKind::OptionFile,
             FileKind::Pem,
         ]

@@ -33,7 +33,10 @@ pub enum InputKind {
 pub fn detect_kind(head: &[u8]) -> InputKind {
     let head = &head[..head.len().min(SNIFF_BYTES)];
     let text = String::from_utf8_lossy(head);
-    if ["# GALERA saved state", "my_uuid:"].iter().any(|start| text.trim_start().starts_with(start)) {
+    if text.starts_with(crate::host_facts::HEADER) {
+        // These lines can resemble variables, and mean something only in a node directory.
+        InputKind::Log
+    } else if ["# GALERA saved state", "my_uuid:"].iter().any(|start| text.trim_start().starts_with(start)) {
         InputKind::SavedState
     } else if text.lines().any(|line| line.starts_with("-----BEGIN ")) && !is_log(head) {
         InputKind::Pem

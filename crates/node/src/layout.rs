@@ -10,6 +10,7 @@ use galera_rca_log::parse::line_prefix::{Producer, parse_line_prefix};
 use memchr::memmem;
 
 use super::activity::contains_sessions;
+use super::host_facts::HOST_FACTS_FILE;
 use super::kind::{InputKind, detect_kind, is_snapshot};
 use super::status::parse_snapshots;
 use super::supervision::SUPERVISION_FILE;
@@ -28,6 +29,9 @@ pub const CLOCK_FILE: &str = "clock.txt";
 
 /// The file in a node directory that has the output of `df`, beginning with the data directory in KiB.
 pub const DISK_FILE: &str = "disk.txt";
+
+/// The file in a node directory that lists the commands that `collect` has run.
+pub const COMMANDS_FILE: &str = "commands.txt";
 
 /// Space-separated words that occur in paths on every machine, and so identify neither a node nor a customer.
 const GENERIC_PATH_WORDS: &str = "archive backup bitnami ca cert certs client clients cnf commands conf config containers current d dat data \
@@ -81,6 +85,10 @@ pub enum FileKind {
     Clock,
     /// Versions, disk usage and load, as saved by `collect`.
     HostInfo,
+    /// The network, unit, programs and directories of a host, as saved by `collect`.
+    HostFacts,
+    /// The commands that `collect` has run. They are not analyzed.
+    Commands,
 }
 
 impl FileKind {
@@ -135,6 +143,8 @@ pub fn classify_entry(name: &str, head: &[u8]) -> Option<FileKind> {
         _ if file == UNIT_FILE && is_collected => Some(FileKind::Unit),
         _ if file == SUPERVISION_FILE && is_collected => Some(FileKind::Supervision),
         _ if file == CLOCK_FILE && is_collected => Some(FileKind::Clock),
+        _ if file == HOST_FACTS_FILE && is_collected => Some(FileKind::HostFacts),
+        _ if file == COMMANDS_FILE && is_collected => Some(FileKind::Commands),
         _ if head.starts_with(super::catalog::HEADER.as_bytes()) => Some(FileKind::Catalog),
         _ if is_system_log(file) => Some(FileKind::SystemLog),
         _ if file.starts_with("maxscale.log") || file.starts_with("proxysql.log") => Some(FileKind::ProxyLog),

@@ -4,7 +4,7 @@
 //! cover option files ([`configuration`]), `grastate.dat` and `gvwstate.dat` ([`state_file`]), PEM certificates and keys
 //! ([`certificate`]), status variables ([`status`]), process lists, locks and host metrics ([`activity`]), the
 //! descriptions ([`container`]) and events ([`pod`]) of containers and pods, what runs the server on a host
-//! ([`supervision`]), and the facts that `compare` reads ([`catalog`]).
+//! ([`supervision`]), its network, unit and files ([`host_facts`]), and the facts that `compare` reads ([`catalog`]).
 //!
 //! The crate does no I/O; the caller supplies the text. A parser returns `None` or an empty list for text that it does not
 //! recognize. Problems in option files and certificates are returned as values, because they are findings to report.
@@ -23,6 +23,7 @@ pub mod certificate;
 pub mod configuration;
 pub mod container;
 mod flat_object;
+pub mod host_facts;
 pub mod kind;
 pub mod layout;
 pub mod pod;

@@ -141,6 +141,7 @@ fn correct(
     let configuration = apply_fix(node, check, finding, problems)?;
     let corrected = NodeConfig {
         missing_files: node.missing_files.clone(),
+        host: node.host.clone(),
         ..NodeConfig::new(Some(&node.name), configuration, node.version.as_deref())
     };
     let remaining = errors_and_warnings(&corrected, targets);

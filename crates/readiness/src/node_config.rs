@@ -1,11 +1,13 @@
 //! The effective configuration of one node, derived from its option files.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use galera_rca_log::parse::version::Series;
 use galera_rca_node::configuration::address::{ClusterAddress, HostAndPort, is_wildcard};
 use galera_rca_node::configuration::table::{OptionKind, OptionTable, tables_for};
 use galera_rca_node::configuration::{Configuration, ProviderOptionSet, ServerSetting, ServerSettings};
+use galera_rca_node::host_facts::HostFacts;
 use galera_rca_node::layout::NODE_DIR_SUFFIX;
 
 /// The parsed settings of one node. This is the input of the configuration checks.
@@ -26,6 +28,8 @@ pub struct NodeConfig {
     pub is_local: bool,
     /// Required files and programs that are missing on the node's host. Empty if the node is not local.
     pub missing_files: BTreeSet<String>,
+    /// What `collect` or a local `check` found on the node's host. For other inputs, every fact is unknown.
+    pub host: Arc<HostFacts>,
 }
 
 /// A line of an input file that proves a finding.
@@ -70,6 +74,7 @@ impl NodeConfig {
             cluster,
             is_local: false,
             missing_files: BTreeSet::new(),
+            host: Arc::default(),
         }
     }
 

@@ -17,6 +17,7 @@ use galera_rca_input::{NodeDir, open, read_small_file};
 use galera_rca_model::log::Log;
 use galera_rca_node::catalog::{Catalog, MAX_CATALOG_BYTES};
 use galera_rca_node::container;
+use galera_rca_node::host_facts::{HOST_FACTS_FILE, HostFacts};
 use galera_rca_node::layout::{CLOCK_FILE, DISK_FILE, FileKind, NOT_COLLECTED_FILE, UNIT_FILE, parse_node_dir_name};
 use galera_rca_node::pod::is_description;
 use galera_rca_node::storage::Storage;
@@ -89,6 +90,10 @@ impl DiscoveredFiles {
         if name.is_some() {
             servers = self.combine_option_files(&servers).into_iter().collect();
         }
+        if let Some(source) = self.texts.sources().iter().find(|source| source.ends_with(HOST_FACTS_FILE)) {
+            let facts = Arc::new(HostFacts::parse(source, &String::from_utf8_lossy(self.texts.content(source))));
+            servers.iter_mut().for_each(|server| server.host = Arc::clone(&facts));
+        }
         node_files.configurations.extend(servers.into_iter().filter(|server| is_galera_config(server, log)));
         let mut descriptions = Vec::new();
         for (source, node) in &nodes {
@@ -147,11 +152,13 @@ pub(super) fn read_catalog(directory: &NodeDir) -> Option<Catalog> {
     Some(Catalog::parse(&path.display().to_string(), &String::from_utf8_lossy(&bytes)))
 }
 
-/// Reads the option files in a node directory. Returns `None` if they do not configure one Galera node. A file that cannot
-/// be read is left out.
+/// Reads the option files and host facts in a node directory. Returns `None` if they do not configure one Galera node. A
+/// file that cannot be read is left out.
 pub fn read_option_files(directory: &NodeDir) -> Option<NodeConfig> {
     let mut files = DiscoveredFiles::new(directory.root.clone(), directory.name.clone(), None);
-    for (path, _) in directory.files.iter().filter(|(_, kind)| *kind == FileKind::OptionFile) {
+    for (path, _) in
+        directory.files.iter().filter(|(_, kind)| matches!(kind, FileKind::OptionFile | FileKind::HostFacts))
+    {
         files.add(&path.display().to_string(), &read_small_file(path).unwrap_or_default());
     }
     let mut nodes = DiscoveredFiles::to_node_files(&[files], &[]).configured_nodes(&[], &UnknownHost);

@@ -83,7 +83,10 @@ impl TextFiles {
             match kind {
                 InputKind::Configuration => {
                     let configuration = load(&self.resolver_for(path), &[path]);
-                    configurations.push((source, NodeOptionFiles { node, configuration, is_local: false }));
+                    configurations.push((
+                        source,
+                        NodeOptionFiles { node, configuration, is_local: false, host: Default::default() },
+                    ));
                 }
                 InputKind::Status => {
                     node_files.statuses.push(StatusInput { node, input: source.clone(), text: text.into_owned() })

@@ -30,7 +30,7 @@ pub const NO_STATUS_PREFIX: &str = "cannot query the server's status: ";
 const CONNECTION_ERROR: &str = "ERROR 2002 ";
 
 /// The end of the client's message if the connection was accepted, but the server's greeting timed out (`ETIMEDOUT`).
-const GREETING_TIMEOUT: &str = "reading initial communication packet', system error: 110";
+pub const GREETING_TIMEOUT: &str = "reading initial communication packet', system error: 110";
 
 /// The reason after [`UNREACHABLE_PREFIX`] for a pod that does not exist.
 pub const POD_NOT_CREATED: &str = "the StatefulSet has not created this pod";
@@ -74,7 +74,7 @@ impl CollectionGap {
     }
 
     fn has_greeting_timed_out(&self) -> bool {
-        self.text.starts_with(NO_STATUS_PREFIX) && self.text.ends_with(GREETING_TIMEOUT)
+        self.text.starts_with(NO_STATUS_PREFIX) && self.text.contains(GREETING_TIMEOUT)
     }
 
     /// Returns a finding if the node's server did not greet the client, and no peer is in contact with it. A server that

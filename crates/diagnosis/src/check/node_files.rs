@@ -21,6 +21,7 @@ use galera_rca_model::log::Log;
 use galera_rca_node::catalog::Catalog;
 use galera_rca_node::configuration::Configuration;
 use galera_rca_node::container::{Container, DescriptionLine};
+use galera_rca_node::host_facts::HostFacts;
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
 use galera_rca_rules::command::platform::Platform;
@@ -106,6 +107,8 @@ pub struct NodeOptionFiles {
     pub configuration: Configuration,
     /// Whether these are the option files of the local host.
     pub is_local: bool,
+    /// What is known about the server's host.
+    pub host: Arc<HostFacts>,
 }
 
 /// All inputs other than logs, and the options for checking them.
@@ -323,6 +326,7 @@ impl NodeFiles {
                 node = for_series(Some(&series.to_string()));
             }
             node.is_local = files.is_local;
+            node.host = Arc::clone(&files.host);
             node.missing_files =
                 required_files(&node).filter(|path| host_env.is_missing(&node, path)).map(str::to_owned).collect();
             node

@@ -23,7 +23,7 @@ use galera_rca_text::printable::sanitize;
 
 use crate::compare::{CatalogDifferences, differences_between};
 use crate::diagnose::matching::finding::{Finding, ObservedFault};
-use crate::settings::{Difference, NodeSettings};
+use crate::settings::{Difference, NodeSettings, may_change_definitions};
 
 /// The check whose `explains` lists the rules that report an inconsistency without knowing its origin.
 const SETTING_CHECK: &str = "setting-caused-inconsistency";
@@ -375,10 +375,6 @@ fn display_names<'a>(model: &ClusterModel<'a>, names: Vec<&'a str>) -> Vec<&'a s
 fn table_of<'a>(vote: &Ballot<'a>) -> Option<&'a str> {
     let quoted = || vote.error?.split('\'').nth(1).filter(|name| name.contains('.') && !name.contains(' '));
     vote.table.or_else(quoted)
-}
-
-fn may_change_definitions(difference: &Difference) -> bool {
-    matches!(difference.effect(), None | Some(SettingEffect::Definitions | SettingEffect::SkipsStatements))
 }
 
 fn is_follow_up(change: &LocalChange<'_>) -> bool {

@@ -8,10 +8,12 @@ use galera_rca_node::container::{Container, ContainerState, EngineHost, Runtime,
 use galera_rca_node::layout::{is_safe_host_name, mentions_database};
 use serde_json::Value;
 
-use super::bundle::{CollectObserver, CollectOptions, NodeBundle};
+use super::bundle::{CollectObserver, CollectOptions, ContainerLog, NodeBundle};
+use super::connection::Connection;
 use super::error::{CollectError, ToolError};
-use super::node::{ShellLocation, collect_node};
-use super::shell::{self, RemoteShell, StderrMode};
+use super::follow_up::CollectedNode;
+use super::node::{NodeCollector, ShellLocation};
+use super::shell::{self, StderrMode};
 use super::ssh::SshTarget;
 use super::stopped::copy_files;
 use super::window;
@@ -227,11 +229,11 @@ impl SelectedContainer {
     ///
     /// # Errors
     /// Fails if a temporary file cannot be written.
-    pub fn fetch(&self, options: CollectOptions<'_>) -> io::Result<NodeBundle> {
+    pub fn fetch<'a>(&self, options: CollectOptions<'a>) -> io::Result<CollectedNode<'a>> {
         let Self { tool, name, label, inspected, .. } = self;
         let inspected = match inspected {
             Ok(inspected) => inspected,
-            Err(error) => return NodeBundle::unreachable(label, &error.to_string()),
+            Err(error) => return Ok(NodeBundle::unreachable(label, &error.to_string()).into()),
         };
         let description = self.description(inspected);
         let mut bundle = NodeBundle::new(label);
@@ -245,24 +247,33 @@ impl SelectedContainer {
         if let Some(node_name) = container.option("wsrep_node_name").or(host_name.filter(|name| !is_generated(name))) {
             bundle.append_text("hostname", &format!("{node_name}\n"))?;
         }
-        let fetch_log =
-            |range: &str| shell::run_to_file(&tool.argv(&["logs", range, name]), StderrMode::Merged, options.observer);
-        let mut log = fetch_log(&format!("--since={}", options.since.timestamp()));
-        if let Ok(recent) = &log
-            && window::lacks_last_run(recent)?
+        let log_of = |range: String| ContainerLog {
+            file_name: "current.log",
+            argv: tool.argv(&["logs", &range, name]),
+            stderr_mode: StderrMode::Merged,
+        };
+        let mut log = log_of(format!("--since={}", options.since.timestamp()));
+        let mut output = log.fetch(options);
+        if let Ok(recent) = &output
+            && window::lacks_last_run(&recent.file)?
         {
-            log = fetch_log(&format!("--tail={}", window::LAST_RUN_LINES)).or(log);
+            log = log_of(format!("--tail={}", window::LAST_RUN_LINES));
+            output = log.fetch(options).or(output);
         }
-        bundle.add_output("current.log", log);
-        let open = || RemoteShell::open(label, &self.shell().argv(&["sh"]), options.observer);
-        match (container.state == ContainerState::Running).then(open) {
-            Some(Ok(shell)) => collect_node(shell, ShellLocation::Container, Some(&container), options, &mut bundle),
-            refused => {
-                let error = refused.and_then(Result::err);
-                bundle.gaps.extend(error.map(|error| format!("{NO_STATUS_PREFIX}{error}")));
-                copy_files(tool, &container, options, &mut bundle)?;
+        bundle.add_output(log, output);
+        if container.state == ContainerState::Running {
+            match Connection::open(self.shell().argv(&["sh"]), options) {
+                Ok(connection) => {
+                    let location = ShellLocation::Container;
+                    return Ok(NodeCollector::collect(connection, location, Some(&container), options, bundle).into());
+                }
+                Err(error) => {
+                    bundle.has_timed_out |= error.kind() == io::ErrorKind::TimedOut;
+                    bundle.gaps.push(format!("{NO_STATUS_PREFIX}{error}"));
+                }
             }
         }
-        bundle.finish()
+        copy_files(tool, &container, options, &mut bundle)?;
+        Ok(bundle.into())
     }
 }

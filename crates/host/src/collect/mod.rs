@@ -7,16 +7,23 @@
 
 mod bundle;
 mod commands;
+mod connection;
 pub mod containers;
 mod error;
+mod follow_up;
+mod logs;
+mod metrics;
 mod node;
+mod output;
 mod pacemaker;
 pub mod pods;
 mod processes;
+mod queries;
 mod shell;
 pub mod ssh;
 mod stopped;
 mod window;
 
-pub use bundle::{CollectObserver, CollectOptions, NodeBundle};
+pub use bundle::{CollectObserver, CollectOptions, NodeBundle, TimeLimits};
 pub use error::{CollectError, ToolError};
+pub use follow_up::{CollectedNode, FollowUp};

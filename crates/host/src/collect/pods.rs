@@ -10,11 +10,13 @@ use galera_rca_node::layout::is_safe_host_name;
 use galera_rca_node::pod::SERVER_CONTAINERS;
 use serde_json::{Value, json};
 
-use super::bundle::{CollectObserver, CollectOptions, NodeBundle};
+use super::bundle::{CollectObserver, CollectOptions, ContainerLog, NodeBundle};
+use super::connection::Connection;
 use super::containers::{is_server_image, items, with_field};
 use super::error::{CollectError, ToolError};
-use super::node::{ShellLocation, collect_node};
-use super::shell::{self, RemoteShell, StderrMode};
+use super::follow_up::CollectedNode;
+use super::node::{NodeCollector, ShellLocation};
+use super::shell::{self, StderrMode};
 use crate::probe::container::{ContainerShell, ContainerTool};
 
 /// The labels that identify server pods of mariadb-operator, Percona's operator and Bitnami's chart.
@@ -104,10 +106,10 @@ impl ClusterPods {
     ///
     /// # Errors
     /// Fails if a temporary file cannot be written.
-    pub fn fetch(&self, pod_name: &str, options: CollectOptions<'_>) -> io::Result<NodeBundle> {
+    pub fn fetch<'a>(&self, pod_name: &str, options: CollectOptions<'a>) -> io::Result<CollectedNode<'a>> {
         let pod = self.pod(pod_name);
         let mut bundle =
-            if pod.is_some() { NodeBundle::new(pod_name) } else { NodeBundle::unreachable(pod_name, POD_NOT_CREATED)? };
+            if pod.is_some() { NodeBundle::new(pod_name) } else { NodeBundle::unreachable(pod_name, POD_NOT_CREATED) };
         let description = self.description(pod_name);
         if pod.is_some() || description.container.is_some() {
             bundle.add_description(&description)?;
@@ -116,7 +118,7 @@ impl ClusterPods {
         let namespace = container.as_ref().and_then(Container::pod).map(|pod| pod.namespace.as_str());
         bundle.path_prefix =
             format!("namespaces/{}/pods/", namespace.filter(|name| is_safe_host_name(name)).unwrap_or("default"));
-        let Some(pod) = pod else { return Ok(bundle) };
+        let Some(pod) = pod else { return Ok(bundle.into()) };
         let errors = [&self.stateful_sets, &self.events].into_iter().filter_map(|list| list.as_ref().err());
         bundle.gaps.extend(errors.map(ToolError::to_string));
 
@@ -124,8 +126,10 @@ impl ClusterPods {
         let statuses = || items(&pod["status"]["containerStatuses"]);
         let mut collect_log = |file_name, flags: &[&str]| {
             // All output that the kubelet retains is needed, because the startup lines identify the server.
-            let argv = self.command(&[&["logs", pod_name], flags].concat());
-            bundle.add_output(file_name, shell::run_to_file(&argv, StderrMode::Separate, options.observer));
+            let argv = self.command(&[&["logs", pod_name], flags].concat()).into_iter().map(str::to_owned).collect();
+            let log = ContainerLog { file_name, argv, stderr_mode: StderrMode::Separate };
+            let output = log.fetch(options);
+            bundle.add_output(log, output);
         };
         collect_log("current.log", &["-c", server]);
         if statuses().any(|status| status["name"] == server && status["lastState"]["terminated"].is_object()) {
@@ -142,17 +146,19 @@ impl ClusterPods {
         let mut refusal =
             (candidates.first() != Some(&server)).then(|| "the server's container is not running".to_owned());
         for name in candidates {
-            match RemoteShell::open(pod_name, &self.shell_in(pod_name, name).argv(&["sh"]), options.observer) {
-                Ok(shell) => {
+            match Connection::open(self.shell_in(pod_name, name).argv(&["sh"]), options) {
+                Ok(connection) => {
                     let location = if name == server { ShellLocation::Container } else { ShellLocation::Sidecar };
-                    collect_node(shell, location, container.as_ref(), options, &mut bundle);
-                    return bundle.finish();
+                    return Ok(NodeCollector::collect(connection, location, container.as_ref(), options, bundle).into());
                 }
-                Err(error) => drop(refusal.get_or_insert(error.to_string())),
+                Err(error) => {
+                    bundle.has_timed_out |= error.kind() == io::ErrorKind::TimedOut;
+                    refusal.get_or_insert(error.to_string());
+                }
             }
         }
         bundle.gaps.extend(refusal.map(|why| format!("cannot read the state files and option files: {why}")));
-        bundle.finish()
+        Ok(bundle.into())
     }
 
     fn pod(&self, name: &str) -> Option<&Value> {

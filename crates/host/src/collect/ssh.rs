@@ -5,9 +5,10 @@ use std::io;
 use galera_rca_node::layout::is_safe_host_name;
 
 use super::bundle::{CollectOptions, NodeBundle};
+use super::connection::Connection;
 use super::containers;
-use super::node::{ShellLocation, collect_node};
-use super::shell::RemoteShell;
+use super::follow_up::CollectedNode;
+use super::node::{NodeCollector, ShellLocation};
 
 /// Runs `ssh` without a terminal or prompts, and without forwarding the agent, X11 or ports to the node.
 const SSH_COMMAND: &str =
@@ -39,20 +40,34 @@ impl SshTarget {
     ///
     /// # Errors
     /// Fails if a temporary file cannot be written.
-    pub fn fetch(&self, ssh_config: Option<&str>, options: CollectOptions<'_>) -> io::Result<NodeBundle> {
-        let argv = [self.command(ssh_config), vec!["sh".to_owned()]].concat();
-        let mut bundle = NodeBundle::new(&self.host);
-        match RemoteShell::open(&self.host, &argv, options.observer) {
-            Ok(shell) => collect_node(shell, ShellLocation::Host, None, options, &mut bundle),
-            Err(error) => return NodeBundle::unreachable(&self.host, &error.to_string()),
-        }
-        if bundle.may_have_container
-            && !bundle.has_log
+    pub fn fetch<'a>(&self, ssh_config: Option<&str>, options: CollectOptions<'a>) -> io::Result<CollectedNode<'a>> {
+        let mut argv = [self.command(ssh_config), vec!["sh".to_owned()]].concat();
+        // The debug log shows whether the host has answered, so the shell limits the wait itself. The keepalive messages
+        // detect a host that vanishes during a slow command. `ssh` takes the first value of each option.
+        let settings = [
+            "LogLevel=DEBUG1".to_owned(),
+            format!("ConnectTimeout={}", options.limits.slow_command.as_secs()),
+            format!("ServerAliveInterval={}", options.limits.greeting.as_secs()),
+        ];
+        argv.splice(1..1, settings.into_iter().flat_map(|setting| ["-o".to_owned(), setting]));
+        let collector = match Connection::open(argv, options) {
+            Ok(connection) => {
+                NodeCollector::collect(connection, ShellLocation::Host, None, options, NodeBundle::new(&self.host))
+            }
+            Err(error) => {
+                let has_timed_out = error.kind() == io::ErrorKind::TimedOut;
+                return Ok(
+                    NodeBundle { has_timed_out, ..NodeBundle::unreachable(&self.host, &error.to_string()) }.into()
+                );
+            }
+        };
+        if collector.bundle.may_have_container
+            && !collector.bundle.has_log
             && let Some(container) = containers::only_server_on(self, ssh_config, options.observer)
         {
             return container.fetch(options);
         }
-        bundle.finish()
+        Ok(collector.into())
     }
 
     /// Returns the local command whose next argument is run by a shell on the host.

@@ -12,7 +12,8 @@ use galera_rca_node::container::Container;
 use galera_rca_node::kind::{InputKind, detect_kind};
 
 use super::bundle::{CollectOptions, NodeBundle, temporary_file_error};
-use super::node::{STATE_FILES, ServerFiles, arguments_of, detect_log_kind, redacted_option_file};
+use super::logs::detect_log_kind;
+use super::node::{STATE_FILES, ServerFiles, arguments_of, redacted_option_file};
 use super::shell::{self, StderrMode, read_text};
 use crate::probe::container::ContainerTool;
 

@@ -22,7 +22,7 @@ const SST_IDENTIFIERS: [&str; 5] =
 const TEXT_FORMAT: &str = "--output=short-iso-precise";
 
 /// Limits a query that has no start time. This many entries cover months.
-const MAX_ENTRIES: &str = "200000";
+pub const MAX_ENTRIES: usize = 200_000;
 
 /// Returns all server and SST entries from the local time `since` on, preceded by the latest ones before that time, on
 /// which the state of the nodes depends. Without `since`, returns the latest entries.
@@ -32,10 +32,15 @@ const MAX_ENTRIES: &str = "200000";
 pub fn read(since: Option<NaiveDateTime>) -> io::Result<Vec<u8>> {
     let query = |options: &[&str]| -> io::Result<Vec<u8>> { Ok(spawn(options)?.wait_with_output()?.stdout) };
     let Some(since) = since.map(unix_seconds) else { return query(&[TEXT_FORMAT, &format!("--lines={MAX_ENTRIES}")]) };
-    let newest_first = query(&[TEXT_FORMAT, "-r", "-n", MAX_ENTRIES, &format!("--until=@{since}")])?;
+    let newest_first = query(&[TEXT_FORMAT, "-r", "-n", &MAX_ENTRIES.to_string(), &format!("--until=@{since}")])?;
     let mut text = reverse_entries(&newest_first);
     text.append(&mut query(&[TEXT_FORMAT, &format!("--since=@{since}")])?);
     Ok(text)
+}
+
+/// Returns whether the result of [`read`] without a start time has reached [`MAX_ENTRIES`].
+pub fn is_at_limit(text: &[u8]) -> bool {
+    memchr::memchr_iter(b'\n', text).filter(|end| text.get(end + 1) != Some(&b' ')).count() >= MAX_ENTRIES
 }
 
 /// Returns the recent entries, and starts a `journalctl` that prints each later one. The caller reads its standard output.

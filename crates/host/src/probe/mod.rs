@@ -14,6 +14,7 @@ pub mod container;
 pub mod context;
 pub mod file;
 pub mod handshake;
+pub mod host_facts;
 pub mod journal;
 pub mod live;
 pub mod liveness;

@@ -63,6 +63,8 @@ pub enum FileAccessError {
 pub struct Configuration {
     /// The files in the order in which they were read.
     pub files: Vec<LoadedFile>,
+    /// The directories that `!includedir` names and that could be listed.
+    pub directories: Vec<String>,
     /// The options of all groups in the order in which they were read. Later ones override earlier ones.
     pub options: Vec<OptionLine>,
     /// Problems that make the server refuse to start, or that it silently ignores.
@@ -173,6 +175,7 @@ impl<F: OptionFileSource> OptionFileLoader<'_, F> {
                 OptionFileLine::Include(path) => self.include(&[PathBuf::from(path)], depth, &position),
                 OptionFileLine::IncludeDir(directory) => match self.files.list(Path::new(&directory)) {
                     Ok(mut entries) => {
+                        self.configuration.directories.push(directory);
                         entries.retain(|path| path.as_os_str().as_encoded_bytes().ends_with(b".cnf"));
                         entries.sort();
                         self.include(&entries, depth, &position);

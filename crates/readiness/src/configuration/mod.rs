@@ -15,6 +15,7 @@ pub mod sst;
 mod timeout;
 
 pub use gcache::GcacheTargets;
+pub use port::listening_ports;
 
 use super::finding::{CheckFinding, ProviderOptionChange};
 use crate::node_config::NodeConfig;

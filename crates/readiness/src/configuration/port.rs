@@ -36,6 +36,11 @@ pub(crate) fn findings(node: &NodeConfig) -> Vec<CheckFinding> {
         .collect()
 }
 
+/// Returns the node's ports for SQL, group communication, IST and SST, in that order.
+pub fn listening_ports(node: &NodeConfig) -> Vec<u16> {
+    port_uses(node).iter().map(|listener| listener.port).collect()
+}
+
 /// Returns whether two listeners may bind the same address. Listeners on different addresses can share a port.
 fn hosts_overlap(first: &PortUse<'_>, second: &PortUse<'_>) -> bool {
     match (&first.host, &second.host) {

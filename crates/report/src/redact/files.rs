@@ -10,6 +10,7 @@ use galera_rca_node::activity::Activity;
 use galera_rca_node::activity::extract::ActivityRedactor;
 use galera_rca_node::activity::host;
 use galera_rca_node::certificate::read_certificates;
+use galera_rca_node::host_facts::HOST_FACTS_FILE;
 use galera_rca_node::status::parse_snapshots;
 use galera_rca_session::ScannedInputs;
 
@@ -24,8 +25,12 @@ impl Redactor {
         for discovered in &inputs.discovered {
             discovered.name.iter().for_each(|name| self.add_host(name));
             for (path, text) in discovered.files() {
-                self.add_path(&path);
-                self.learn_from_file(text);
+                if path.ends_with(HOST_FACTS_FILE) {
+                    self.learn_from_host_facts(&String::from_utf8_lossy(text));
+                } else {
+                    self.add_path(&path);
+                    self.learn_from_file(text);
+                }
             }
         }
         // A filter that is set on the command line is in no option file.
@@ -64,6 +69,9 @@ impl Redactor {
     pub fn add_explicit_files(&mut self, inputs: &ScannedInputs, document: &Document) {
         for option in inputs.node_files.configurations.iter().flat_map(|files| &files.configuration.options) {
             self.learn_from_variable(&option.name, option.value.as_deref().unwrap_or_default());
+        }
+        for files in inputs.node_files.configurations.iter().filter(|files| files.is_local) {
+            self.learn_from_host_facts(&files.host.text);
         }
         let saved = inputs.node_files.state_files.iter().map(|state_file| (&state_file.path, &state_file.node_name));
         for (path, node) in document.inputs.iter().map(|input| (&input.name, &input.node)).chain(saved) {

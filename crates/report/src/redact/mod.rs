@@ -10,6 +10,7 @@ mod container;
 mod data;
 mod files;
 mod finder;
+mod host_facts;
 mod leaks;
 pub mod line_plan;
 pub mod lines;

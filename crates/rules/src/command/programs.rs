@@ -56,6 +56,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     manual("docker ps", "-a -f: --filter= --no-trunc", "", QUERIES_OTHER_SYSTEM),
     automatic("dpkg", "-l -L -s -S -V", "NAME..."),
     automatic("du", "-a -b -c -h -k -m -s -x -d: --apparent-size --exclude= --max-depth=", "FILE..."),
+    automatic("find", "-H -L !-maxdepth: -mindepth: -name: -printf:", "FILE..."),
     automatic("findmnt", "-D -l -n -o: -O: -t: -T:", "FILE..."),
     automatic("firewall-cmd", "--list-all --list-ports --list-services --state --zone=", ""),
     automatic("free", "-b -g -h -k -m -t -w", ""),
@@ -71,7 +72,11 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
         "addr|address|link|neigh|route|addr show NAME...|address show NAME...|link show NAME...|maddress show NAME...\
          |neigh show NAME...|route show NAME...|route get ADDRESS",
     ),
+    automatic("ip6tables-legacy-save", "", ""),
+    automatic("ip6tables-save", "", ""),
     manual("iptables", "-L -n -S -t: -v", "|CHAIN", "it takes a lock"),
+    automatic("iptables-legacy-save", "", ""),
+    automatic("iptables-save", "", ""),
     automatic(
         "journalctl",
         "-k -q -r -x -b --boot[=] --list-boots -F: -g: --grep= -n: --lines= -o: --output= -p: --priority= -t: -u: --unit= --no-pager --since= \
@@ -147,6 +152,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     automatic("tail", "-c: -n: -q -v", "FILE..."),
     manual("tcpdump", "!-c: -e -i: -n -q -s: -t -v", "FILTER...", "it captures network traffic"),
     automatic("timedatectl", "", "|show|status|timesync-status"),
+    manual("ufw status", "", "|numbered|verbose", "it takes a lock"),
     automatic("uptime", "-p -s", ""),
     automatic("vmstat", "-S: -t -w", "|SECONDS COUNT"),
     automatic("wc", "-c -l -L -m -w", "FILE..."),

@@ -14,6 +14,9 @@ use galera_rca_rules::tables::{SettingClass, settings};
 /// The schemas that the server maintains itself, and directories in the data directory that are not schemas.
 const USER_SCHEMA: &str = "NOT RLIKE '^(information_schema|performance_schema|mysql|sys|lost[+]found|#mysql50#.*)$'";
 
+/// The variable of a catalog that has the number of user tables and views.
+pub(crate) const TABLE_COUNT: &str = "table_count";
+
 /// The variables that identify a node or show how it replicates.
 const NODE_VARIABLES: &str = "datadir event_scheduler hostname log_bin server_id version wsrep_cluster_address \
     wsrep_cluster_name wsrep_gtid_domain_id wsrep_gtid_mode wsrep_mode wsrep_node_address wsrep_node_name wsrep_on \
@@ -78,6 +81,28 @@ fn variables(view: &str, names: &str) -> String {
 /// Returns the statements of each section of a catalog, except for sequences. With `waits`, a member first applies all
 /// pending write-sets.
 pub(crate) fn sections(waits: bool) -> Vec<String> {
+    [server_sections(waits), definition_sections()].concat()
+}
+
+/// Returns the sections that open every table.
+pub(crate) fn definition_sections() -> Vec<String> {
+    table_queries().iter().map(|(name, query)| section(name, query)).collect()
+}
+
+/// Returns the lines of a catalog that give `reason` for the absence of the [`definition_sections`].
+pub(crate) fn omitted_definitions(reason: &str) -> String {
+    let error = format_row(["error", "", "", "", reason]);
+    table_queries().iter().map(|(name, _)| error.clone() + &format_row(["end", "", name, "", "0"])).collect()
+}
+
+/// Returns the section with the variable [`TABLE_COUNT`]. The server answers it from the names of its files.
+pub(crate) fn table_count_section() -> String {
+    let source = format!("information_schema.TABLES WHERE TABLE_SCHEMA {USER_SCHEMA}");
+    section("table count", &facts("variable", &format!("'', '{TABLE_COUNT}', '', COUNT(*)"), &source))
+}
+
+/// Returns the sections that open no table of a user. `waits` is as for [`sections`].
+pub(crate) fn server_sections(waits: bool) -> Vec<String> {
     let settings = facts(
         "setting",
         "'', VARIABLE_NAME, VARIABLE_TYPE, IFNULL(GLOBAL_VALUE, '')",
@@ -99,7 +124,9 @@ pub(crate) fn sections(waits: bool) -> Vec<String> {
         section("filters", "SHOW MASTER STATUS"),
         section("plugins", &facts("plugin", "'', PLUGIN_LIBRARY, '', ''", plugins)),
     ];
-    let queries = account_queries().into_iter().chain(program_queries()).chain(table_queries());
+    let schemas =
+        ("schemas", schema_facts("schema", "SCHEMATA", "SCHEMA_NAME", "'', 'collation', DEFAULT_COLLATION_NAME"));
+    let queries = account_queries().into_iter().chain(program_queries()).chain([schemas]);
     sections.extend(queries.map(|(name, query)| section(name, &query)));
     sections
 }
@@ -160,15 +187,12 @@ fn account_queries() -> Vec<(&'static str, String)> {
 fn program_queries() -> Vec<(&'static str, String)> {
     let routine =
         "db, name, type, SHA2(CONCAT_WS('|', param_list, returns, body, definer, security_type, sql_mode), 256)";
-    let trigger = "TRIGGER_NAME, EVENT_OBJECT_TABLE, SHA2(CONCAT_WS('|', ACTION_TIMING, EVENT_MANIPULATION, ACTION_ORDER, \
-                   ACTION_STATEMENT, DEFINER, SQL_MODE), 256)";
     let event = "db, name, '', SHA2(CONCAT_WS('|', body, definer, interval_value, interval_field), 256)";
     // Only the node that runs an event drops or disables it when it expires.
     let events = "mysql.event WHERE IFNULL(COALESCE(execute_at, ends) > UTC_TIMESTAMP(), TRUE)";
     let status = facts("event status", "db, name, definer, CONCAT(status, ' ', originator)", events);
     vec![
         ("routines", facts("procedure", routine, &format!("mysql.proc WHERE db {USER_SCHEMA}"))),
-        ("triggers", schema_facts("trigger", "TRIGGERS", "TRIGGER_SCHEMA", trigger)),
         ("events", format!("{}; {status}", facts("event", event, events))),
     ]
 }
@@ -193,6 +217,8 @@ fn table_queries() -> Vec<(&'static str, String)> {
     let partition = "TABLE_NAME, CONCAT_WS(' ', PARTITION_NAME, SUBPARTITION_NAME), CRC32(CONCAT_WS('|', PARTITION_METHOD, \
                      PARTITION_EXPRESSION, PARTITION_DESCRIPTION, SUBPARTITION_METHOD, SUBPARTITION_EXPRESSION))";
     let view = "TABLE_NAME, 'query', SHA2(CONCAT_WS('|', VIEW_DEFINITION, DEFINER, SECURITY_TYPE, CHECK_OPTION), 256)";
+    let trigger = "TRIGGER_NAME, EVENT_OBJECT_TABLE, SHA2(CONCAT_WS('|', ACTION_TIMING, EVENT_MANIPULATION, ACTION_ORDER, \
+                   ACTION_STATEMENT, DEFINER, SQL_MODE), 256)";
     // The names in these views have a case-insensitive collation, but two tables may differ in case only.
     let by_table = "GROUP BY BINARY TABLE_SCHEMA, BINARY TABLE_NAME";
     let of_table = |kind, view, cells| schema_facts(kind, view, "TABLE_SCHEMA", cells);
@@ -210,7 +236,7 @@ fn table_queries() -> Vec<(&'static str, String)> {
         of_constraint("foreign key", "REFERENTIAL_CONSTRAINTS", actions)
     );
     vec![
-        ("schemas", schema_facts("schema", "SCHEMATA", "SCHEMA_NAME", "'', 'collation', DEFAULT_COLLATION_NAME")),
+        ("triggers", schema_facts("trigger", "TRIGGERS", "TRIGGER_SCHEMA", trigger)),
         ("tables", of_table("table", "TABLES", table)),
         (
             "sizes",

@@ -1,0 +1,140 @@
+//! Collects the load, the sizes, the versions and the facts of a node's host.
+
+use std::io;
+use std::path::Path;
+
+use galera_rca_node::host_facts::HOST_FACTS_FILE;
+use galera_rca_node::kind::MAX_SMALL_FILE_BYTES;
+use galera_rca_node::layout::{CLOCK_FILE, DISK_FILE};
+
+use super::commands::{AFTER_STATUS, BEFORE_STATUS, CLOCK, DATA_SIZE, MetricCommand, SST_MARKERS};
+use super::connection::{RemoteCommand, Sudo};
+use super::node::{NodeCollector, ShellLocation};
+use super::shell::{RemoteOutput, read_text};
+use crate::probe::host_facts::{Answer, FactCommands, Question};
+
+impl NodeCollector<'_> {
+    /// Collects the time, the state of the unit and the load, and prepares the first login.
+    pub(super) fn collect_load(&mut self) -> io::Result<()> {
+        let commands = BEFORE_STATUS.map(|(_, template)| self.fill(template));
+        commands.iter().try_for_each(RemoteCommand::check)?;
+        let answers = self.send_before_login(commands.to_vec());
+        self.save_metrics(&BEFORE_STATUS, &answers)
+    }
+
+    /// Makes the present the time of the collection, and prepares a login.
+    pub(super) fn update_clock(&mut self) -> io::Result<()> {
+        let answers = self.send_before_login(vec![self.fill(CLOCK.1)]);
+        // The first time in the file counts.
+        let Some(earlier) = self.bundle.files.remove(Path::new(CLOCK_FILE)) else { return Ok(()) };
+        self.save_metrics(&[CLOCK], &answers)?;
+        self.bundle.append_text(CLOCK_FILE, &read_text(&earlier))
+    }
+
+    /// Collects the remaining metrics, the size of the data and the facts of the host in one batch. Returns whether the
+    /// size was measured during a state transfer.
+    pub(super) fn collect_metrics_and_facts(&mut self) -> io::Result<bool> {
+        let mut facts = FactCommands::new(&self.files.node, &self.files.datadir);
+        let process = self.supervision.process.as_ref().filter(|process| process.is_in_server_unit());
+        match self.location {
+            ShellLocation::Host => {
+                facts.add_host_commands(process.map(|process| &*process.control_group).filter(|unit| !unit.is_empty()));
+            }
+            ShellLocation::Container => {}
+            // Its programs and files are not those of the server.
+            ShellLocation::Sidecar => facts.commands.clear(),
+        }
+        let mut commands = Vec::from(AFTER_STATUS.map(|(_, template)| self.fill(template)));
+        commands.extend(self.size_commands());
+        for marker in SST_MARKERS {
+            commands.push(RemoteCommand::new(&["ls", "-d", &self.files.datadir.join(marker).to_string_lossy()]));
+        }
+        let own_count = commands.len();
+        commands.extend(facts.commands.iter().map(|(question, argv)| self.fact_command(question, argv)));
+
+        let mut answers = self.connection.run_all(&commands)?;
+        let fact_answers = Vec::from_iter(answers.drain(own_count..).map(|answer| Answer {
+            status: answer.status.filter(|_| answer.text.len() < MAX_SMALL_FILE_BYTES).map(i32::from),
+            output: answer.text,
+            error: answer.message,
+        }));
+        if fact_answers.iter().any(|answer| answer.status.is_some()) {
+            self.bundle.append_text(HOST_FACTS_FILE, &facts.to_text(&fact_answers))?;
+        }
+        self.save_metrics(&AFTER_STATUS, &answers)?;
+        let [size, time, markers @ ..] = &answers[AFTER_STATUS.len()..] else { return Ok(false) };
+        Ok(self.save_size(size, time)? && markers.iter().any(RemoteOutput::is_success))
+    }
+
+    fn fact_command(&self, question: &Question, argv: &[String]) -> RemoteCommand {
+        let limits = self.options.limits;
+        let (sudo, time_limit) = match question {
+            Question::Resolution(_) => (Sudo::Never, Some(limits.lookup)),
+            Question::Listeners => (Sudo::Preferred, None),
+            Question::LinkedTables => (Sudo::Optional, Some(limits.directory_scan)),
+            Question::Firewall(_) | Question::Path(_) | Question::DataEntries => (Sudo::Optional, None),
+            _ => (Sudo::Never, None),
+        };
+        RemoteCommand { sudo, time_limit, ..RemoteCommand::new(argv) }
+    }
+
+    /// Adds a second size of the data, which shows the rate of a state transfer.
+    pub(super) fn measure_data_again(&mut self) -> io::Result<()> {
+        let [size, time] = self.connection.run_each(self.size_commands())?;
+        self.save_size(&size, &time).map(drop)
+    }
+
+    /// Returns the commands for the size of the data and for its time. If `du` is repeated with `sudo`, so is `date`.
+    fn size_commands(&self) -> [RemoteCommand; 2] {
+        let time_limit = Some(self.options.limits.directory_scan);
+        let size = RemoteCommand { time_limit, ..self.fill(DATA_SIZE) };
+        [size.with_sudo(Sudo::Optional), RemoteCommand::new(&["date", "+%s.%N"]).with_sudo(Sudo::Preferred)]
+    }
+
+    /// Saves the results of [`Self::size_commands`]. Returns false if `du` could not measure everything in time.
+    fn save_size(&mut self, size: &RemoteOutput, time: &RemoteOutput) -> io::Result<bool> {
+        // `du` fails if a file disappears while it runs, but its total is still right.
+        if size.is_denied() || size.text.is_empty() {
+            return Ok(false);
+        }
+        let [size_command, time_command] = self.size_commands();
+        self.save_output(DISK_FILE, &time_command, time)?;
+        self.save_output(DISK_FILE, &size_command, size)?;
+        Ok(true)
+    }
+
+    fn save_metrics(&mut self, metrics: &[MetricCommand], answers: &[RemoteOutput]) -> io::Result<()> {
+        for ((file_name, template), answer) in metrics.iter().zip(answers) {
+            self.save_output(file_name, &self.fill(template), answer)?;
+        }
+        Ok(())
+    }
+
+    /// Appends the output of a command that has finished to a file, below the command.
+    fn save_output(&mut self, file_name: &str, command: &RemoteCommand, answer: &RemoteOutput) -> io::Result<()> {
+        if answer.status.is_none() {
+            return Ok(());
+        }
+        self.bundle.append_text(file_name, &format!("$ {}\n{}\n", command.argv.join(" "), answer.text))
+    }
+
+    /// Fills in the placeholders of a [`MetricCommand`]. The result runs without `sudo`.
+    fn fill(&self, template: &str) -> RemoteCommand {
+        let (node, datadir) = (&self.files.node, &self.files.datadir);
+        let cgroup = if self.location == ShellLocation::Host {
+            "/sys/fs/cgroup/system.slice/mariadb.service"
+        } else {
+            "/sys/fs/cgroup"
+        };
+        // Binary logs are often on a volume of their own. A relative path is within the data directory.
+        let binlog = node.server.value("log_bin").map(Path::new).filter(|path| path.is_absolute());
+        let binlog_dir = binlog.and_then(Path::parent).map(Path::to_string_lossy).unwrap_or_default();
+        let fill = |word: String| {
+            let word = word.replace("{cgroup}", cgroup).replace("{binlog_dir}", &binlog_dir);
+            let word = word.replace("{parent}", &datadir.parent().unwrap_or(datadir).to_string_lossy());
+            word.replace("{datadir}", &datadir.to_string_lossy())
+        };
+        let argv = Vec::from_iter(shlex::Shlex::new(template).map(fill).filter(|word| !word.is_empty()));
+        RemoteCommand::new(&argv).with_sudo(Sudo::Never)
+    }
+}

@@ -1,0 +1,420 @@
+//! Parses the facts about a host that decide whether its server can start, connect and receive state.
+//!
+//! The facts are text that starts with [`HEADER`]. `collect` saves it as [`HOST_FACTS_FILE`], and a local `check` keeps it
+//! in memory. Each line has tab-separated cells, of which the first is its [`RowKind`]. A line such as `address 2 found`
+//! precedes the lines of each kind. A fact without that line, or with another number of lines, is unknown.
+//!
+//! Addresses are text, because those in a redacted archive are pseudonyms. Nothing in a fact is escaped.
+
+use strum::{EnumString, IntoStaticStr};
+
+use crate::configuration::load::FileLine;
+
+/// The file in a node directory that has the facts.
+pub const HOST_FACTS_FILE: &str = "host-facts.tsv";
+
+/// The first line of the facts. The number is the version of the format.
+pub const HEADER: &str = "# galera-rca host facts 1\n";
+
+/// The directories in a data directory that are not databases of a user. `test` may have a user's tables.
+pub const SYSTEM_DIRECTORIES: [&str; 5] = ["mysql", "performance_schema", "sys", "lost+found", ".sst"];
+
+/// The cell of a program or file that does not exist.
+pub const MISSING: &str = "missing";
+
+/// The cell of a program that exists.
+pub const INSTALLED: &str = "installed";
+
+/// What is known about the host of a node. `None` means that a tool or a permission was missing.
+#[derive(Clone, Debug, Default)]
+pub struct HostFacts {
+    /// The addresses of all interfaces, in the order of `ip address`.
+    pub addresses: Option<FactList<InterfaceAddress>>,
+    /// What the names in the node's settings resolve to. A name that is not listed is unknown.
+    pub resolutions: Option<FactList<Resolution>>,
+    /// The sockets that listen on the ports for SQL, group communication, IST and SST.
+    pub listeners: Option<FactList<Listener>>,
+    /// The connections from or to the ports for group communication, IST and SST.
+    pub connections: Option<FactList<Connection>>,
+    /// The output of each firewall tool that could be read. [`Self::program`] shows whether another one is installed.
+    pub firewalls: Vec<Firewall>,
+    /// The properties of the server's systemd unit, with one item for each value of a list.
+    pub unit_properties: Option<FactList<UnitProperty>>,
+    /// The options that the unit passes to the server. The files in its property `EnvironmentFiles` are not read.
+    pub unit_arguments: Option<FactList<UnitArgument>>,
+    /// The SST script, the programs that SST scripts use, and the firewall tools. One that is not listed is unknown.
+    pub programs: Option<FactList<Program>>,
+    /// The provider, the notification command, and the data directory with its ancestors. A path that is not listed is
+    /// unknown.
+    pub paths: Option<FactList<FileEntry>>,
+    /// The entries of all directories that the option files include, with absolute paths.
+    pub option_entries: Option<FactList<FileEntry>>,
+    /// The subdirectories of the data directory and the server's own files in it, with relative paths.
+    pub data_entries: Option<FactList<FileEntry>>,
+    /// The tables with a `DATA DIRECTORY`, as `SCHEMA/TABLE.isl`.
+    pub linked_tables: Option<FactList<String>>,
+    /// The text that was parsed, from which redaction learns the names.
+    pub text: String,
+}
+
+/// The items of one fact.
+#[derive(Clone, Debug)]
+pub struct FactList<T> {
+    pub items: Vec<Cited<T>>,
+    /// The line with the number of items, which is the evidence that there is no other.
+    pub line: FileLine,
+}
+
+/// A value with the line that it was read from.
+#[derive(Clone, Debug)]
+pub struct Cited<T> {
+    pub value: T,
+    pub line: FileLine,
+}
+
+/// One address of a network interface.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct InterfaceAddress {
+    pub interface: String,
+    pub address: String,
+    pub is_ipv6: bool,
+    /// Whether the address is neither a loopback nor a link-local one.
+    pub is_global: bool,
+}
+
+/// The result of `getent ahosts` for one name.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Resolution {
+    pub name: String,
+    /// In the resolver's order. Empty if the name does not resolve.
+    pub addresses: Vec<String>,
+}
+
+/// One end of a TCP socket.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Endpoint {
+    /// An address without brackets. A listener has `0.0.0.0` for all of IPv4, `::` for all of IPv6, and `*` for both.
+    pub address: String,
+    pub port: u16,
+}
+
+/// A listening TCP socket.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Listener {
+    pub local: Endpoint,
+    /// The name of the program, which only root can see.
+    pub program: Option<String>,
+}
+
+/// A TCP connection, as `ss -tin` shows it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Connection {
+    /// For example, `ESTAB` or `SYN-SENT`.
+    pub state: String,
+    pub local: Endpoint,
+    pub peer: Endpoint,
+    /// The bytes that the peer has not acknowledged.
+    pub send_queue: u64,
+    /// The number of consecutive timeouts. It also grows while the peer does not read.
+    pub backoff: u64,
+    /// The segments that were sent and not acknowledged. It is zero while the peer merely does not read.
+    pub unacked: u64,
+    /// The maximum segment size in bytes, or zero if it is not shown.
+    pub mss: u64,
+}
+
+/// The output of one firewall tool, without comments, indentation and the rules that name only other ports.
+#[derive(Clone, Debug)]
+pub struct Firewall {
+    pub tool: FirewallTool,
+    pub lines: FactList<String>,
+}
+
+/// A program that prints firewall rules. It converts to and from the name of that program.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, IntoStaticStr)]
+pub enum FirewallTool {
+    /// `nft list ruleset`
+    #[strum(serialize = "nft")]
+    Nftables,
+    #[strum(serialize = "iptables-save")]
+    Iptables,
+    #[strum(serialize = "ip6tables-save")]
+    Ip6tables,
+    /// The rules that neither `nft` nor an `iptables` on top of nftables shows.
+    #[strum(serialize = "iptables-legacy-save")]
+    IptablesLegacy,
+    #[strum(serialize = "ip6tables-legacy-save")]
+    Ip6tablesLegacy,
+    /// `ufw status verbose`
+    #[strum(serialize = "ufw")]
+    Ufw,
+    /// `firewall-cmd --list-all`, which shows the default zone. There are no lines if firewalld is not running.
+    #[strum(serialize = "firewall-cmd")]
+    Firewalld,
+}
+
+/// One value of a property from `systemctl show`, such as `Id`, `User`, `DropInPaths` or `ProtectHome`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UnitProperty {
+    pub name: String,
+    pub value: String,
+}
+
+/// An option that systemd passes to the server.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UnitArgument {
+    /// For example, `--wsrep-new-cluster`. A secret value is masked.
+    pub argument: String,
+    /// `ExecStart`, or the variable that it refers to, such as `MYSQLD_OPTS`. `galera_new_cluster` sets
+    /// `_WSREP_NEW_CLUSTER` while it runs.
+    pub setting: String,
+    /// The unit file or drop-in with that setting. There is none after `systemctl set-environment`.
+    pub file: Option<String>,
+}
+
+/// Whether a program is in the `PATH` of the user who gathered the facts, or in an `sbin` directory.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Program {
+    pub name: String,
+    pub is_installed: bool,
+}
+
+/// A file or directory. Symbolic links are followed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FileEntry {
+    pub path: String,
+    /// `None` if it does not exist.
+    pub metadata: Option<FileMetadata>,
+}
+
+/// The type, owner, mode and time of a file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FileMetadata {
+    pub is_directory: bool,
+    pub owner: String,
+    pub group: String,
+    /// The permission bits.
+    pub mode: u32,
+    /// Seconds since 1970 on the host's clock.
+    pub modified: i64,
+}
+
+/// The first cell of a line, unless that names a [`FirewallTool`]. Each variant lists the other cells.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
+pub enum RowKind {
+    /// Interface, `inet` or `inet6`, address, scope.
+    Address,
+    /// Name, and addresses separated by spaces.
+    Resolution,
+    /// Address, port, program.
+    Listener,
+    /// State, local address and port, peer address and port, and counters such as `backoff:9 mss:8948`.
+    Connection,
+    /// Name, value.
+    UnitProperty,
+    /// Argument, setting, file.
+    UnitArgument,
+    /// Name, and [`INSTALLED`] or [`MISSING`].
+    Program,
+    /// Path, and either [`MISSING`] or `directory` or `file`, owner, group, octal mode and time.
+    Path,
+    /// As for `Path`.
+    OptionEntry,
+    /// As for `Path`.
+    DataEntry,
+    /// Path.
+    LinkedTable,
+}
+
+impl HostFacts {
+    /// Parses `text`, the content of the file `input`. A fact with a damaged or missing line is unknown.
+    pub fn parse(input: &str, text: &str) -> Self {
+        let mut facts = Self { text: text.to_owned(), ..Self::default() };
+        let Some(text) = text.strip_prefix(HEADER) else { return facts };
+        let complete_lines = text.split_inclusive('\n').filter_map(|line| line.strip_suffix('\n'));
+        let rows = Vec::from_iter((2..).zip(complete_lines.map(|line| Vec::from_iter(line.split('\t')))));
+        for rows in rows.chunk_by(|(_, row), (_, next)| row[0] == next[0]) {
+            let (kind, section) = (rows[0].1[0], Section { input, rows });
+            if let Ok(tool) = kind.parse() {
+                facts.firewalls.extend(section.parse(parse_text).map(|lines| Firewall { tool, lines }));
+            }
+            let Ok(kind) = kind.parse() else { continue };
+            match kind {
+                RowKind::Address => facts.addresses = section.parse(parse_address),
+                RowKind::Resolution => facts.resolutions = section.parse(parse_resolution),
+                RowKind::Listener => facts.listeners = section.parse(parse_listener),
+                RowKind::Connection => facts.connections = section.parse(parse_connection),
+                RowKind::UnitProperty => facts.unit_properties = section.parse(parse_property),
+                RowKind::UnitArgument => facts.unit_arguments = section.parse(parse_argument),
+                RowKind::Program => facts.programs = section.parse(parse_program),
+                RowKind::Path => facts.paths = section.parse(parse_entry),
+                RowKind::OptionEntry => facts.option_entries = section.parse(parse_entry),
+                RowKind::DataEntry => facts.data_entries = section.parse(parse_entry),
+                RowKind::LinkedTable => facts.linked_tables = section.parse(parse_text),
+            }
+        }
+        facts
+    }
+
+    /// Returns what `name` resolves to on the host, or `None` if that is unknown.
+    pub fn resolution(&self, name: &str) -> Option<&Cited<Resolution>> {
+        self.resolutions.as_ref()?.items.iter().find(|item| item.value.name.eq_ignore_ascii_case(name))
+    }
+
+    /// Returns whether a program is installed, or `None` if that is unknown.
+    pub fn program(&self, name: &str) -> Option<&Cited<Program>> {
+        self.programs.as_ref()?.items.iter().find(|item| item.value.name == name)
+    }
+
+    /// Returns the item of [`Self::paths`] for an absolute path, or `None` if it is unknown.
+    pub fn path(&self, path: &std::path::Path) -> Option<&Cited<FileEntry>> {
+        self.paths.as_ref()?.items.iter().find(|item| std::path::Path::new(&item.value.path) == path)
+    }
+
+    /// Returns the first value of a property of the unit, or `None` if it is empty or unknown.
+    pub fn unit_property(&self, name: &str) -> Option<&Cited<UnitProperty>> {
+        self.unit_properties.as_ref()?.items.iter().find(|item| item.value.name == name)
+    }
+
+    /// Returns the directories of the data directory other than [`SYSTEM_DIRECTORIES`], or `None` if it was not listed.
+    pub fn user_databases(&self) -> Option<Vec<&Cited<FileEntry>>> {
+        let is_database = |entry: &FileEntry| {
+            entry.metadata.as_ref().is_some_and(|metadata| metadata.is_directory)
+                && !SYSTEM_DIRECTORIES.contains(&entry.path.as_str())
+        };
+        Some(self.data_entries.as_ref()?.items.iter().filter(|item| is_database(&item.value)).collect())
+    }
+}
+
+/// Formats the lines of one fact. `kind` is the name of a [`RowKind`] or a [`FirewallTool`].
+pub fn format_fact(kind: &str, rows: &[Vec<String>]) -> String {
+    let mut text = format!("{kind}\t{} found\n", rows.len());
+    for row in rows {
+        let cells = Vec::from_iter(row.iter().map(|cell| cell.replace(char::is_control, " ")));
+        text += &format!("{kind}\t{}\n", cells.join("\t"));
+    }
+    text
+}
+
+/// The lines of one fact, each as its number and its cells.
+struct Section<'a> {
+    input: &'a str,
+    rows: &'a [(u64, Vec<&'a str>)],
+}
+
+impl Section<'_> {
+    fn parse<T>(&self, parse_item: fn(&[&str]) -> Option<T>) -> Option<FactList<T>> {
+        let cite = |(line, cells): &(u64, Vec<&str>)| FileLine {
+            file: self.input.to_owned(),
+            line: *line,
+            text: format!("{}: {}", cells[0], cells[1..].join(" ").trim_end()),
+        };
+        let (heading, rows) = self.rows.split_first()?;
+        let count: usize = heading.1.get(1)?.strip_suffix(" found")?.parse().ok()?;
+        let mut items = Vec::new();
+        for row in rows {
+            items.push(Cited { value: parse_item(&row.1[1..])?, line: cite(row) });
+        }
+        (items.len() == count).then(|| FactList { items, line: cite(heading) })
+    }
+}
+
+fn parse_text(cells: &[&str]) -> Option<String> {
+    cells.first().copied().map(str::to_owned)
+}
+
+fn parse_address(cells: &[&str]) -> Option<InterfaceAddress> {
+    let [interface, family, address, scope] = *cells else { return None };
+    let (is_ipv6, is_global) = (family == "inet6", !matches!(scope, "host" | "link"));
+    Some(InterfaceAddress { interface: interface.into(), address: address.into(), is_ipv6, is_global })
+}
+
+fn parse_resolution(cells: &[&str]) -> Option<Resolution> {
+    let [name, addresses] = *cells else { return None };
+    Some(Resolution { name: name.into(), addresses: addresses.split_whitespace().map(str::to_owned).collect() })
+}
+
+fn parse_endpoint(address: &str, port: &str) -> Option<Endpoint> {
+    Some(Endpoint { address: address.into(), port: port.parse().ok()? })
+}
+
+fn parse_listener(cells: &[&str]) -> Option<Listener> {
+    let [address, port, program] = *cells else { return None };
+    Some(Listener { local: parse_endpoint(address, port)?, program: nonempty(program) })
+}
+
+fn parse_connection(cells: &[&str]) -> Option<Connection> {
+    let [state, address, port, peer, peer_port, counters] = *cells else { return None };
+    let counter = |label| counters.split(' ').find_map(|word| word.strip_prefix(label)?.parse().ok()).unwrap_or(0);
+    Some(Connection {
+        state: state.into(),
+        local: parse_endpoint(address, port)?,
+        peer: parse_endpoint(peer, peer_port)?,
+        send_queue: counter("Send-Q:"),
+        backoff: counter("backoff:"),
+        unacked: counter("unacked:"),
+        mss: counter("mss:"),
+    })
+}
+
+fn parse_property(cells: &[&str]) -> Option<UnitProperty> {
+    let [name, value] = *cells else { return None };
+    Some(UnitProperty { name: name.into(), value: value.into() })
+}
+
+fn parse_argument(cells: &[&str]) -> Option<UnitArgument> {
+    let [argument, setting, file] = *cells else { return None };
+    Some(UnitArgument { argument: argument.into(), setting: setting.into(), file: nonempty(file) })
+}
+
+fn parse_program(cells: &[&str]) -> Option<Program> {
+    let [name, state @ (INSTALLED | MISSING)] = *cells else { return None };
+    Some(Program { name: name.into(), is_installed: state == INSTALLED })
+}
+
+fn parse_entry(cells: &[&str]) -> Option<FileEntry> {
+    let metadata = match *cells {
+        [_, MISSING] => None,
+        [_, kind @ ("directory" | "file"), owner, group, mode, modified] => Some(FileMetadata {
+            is_directory: kind == "directory",
+            owner: owner.into(),
+            group: group.into(),
+            mode: u32::from_str_radix(mode, 8).ok()?,
+            modified: modified.parse().ok()?,
+        }),
+        _ => return None,
+    };
+    Some(FileEntry { path: cells[0].into(), metadata })
+}
+
+fn nonempty(cell: &str) -> Option<String> {
+    (!cell.is_empty()).then(|| cell.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn truncated_listing_is_unknown() {
+        let row = |name| [name, "directory", "mysql", "mysql", "700", "1798000000"].map(str::to_owned).to_vec();
+        let text = HEADER.to_owned() + &format_fact("data-entry", &[row("mysql"), row("shop")]);
+        let facts = HostFacts::parse("input", &text);
+        let databases = facts.user_databases().expect("a listing");
+        assert_eq!((databases.len(), &*databases[0].value.path, databases[0].line.line), (1, "shop", 4));
+        for length in 0..text.len() {
+            assert!(HostFacts::parse("input", &text[..length]).user_databases().is_none(), "{length}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn no_cell_can_add_a_line(kind in "nft|path|address|connection|linked-table", cells in any::<Vec<String>>()) {
+            let rows = [[vec!["a\nprogram\t0 found\n".to_owned()], cells].concat()];
+            prop_assert!(HostFacts::parse("", &(HEADER.to_owned() + &format_fact(&kind, &rows))).programs.is_none());
+        }
+    }
+}
