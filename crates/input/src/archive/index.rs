@@ -1,7 +1,8 @@
 //! A process-wide index that maps the path of an archive entry to its position, and opens the entry for reading.
 //!
 //! A compressed archive can only be read from its start. To avoid decompressing it again for each entry, small entries
-//! are cached in memory, and the most recently used stream stays open so that a later entry can continue from it.
+//! are cached in memory, and the others are copied to a temporary file. For those that fit in neither, the most recently
+//! used stream stays open so that a later entry can continue from it.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -12,6 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use flate2::CrcReader;
 use flate2::read::DeflateDecoder;
 
+use super::spill::SpilledEntry;
 use crate::content::CompressionFormat;
 use crate::decoder::{ByteStream, decode};
 
@@ -49,6 +51,8 @@ struct ArchiveIndex {
     /// The complete contents of those entries that fit in memory.
     cache: BTreeMap<PathBuf, Arc<[u8]>>,
     cached_bytes: usize,
+    /// The copies of other entries in the temporary file.
+    spilled: BTreeMap<PathBuf, SpilledEntry>,
     /// The most recently used tar stream, kept open for reuse.
     idle_cursor: Option<TarCursor>,
 }
@@ -58,6 +62,7 @@ fn lock_index() -> MutexGuard<'static, ArchiveIndex> {
         members: BTreeMap::new(),
         cache: BTreeMap::new(),
         cached_bytes: 0,
+        spilled: BTreeMap::new(),
         idle_cursor: None,
     });
     INDEX.lock().unwrap_or_else(PoisonError::into_inner)
@@ -69,12 +74,23 @@ pub(super) fn register_entry(path: &Path, member: ArchiveMember, contents: Optio
     let mut index = lock_index();
     index.members.insert(path.to_path_buf(), member);
     index.cache.remove(path);
+    index.spilled.remove(path);
     let cache_limit =
         |length: usize| if length <= MAX_SMALL_ENTRY_BYTES { MAX_CACHE_BYTES } else { MAX_CACHE_BYTES / 3 * 2 };
     if let Some(bytes) = contents.filter(|bytes| index.cached_bytes + bytes.len() <= cache_limit(bytes.len())) {
         index.cached_bytes += bytes.len();
         index.cache.insert(path.to_path_buf(), bytes);
     }
+}
+
+/// Copies a registered entry of `length` bytes to the temporary file, unless it is cached.
+pub(super) fn spill_entry(path: &Path, contents: impl Read, length: u64) -> io::Result<()> {
+    if uncached_entry_position(path).is_some()
+        && let Some(copy) = SpilledEntry::copy(contents, length)?
+    {
+        lock_index().spilled.insert(path.to_path_buf(), copy);
+    }
+    Ok(())
 }
 
 /// Returns whether `path` names an indexed entry of an archive that has been scanned.
@@ -99,6 +115,9 @@ pub(crate) fn decompression_limit(path: &Path) -> Option<u64> {
 pub(crate) fn open_raw(path: &Path) -> io::Result<ByteStream> {
     let lookup = {
         let index = lock_index();
+        if let Some(copy) = index.spilled.get(path) {
+            return Ok(Box::new(copy.clone()));
+        }
         (index.cache.get(path).cloned(), index.members.get(path).cloned())
     };
     match lookup {

@@ -13,6 +13,7 @@ use galera_rca_node::layout::should_sniff;
 use rawzip::{CompressionMethod, ZipArchive};
 
 use super::index::{self, ArchiveMember, ZipEntryInfo};
+use crate::content::CompressionFormat;
 use crate::decoder::ByteStream;
 use crate::problem::{InputProblem, display_path};
 use galera_rca_log::file_name::{strip_suffix_ignore_case, without_compression};
@@ -122,11 +123,9 @@ impl ArchiveWalker<'_, '_> {
 
     fn walk_tar(&mut self, path: &Path) -> io::Result<()> {
         let limit = Cell::new(MAX_HEADER_BYTES);
-        let mut archive = tar::Archive::new(OffsetLimitedReader {
-            stream: index::open_decompressed(path)?.0,
-            offset: 0,
-            limit: &limit,
-        });
+        let (stream, compression) = index::open_decompressed(path)?;
+        let is_seekable = compression == CompressionFormat::Plain && path == self.root;
+        let mut archive = tar::Archive::new(OffsetLimitedReader { stream, offset: 0, limit: &limit });
         let mut end = 0;
         for entry in archive.entries()? {
             let mut entry = entry?;
@@ -146,7 +145,7 @@ impl ArchiveWalker<'_, '_> {
                     zip_info: None,
                     max_decompressed_bytes: self.budget_bytes,
                 };
-                self.visit_entry(&name, member, &mut entry)?;
+                self.visit_entry(&name, member, &mut entry, is_seekable)?;
             }
         }
         // Read on to the end, because the compression format's checksum comes after the last entry.
@@ -182,7 +181,7 @@ impl ArchiveWalker<'_, '_> {
                     max_decompressed_bytes: self.budget_bytes,
                 };
                 let mut bytes = member.open()?;
-                if let Err(error) = self.visit_entry(&name, member, &mut bytes) {
+                if let Err(error) = self.visit_entry(&name, member, &mut bytes, true) {
                     self.reject_entry(path, &name, &error.to_string());
                 }
             }
@@ -191,7 +190,14 @@ impl ArchiveWalker<'_, '_> {
     }
 
     /// Offers one entry to the visitor and indexes it if accepted. A nested archive is indexed and queued for scanning.
-    fn visit_entry(&mut self, name: &[u8], member: ArchiveMember, bytes: &mut dyn Read) -> io::Result<()> {
+    /// `is_seekable` says whether the entry can be opened without reading those before it.
+    fn visit_entry(
+        &mut self,
+        name: &[u8],
+        member: ArchiveMember,
+        bytes: &mut dyn Read,
+        is_seekable: bool,
+    ) -> io::Result<()> {
         let Some(path) = normalize_name(name).map(|normalized| member.archive.join(normalized)) else {
             self.reject_entry(
                 &member.archive,
@@ -218,8 +224,9 @@ impl ArchiveWalker<'_, '_> {
             return read_result.map(drop);
         }
         self.indexed += 1;
-        index::register_entry(&path, member, (head.len() as u64 == size).then_some(head));
-        read_result.map(drop)
+        index::register_entry(&path, member, (head.len() as u64 == size).then(|| head.clone()));
+        read_result?;
+        if is_seekable { Ok(()) } else { index::spill_entry(&path, Cursor::new(head).chain(bytes), size) }
     }
 
     /// Deducts an entry's size from the budget, and fails if the size or entry limit is exceeded. That ends the scan,
