@@ -296,11 +296,28 @@ struct MemoryRows {
     /// Changes the rows before each query, which it receives the number of.
     write: fn(&mut [BTreeMap<u64, u64>; 3], u64),
     query_count: u64,
+    /// The rows whose digests the first node has returned.
+    fetched_rows: usize,
+    /// Whether a query by key finds its rows.
+    finds_keys: bool,
 }
 
 impl MemoryRows {
     fn new(write: fn(&mut [BTreeMap<u64, u64>; 3], u64)) -> Self {
-        Self { nodes: [(); 3].map(|()| (1..=20_000).map(|id| (id, 0)).collect()), write, query_count: 0 }
+        Self {
+            nodes: [(); 3].map(|()| (1..=20_000).map(|id| (id, 0)).collect()),
+            write,
+            query_count: 0,
+            fetched_rows: 0,
+            finds_keys: true,
+        }
+    }
+
+    fn fetch(&mut self, rows: Vec<Vec<(u64, u64)>>) -> Vec<Vec<RowDigest>> {
+        self.fetched_rows += rows[0].len();
+        let digest =
+            |(id, note): (u64, u64)| (vec![id.to_string()], vec![id.to_string(), note.to_string(), "N".into()]);
+        rows.into_iter().map(|rows| rows.into_iter().map(digest).collect()).collect()
     }
 
     fn read(&mut self, servers: &[usize], range: &KeyRange) -> Vec<Vec<(u64, u64)>> {
@@ -331,9 +348,28 @@ impl RowSource for MemoryRows {
     }
 
     fn digests(&mut self, servers: &[usize], _: &Table, range: &KeyRange) -> Result<Vec<Vec<RowDigest>>, RowError> {
-        let digest =
-            |(id, note): (u64, u64)| (vec![id.to_string()], vec![id.to_string(), note.to_string(), "N".into()]);
-        Ok(self.read(servers, range).into_iter().map(|rows| rows.into_iter().map(digest).collect()).collect())
+        let rows = self.read(servers, range);
+        Ok(self.fetch(rows))
+    }
+
+    fn digests_by_key(&mut self, servers: &[usize], _: &Table, keys: &[&Key]) -> Result<Vec<Vec<RowDigest>>, RowError> {
+        self.read(&[], &KeyRange::default());
+        let ids = Vec::from_iter(keys.iter().filter(|_| self.finds_keys).map(|key| key[0].parse().expect("an id")));
+        let rows = |server: &usize| ids.iter().filter_map(|id| Some((*id, *self.nodes[*server].get(id)?))).collect();
+        Ok(self.fetch(servers.iter().map(rows).collect()))
+    }
+
+    fn table_checksums(
+        &mut self,
+        servers: &[usize],
+        tables: &[&Table],
+        limit: u64,
+    ) -> Result<(Vec<Vec<Checksum>>, Duration), RowError> {
+        let checksums = |mut rows: Vec<(u64, u64)>| {
+            rows.truncate(limit as usize);
+            vec![Checksum { rows: rows.len() as u64, hash: format!("{rows:?}") }; tables.len()]
+        };
+        Ok((self.read(servers, &KeyRange::default()).into_iter().map(checksums).collect(), Duration::from_millis(100)))
     }
 
     fn values(&mut self, _: &[usize], _: &Table, _: &Key, _: &[&Column]) -> Result<Vec<Vec<String>>, RowError> {
@@ -458,4 +494,46 @@ fn a_table_without_a_primary_key_and_a_wrong_name_are_not_compared() {
     let no_key = ("123", "orders\tPRIMARY\t", "orders\tother\t");
     assert_eq!(not_compared(&compare_rows(&[no_key], "shop.orders", |_, _| {})), "rows of shop.orders");
     assert_eq!(not_compared(&compare_rows(&[], "shop.order", |_, _| {})), "rows of shop.order");
+}
+
+/// Returns a source whose nodes have the same `count` rows.
+fn equal_rows(count: u64) -> MemoryRows {
+    MemoryRows { nodes: [(); 3].map(|()| (1..=count).map(|id| (id, 0)).collect()), ..MemoryRows::new(|_, _| {}) }
+}
+
+/// Returns the number of rows of `shop.orders` that differ.
+fn count_differences(source: &mut MemoryRows) -> usize {
+    let mut comparison = comparison(&[]);
+    comparison.compare_rows(&["shop.orders".parse().expect("a selector")], source);
+    comparison.document().comparison.expect("a comparison").differences.iter().map(|table| table.count as usize).sum()
+}
+
+#[test]
+fn small_tables_are_hashed_in_batches() {
+    let orders =
+        String::from_iter(texts(&[])[0].split_inclusive('\n').filter(|line| line.contains("\tshop\torders\t")));
+    let copies = (0..2_000).map(|number| orders.replace("\tshop\torders\t", &format!("\tmany\tt{number}\t")));
+    let mut comparison = comparison(&[("123", "end\t\tviews", &(String::from_iter(copies) + "end\t\tviews"))]);
+    let mut source = equal_rows(20);
+    comparison.compare_rows(&["many".parse().expect("a selector")], &mut source);
+    assert_eq!(comparison.document().comparison.map(|scope| (scope.tables, scope.rows)), Some((2_000, 40_000)));
+    assert_eq!(source.query_count, 41);
+
+    source.nodes[1].insert(20, 1);
+    assert_eq!(count_differences(&mut source), 1);
+}
+
+#[test]
+fn the_range_around_a_differing_row_is_fetched_once() {
+    let mut source = equal_rows(500_000);
+    source.nodes[2].extend((1..=100).map(|number| (number * 4_999, 1)));
+    assert_eq!(count_differences(&mut source), 100);
+    assert!(source.fetched_rows <= 250_000, "{}", source.fetched_rows);
+}
+
+#[test]
+fn a_row_that_its_key_does_not_find_still_differs() {
+    let mut source = MemoryRows { finds_keys: false, ..equal_rows(20) };
+    source.nodes[2].insert(7, 1);
+    assert_eq!(count_differences(&mut source), 1);
 }

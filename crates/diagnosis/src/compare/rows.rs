@@ -4,6 +4,8 @@
 //! checksums are equal on all nodes is equal. Otherwise it is split until its rows can be compared one by one. A row is
 //! equal as soon as one reading says so, since a write in progress makes it differ only briefly. It differs if each node
 //! returns the same version in several consecutive readings: had a write changed it, some node would have changed too.
+//!
+//! Each query takes a round trip, so small tables are hashed together, and differing rows are read again together.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -21,6 +23,15 @@ pub(super) const INTERRUPTED: &str = "the comparison was interrupted";
 
 /// A range with at most this many rows is compared row by row.
 const LEAF_ROWS: u64 = 1_000;
+
+/// The rows of a table's first checksum query. A table with no more rows is small.
+const FIRST_CHUNK_ROWS: u64 = 4 * LEAF_ROWS;
+
+/// The least and the most small tables in one query, which holds metadata locks on all of them.
+const BATCH_TABLES: (usize, usize) = (10, 50);
+
+/// Limits the keys that one query lists.
+const MAX_QUERY_KEYS: usize = 500;
 
 /// Limits the rows of one checksum query.
 const MAX_CHUNK_ROWS: u64 = 250_000;
@@ -76,6 +87,22 @@ pub trait RowSource {
         table: &Table,
         range: &KeyRange,
     ) -> Result<(Vec<Checksum>, Duration), RowError>;
+
+    /// Returns for each server the checksums of the first `limit` rows of each table, and how long they took.
+    fn table_checksums(
+        &mut self,
+        servers: &[usize],
+        tables: &[&Table],
+        limit: u64,
+    ) -> Result<(Vec<Vec<Checksum>>, Duration), RowError>;
+
+    /// Returns the digests of the rows with these keys.
+    fn digests_by_key(
+        &mut self,
+        servers: &[usize],
+        table: &Table,
+        keys: &[&Key],
+    ) -> Result<Vec<Vec<RowDigest>>, RowError>;
 
     /// Returns the digests of all rows in a range, in the order of their keys.
     fn digests(&mut self, servers: &[usize], table: &Table, range: &KeyRange) -> Result<Vec<Vec<RowDigest>>, RowError>;
@@ -143,7 +170,7 @@ pub(super) fn compare(reading: &mut Reading<'_>, selectors: &[TableSelector], so
                 }
                 let size = facts[0].iter().find(|fact| fact.kind == "size").and_then(|fact| fact.value.parse().ok());
                 totals.estimated_rows = totals.estimated_rows.saturating_add(size.unwrap_or(0));
-                tables.push(table);
+                tables.push((table, size.unwrap_or(0)));
             }
             Err(reason) => gap("rows".to_owned(), reason, &[]),
         }
@@ -154,16 +181,18 @@ pub(super) fn compare(reading: &mut Reading<'_>, selectors: &[TableSelector], so
         reading.gaps.push(Gap { names, ..Gap::new(format!("rows of {selector}"), why) });
     }
     let servers: Vec<usize> = nodes.iter().map(|node| node.index).collect();
-    for table in &tables {
+    for table in without_equal_small_tables(&tables, &servers, source, &mut totals) {
         let mut scan = TableScan {
             source: &mut *source,
             servers: &servers,
             table,
             totals: &mut totals,
+            suspects: Vec::new(),
             different: Vec::new(),
             unstable: Vec::new(),
         };
-        let result = scan.compare_range(KeyRange::default(), servers[0], LEAF_ROWS * 4, MAX_CHUNK_ROWS);
+        let result = scan.compare_range(KeyRange::default(), servers[0], FIRST_CHUNK_ROWS, MAX_CHUNK_ROWS);
+        let result = result.and(scan.confirm_suspects());
         let TableScan { different, unstable, .. } = scan;
         let object = format!("{}.{}", table.schema, table.name);
         let mut names = object_names(&table.schema, &table.name);
@@ -193,6 +222,43 @@ pub(super) fn compare(reading: &mut Reading<'_>, selectors: &[TableSelector], so
     totals
 }
 
+/// Compares the small tables in batches, and returns all tables that were not found to be equal. Each of `tables` comes
+/// with its estimated number of rows.
+fn without_equal_small_tables<'t>(
+    tables: &'t [(Table, u64)],
+    servers: &[usize],
+    source: &mut dyn RowSource,
+    totals: &mut Totals,
+) -> Vec<&'t Table> {
+    let mut small = tables.iter().filter(|(_, rows)| *rows <= FIRST_CHUNK_ROWS).map(|(table, _)| table).peekable();
+    let mut equal = BTreeSet::new();
+    let (min_count, max_count) = BATCH_TABLES;
+    let mut count = min_count;
+    while small.peek().is_some() {
+        let batch = Vec::from_iter(small.by_ref().take(count));
+        // The comparison of each single table reports the error, if it persists.
+        let Ok((checksums, elapsed)) = source.table_checksums(servers, &batch, FIRST_CHUNK_ROWS + 1) else {
+            count = min_count;
+            continue;
+        };
+        for (index, (table, first)) in batch.iter().zip(&checksums[0]).enumerate() {
+            if first.rows <= FIRST_CHUNK_ROWS && checksums.iter().all(|of_server| of_server.get(index) == Some(first)) {
+                equal.insert((&table.schema, &table.name));
+                totals.tables += 1;
+                totals.rows += first.rows;
+            }
+        }
+        source.report_progress(totals.rows, totals.estimated_rows.max(totals.rows));
+        count = ((count as f64 * resize_factor(elapsed)) as usize).clamp(min_count, max_count);
+    }
+    tables.iter().map(|(table, _)| table).filter(|table| !equal.contains(&(&table.schema, &table.name))).collect()
+}
+
+/// Returns by how much to resize a query that took `elapsed`, so that the next one takes about [`TARGET_QUERY_TIME`].
+fn resize_factor(elapsed: Duration) -> f64 {
+    (TARGET_QUERY_TIME.as_secs_f64() / elapsed.as_secs_f64()).clamp(0.125, 4.0)
+}
+
 /// Returns the nodes whose rows can be compared, or none if there are fewer than two. Records a gap for the others.
 fn readable_nodes<'a>(reading: &mut Reading<'a>) -> Vec<Node<'a>> {
     let mut nodes = Vec::new();
@@ -210,11 +276,30 @@ fn readable_nodes<'a>(reading: &mut Reading<'a>) -> Vec<Node<'a>> {
     if nodes.len() < 2 { Vec::new() } else { nodes }
 }
 
+/// For each node, the digests of the columns of a row, or `None` if it does not have the row.
+type Versions = Vec<Option<Vec<String>>>;
+
+fn differs(versions: &Versions) -> bool {
+    versions.iter().any(|version| *version != versions[0])
+}
+
+/// Combines the rows that each node has returned.
+fn versions_by_key(digests: Vec<Vec<RowDigest>>) -> BTreeMap<Key, Versions> {
+    let (mut rows, node_count) = (BTreeMap::new(), digests.len());
+    for (node, digests) in digests.into_iter().enumerate() {
+        for (key, digest) in digests {
+            rows.entry(key).or_insert_with(|| vec![None; node_count])[node] = Some(digest);
+        }
+    }
+    rows
+}
+
 /// A row that is not the same on all nodes.
 struct DifferentRow {
     key: Key,
-    /// For each node, the digests of the columns, or `None` if it does not have the row.
-    versions: Vec<Option<Vec<String>>>,
+    /// The small range in which it was found.
+    range: KeyRange,
+    versions: Versions,
     /// The number of consecutive readings that returned `versions`.
     stable_readings: u32,
 }
@@ -234,6 +319,8 @@ struct TableScan<'s> {
     servers: &'s [usize],
     table: &'s Table,
     totals: &'s mut Totals,
+    /// The rows that have differed in every reading so far, and are not yet confirmed.
+    suspects: Vec<DifferentRow>,
     different: Vec<DifferentRow>,
     /// The keys of the rows that never held still.
     unstable: Vec<Key>,
@@ -250,6 +337,10 @@ impl TableScan<'_> {
         max_rows: u64,
     ) -> Result<(), RowError> {
         loop {
+            // An interruption loses the suspects, so they do not wait for more than one chunk of the whole table.
+            if max_rows == MAX_CHUNK_ROWS || self.different.len() + self.suspects.len() >= MAX_DIFFERENT_ROWS {
+                self.confirm_suspects()?;
+            }
             if self.different.len() >= MAX_DIFFERENT_ROWS {
                 return Err(RowError::Failed(format!(
                     "the comparison stops after {MAX_DIFFERENT_ROWS} differing rows"
@@ -272,8 +363,8 @@ impl TableScan<'_> {
                 return Ok(());
             }
             remaining.after = boundary;
-            let factor = (TARGET_QUERY_TIME.as_secs_f64() / elapsed.as_secs_f64()).clamp(0.125, 4.0);
-            chunk_rows = ((chunk_rows as f64 * factor) as u64).clamp(max_rows.min(LEAF_ROWS / 8), max_rows);
+            chunk_rows =
+                ((chunk_rows as f64 * resize_factor(elapsed)) as u64).clamp(max_rows.min(LEAF_ROWS / 8), max_rows);
         }
     }
 
@@ -296,50 +387,63 @@ impl TableScan<'_> {
                 self.compare_range(chunk.clone(), largest, smaller, smaller)?;
                 return Ok(elapsed);
             }
-            self.compare_single_rows(chunk)?;
+            self.find_suspects(chunk)?;
         }
         self.totals.rows += rows;
         self.source.report_progress(self.totals.rows, self.totals.estimated_rows.max(self.totals.rows));
         Ok(elapsed)
     }
 
-    /// Reads a small range until each row that differs in the first reading is equal, confirmed or given up.
-    fn compare_single_rows(&mut self, range: &KeyRange) -> Result<(), RowError> {
-        let is_equal = |versions: &[Option<Vec<String>>]| versions.iter().all(|version| *version == versions[0]);
-        let mut suspects: Vec<DifferentRow> = Vec::new();
-        for reading in 0..MAX_READINGS {
-            let mut rows: BTreeMap<Key, Vec<Option<Vec<String>>>> = BTreeMap::new();
-            let mut keys = Vec::new();
-            for (node, digests) in self.source.digests(self.servers, self.table, range)?.into_iter().enumerate() {
-                for (key, digest) in digests {
-                    keys.push(key.clone());
-                    rows.entry(key).or_insert_with(|| vec![None; self.servers.len()])[node] = Some(digest);
-                }
+    /// Reads a small range once, and adds the rows that differ to the suspects.
+    fn find_suspects(&mut self, range: &KeyRange) -> Result<(), RowError> {
+        let digests = self.source.digests(self.servers, self.table, range)?;
+        // Only the servers know the order of the keys.
+        let keys = Vec::from_iter(digests.iter().flatten().map(|(key, _)| key.clone()));
+        let mut rows = versions_by_key(digests);
+        for key in keys {
+            if let Some(versions) = rows.remove(&key).filter(differs) {
+                self.suspects.push(DifferentRow { key, range: range.clone(), versions, stable_readings: 1 });
             }
-            if reading == 0 {
-                for key in keys {
-                    let versions = rows.remove(&key).filter(|versions| !is_equal(versions));
-                    suspects.extend(versions.map(|versions| DifferentRow { key, versions, stable_readings: 1 }));
-                }
-            } else {
-                suspects.retain_mut(|row| {
-                    let Some(versions) = rows.remove(&row.key).filter(|versions| !is_equal(versions)) else {
-                        return false;
-                    };
-                    row.stable_readings = if versions == row.versions { row.stable_readings + 1 } else { 1 };
-                    row.versions = versions;
-                    true
-                });
-            }
-            self.different.extend(suspects.extract_if(.., |row| row.stable_readings >= CONFIRMING_READINGS));
+        }
+        Ok(())
+    }
+
+    /// Reads the suspects until each is equal, confirmed or given up.
+    fn confirm_suspects(&mut self) -> Result<(), RowError> {
+        let mut suspects = std::mem::take(&mut self.suspects);
+        for reading in 1..MAX_READINGS {
             if suspects.is_empty() {
-                return Ok(());
+                break;
             }
             // The pauses vary, so that the readings do not keep step with a periodic write.
-            self.source.pause(Duration::from_millis(7 * u64::from(reading % 10)));
+            self.source.pause(Duration::from_millis(7 * u64::from((reading - 1) % 10)));
+            let mut rows = self.read_again(&suspects)?;
+            suspects.retain_mut(|row| {
+                let Some(versions) = rows.remove(&row.key).filter(differs) else { return false };
+                row.stable_readings = if versions == row.versions { row.stable_readings + 1 } else { 1 };
+                row.versions = versions;
+                true
+            });
+            self.different.extend(suspects.extract_if(.., |row| row.stable_readings >= CONFIRMING_READINGS));
         }
         self.unstable.extend(suspects.into_iter().map(|row| row.key));
         Ok(())
+    }
+
+    /// Returns the present versions of the suspects that still exist.
+    fn read_again(&mut self, suspects: &[DifferentRow]) -> Result<BTreeMap<Key, Versions>, RowError> {
+        let mut rows = BTreeMap::new();
+        for batch in suspects.chunks(MAX_QUERY_KEYS) {
+            let keys = Vec::from_iter(batch.iter().map(|row| &row.key));
+            rows.extend(versions_by_key(self.source.digests_by_key(self.servers, self.table, &keys)?));
+        }
+        // A row that no node returns may have a key that its literal does not match, so only its range proves it deleted.
+        let missing = Vec::from_iter(suspects.iter().filter(|row| !rows.contains_key(&row.key)));
+        for of_range in missing.chunk_by(|row, next| row.range == next.range) {
+            let mut in_range = versions_by_key(self.source.digests(self.servers, self.table, &of_range[0].range)?);
+            rows.extend(of_range.iter().filter_map(|row| in_range.remove_entry(&row.key)));
+        }
+        Ok(rows)
     }
 }
 

@@ -275,6 +275,24 @@ impl ClusterReader<'_> {
         self.on_servers(servers, |index, server, options| server.select(index, &query, options)).into_iter().collect()
     }
 
+    /// Runs a query for the keys and digests of rows.
+    fn select_digests(
+        &mut self,
+        servers: &[usize],
+        table: &Table,
+        query: Option<String>,
+    ) -> Result<Vec<Vec<RowDigest>>, RowError> {
+        let split = |mut cells: Vec<String>| {
+            if cells.len() != table.key.len() + table.columns.len() {
+                return Err(unexpected_response());
+            }
+            let digests = cells.split_off(table.key.len());
+            Ok((cells, digests))
+        };
+        let results = self.select(servers, query)?;
+        results.into_iter().map(|rows| rows.into_iter().map(split).collect()).collect()
+    }
+
     /// Waits while flow control pauses the cluster, because the queries compete with the appliers.
     fn back_off(&mut self, servers: &[usize]) -> Result<(), RowError> {
         const QUERY: &str = "SHOW GLOBAL STATUS LIKE 'wsrep_flow_control_paused_ns'; ";
@@ -332,15 +350,36 @@ impl RowSource for ClusterReader<'_> {
     }
 
     fn digests(&mut self, servers: &[usize], table: &Table, range: &KeyRange) -> Result<Vec<Vec<RowDigest>>, RowError> {
-        let split = |mut cells: Vec<String>| {
-            if cells.len() != table.key.len() + table.columns.len() {
-                return Err(unexpected_response());
-            }
-            let digests = cells.split_off(table.key.len());
-            Ok((cells, digests))
-        };
-        let results = self.select(servers, row_queries::digests(table, range))?;
-        results.into_iter().map(|rows| rows.into_iter().map(split).collect()).collect()
+        self.select_digests(servers, table, row_queries::digests(table, range))
+    }
+
+    fn digests_by_key(
+        &mut self,
+        servers: &[usize],
+        table: &Table,
+        keys: &[&Key],
+    ) -> Result<Vec<Vec<RowDigest>>, RowError> {
+        self.select_digests(servers, table, row_queries::digests_by_key(table, keys))
+    }
+
+    fn table_checksums(
+        &mut self,
+        servers: &[usize],
+        tables: &[&Table],
+        limit: u64,
+    ) -> Result<(Vec<Vec<Checksum>>, Duration), RowError> {
+        self.back_off(servers)?;
+        let started = Instant::now();
+        let mut checksums = Vec::new();
+        for rows in self.select(servers, row_queries::table_checksums(tables, limit))? {
+            let of_table = |index: usize| {
+                let row = rows.iter().find(|row| row.first() == Some(&index.to_string()))?;
+                let [_, count, hash] = row.as_slice() else { return None };
+                Some(Checksum { rows: count.parse().ok()?, hash: hash.clone() })
+            };
+            checksums.push((0..tables.len()).map(of_table).collect::<Option<_>>().ok_or_else(unexpected_response)?);
+        }
+        Ok((checksums, started.elapsed()))
     }
 
     fn values(

@@ -19,14 +19,39 @@ pub(super) fn boundary(table: &Table, range: &KeyRange, count: u64) -> Option<St
 
 /// Selects the number of rows in the range and their checksum.
 pub(super) fn checksum(table: &Table, range: &KeyRange) -> Option<String> {
-    let cells = format!("COUNT(*), BIT_XOR(CRC32(CONCAT_WS('#', {})) * 2654435761)", list(&table.columns, digest)?);
-    select(table, &cells, &in_range(table, range)?)
+    select(table, &format!("COUNT(*), BIT_XOR({})", row_hash(table)?), &in_range(table, range)?)
+}
+
+/// Selects for each table its index in `tables`, and the number and checksum of at most `limit` rows.
+pub(super) fn table_checksums(tables: &[&Table], limit: u64) -> Option<String> {
+    let mut queries = Vec::new();
+    for (index, table) in tables.iter().enumerate() {
+        let rows = select(table, &format!("{} AS row_hash", row_hash(table)?), "TRUE")?;
+        queries.push(format!(
+            "SELECT 'row' AS fact, {index}, COUNT(*), BIT_XOR(row_hash) FROM ({rows} LIMIT {limit}) AS t"
+        ));
+    }
+    Some(queries.join(" UNION ALL "))
+}
+
+fn row_hash(table: &Table) -> Option<String> {
+    Some(format!("CRC32(CONCAT_WS('#', {})) * 2654435761", list(&table.columns, digest)?))
 }
 
 /// Selects the key of each row in the range, followed by a digest of each column.
 pub(super) fn digests(table: &Table, range: &KeyRange) -> Option<String> {
+    digests_where(table, &in_range(table, range)?)
+}
+
+/// Like [`digests`], for the rows with these keys.
+pub(super) fn digests_by_key(table: &Table, keys: &[&Key]) -> Option<String> {
+    let conditions: Option<Vec<String>> = keys.iter().map(|key| compare_key(table, key, "=", "=")).collect();
+    digests_where(table, &conditions?.join(" OR "))
+}
+
+fn digests_where(table: &Table, condition: &str) -> Option<String> {
     let cells = format!("{}, {}", list(&table.key, key_cell)?, list(&table.columns, digest)?);
-    Some(format!("{} ORDER BY {}", select(table, &cells, &in_range(table, range)?)?, list(&table.key, name)?))
+    Some(format!("{} ORDER BY {}", select(table, &cells, condition)?, list(&table.key, name)?))
 }
 
 /// Selects the start of some values of one row, as SQL literals.
