@@ -329,7 +329,9 @@ impl Log {
     /// Returns whether this is the log of an arbitrator.
     pub fn is_arbitrator(&self) -> bool {
         let last = self.last_line.as_ref().and_then(|(_, _, text)| parse_line_prefix(text));
+        // The journal of a garbd that has exited ends with lines of systemd.
         last.is_some_and(|prefix| prefix.producer == Producer::Garbd)
+            || self.last_process().is_some_and(|process| process.availability.is_arbitrator && !process.start_seen)
     }
 
     /// Returns whether this is the log of an arbitrator whose last run logged a fatal error. garbd may then close its

@@ -243,7 +243,12 @@ fn add_handshake_obstacle<'a>(faults: &mut Vec<Fault<'a>>, check: Finding<'a>, r
     let Some(mut fault) = refusals.pop() else { return faults.push(Fault::new(check)) };
     fault.confirmations.clear();
     fault.replace_cause(check);
-    refusals.into_iter().chain(splits).for_each(|symptom| fault.add_symptom(symptom));
+    for symptom in refusals.into_iter().chain(splits) {
+        fault.root.observed.observed_by.extend_from_slice(&symptom.root.observed.observed_by);
+        fault.add_symptom(symptom);
+    }
+    fault.root.observed.observed_by.sort();
+    fault.root.observed.observed_by.dedup();
     faults.push(fault);
 }
 

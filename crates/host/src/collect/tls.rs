@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
+use std::time::Duration;
 
 use galera_rca_node::configuration::ProviderOptionSet;
 use galera_rca_node::status::parse_snapshots;
@@ -13,14 +14,15 @@ use galera_rca_readiness::tls::settings::{Encryption, group_address, tls_setting
 use galera_rca_rules::command::check_read_only;
 
 use super::bundle::NodeBundle;
+use super::connection::{RemoteCommand, Sudo};
+use super::node::NodeCollector;
 
 /// Prints the options of `garbd` in the files that its Debian and RPM packages read.
-pub(super) const SHOW_ARBITRATOR_OPTIONS: [&str; 7] =
-    ["grep", "-s", "-H", "-E", "^ *(export +)?GALERA_OPTIONS=", "/etc/default/garb", "/etc/sysconfig/garb"];
+pub(super) const SHOW_ARBITRATOR_OPTIONS: [&str; 6] =
+    ["grep", "-H", "-E", "^ *(export +)?GALERA_OPTIONS=", "/etc/default/garb", "/etc/sysconfig/garb"];
 pub(super) const SHOW_ARBITRATOR_PROCESS: [&str; 4] = ["pgrep", "-a", "-x", "garbd"];
 
-/// Precedes each command of [`TlsRequests::probes`].
-pub(super) const PROBE_TIME_LIMIT: [&str; 2] = ["timeout", "2"];
+const PROBE_TIME_LIMIT: Duration = Duration::from_secs(2);
 
 /// Matches one certificate. One that lacks its last line ends before the next block, whatever that contains.
 const CERTIFICATE_PATTERN: &str = "[-]{5}BEGIN [A-Z0-9 ]*CERTIFICATE[-]{5}[^-]*([-]{5}END [A-Z0-9 ]*[-]{5})?";
@@ -35,8 +37,29 @@ const ARBITRATOR_OPTIONS: [&str; 7] = [
     "base_port",
 ];
 
+impl NodeCollector<'_> {
+    /// Collects all of this in one batch; see [`TlsRequests::new`] for the arguments.
+    pub(super) fn collect_tls(&mut self, status: &str, arbitrator: &[String; 2]) -> io::Result<()> {
+        let requests = TlsRequests::new(&self.files.node, &self.files.datadir, status, arbitrator.each_ref().map(String::as_str));
+        let mut commands = Vec::from_iter(requests.reads().iter().map(|argv| RemoteCommand::new(argv).with_sudo(Sudo::Optional)));
+        let read_count = commands.len();
+        for argv in requests.probes() {
+            commands.push(RemoteCommand { time_limit: Some(PROBE_TIME_LIMIT), ..RemoteCommand::new(&argv).with_sudo(Sudo::Never) });
+        }
+        let answers = self.connection.run_all(&commands)?;
+        for answer in answers.iter().take(requests.certificates.len()) {
+            if answer.has_failed() && !answer.is_absent() && !answer.message.is_empty() {
+                self.bundle.gaps.push(answer.message.clone());
+            }
+        }
+        let mut reads = Vec::from_iter(answers.into_iter().map(|answer| answer.text));
+        let probes = reads.split_off(read_count);
+        requests.save(&reads, &probes, &mut self.bundle)
+    }
+}
+
 /// The commands that one host needs. None depends on the result of another.
-pub(super) struct TlsRequests<'a> {
+struct TlsRequests<'a> {
     datadir: &'a Path,
     /// The configured paths of the certificate files and CA files.
     certificates: BTreeSet<String>,
@@ -49,7 +72,7 @@ pub(super) struct TlsRequests<'a> {
 impl<'a> TlsRequests<'a> {
     /// `status` has the variables of the running server. `arbitrator` is the output of [`SHOW_ARBITRATOR_OPTIONS`] and
     /// [`SHOW_ARBITRATOR_PROCESS`]. Each may be empty.
-    pub(super) fn new(node: &NodeConfig, datadir: &'a Path, status: &str, arbitrator: [&str; 2]) -> Self {
+    fn new(node: &NodeConfig, datadir: &'a Path, status: &str, arbitrator: [&str; 2]) -> Self {
         let (mut certificates, mut keys) = (BTreeSet::new(), BTreeSet::new());
         for settings in tls_settings(node) {
             certificates.extend(settings.ca_file.into_iter().chain([settings.certificate]).map(|file| file.path));
@@ -80,7 +103,7 @@ impl<'a> TlsRequests<'a> {
     }
 
     /// Returns the commands that examine files, and that may need `sudo`.
-    pub(super) fn reads(&self) -> Vec<Vec<String>> {
+    fn reads(&self) -> Vec<Vec<String>> {
         let command = |words: &[&str], paths: &[&String]| {
             let paths = paths.iter().map(|path| self.datadir.join(path).to_string_lossy().into_owned());
             Vec::from_iter(words.iter().map(|word| (*word).to_owned()).chain(paths))
@@ -98,12 +121,12 @@ impl<'a> TlsRequests<'a> {
     }
 
     /// Returns the handshakes with the group ports. They offer no certificate, so each one ends with a refusal.
-    pub(super) fn probes(&self) -> Vec<[&str; 5]> {
+    fn probes(&self) -> Vec<[&str; 5]> {
         self.addresses.iter().flatten().map(|address| probe(address)).collect()
     }
 
     /// Stores the standard output of the commands of [`Self::reads`] and [`Self::probes`], whatever their exit status.
-    pub(super) fn save(&self, reads: &[String], probes: &[String], bundle: &mut NodeBundle) -> io::Result<()> {
+    fn save(&self, reads: &[String], probes: &[String], bundle: &mut NodeBundle) -> io::Result<()> {
         let mut facts = TlsFacts { arbitrator: self.arbitrator.clone(), ..TlsFacts::default() };
         if let [contents @ .., targets, links] = reads {
             for (path, content) in self.certificates.iter().zip(contents) {

@@ -24,9 +24,10 @@ pub(super) fn repair_together(repairs: &Repairs, planned: Vec<Step>) -> Vec<Step
             is_on_its_nodes(obstacle) && (is_reload || step.change() == Some(&obstacle.repair.change))
         });
         if is_replaced || matches!(step.action, Action::Start | Action::Restart) {
-            // A bootstrap does not wait for what only a later join needs.
-            let is_due = |obstacle: &mut &Obstacle| first_member.iter().flatten().all(|node| obstacle.is_on(node));
-            let due = Vec::from_iter(pending.extract_if(.., is_due));
+            // A bootstrap does not wait for what only a later join needs, unless a repair spans both.
+            let is_urgent = |obstacle: &Obstacle| first_member.iter().flatten().all(|node| obstacle.is_on(node));
+            let spans_nodes = pending.iter().any(|obstacle| is_urgent(obstacle) && obstacle.repair.nodes.len() > 1);
+            let due = Vec::from_iter(pending.extract_if(.., |obstacle| spans_nodes || is_urgent(obstacle)));
             add_repairs(repairs, &due, step.stage, &mut result);
         }
         first_member.take_if(|_| step.action == Action::Bootstrap);
@@ -74,6 +75,8 @@ fn add_repairs(repairs: &Repairs, due: &[&Obstacle], stage: RunbookStage, planne
     for (node, is_arbitrator) in servers.chain(state.arbitrators.iter().map(|node| (node, true))) {
         let has_new_files = due.iter().any(|obstacle| needs_reload(obstacle) && obstacle.is_on(&node.name));
         let step = match condition_after(node, planned) {
+            // Its start may have timed out by now.
+            Condition::Joining | Condition::Detached if is_arbitrator && !due.is_empty() => steps.restart_arbitrator(node),
             _ if !has_new_files => continue,
             Condition::Down | Condition::Unreachable => continue,
             _ if is_arbitrator => steps.reload_arbitrator(node),
@@ -103,7 +106,7 @@ fn warn_against_restarts(repairs: &Repairs, planned: &mut Vec<Step>) {
     };
     let names = Vec::from_iter(repairs.unsafe_to_restart.iter().filter(is_left_alone));
     if !names.is_empty() {
-        let warning = format!("Do not stop or restart {} before the repair.", list(&names));
+        let warning = format!("{} must not be stopped or restarted before the repair.", list(&names));
         let text = format!("{warning} Existing connections keep working, but some new ones would be refused.");
         let step = Step::new(RunbookStage::Isolate, Action::Protect, text);
         planned.insert(0, Step { outline: Outline::Sentence(warning), ..step });
