@@ -326,6 +326,11 @@ impl Log {
         process.suppressed.filter(|_| !is_from_log_file)
     }
 
+    /// Returns the start of the last process. garbd has no start line, so the line with its options stands for that.
+    pub fn last_start(&self) -> Option<super::process::LinePosition> {
+        self.last_process()?.started.or(self.quorum.options.last().map(|options| options.position))
+    }
+
     /// Returns whether this is the log of an arbitrator.
     pub fn is_arbitrator(&self) -> bool {
         let last = self.last_line.as_ref().and_then(|(_, _, text)| parse_line_prefix(text));

@@ -24,10 +24,10 @@ use super::bundle::{CollectOptions, NodeBundle};
 use super::commands::STATUS_FILE;
 use super::connection::{Connection, RemoteCommand, Sudo, SudoState};
 use super::logs::GrowingLogs;
-use super::{pacemaker, tls};
 use super::processes::{LIST_PROCESSES, ProcessTable, control_group};
 use super::queries::ServerAccess;
 use super::shell::{POLL_INTERVAL, RemoteOutput, read_text};
+use super::{pacemaker, tls};
 use crate::probe::activation;
 
 /// The time between two samples of the status or of the size of the data.
@@ -148,16 +148,17 @@ impl<'a> NodeCollector<'a> {
     fn collect_all(&mut self, container: Option<&Container>) -> io::Result<()> {
         let identify = RemoteCommand::new(&["cat", "/proc/sys/kernel/hostname", "/proc/sys/kernel/random/boot_id"]);
         let mut arbitrator = Default::default();
-let (identity, arguments) = if self.location == ShellLocation::Host {
-            let [identity, client_options, processes, resources, garbd_options, garbd_process] = self.connection.run_each([
-                identify,
-                RemoteCommand::new(&["ls", ".my.cnf"]).with_sudo(Sudo::Never),
-                RemoteCommand::new(&LIST_PROCESSES),
-                RemoteCommand::new(&["cat", pacemaker::CONFIGURATION_FILE]),
-RemoteCommand::new(&tls::SHOW_ARBITRATOR_OPTIONS).with_sudo(Sudo::Optional),
-RemoteCommand::new(&tls::SHOW_ARBITRATOR_PROCESS),
-])?;
-arbitrator = [garbd_options.text, garbd_process.text];
+        let (identity, arguments) = if self.location == ShellLocation::Host {
+            let [identity, client_options, processes, resources, garbd_options, garbd_process] =
+                self.connection.run_each([
+                    identify,
+                    RemoteCommand::new(&["ls", ".my.cnf"]).with_sudo(Sudo::Never),
+                    RemoteCommand::new(&LIST_PROCESSES),
+                    RemoteCommand::new(&["cat", pacemaker::CONFIGURATION_FILE]),
+                    RemoteCommand::new(&tls::SHOW_ARBITRATOR_OPTIONS).with_sudo(Sudo::Optional),
+                    RemoteCommand::new(&tls::SHOW_ARBITRATOR_PROCESS),
+                ])?;
+            arbitrator = [garbd_options.text, garbd_process.text];
             self.server.has_client_options = client_options.is_success();
             (identity.text, self.find_supervisor(&ProcessTable::parse(&processes.text), resources)?)
         } else {

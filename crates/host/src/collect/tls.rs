@@ -40,11 +40,16 @@ const ARBITRATOR_OPTIONS: [&str; 7] = [
 impl NodeCollector<'_> {
     /// Collects all of this in one batch; see [`TlsRequests::new`] for the arguments.
     pub(super) fn collect_tls(&mut self, status: &str, arbitrator: &[String; 2]) -> io::Result<()> {
-        let requests = TlsRequests::new(&self.files.node, &self.files.datadir, status, arbitrator.each_ref().map(String::as_str));
-        let mut commands = Vec::from_iter(requests.reads().iter().map(|argv| RemoteCommand::new(argv).with_sudo(Sudo::Optional)));
+        let requests =
+            TlsRequests::new(&self.files.node, &self.files.datadir, status, arbitrator.each_ref().map(String::as_str));
+        let mut commands =
+            Vec::from_iter(requests.reads().iter().map(|argv| RemoteCommand::new(argv).with_sudo(Sudo::Optional)));
         let read_count = commands.len();
         for argv in requests.probes() {
-            commands.push(RemoteCommand { time_limit: Some(PROBE_TIME_LIMIT), ..RemoteCommand::new(&argv).with_sudo(Sudo::Never) });
+            commands.push(RemoteCommand {
+                time_limit: Some(PROBE_TIME_LIMIT),
+                ..RemoteCommand::new(&argv).with_sudo(Sudo::Never)
+            });
         }
         let answers = self.connection.run_all(&commands)?;
         for answer in answers.iter().take(requests.certificates.len()) {

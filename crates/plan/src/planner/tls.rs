@@ -76,7 +76,9 @@ fn add_repairs(repairs: &Repairs, due: &[&Obstacle], stage: RunbookStage, planne
         let has_new_files = due.iter().any(|obstacle| needs_reload(obstacle) && obstacle.is_on(&node.name));
         let step = match condition_after(node, planned) {
             // Its start may have timed out by now.
-            Condition::Joining | Condition::Detached if is_arbitrator && !due.is_empty() => steps.restart_arbitrator(node),
+            Condition::Joining | Condition::Detached if is_arbitrator && !due.is_empty() => {
+                steps.restart_arbitrator(node)
+            }
             _ if !has_new_files => continue,
             Condition::Down | Condition::Unreachable => continue,
             _ if is_arbitrator => steps.reload_arbitrator(node),

@@ -41,7 +41,8 @@ impl Steps<'_> {
                 let mut values = paths([("source", source), ("ca_file", ca_file)]);
                 values.insert("peer".to_owned(), (peer.clone(), CaptureType::Node));
                 let example = shell.commands_with(Operation::CopyCaFile, "", values).join("\n");
-                let alternative = format!("If that CA is not intended, give {rejected} a certificate from the intended one instead.");
+                let alternative =
+                    format!("If that CA is not intended, give {rejected} a certificate from the intended one instead.");
                 let step = Step { example, ..step }.unless(alternative, Vec::new());
                 let Some(certificate) = certificate else { return step };
                 let values = paths([("certificate", certificate), ("ca_file", ca_file)]);

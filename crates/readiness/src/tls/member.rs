@@ -156,10 +156,7 @@ impl<'a> TlsEvidence<'a> {
         };
         member.has_refused = log.refusals.by_node.as_ref().and_then(refusal);
         member.was_refused = log.refusals.by_peer.as_ref().and_then(refusal);
-        // garbd has no start line, and logs its options instead.
-        let options_line = log.quorum.options.last().map(|options| options.position);
-        let start = log.last_process().and_then(|process| process.started).or(options_line);
-        member.started_at = start.and_then(|line| line.time).map(to_utc);
+        member.started_at = log.last_start().and_then(|line| line.time).map(to_utc);
         member.collected_at = Some(to_utc(clock));
     }
 }
