@@ -107,9 +107,10 @@ impl Shell {
     }
 
     /// Returns the command that makes the provider load its TLS files. With the provider plugin, as in MariaDB 11.8,
-    /// setting `wsrep_provider_options` fails with error 1210, and MySQL has no `FLUSH SSL`.
-    pub(crate) fn reload_tls(&self) -> String {
-        if self.host.may_have_provider_plugin && !self.host.platform.is_mysql {
+    /// setting `wsrep_provider_options` fails with error 1210, and MySQL has no `FLUSH SSL`. Outside a primary component,
+    /// `FLUSH SSL` fails with error 1047, so it is only for a server that `is_member`.
+    pub(crate) fn reload_tls(&self, is_member: bool) -> String {
+        if is_member && self.host.may_have_provider_plugin && !self.host.platform.is_mysql {
             return self.sql("FLUSH SSL");
         }
         self.set_provider_option("socket.ssl_reload", "1")

@@ -661,8 +661,8 @@ impl<'a> Steps<'a> {
         let step = Step::new(RunbookStage::Fix, Action::ReloadTls, text).on_node(NodeRole::Member, node);
         let outcome = "If the server rejects this, it keeps its old files. Correct the file that its log names, and repeat \
                        the statement. An older provider loads the files only at its next start.";
-        let step = step.running([self.shell(&node.name).reload_tls()], Risk::Low);
-        step.requiring(Precondition::NodeRunning).or_else(outcome, Vec::new())
+        let step = step.running([self.shell(&node.name).reload_tls(node.condition == Condition::Member)], Risk::Low);
+        step.requiring(Precondition::NodeRunning).unless(outcome, Vec::new())
     }
 
     pub(crate) fn reload_arbitrator(self, node: &Node) -> Step {

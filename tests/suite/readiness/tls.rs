@@ -53,6 +53,8 @@ impl Collection {
 fn one_plan_repairs_all_nodes_and_channels_before_it_starts_a_joiner() {
     let cases = [
         ("arbitrator-left-on-the-old-ca", "Stop garb, Bootstrap db1, Fix garb, Start db2, Start garb"),
+        ("arbitrator-exited-in-a-rotation", "ca.pem db1, ReloadTls db1 db2, Start db3, Start garb"),
+        ("arbitrator-left-without-tls", "Fix garb, Restart garb"),
         ("expired-after-the-last-log-line", "server-cert.pem db1 db2 db3, ReloadTls db1 db2 db3"),
         ("files-replaced-without-reload", "ReloadTls db2 db3, Start db1"),
         ("ok-tls-being-enabled", ""),
@@ -203,4 +205,11 @@ fn verify_finds_a_certificate_that_has_expired_without_a_log_line() {
     fs::copy(collection.path("db1", "/journal.log"), collection.0.path("db1.log")).expect("copied");
     let output = collection.0.run(&["verify", "--yes", "--json", "--config=db1.cnf", "db1.log"]);
     assert_eq!(output.first_rule().as_deref(), Some("certificate-expired"));
+}
+
+#[test]
+fn a_server_without_quorum_is_reloaded_with_a_statement_that_it_accepts() {
+    let reload = |name| Collection::of(name).steps().into_iter().find(|step| step.action == Action::ReloadTls).map(|step| step.run.concat());
+    assert!(reload("reload-on-the-wrong-node").is_some_and(|command| command.contains("FLUSH SSL")));
+    assert!(reload("refused-pair-splits-two-segments").is_some_and(|command| command.contains("wsrep_provider_socket_ssl_reload")));
 }

@@ -57,6 +57,10 @@ pub(super) fn check(episode: &Episode, incidents: &[ReportedIncident], logs_end:
     let (Some(first), Some(last)) = (episode.trace.first(), episode.trace.last()) else {
         return Outcome::NotApplicable;
     };
+    // Such an action draws its own restarts, so the trace lacks them.
+    if episode.trace.iter().any(|action| action.nodes.is_empty() && action.start.is_empty()) {
+        return Outcome::NotApplicable;
+    }
     let seconds = |time: ReportTimestamp| time.instant().and_utc().timestamp();
     let Some(logs_end) = logs_end else { return Outcome::NotShown };
     let zone = (seconds(logs_end) - last.seconds.1 + ZONE_STEP / 2).div_euclid(ZONE_STEP) * ZONE_STEP;

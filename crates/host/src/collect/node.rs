@@ -147,18 +147,20 @@ impl<'a> NodeCollector<'a> {
     /// logs a refused login.
     fn collect_all(&mut self, container: Option<&Container>) -> io::Result<()> {
         let identify = RemoteCommand::new(&["cat", "/proc/sys/kernel/hostname", "/proc/sys/kernel/random/boot_id"]);
-        let mut arbitrator = Default::default();
+        let mut arbitrator: [String; 2] = Default::default();
         let (identity, arguments) = if self.location == ShellLocation::Host {
-            let [identity, client_options, processes, resources, garbd_options, garbd_process] =
+            let [identity, client_options, processes, resources, garbd_options] =
                 self.connection.run_each([
                     identify,
                     RemoteCommand::new(&["ls", ".my.cnf"]).with_sudo(Sudo::Never),
                     RemoteCommand::new(&LIST_PROCESSES),
                     RemoteCommand::new(&["cat", pacemaker::CONFIGURATION_FILE]),
                     RemoteCommand::new(&tls::SHOW_ARBITRATOR_OPTIONS).with_sudo(Sudo::Optional),
-                    RemoteCommand::new(&tls::SHOW_ARBITRATOR_PROCESS),
                 ])?;
-            arbitrator = [garbd_options.text, garbd_process.text];
+            arbitrator[0] = garbd_options.text;
+if processes.text.contains("garbd") {
+arbitrator[1] = self.connection.run(RemoteCommand::new(&tls::SHOW_ARBITRATOR_PROCESS))?.text;
+}
             self.server.has_client_options = client_options.is_success();
             (identity.text, self.find_supervisor(&ProcessTable::parse(&processes.text), resources)?)
         } else {

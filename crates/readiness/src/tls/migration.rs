@@ -42,20 +42,21 @@ pub(super) fn group_findings(members: &[Member<'_>]) -> Vec<CheckFinding> {
     }
     // Enabling TLS takes a restart, so the members in service keep what they have until the others have joined them.
     let is_in_use = |wanted| members.iter().any(|member| member.is_serving() && member.encryption() == Some(wanted));
-    let keeps_plaintext =
-        !is_in_use(Encryption::Required) && (is_in_use(Encryption::Off) || plain.len() > encrypting.len());
+    let (serves_plaintext, serves_tls) = (is_in_use(Encryption::Off), is_in_use(Encryption::Required));
+    let keeps_plaintext = serves_plaintext || (!serves_tls && plain.len() > encrypting.len());
     let mut findings = Vec::new();
     if keeps_plaintext {
         let peers = sanitize(&format_name_list(&Vec::from_iter(plain.iter().map(|member| member.name))));
-        for member in strict {
+        for member in strict.iter().filter(|member| !(serves_tls && member.is_serving())) {
             let change = member.configuration.and_then(|node| accept_plaintext(node, &peers));
             findings.push(CheckFinding { change, ..finding("tls-on-some-nodes", member) });
         }
-        return findings;
     }
-    for member in plain.into_iter().filter(|member| member.configured == Some(Encryption::Off)) {
-        let model = strict.iter().find_map(|other| other.configuration);
-        findings.push(CheckFinding { change: Some(enable_tls(member, model)), ..finding("tls-on-some-nodes", member) });
+    // Members of both kinds can be in service, as long as one with `socket.dynamic` relays their messages.
+    let model = strict.iter().find_map(|other| other.configuration);
+    for member in plain.into_iter().filter(|_| serves_tls || !keeps_plaintext) {
+        let check_id = if member.is_running() { "tls-missing-on-member" } else { "tls-on-some-nodes" };
+        findings.push(CheckFinding { change: Some(enable_tls(member, model)), ..finding(check_id, member) });
     }
     findings
 }
@@ -106,6 +107,9 @@ pub(super) fn check_sst(members: &[Member<'_>]) -> Option<CheckFinding> {
             finding =
                 finding.with_line(option.location).with_fix(format!("{} = {}", name.replace('_', "-"), option.value));
         }
+    }
+    for (node, _) in plain.iter().chain(encrypting.iter().skip(1)) {
+        finding = finding.with_settings(node.server.get("wsrep_sst_method").or(node.server.get("wsrep_on")));
     }
     (!plain.is_empty()).then_some(finding)
 }

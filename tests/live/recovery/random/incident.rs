@@ -223,7 +223,9 @@ impl<'a> Incident<'a> {
         for instance in &self.performed {
             let Some(when_asked) = &instance.primitive.when_asked else { continue };
             let when_asked = when_asked.replace("$subject", &self.subject(instance));
-            let (hosts, run) = (instance.blamed(&self.nodes), instance.script(&instance.primitive.repair));
+            let (mut hosts, run) = (instance.blamed(&self.nodes), instance.script(&instance.primitive.repair));
+            // A change of TLS includes the arbitrator.
+            hosts.extend((!instance.primitive.undone.is_empty()).then(|| "garb".to_owned()));
             provisions.push(Provision { hosts, when_asked, run });
         }
         provisions

@@ -41,6 +41,7 @@ roll_out() {
 interrupt_renewal() {
     local member
     draw mistake stop skip no-reload no-reloads
+    [ "${order[-1]}" != garb ] || draw mistake stop skip no-reloads
     [ "$sst_files" != separate ] || draw mistake "$mistake" none
     for member in "${order[@]}"; do
         install_certificate "$member" cert.pem cluster-ca 0
@@ -110,7 +111,7 @@ interrupt_enabling() {
         retry 120 is_cluster_whole
     done
     restarts=1
-    [ "$mistake" = stop ] || { set_tls_options "${order[0]}"; owe "${order[0]}" options; }
+    [ "$mistake" = stop ] || { set_tls_options "${order[0]}"; owe "${order[0]}" options; echo "${order[-1]}" >$lab/skipped; }
 }
 
 # interrupt_tls_change FIRST: begins a procedure on that node, makes a mistake, and restarts members or drops a connection.
@@ -143,11 +144,34 @@ interrupt_tls_change() {
     unblock "$1" link
 }
 
+# A member that requires TLS too early may join all the same, through the others. Then only the skipped one is left.
+list_undone() { if [ -e $lab/skipped ] && is_cluster_whole; then echo "$(<$lab/skipped) options"; else cat $lab/undone; fi; }
+
+# paste_tls_options MEMBER LINES: adds what a step has printed.
+paste_tls_options() {
+    if [[ $2 = '[sst]'* ]]; then
+        echo "$2" >"$(sst_options "$1")"
+    elif [ "$1" = garb ]; then
+        sed -i "s#^GALERA_OPTIONS=\"#&$2;#" $lab/garb/root/etc/default/garb
+    else
+        set_option "$1" tls "$2"
+    fi
+}
+
+# Succeeds if one running member requires TLS and another does not use it.
+is_encryption_mixed() {
+    local node
+    {
+        for node in $nodes; do query "$node" 'SELECT @@wsrep_provider_options'; done
+        [ -z "$arbitrator" ] || on garb 'pgrep -a -x garbd'
+    } | awk '!/socket.ssl_cert ?= ?\// { plain = 1; next } !/socket.dynamic ?= ?(true|yes|YES)/ { strict = 1 } END { exit !(plain && strict) }'
+}
+
 # Succeeds if a member is out, or if OpenSSL refuses some pair, with the files on disk or on a group port.
 is_tls_broken() {
     local own other directory
     is_cluster_whole || return 0
-    [ "$encryption" = tls ] || return 1
+    [ "$encryption" = tls ] || { is_encryption_mixed; return; }
     for own in $nodes $arbitrator; do
         directory=$(tls_directory "$own")
         [ "$own" = garb ] || openssl verify -trusted "$directory"/sst-{ca,cert}.pem || return 0
