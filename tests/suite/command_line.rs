@@ -113,7 +113,9 @@ fn every_duration_option_accepts_the_same_forms() {
     let mut checked = BTreeSet::new();
     for (name, command) in all_commands() {
         for (long, _) in options_of(&command).into_iter().filter(|(_, arg)| value_name(arg) == "DURATION") {
-            let parses = |value| command.clone().try_get_matches_from([&name, &format!("--{long}={value}")]).is_ok();
+            let host = (name == "collect").then(|| "db1".to_owned());
+            let arguments = |value| [name.clone(), format!("--{long}={value}")].into_iter().chain(host.clone());
+            let parses = |value| command.clone().try_get_matches_from(arguments(value)).is_ok();
             assert!(["5s", "3h", "90", "2 minutes"].into_iter().all(parses), "{name} --{long}");
             assert!(!["soon", "-5s", "99999999999d"].into_iter().any(parses), "{name} --{long}");
             checked.insert(long.to_owned());

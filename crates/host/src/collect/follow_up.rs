@@ -20,7 +20,7 @@ const INCONSISTENCY_MARKERS: [&str; 4] =
 
 /// How long the members may still need to remove a server that did not greet our client. With the default
 /// `evs.suspect_timeout` of five seconds, the new view follows about six seconds after a server has frozen.
-const EVICTION_WAIT: Duration = Duration::from_secs(3);
+const EVICTION_WAIT: Duration = Duration::from_secs(2);
 
 /// The time between two queries of the cluster size during that wait.
 const EVICTION_POLL_INTERVAL: Duration = Duration::from_millis(500);

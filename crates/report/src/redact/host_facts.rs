@@ -12,20 +12,21 @@ use super::Redactor;
 use super::common_words::is_generic_name;
 
 /// Space-separated words of firewall tools, interfaces, systemd and standard paths.
-const SYSTEM_WORDS: &str = "accept active addr addrtype adm admin administratively advert advertisement after all allow \
-    allowed anywhere arp bak before bin block blocks bond br bridge broadcast burst bytes chain cockpit commit conntrack \
-    counter ct ctstate daddr default deny destination dhcpv disabled dist dmz dnat docker dpkg dport dports drop dst dstnat \
-    dump echo elements eno enp ens eq established eth ether exceeded external family fib filter firewalld flags flow forward \
-    fwd goto high hl home hook hoplimit host http https icmp icmpv icmpx iif iifname in inactive incoming inet input \
-    interfaces internal interval invalid inversion ip ipv isl jump libgalera limit lo local log logging low mac mangle map \
-    mark masquerade match mbstream mdns medium meta min minute missing mld mnt multicast multiport nat nc nd neighbor netdev \
-    new nfproto no nobody nogroup not notrack off oif oifname old on only orig out outgoing output override owner packets \
-    parameter persist policies policy port ports post postrouting pre prerouting priority problem profiles prohibited proto \
-    protocol protocols public rate raw read redirect reject related reply request reset return rich root routed router \
-    rpmnew rpmsave rsync rt rule rules run saddr sbin sec second security service services set skip smm snat so socat \
-    solicit source sources sport sports src srcnat srv ssh state status strict stunnel syn sysconfig system systemd table \
-    target tcp th time tmp tmpfs to track trusted type udp ufw unreachable untracked user vmap with work xt xtrabackup yes \
-    zone zones";
+const SYSTEM_WORDS: &str = "accept active addr addrtype adm admin administratively advert advertisement after all \
+    allow allowed anywhere arp bak before big bin block blocks bond br bridge broadcast burst bytes chain cockpit \
+    commit conntrack counter ct ctstate daddr default deny destination dhcpv disabled dist dmz dnat docker dpkg dport \
+    dports drop dst dstnat dump echo elements eno enp ens eq established eth ether exceeded external family fib \
+    filter firewalld flags flow forward fwd goto high hl home hook hoplimit host http https icmp icmpv icmpx iif \
+    iifname in inactive incoming inet input interfaces internal interval invalid inversion ip iptables ipv isl jump \
+    legacy libgalera limit lo local log logging low mac mangle map mark masquerade match mbstream mdns medium meta \
+    min minute missing mld mnt multicast multiport nat nc nd neighbor netdev new nfproto nft no nobody nogroup not \
+    notrack off oif oifname old on only orig out outgoing output override owner packet packets parameter persist \
+    policies policy port ports post postrouting pre prerouting priority problem profiles prohibited proto protocol \
+    protocols public rate raw read redirect reject related reply request reset return rich root routed router rpmnew \
+    rpmsave rsync rt rule rules run saddr save sbin sec second security service services set skip smm snat so socat \
+    solicit source sources sport sports src srcnat srv ssh state status strict stunnel syn sysconfig system systemd \
+    table target tcp th time tmp tmpfs to too track trusted type udp ufw unreachable untracked user vmap with work xt \
+    xtrabackup yes zone zones";
 
 /// What a cell contains.
 #[derive(Clone, Copy)]
