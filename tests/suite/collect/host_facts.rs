@@ -167,7 +167,9 @@ fn redacted_facts_have_no_names_and_keep_their_meaning() {
             "\t127.",
             "\t::\t",
             "\t--wsrep-new-cluster\t",
-            "\tsocat\t", "\tnft\t", "\tip6tables-legacy-save\t",
+            "\tsocat\t",
+            "\tnft\t",
+            "\tip6tables-legacy-save\t",
             "libgalera_smm.so",
         ] {
             assert!(facts.text.contains(kept), "{kept}: {}", facts.text);

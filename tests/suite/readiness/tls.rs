@@ -209,7 +209,16 @@ fn verify_finds_a_certificate_that_has_expired_without_a_log_line() {
 
 #[test]
 fn a_server_without_quorum_is_reloaded_with_a_statement_that_it_accepts() {
-    let reload = |name| Collection::of(name).steps().into_iter().find(|step| step.action == Action::ReloadTls).map(|step| step.run.concat());
+    let reload = |name| {
+        Collection::of(name)
+            .steps()
+            .into_iter()
+            .find(|step| step.action == Action::ReloadTls)
+            .map(|step| step.run.concat())
+    };
     assert!(reload("reload-on-the-wrong-node").is_some_and(|command| command.contains("FLUSH SSL")));
-    assert!(reload("refused-pair-splits-two-segments").is_some_and(|command| command.contains("wsrep_provider_socket_ssl_reload")));
+    assert!(
+        reload("refused-pair-splits-two-segments")
+            .is_some_and(|command| command.contains("wsrep_provider_socket_ssl_reload"))
+    );
 }

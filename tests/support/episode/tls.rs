@@ -42,7 +42,7 @@ fn planned_repairs(evidence: &Path, program: &str) -> BTreeSet<(String, String)>
             "replace-certificate" => file_name("certificate"),
             "copy-ca-file" => file_name("ca_file"),
             "accept-plaintext" => "options",
-"manual" if step["paste"].as_str().is_some_and(|lines| lines.contains("socket.ssl=")) => "options",
+            "manual" if step["paste"].as_str().is_some_and(|lines| lines.contains("socket.ssl=")) => "options",
             "reload-tls" | "restart" | "start" => "reload",
             _ => continue,
         };

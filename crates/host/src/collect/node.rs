@@ -149,18 +149,17 @@ impl<'a> NodeCollector<'a> {
         let identify = RemoteCommand::new(&["cat", "/proc/sys/kernel/hostname", "/proc/sys/kernel/random/boot_id"]);
         let mut arbitrator: [String; 2] = Default::default();
         let (identity, arguments) = if self.location == ShellLocation::Host {
-            let [identity, client_options, processes, resources, garbd_options] =
-                self.connection.run_each([
-                    identify,
-                    RemoteCommand::new(&["ls", ".my.cnf"]).with_sudo(Sudo::Never),
-                    RemoteCommand::new(&LIST_PROCESSES),
-                    RemoteCommand::new(&["cat", pacemaker::CONFIGURATION_FILE]),
-                    RemoteCommand::new(&tls::SHOW_ARBITRATOR_OPTIONS).with_sudo(Sudo::Optional),
-                ])?;
+            let [identity, client_options, processes, resources, garbd_options] = self.connection.run_each([
+                identify,
+                RemoteCommand::new(&["ls", ".my.cnf"]).with_sudo(Sudo::Never),
+                RemoteCommand::new(&LIST_PROCESSES),
+                RemoteCommand::new(&["cat", pacemaker::CONFIGURATION_FILE]),
+                RemoteCommand::new(&tls::SHOW_ARBITRATOR_OPTIONS).with_sudo(Sudo::Optional),
+            ])?;
             arbitrator[0] = garbd_options.text;
-if processes.text.contains("garbd") {
-arbitrator[1] = self.connection.run(RemoteCommand::new(&tls::SHOW_ARBITRATOR_PROCESS))?.text;
-}
+            if processes.text.contains("garbd") {
+                arbitrator[1] = self.connection.run(RemoteCommand::new(&tls::SHOW_ARBITRATOR_PROCESS))?.text;
+            }
             self.server.has_client_options = client_options.is_success();
             (identity.text, self.find_supervisor(&ProcessTable::parse(&processes.text), resources)?)
         } else {
