@@ -40,21 +40,21 @@ pub(super) fn group_findings(members: &[Member<'_>]) -> Vec<CheckFinding> {
         let unfinished = if plain.is_empty() || dynamic.is_empty() { dynamic } else { plain };
         return unfinished.iter().map(|member| finding("tls-half-way", member)).collect();
     }
-    // Enabling TLS takes a restart, so the members in service keep what they have until the others have joined them.
-    let is_in_use = |wanted| members.iter().any(|member| member.is_serving() && member.encryption() == Some(wanted));
-    let (serves_plaintext, serves_tls) = (is_in_use(Encryption::Off), is_in_use(Encryption::Required));
-    let keeps_plaintext = serves_plaintext || (!serves_tls && plain.len() > encrypting.len());
+    // Enabling TLS takes a restart, so the running members keep what they have until the others have joined them.
+    let is_in_use = |wanted| members.iter().any(|member| member.is_running() && member.encryption() == Some(wanted));
+    let (runs_plaintext, runs_tls) = (is_in_use(Encryption::Off), is_in_use(Encryption::Required));
+    let keeps_plaintext = runs_plaintext || (!runs_tls && plain.len() > encrypting.len());
     let mut findings = Vec::new();
     if keeps_plaintext {
         let peers = sanitize(&format_name_list(&Vec::from_iter(plain.iter().map(|member| member.name))));
-        for member in strict.iter().filter(|member| !(serves_tls && member.is_serving())) {
+        for member in strict.iter().filter(|member| !(runs_tls && member.is_running())) {
             let change = member.configuration.and_then(|node| accept_plaintext(node, &peers));
             findings.push(CheckFinding { change, ..finding("tls-on-some-nodes", member) });
         }
     }
     // Members of both kinds can be in service, as long as one with `socket.dynamic` relays their messages.
     let model = strict.iter().find_map(|other| other.configuration);
-    for member in plain.into_iter().filter(|_| serves_tls || !keeps_plaintext) {
+    for member in plain.into_iter().filter(|_| runs_tls || !keeps_plaintext) {
         let check_id = if member.is_running() { "tls-missing-on-member" } else { "tls-on-some-nodes" };
         findings.push(CheckFinding { change: Some(enable_tls(member, model)), ..finding(check_id, member) });
     }
