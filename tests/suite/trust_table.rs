@@ -89,7 +89,7 @@ fn draw_file(
 #[ignore = "needs openssl and python3"]
 fn the_table_never_disagrees_with_openssl() {
     require_programs(&["python3"]);
-    let seed = std::env::var("GALERA_RCA_SEED").map_or(73, |seed| seed.parse().expect("a number"));
+    let seed = std::env::var("GALERA_RCA_SEED").map_or(1, |seed| seed.parse().expect("a number"));
     let (pki, mut choices, model) = (TestPki::new(), SeededChoices::new(seed), ClusterModel::without_logs());
     pki.create_root("peer", &CertificateSpec::node());
     pki.create_root("unrelated", &CertificateSpec::ca());

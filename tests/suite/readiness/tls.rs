@@ -22,7 +22,7 @@ impl Collection {
             let what = match step.change() {
                 Some(
                     Change::ReplaceCertificate { certificate: file, .. } | Change::CopyCaFile { ca_file: file, .. },
-                ) => file.replace("/etc/mysql/ssl/", ""),
+                ) => file.rsplit('/').next().unwrap_or_default().to_owned(),
                 Some(Change::AcceptPlaintext { .. }) => "socket.dynamic".to_owned(),
                 _ => format!("{:?}", step.action),
             };

@@ -21,7 +21,9 @@ pub fn validate_chain(chain: &[Certificate], ca_bundle: &[Certificate], now: Dat
     errors.extend(check_signatures(&path));
     errors.extend([TlsRole::Client, TlsRole::Server].iter().filter_map(|role| check_usage(leaf, &path, *role)));
     errors.extend(check_ca_constraints(&path));
-    for certificate in &path.certificates {
+    // The owner's OpenSSL refuses to load a weak certificate even if the path does not need it.
+    let unused = chain.iter().filter(|certificate| !path.certificates.contains(certificate));
+    for certificate in path.certificates.iter().copied().chain(unused) {
         errors.extend(check_strength(certificate));
     }
     errors
