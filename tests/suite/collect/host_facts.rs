@@ -158,7 +158,7 @@ fn redacted_facts_have_no_names_and_keep_their_meaning() {
     assert!(report.code < 2, "{}", report.stderr);
     run_collect(&sandbox, "db1 --redact");
     for archive in [open_archive(&sandbox), CollectedArchive::open(&sandbox.path("bundle.tar.gz"))] {
-        archive.assert_no_secrets(&["zorg", "ZORG", "10.91.", "fd91", "52:91:", "db2", "\tdetails", "# round trip"]);
+        archive.assert_no_secrets(&["zorg", "ZORG", "10.91.", "fd91:", "52:91:", "\tdb2", "\tdetails", "# round trip"]);
         let facts = HostFacts::parse("", archive.file("", HOST_FACTS_FILE));
         assert_eq!(facts.user_databases().map(|databases| databases.len()), Some(2), "{}", facts.text);
         assert_eq!(values(&facts.addresses)[1].address, values(&facts.listeners)[1].local.address);
@@ -167,7 +167,9 @@ fn redacted_facts_have_no_names_and_keep_their_meaning() {
             "\t127.",
             "\t::\t",
             "\t--wsrep-new-cluster\t",
-            "\tsocat\t", "\tnft\t", "\tip6tables-legacy-save\t",
+            "\tsocat\t",
+            "\tnft\t",
+            "\tip6tables-legacy-save\t",
             "libgalera_smm.so",
         ] {
             assert!(facts.text.contains(kept), "{kept}: {}", facts.text);

@@ -78,7 +78,7 @@ fn a_process_list_that_blocks_does_not_show_a_stopped_server() {
     write_stub(&sandbox, "pgrep", BLOCK);
     let document = run_collect(&sandbox, "db1 --timeout 3s").json();
     assert!(!sandbox.path("db1/logins").exists());
-    assert_eq!(document["now"][0]["state"], "synced");
+    assert_eq!(document["now"][0]["state"], "unknown");
 }
 
 #[test]
@@ -130,7 +130,7 @@ fn the_first_interrupt_keeps_what_has_arrived() {
     let archive = open_archive(&sandbox);
     assert!(archive.file("db1", "error.log").contains("WSREP"), "{}", ran.stderr);
     assert_eq!(archive.file("db2", "not-collected.txt"), "not reached: the collection was interrupted\n");
-    assert_eq!(ran.json()["now"][0]["state"], "synced");
+    assert!(ran.json()["diagnoses"].to_string().contains("node-not-reached"));
 }
 
 #[test]

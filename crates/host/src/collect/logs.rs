@@ -103,6 +103,7 @@ impl NodeCollector<'_> {
         }
         let mut logs = Vec::new();
         for (command, answer) in commands.iter().zip(self.connection.run_all(&commands)?) {
+            self.record_log_error(&answer);
             for line in answer.text.lines().take(MAX_LOGS_PER_DIR) {
                 let [modified, size, "regular file", path] = Vec::from_iter(line.splitn(4, ':'))[..] else { continue };
                 let is_recent = modified.parse().is_ok_and(|seconds: i64| seconds >= self.options.since.timestamp());
@@ -164,9 +165,11 @@ impl NodeCollector<'_> {
             return Ok(None);
         }
         let since = self.options.since;
-        let mut run = |argv: &[&str]| {
-            let answer = self.connection.run(RemoteCommand::large(argv))?;
-            Ok(answer.saved.filter(|_| answer.status == Some(0)).map(|output| output.file))
+        let file_of =
+            |answer: RemoteOutput| answer.saved.filter(|_| answer.status == Some(0)).map(|output| output.file);
+        let mut run = |commands: &[Vec<&str>]| {
+            let commands = Vec::from_iter(commands.iter().map(|argv| RemoteCommand::large(argv)));
+            Ok(self.connection.run_all(&commands)?.into_iter().map(file_of).collect())
         };
         let Some(log) = window::fetch_since(&mut run, path, size, since, MAX_LOG_BYTES)? else { return Ok(None) };
         self.bundle.gaps.push(format!(

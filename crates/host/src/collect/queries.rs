@@ -129,15 +129,16 @@ impl NodeCollector<'_> {
         let sections = [catalog::server_sections(false), vec![catalog::table_count_section()]].concat();
         let text = catalog::header() + &self.read_catalog_sections(&sections, CATALOG_QUERY_TIMEOUT)?;
         self.bundle.append_text(CATALOG_FILE, &text)?;
-        match self.server.catalog.insert(Catalog::parse("", &text)).value(catalog::TABLE_COUNT).parse::<u64>() {
-            Ok(count) if count > MAX_ROUTINE_TABLES && !self.options.reads_all_definitions => {
-                self.server.omitted_definitions = Some(format!(
-                    "the definitions of the {count} tables were not read; to read them, use collect --definitions"
-                ));
-                Ok(())
-            }
-            _ => self.collect_definitions(),
-        }
+        let count = self.server.catalog.insert(Catalog::parse("", &text)).value(catalog::TABLE_COUNT).parse::<u64>();
+        let tables = match count {
+            _ if self.options.reads_all_definitions => return self.collect_definitions(),
+            Ok(..=MAX_ROUTINE_TABLES) => return self.collect_definitions(),
+            Ok(count) => format!("the {count} tables"),
+            Err(_) => "the tables, which could not be counted,".to_owned(),
+        };
+        self.server.omitted_definitions =
+            Some(format!("the definitions of {tables} were not read; to read them, use collect --definitions"));
+        Ok(())
     }
 
     /// Adds the definitions of the tables, views, triggers and sequences to the catalog.

@@ -39,8 +39,8 @@ pub(super) fn lacks_last_run(mut recent: &File) -> io::Result<bool> {
     Ok(count < LAST_RUN_LINES && !has_served)
 }
 
-/// Runs a command on the node, and returns its output if it succeeds.
-pub(super) type RunCommand<'a> = dyn FnMut(&[&str]) -> io::Result<Option<File>> + 'a;
+/// Runs commands on the node in one batch, and returns the output of each that succeeds.
+pub(super) type RunCommands<'a> = dyn FnMut(&[Vec<&str>]) -> io::Result<Vec<Option<File>>> + 'a;
 
 /// A copy of a log in which most lines before the window are empty.
 pub(super) struct PartialLog {
@@ -54,14 +54,16 @@ pub(super) struct PartialLog {
 /// Returns `None` if that saves little or takes more than `max_bytes`, if no line starts with a date in the window, as
 /// in a compressed log, or if a command fails.
 pub(super) fn fetch_since(
-    run: &mut RunCommand<'_>,
+    run: &mut RunCommands<'_>,
     path: &str,
     size: u64,
     since: DateTime<Utc>,
     max_bytes: u64,
 ) -> io::Result<Option<PartialLog>> {
     let pattern = dates_from((since - MAX_ZONE_OFFSET).date_naive());
-    let Some(found) = run(&["grep", "-a", "-n", "-b", "-o", "-m", "1", "-E", "-e", &pattern, path])? else {
+    let Some(found) =
+        run(&[vec!["grep", "-a", "-n", "-b", "-o", "-m", "1", "-E", "-e", &pattern, path]])?.pop().flatten()
+    else {
         return Ok(None);
     };
     let found = read_text(&found);
@@ -72,7 +74,9 @@ pub(super) fn fetch_since(
         return Ok(None);
     }
     let Some(context) = fetch_context(run, path, &pattern, first_line)? else { return Ok(None) };
-    let Some(mut window) = run(&["tail", "-c", &format!("+{}", offset + 1), path])? else { return Ok(None) };
+    let Some(mut window) = run(&[vec!["tail", "-c", &format!("+{}", offset + 1), path]])?.pop().flatten() else {
+        return Ok(None);
+    };
     let mut out = BufWriter::new(tempfile::tempfile()?);
     for number in 1..first_line {
         out.write_all(context.get(&number).map_or(&[][..], Vec::as_slice))?;
@@ -86,7 +90,7 @@ pub(super) fn fetch_since(
 /// Returns the lines before `first_line` that are at the start of the log, around the last occurrence of a marker or
 /// directly before the first match of `window_pattern`, by line number. Returns `None` if a command fails.
 fn fetch_context(
-    run: &mut RunCommand<'_>,
+    run: &mut RunCommands<'_>,
     path: &str,
     window_pattern: &str,
     first_line: u64,
@@ -99,7 +103,7 @@ fn fetch_context(
     argv.push(path);
     let mut markers = BTreeMap::new();
     // `grep` also fails if the log has no marker.
-    if let Some(output) = run(&argv)? {
+    if let Some(output) = run(&[argv])?.pop().flatten() {
         add_numbered_lines(output, first_line, &mut markers)?;
     }
     let mut anchors = vec!["^".to_owned(), window_pattern.to_owned()];
@@ -111,9 +115,9 @@ fn fetch_context(
     }
     anchors.dedup();
     let mut lines = BTreeMap::new();
-    for anchor in &anchors {
-        let argv = ["grep", "-a", "-n", "-m", "1", "-B", "500", "-A", "1500", "-E", "-e", anchor, path];
-        let Some(output) = run(&argv)? else { return Ok(None) };
+    let around = |anchor| vec!["grep", "-a", "-n", "-m", "1", "-B", "500", "-A", "1500", "-E", "-e", anchor, path];
+    for output in run(&Vec::from_iter(anchors.iter().map(String::as_str).map(around)))? {
+        let Some(output) = output else { return Ok(None) };
         add_numbered_lines(output, first_line, &mut lines)?;
     }
     Ok(Some(lines))

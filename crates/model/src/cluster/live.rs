@@ -333,7 +333,8 @@ impl<'a> ClusterModel<'a> {
     fn would_peers_notice(&self, name: &str) -> bool {
         let is_member = |node: &NodeHistory<'_>| node.live.status().is_some_and(|status| status.state.is_available());
         let misses_node = |log: &Log| log.membership.failing_peers().any(|id| self.name_of_id(log, id) == Some(name));
-        self.nodes().any(|node| is_member(node) && !self.log_of(node).is_some_and(misses_node)) || self.confirmed_by_peers().iter().any(|(_, confirmed)| *confirmed == name)
+        self.nodes().any(|node| is_member(node) && !self.log_of(node).is_some_and(misses_node))
+            || self.confirmed_by_peers().iter().any(|(_, confirmed)| *confirmed == name)
     }
 
     /// Records a start that the log does not show, if the node's unit is active. A server that the log shows in service
