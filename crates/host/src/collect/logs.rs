@@ -85,6 +85,8 @@ impl NodeCollector<'_> {
                 self.collect_log_files(&[log])?;
             }
         }
+        // The first error is reported, and that of the log itself says more than that of another directory.
+        listings.iter().for_each(|listing| self.record_log_error(listing));
         units.map_or(Ok(()), |units| self.collect_journals(&units.text))
     }
 
@@ -92,7 +94,6 @@ impl NodeCollector<'_> {
     fn find_log_files(&mut self, listings: &[RemoteOutput]) -> io::Result<Vec<LogFile>> {
         let mut commands = Vec::new();
         for (directory, listing) in self.log_directories().iter().zip(listings) {
-            self.record_log_error(listing);
             let names = listing.text.lines().filter(|name| self.is_log(directory, name)).take(MAX_LISTED_FILES);
             let paths = Vec::from_iter(names.map(|name| directory.join(name).to_string_lossy().into_owned()));
             if !paths.is_empty() {
