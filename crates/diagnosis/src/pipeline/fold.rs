@@ -10,7 +10,7 @@ use galera_rca_document::id::{cluster_key, short_hash};
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck, Effect, Source};
-use galera_rca_model::thresholds::MAX_CAUSE_TO_STALL_GAP;
+use galera_rca_model::thresholds::{MAX_CAUSE_TO_STALL_GAP, SAME_EVENT_WINDOW};
 use galera_rca_readiness::{Obstacle, Readiness, Stage, Status};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 use galera_rca_rules::tables::Handshake;
@@ -238,7 +238,13 @@ fn add_handshake_obstacle<'a>(faults: &mut Vec<Fault<'a>>, check: Finding<'a>, r
     };
     let mut refusals = Vec::from_iter(faults.extract_if(.., is_explained));
     refusals.sort_by_key(|fault| (fault.root.severity, fault.root.observed.last_seen));
-    let is_split = |other: &mut Fault<'_>| refusals.iter().any(|refusal| is_split_by(&other.root, &refusal.root));
+    for refusal in refusals.iter_mut().filter(|refusal| !refusal.root.is_open()) {
+        refusal.root.scope.nodes_out = observers_still_out(&refusal.root, readiness);
+    }
+    let is_split = |other: &mut Fault<'_>| {
+        let needs_bootstrap = other.root.scope.prevents_bootstrap && !readiness.trust.has_running_server;
+        !needs_bootstrap && refusals.iter().any(|refusal| is_split_by(&other.root, &refusal.root))
+    };
     let splits = Vec::from_iter(faults.extract_if(.., is_split));
     let Some(mut fault) = refusals.pop() else { return faults.push(Fault::new(check)) };
     fault.confirmations.clear();
@@ -256,21 +262,36 @@ fn add_handshake_obstacle<'a>(faults: &mut Vec<Fault<'a>>, check: Finding<'a>, r
 fn is_split_by(loss: &Finding<'_>, refusal: &Finding<'_>) -> bool {
     let Some(((began, _), (_, last_refusal))) = loss.observed.latest.zip(refusal.observed.latest) else { return false };
     let handshake = refusal.scope.fails.as_ref().and_then(|failed| failed.prerequisite().handshake);
-    let is_lost_contact = loss.scope.resolved_by == Some(ResolvedBy::Reconnect) && !loss.scope.prevents_bootstrap;
+    let is_lost_contact = loss.scope.resolved_by == Some(ResolvedBy::Reconnect);
     let has_same_nodes = loss.nodes().any(|node| refusal.involves(node));
-    is_lost_contact && loss.is_open() && handshake == Some(Handshake::Group) && has_same_nodes && began <= last_refusal
+    is_lost_contact
+        && loss.is_open()
+        && handshake == Some(Handshake::Group)
+        && has_same_nodes
+        && began - last_refusal <= SAME_EVENT_WINDOW
+}
+
+/// Returns the nodes that have not been in service since they logged a finding.
+fn observers_still_out(logged: &Finding<'_>, readiness: &Readiness) -> Vec<String> {
+    let Some((_, last_line)) = logged.observed.latest else { return Vec::new() };
+    let is_still_out = |node: &&String| readiness.trust.out_since.get(*node).is_some_and(|since| *since <= last_line);
+    logged.observed.observed_by.iter().filter(is_still_out).cloned().collect()
 }
 
 /// Returns whether `obstacle` is the best explanation of an open finding in the logs about a refused handshake.
 fn explains_refusal(obstacle: &Obstacle, logged: &Finding<'_>, readiness: &Readiness) -> bool {
-    let Some(failed) = logged.scope.fails.as_ref().filter(|_| logged.is_open()) else { return false };
+    let Some(failed) = &logged.scope.fails else { return false };
     let Some(handshake) = failed.prerequisite().handshake else { return false };
     // The SST script often shares the files of the group, and the repair of those is listed only once.
     let is_on_channel = handshake == Handshake::Sst || obstacle.fails.prerequisite().handshake == Some(handshake);
     let has_closer_obstacle =
         !obstacle.fails.overlaps(failed) && readiness.obstacles.iter().any(|other| other.fails.overlaps(failed));
     let is_covered = |node| obstacle.is_on(node) || readiness.is_checked(node, &obstacle.fails);
-    is_on_channel && !has_closer_obstacle && logged.nodes().all(is_covered)
+    // The member that a rule blames may have regained its quorum, while the joiner that it refused is still out.
+    let is_on_blamed_node =
+        logged.nodes().any(|node| obstacle.is_on(node) && !readiness.trust.out_since.contains_key(node));
+    let is_open = logged.is_open() || (is_on_blamed_node && !observers_still_out(logged, readiness).is_empty());
+    is_open && is_on_channel && !has_closer_obstacle && logged.nodes().all(is_covered)
 }
 
 /// Returns whether a stall is the cause of an open finding on one of its nodes.

@@ -1,6 +1,6 @@
 //! Gathers what is known about TLS on each member: its files, what its process has loaded, and what it has logged.
 
-use chrono::{DateTime, TimeDelta, Utc};
+use chrono::{DateTime, NaiveDateTime, TimeDelta, Utc};
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::process::EvidenceLine;
@@ -56,6 +56,8 @@ pub(super) struct Member<'a> {
     /// The certificates that its running process presents.
     pub presented: Option<Vec<Certificate>>,
     pub started_at: Option<DateTime<Utc>>,
+    /// The cluster time since which it has been out of service.
+    pub out_since: Option<NaiveDateTime>,
     /// The time on its host during the collection.
     pub collected_at: Option<DateTime<Utc>>,
     /// Its latest refusal of a peer.
@@ -133,6 +135,7 @@ impl<'a> TlsEvidence<'a> {
 
     fn add_history(&self, member: &mut Member<'_>, node: &NodeHistory<'_>) {
         (member.is_arbitrator, member.state) = (node.is_arbitrator, node.present_state());
+        member.out_since = node.open_outage().and_then(|outage| outage.start.at);
         // Only a collection has files that are known to be as recent as the log.
         let (Some(log), Some(clock)) = (self.model.log_of(node), node.live.collection.and_then(|own| own.at)) else {
             return;

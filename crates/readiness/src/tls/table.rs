@@ -1,8 +1,8 @@
 //! The table of who accepts whom, for each ordered pair of members and each channel.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, NaiveDateTime, Utc};
 use galera_rca_node::certificate::{CertError, Certificate, validate_chain};
 use galera_rca_text::printable::sanitize;
 use schemars::JsonSchema;
@@ -22,6 +22,12 @@ pub struct TrustTable {
     pub unsafe_to_restart: Vec<String>,
     /// The running members whose restart is known to be safe as far as TLS is concerned.
     pub safe_to_restart: Vec<String>,
+    /// The cluster time since which each member that is not in service has been out.
+    #[serde(skip)]
+    pub out_since: BTreeMap<String, NaiveDateTime>,
+    /// Whether some server is a member of a component and answers queries, so that the cluster needs no bootstrap.
+    #[serde(skip)]
+    pub has_running_server: bool,
     /// The members whose certificate file and CA file for group communication were read.
     #[serde(skip)]
     pub(crate) with_files: BTreeSet<String>,
@@ -135,6 +141,8 @@ impl Handshakes<'_> {
         }
         for (index, member) in members.iter().enumerate() {
             let name = sanitize(member.name);
+            table.out_since.extend(member.out_since.map(|since| (name.clone(), since)));
+            table.has_running_server |= !member.is_arbitrator && member.running_options.is_some();
             if member.is_serving() {
                 let answers = self.answers_after_restart(index);
                 if answers.iter().any(|answer| answer.is_refusal()) || self.pair_relayed_by(index).is_some() {
