@@ -224,7 +224,10 @@ fn the_files_decide_whether_the_certificate_or_the_ca_file_is_wrong() {
     };
     assert!(matches!(only_repair(), Change::ReplaceCertificate { certificate, .. } if certificate == CERTIFICATE));
 
-    // The logs stay the same.
+    // The logs stay the same. A donor that verifies names would refuse the borrowed certificate.
+    for node in ["db1", "db2", "db3"] {
+        collection.add_option(node, "[sst]\nssl-mode = VERIFY_CA");
+    }
     fs::rename(collection.path("db3", CERTIFICATE), collection.path("db3", "/etc/mysql/ssl/ca.pem")).expect("moved");
     fs::copy(collection.path("db2", CERTIFICATE), collection.path("db3", CERTIFICATE)).expect("copied");
     assert!(matches!(only_repair(), Change::CopyCaFile { peer, .. } if peer == "db1"));

@@ -222,3 +222,11 @@ fn a_server_without_quorum_is_reloaded_with_a_statement_that_it_accepts() {
             .is_some_and(|command| command.contains("wsrep_provider_socket_ssl_reload"))
     );
 }
+
+#[test]
+fn subjects_are_redacted_at_the_start_of_a_text() {
+    for name in ["one-node-of-another-ca", "arbitrator-left-on-the-old-ca", "expired-after-the-last-log-line"] {
+        let document = Collection::of(name).0.run(&["analyze", "--json", "--redact", "case"]).json().to_string();
+        assert!(document.contains("O=subject-") && !document.contains("O=Example"), "{document}");
+    }
+}

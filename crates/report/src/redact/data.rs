@@ -60,6 +60,9 @@ const FIXED_FIELDS: &[&str] = &[
 /// Fields that hold log lines or parts of them.
 const LOG_LINE_FIELDS: &[&str] = &["text", "template", "error", "detail", "output"];
 
+/// Fields that hold the subjects of certificates.
+const SUBJECT_FIELDS: &[&str] = &["issuer", "untrusted_issuer", "added"];
+
 /// An object with one of these fields is a step, a branch of a plan, a check, a headline or a data statement. Its `text` is a sentence of
 /// this program and not a log line.
 const FIELDS_NEXT_TO_SENTENCES: &[&str] = &["stage", "on_failure", "run", "risk", "label", "is_current"];
@@ -94,7 +97,9 @@ impl Redactor {
     fn learn_from_json(&mut self, key: &str, value: &Value) {
         match value {
             Value::String(_) if FIXED_FIELDS.contains(&key) => {}
-            Value::String(text) if LOG_LINE_FIELDS.contains(&key) => self.learn_from_single_line(text.as_bytes()),
+            Value::String(text) if LOG_LINE_FIELDS.contains(&key) || SUBJECT_FIELDS.contains(&key) => {
+                self.learn_from_single_line(text.as_bytes())
+            }
             Value::String(text) => self.learn_from_patterns(text.as_bytes()),
             Value::Array(list) => list.iter().for_each(|item| self.learn_from_json(key, item)),
             Value::Object(fields) if !is_fixed_object(key, value) => {

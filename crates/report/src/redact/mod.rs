@@ -401,7 +401,9 @@ const MAX_NESTING_DEPTH: usize = 8;
 /// Returns the sensitive spans in the envelope that precedes the server's own line, and the envelope's length in bytes.
 fn sensitive_envelope_spans(line: &[u8]) -> (Vec<SensitiveSpan>, usize) {
     let EnvelopeSpans { prefix_len: length, names } = envelope_spans(line);
-    if length == 0 {
+    // The start of a certificate subject, such as `CN=`, looks like a field of an exported journal.
+    let is_subject = |span: &SensitiveSpan| span.start == length && span.kind == SpanKind::Named(NameKind::CertSubject);
+    if length == 0 || (length <= "UID=".len() && with_plan(line, |whole| whole.spans.iter().any(is_subject))) {
         return (Vec::new(), 0);
     }
     let mut parts = with_plan(&line[..length], |envelope| envelope.spans.to_vec());
