@@ -45,7 +45,8 @@ pub(super) fn add_findings(
     let mut refused_pairs = Vec::new();
     for (index, member) in members.iter().enumerate().filter(|_| are_clocks_right) {
         let is_unseen_arbitrator = member.is_arbitrator && member.group.is_none();
-        if !(is_unseen_arbitrator || (has_right_files[index] && member.may_have_older_files())) {
+        let is_outdated = member.may_have_older_files() || member.failed_with_older_files();
+        if !(is_unseen_arbitrator || (has_right_files[index] && is_outdated)) {
             continue;
         }
         let unexplained = Unexplained { members, has_right_files: &has_right_files, index };

@@ -16,6 +16,8 @@ use crate::{CitedFileLine, NodeConfig};
 
 /// Running members repeat a refused connection every few seconds, so a longer silence means that it has succeeded.
 const MAX_RETRY_GAP: TimeDelta = TimeDelta::seconds(15);
+/// A refused joiner gives up after `pc.wait_prim_timeout`, which is 30 seconds by default.
+const MAX_REFUSED_START: TimeDelta = TimeDelta::seconds(45);
 
 /// The TLS facts in one node directory of a collection.
 #[derive(Clone, Debug)]
@@ -196,6 +198,14 @@ impl<'a> Member<'a> {
         let (certificate, ca_file) =
             (facts.file(&files.certificate.path)?, facts.file(&files.effective_ca_file().path)?);
         DateTime::from_timestamp(certificate.changed.max(ca_file.changed), 0)
+    }
+
+    /// Returns whether its files were changed during a start that went on to log refusals and did not succeed.
+    pub(super) fn failed_with_older_files(&self) -> bool {
+        let Some((changed, start)) = self.files_changed_at().zip(self.started_at) else { return false };
+        let mut refusals = self.has_refused.iter().chain(&self.was_refused);
+        let is_later_in_start = |at| changed < at && at - start <= MAX_REFUSED_START;
+        !self.is_running() && start < changed && refusals.any(|own| own.is_open && is_later_in_start(own.at))
     }
 
     /// Returns whether its process may have loaded other files than those on disk. A reload leaves no trace.
