@@ -13,6 +13,11 @@ debsums -s galera-4
 df -h /tmp /var/tmp
 dpkg -S /usr/bin/wsrep_sst_common
 du -xhd1 /srv
+find -H /srv -maxdepth 2 -name '*.isl'
+ip6tables-legacy-save
+ip6tables-save
+iptables-legacy-save
+iptables-save
 findmnt -T /srv -o TARGET,FSTYPE,OPTIONS
 firewall-cmd --list-all
 free -m
@@ -116,6 +121,7 @@ podman inspect x | grep -viE 'auth|pass'
 podman logs x
 podman ps
 tcpdump -c 20 -ni any port 4567
+ufw status verbose
 mysql -e 'SHOW STATUS'
 mysqld --help --verbose
 zgrep -n x y
@@ -164,6 +170,10 @@ docker exec x true
 docker inspect x
 dpkg -i x
 dpkg -P x
+find /srv
+find /srv -maxdepth 1 -delete
+find /srv -maxdepth 1 -exec true +
+find /srv -maxdepth 1 -fprint x
 findmnt --poll
 firewall-cmd --reload
 free -s 1
@@ -186,6 +196,7 @@ ip netns exec x true
 ip -b x
 iptables -F
 iptables -LZ
+iptables-save -f x
 journalctl -f
 journalctl --rotate
 journalctl --vacuum-size=1M
@@ -279,6 +290,7 @@ tail -fn1 x
 tcpdump -c 1 -w x
 tcpdump -c 1 -z x
 tcpdump
+ufw disable
 timedatectl ntp-servers
 timedatectl set-time 12:00
 uptime x
