@@ -43,7 +43,8 @@ fn stale_bootstrap_is_told_with_the_stops_and_their_positions() {
         "It began at 17:12:54.",
         "STORY 17:12:25 db1 (at 22), then db3 (at 46), then db2 (at 53) were shut down",
         "17:12:54 db1 was bootstrapped at seqno 22, behind db2 and db3",
-        "FIX Do not start or restart db2 and db3",
+        "FIX 1. Keep db1 running. 2. Keep clients away from db1.",
+        "3. Do not start or restart db2 and db3",
         "`galera-rca runbook --keep db2`",
     ];
     assert_in_order(&first_screen("stale-node-was-bootstrapped"), &phrases);
@@ -58,25 +59,36 @@ fn single_fault_has_a_time_and_no_story() {
 
 #[test]
 fn fix_begins_with_the_step_that_must_come_first() {
-    let phrases = ["nyc1 and nyc2 became unreachable", "fra1 (at 1075)", "FIX First stop garb. On fra1: Bootstrap"];
+    let phrases =
+        ["nyc1 and nyc2 became unreachable", "fra1 (at 1075)", "FIX", "2. Stop garbd on garb. 3. Bootstrap fra1"];
     assert_in_order(&first_screen("only-the-arbitrator-is-left"), &phrases);
 }
 
 #[test]
 fn fix_for_synced_nodes_without_a_position_is_a_comparison() {
     let screen = first_screen("all-zero-uuid");
-    assert!(screen.contains("FIX Do not restart any node yet. Run `galera-rca compare --rows`"), "{screen}");
+    assert_in_order(
+        &screen,
+        &["FIX 1. Keep clients away", "2. Do not restart any node yet. Run `galera-rca compare --rows`"],
+    );
     assert!(!screen.contains("both sides"), "{screen}");
 }
 
 #[test]
 fn every_format_has_the_same_fix() {
     for name in ["stale-node-was-bootstrapped", "only-the-arbitrator-is-left", "survivors-in-a-rotated-log"] {
-        let fix = analyze(&[incident(name)])["fix"]["text"].as_str().expect("a fix").to_owned();
+        let outline: galera_rca_plan::FixOutline =
+            serde_json::from_value(analyze(&[incident(name)])["fix"].take()).expect("a fix");
+        let (fix, risk) = (outline.text, regex::Regex::new(r" \[[\w ]+\]| \(\w+: [^)]+\)").expect("a regex"));
         for command in [&["--brief", "--width=400"], &["--full", "--width=400"], &["runbook", "--width=400"]] {
             let output = output_of(command, name);
             let (_, after_label) = output.split_once(" FIX ").expect("the label");
-            assert!(after_label.trim_start_matches("1. ").starts_with(&fix), "{command:?} lacks '{fix}':\n{output}");
+            // Some formats add the command, the risk and the explanation of a term to an item.
+            let mut items = risk.replace_all(after_label, "").into_owned();
+            for line in &outline.lines {
+                items = items.replace(&format!(" {line}"), "");
+            }
+            assert!(items.starts_with(&fix), "{command:?} lacks '{fix}':\n{output}");
         }
         assert!(output_of(&["--format=assistant"], name).contains(&fix), "{name}");
     }
@@ -167,14 +179,14 @@ fn starting_unit_outdates_a_log_that_ends_in_service() {
 #[test]
 fn fix_starts_a_node_only_after_all_of_its_repairs() {
     let screen = first_screen("two-typos-and-a-bootstrap-flag");
-    assert_in_order(&screen, &["FIX", "max_conections", "Remove --wsrep-new-cluster", "gcache.sise", "Then start db1"]);
-    assert_eq!(screen.matches("Then start").count(), 1, "{screen}");
+    assert_in_order(&screen, &["FIX", "Remove --wsrep-new-cluster", "max_conections", "gcache.sise", "Start db1"]);
+    assert_eq!(screen.matches(". Start ").count(), 1, "{screen}");
 }
 
 #[test]
 fn fix_warns_of_a_stale_flag_beside_a_running_cluster() {
     let screen = first_screen("typo-on-a-node-marked-safe");
-    assert_in_order(&screen, &["FIX", "gcache.sise", "Do not bootstrap db1", "safe_to_bootstrap: 1"]);
+    assert_in_order(&screen, &["FIX", "Do not bootstrap db1", "safe_to_bootstrap: 1", "gcache.sise"]);
 }
 
 #[test]

@@ -160,7 +160,7 @@ fn a_plan_does_not_wait_for_pods_that_are_never_created() {
         let plan = Sandbox::new().run_at_root(&["runbook", incident(case).as_str()]).text();
         assert!(!plan.contains("-o cluster.tar.gz"), "{plan}");
         let screen = collapse_whitespace(&Sandbox::new().run_at_root(&["--brief", incident(case).as_str()]).text());
-        assert!(screen.contains("recover the Galera position from each volume"), "{screen}");
+        assert!(screen.contains("Recover the last committed position of mariadb-"), "{screen}");
     }
 }
 

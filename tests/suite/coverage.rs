@@ -218,7 +218,7 @@ fn the_name_of_an_input_is_not_a_host() {
 #[test]
 fn fix_keeps_the_condition_of_a_start() {
     let screen = output_for(&["--brief"], "one-log-of-a-refused-bootstrap");
-    assert_says(&screen, &["Start the server only if another node is Primary"], &["Start the server."]);
+    assert_says(&screen, &["1. Check that another member is Primary.", "2. Start db2."], &["Start the server."]);
 }
 
 #[test]

@@ -140,7 +140,7 @@ fn a_node_is_queried_before_it_is_stopped_for_a_bootstrap() {
 fn nodes_that_are_ahead_are_stopped_before_their_link_is_repaired() {
     let case = "site-boots-without-its-link";
     assert_eq!(outline(&runbook(case, &[]))[..3], ["Stop fra1", "Stop fra2", "Fix"]);
-    assert!(fix(case).starts_with("FIX First stop fra1 and fra2"), "{}", fix(case));
+    assert!(fix(case).starts_with("FIX 1. Stop fra1 and fra2"), "{}", fix(case));
 }
 
 #[test]

@@ -300,7 +300,7 @@ fn a_masked_unit_is_unmasked_before_the_start() {
 #[test]
 fn the_fix_for_exhausted_inodes_is_one_that_works() {
     let text = serde_json::to_string(&runbook("no-inodes-in-tmp", &[])).expect("JSON");
-    assert!(text.contains("df -i /tmp") && !text.contains("TMPDIR"), "{text}");
+    assert!(text.contains("du --inodes") && !text.contains("TMPDIR"), "{text}");
     assert!(fix("no-inodes-in-tmp").contains("On db3: Delete files that are no longer needed in /tmp"));
 }
 

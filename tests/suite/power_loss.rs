@@ -122,7 +122,10 @@ fn last_member_whose_log_lost_its_tail_is_bootstrapped() {
 #[test]
 fn outage_after_a_silent_death_is_a_range() {
     let sandbox = unpack("outage-begins-at-restart");
-    assert_screen(&sandbox, &["went down between 14:01:06 and 14:01:21, and was unavailable for 6s to 21s"]);
+    assert_screen(
+        &sandbox,
+        &["went down between 14:01:06 and 14:01:21, and was unavailable until 14:01:27 (6s to 21s)"],
+    );
     assert_prints(&sandbox, &["incidents", "."], &["cluster down 6s to 21s"]);
     assert_screen(&logs_alone("outage-begins-at-restart", ERROR_LOG), &["between 14:01:06 and 14:01:25"]);
 }
@@ -136,7 +139,7 @@ fn sst_after_a_reset_gcache_belongs_to_the_outage() {
 
 #[test]
 fn node_with_an_older_saved_view_is_stopped_first() {
-    assert_screen(&unpack("saved-views-differ"), &["so db3 blocks", "FIX On db3: Stop"]);
+    assert_screen(&unpack("saved-views-differ"), &["so db3 blocks", "FIX 1. Stop db3."]);
     assert_screen(&logs_alone("saved-views-differ", "journal.log"), &["The saved views differ"]);
 }
 

@@ -15,7 +15,7 @@ use crate::support::incidents::{Incident, evidence_in, incident, incident_direct
 use crate::support::{Sandbox, repo_root};
 
 const GALERA_OPTIONS: &str = "/etc/mysql/mariadb.conf.d/60-galera.cnf";
-const TYPO: &str = "table_open_cach = 400";
+const TYPO: &str = "table_opne_cache = 400";
 
 /// An unpacked collection, whose files a test can change.
 struct Collection(Sandbox);

@@ -62,10 +62,11 @@ fn invalid_screens(document: &Document) -> Vec<String> {
                 && check
                     .or(success_check.filter(|_| has_section("CHECK")))
                     .map_or(!has_section("CHECK"), |run| shows(run))
-                && document
-                    .fix
-                    .as_ref()
-                    .is_none_or(|fix| section(&text, "FIX").contains(&without_whitespace(&fix.text)))
+                && document.fix.as_ref().is_none_or(|fix| {
+                    fix.numbered().all(|(number, item)| {
+                        section(&text, "FIX").contains(&without_whitespace(&(number + &item.text)))
+                    })
+                })
                 && !text.contains(['»', '«'])
         });
         (rows > 22 || !has_section("MORE") || !is_complete).then_some(text)

@@ -19,13 +19,16 @@ fn assert_contains(text: &str, expected: &str) {
 #[test]
 fn fix_names_the_option_and_bootstraps_a_cluster_that_is_down() {
     let screen = words(&["--brief", "samples/opt-unknown-key"]);
-    assert_contains(&screen, "Correct or remove evs.no_such_option. Bootstrap node1 before that");
+    assert_contains(
+        &screen,
+        "Bootstrap node1, as described by galera-rca runbook. 3. On node3: Correct or remove evs.no_such_option.",
+    );
 }
 
 #[test]
 fn fix_names_the_node_and_the_cluster_name() {
     let screen = words(&["--brief", "samples/addr-cluster-name-mismatch"]);
-    assert_contains(&screen, "FIX On node3, set wsrep_cluster_name to 'prod_galera'.");
+    assert_contains(&screen, "3. On node3, set wsrep_cluster_name to 'prod_galera'.");
     let plan = words(&["runbook", "tests/incidents/startup/garbd-wrong-group/evidence.tar.xz"]);
     assert_contains(&plan, "set the group option to '");
 }

@@ -560,10 +560,11 @@ impl<'a> Steps<'a> {
     pub(crate) fn collect_before_joining(self) -> Step {
         let collect = self.collect();
         let text = format!("Do not start or restart any server yet. {}", collect.text);
-        self.offer_single_node(
-            Step { text, ..collect }
-                .outlined("Do not start any server yet. Run `galera-rca runbook` on the logs of all nodes."),
-        )
+        let mut summary = "Do not start any server yet. Run `galera-rca runbook` on the logs of all nodes.".to_owned();
+        if let Some(node) = self.state.nodes.iter().find(|node| node.last_service == LastService::Standalone) {
+            summary = format!("{summary} Save the data on {} before it joins a cluster.", node.name);
+        }
+        self.offer_single_node(Step { text, ..collect }.summarized(summary))
     }
 
     /// Adds the way to continue if the evidence shows a single node, which may be the whole cluster.

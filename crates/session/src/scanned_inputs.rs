@@ -342,9 +342,18 @@ impl ScannedInputs {
             unreachable_hosts: self.node_files.unreachable_hosts(),
             attempted_hosts: self.node_files.gaps.iter().map(|gap| gap.node.as_str()).collect(),
             decision: decision.as_ref(),
-            has_time_window: self.window.until.is_some() || self.options.incident.is_some(),
+            has_time_window: self.may_have_later_evidence() || self.options.incident.is_some(),
         };
         ClusterState::from_model(model, &sources, choices)
+    }
+
+    /// Returns whether the end of the time range may exclude a log line or a state file.
+    fn may_have_later_evidence(&self) -> bool {
+        let Some(until) = self.window.until else { return false };
+        let mut last_times = self.logs.iter().flat_map(|log| &log.files).map(|file| file.last_time);
+        // The margin covers any difference between the time zones of the logs.
+        !self.node_files.state_files.is_empty()
+            || last_times.any(|last| last.is_none_or(|last| (until - last.time).num_days() < 2))
     }
 
     /// Determines which node is safe to bootstrap. `model` is the one that [`Self::analyze`] passes to its query.

@@ -63,7 +63,11 @@ fn option_file_references_resolve_to_other_sources() {
     let document = session.document();
     assert_eq!(document.inputs.iter().map(|input| &*input.node).collect::<Vec<_>>(), ["db1"; 4]);
     assert!(
-        document.diagnoses.iter().any(|diagnosis| diagnosis.cause.contains("db1/cert.pem")),
+        document
+            .diagnoses
+            .iter()
+            .any(|diagnosis| diagnosis.rule == "certificate-file-damaged"
+                && diagnosis.cause.contains("/etc/mysql/cert.pem")),
         "{:#?}",
         document.diagnoses
     );

@@ -109,7 +109,10 @@ pub(super) fn fold<'a>(
             finding.scope.obstacle.as_ref().is_some_and(|obstacle| overrules(obstacle, other, readiness))
         };
         let mut overruled = Vec::from_iter(faults.extract_if(.., is_overruled));
-        let is_same_fault = |root: &Finding<'_>| confirms(&finding, root) && (root.is_open() || overruled.is_empty());
+        // A warning about the next start would be hidden in a fault that is over.
+        let is_latent = finding.scope.obstacle.is_some() && finding.severity < Severity::Error;
+        let may_be_over = overruled.is_empty() && !is_latent;
+        let is_same_fault = |root: &Finding<'_>| confirms(&finding, root) && (root.is_open() || may_be_over);
         if !finding.scope.prevents_start
             && let Some(confirmed) = most_current(&mut faults, is_same_fault)
         {

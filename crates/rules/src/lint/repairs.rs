@@ -23,7 +23,9 @@ static CLAUSE_END: LazyLock<Regex> = LazyLock::new(|| compile(r"[.,;:]\s | \s(?:
 static PROHIBITION: LazyLock<Regex> = LazyLock::new(|| compile(r"^(?:do\ not|never|before|without)\b"));
 
 static LEAD_IN: LazyLock<Regex> = LazyLock::new(|| {
-    compile(r"^(?:(?:and|or|so|then|first|now|also|just|simply|please|finally|gracefully|you\ (?:must|can|should))\ )*")
+    compile(
+        r"^(?:(?:and|but|or|so|then|first|now|also|just|simply|please|finally|gracefully|you\ (?:must|can|should))\ )*",
+    )
 });
 
 /// Verbs that are taken to concern a server, unless [`OTHER_OBJECT`] follows.
