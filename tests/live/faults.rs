@@ -205,6 +205,11 @@ fn name_port_and_option_faults_are_diagnosed() {
     case.node().set_option("wsrep_cluster_address", "gcomm://db1.galera.invalid");
     case.assert_fault("all-peer-names-unresolved", |node| node.set_option("wsrep_cluster_address", &members));
 
+    // The next start fails too early to show that these faults are over, and `--since` hides no open fault.
+    case.node().start();
+    case.node().wait_until_synced();
+    case.node().stop();
+
     case.node().set_provider_option("gcs.fc_limits", "64");
     case.assert_fault("provider-option-unknown", |node| drop(node.provider_options.remove("gcs.fc_limits")));
 

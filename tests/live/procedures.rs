@@ -116,7 +116,7 @@ fn recover_positions(cluster: &TestCluster, directory: &Path, answer: &Value) ->
     for node in &cluster.nodes {
         let file = format!("{}-recovered.log", node.name);
         let command =
-            requested_commands.iter().find(|command| command.ends_with(&file)).unwrap_or_else(|| panic!("{answer:#}"));
+            requested_commands.iter().find(|command| command.contains(&format!("2> {file}"))).unwrap_or_else(|| panic!("{answer:#}"));
         run_printed_commands(node, directory, &[command]);
         arguments.extend(["--node".to_owned(), format!("{}={file}", node.name)]);
     }

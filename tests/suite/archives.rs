@@ -346,7 +346,9 @@ fn archive_yields_cause_bootstrap_and_config_checks_without_leaking_secrets() {
     let mut files: ArchiveFiles = files.into_iter().filter(|(name, _)| !name.starts_with("host3/var/lib")).collect();
     sandbox.write("all.tar", tar(&files));
     let document = read_cleanly(&sandbox, "all.tar");
-    assert_eq!(document["diagnoses"][0]["rule"], plain_logs_summary(TLS_SAMPLE)[0]);
+    // No node has a CA file, so the files decide the cause of the refusals in the logs.
+    assert_eq!(document["diagnoses"][0]["rule"], "certificate-untrusted");
+    assert!(document["diagnoses"][0]["evidence"].to_string().contains("certificate verify failed"));
     assert_eq!(document["bootstrap"]["node"], "node2", "{}", document["bootstrap"]);
     assert!(document["bootstrap"].to_string().contains("all.tar/host2/var/lib/mysql/grastate.dat"));
     assert!(document["diagnoses"].to_string().contains("all.tar/host1/etc/mysql/mariadb.conf.d/60-galera.cnf"));

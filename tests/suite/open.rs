@@ -261,13 +261,15 @@ fn key_words_are_marked_with_and_without_color() {
 fn open_accepts_the_options_of_analyze() {
     let tmux = terminal();
     tmux.sandbox.write("off/overrides.toml", "[rule.tls-peer-certificate-untrusted]\nenabled = false\n");
-    for options in
-        ["--rules off", "--min-severity critical", "--since 2026-11-24T07:49:15", "--until 2026-11-24T07:48:39"]
-    {
+    for options in ["--rules off", "--min-severity critical", "--until 2026-11-24T07:48:39"] {
         open(&tmux, &format!("{OPEN_ALL_LOGS} {options}"));
         assert!(!tmux.press("w", "q quit").contains("cannot join:"), "{options}");
         tmux.press("q", "[exit ");
     }
+    // The failure is still open, so `--since` does not hide it.
+    open(&tmux, &format!("{OPEN_ALL_LOGS} --since 2026-11-24T07:49:15"));
+    assert!(tmux.press("w", "q quit").contains("cannot join:"));
+    tmux.press("q", "[exit ");
     open(&tmux, "galera-rca open --threads 3 --year 2019 --node tauri=node1.log");
     tmux.wait_for("1 tauri node1.log:327");
 }

@@ -297,8 +297,8 @@ fn prefer_fix(remedies: &mut Vec<RemedyStep>, mut fix: RemedyStep) {
     let has_repair = remedies.iter().any(|remedy| remedy.detail.repair.is_some());
     match (fix.detail.repair.as_ref().map(|repair| &repair.change), remedies.iter().position(is_guess)) {
         (Some(Change::Manual { .. }), Some(index)) if !has_repair => {
-            let RemedyDetail { example, values, .. } = remedies.remove(index).detail;
-            (fix.detail.example, fix.detail.values) = (example, values);
+            let RemedyDetail { run, example, values, .. } = remedies.remove(index).detail;
+            (fix.detail.run, fix.detail.example, fix.detail.values) = (run, example, values);
         }
         (Some(Change::Manual { .. }), _) | (None, None) => {}
         (Some(_), _) => remedies.retain(|remedy| !is_guess(remedy)),
