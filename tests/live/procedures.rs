@@ -94,6 +94,8 @@ fn run_printed_commands(node: &TestNode, directory: &Path, commands: &[&str]) {
     fs::copy(node.config_path(), home.join(".my.cnf")).expect("copied");
     // The log of MariaDB 10.11 does not name the data directory, so the operator fills it in.
     let script = commands.join("\n").replace("<datadir>", &node.data_dir().to_string_lossy());
+    // The tests have no systemd, and run these commands only on stopped servers.
+    let script = format!("systemctl() {{ echo inactive; }}\n{script}");
     let output = Command::new("sh")
         .args(["-ec", &format!("{WITHOUT_SUDO}\n{script}")])
         .env("HOME", home)
@@ -115,8 +117,10 @@ fn recover_positions(cluster: &TestCluster, directory: &Path, answer: &Value) ->
     let mut arguments = Vec::new();
     for node in &cluster.nodes {
         let file = format!("{}-recovered.log", node.name);
-        let command =
-            requested_commands.iter().find(|command| command.contains(&format!("2> {file}"))).unwrap_or_else(|| panic!("{answer:#}"));
+        let command = requested_commands
+            .iter()
+            .find(|command| command.contains(&format!("2> {file}")))
+            .unwrap_or_else(|| panic!("{answer:#}"));
         run_printed_commands(node, directory, &[command]);
         arguments.extend(["--node".to_owned(), format!("{}={file}", node.name)]);
     }

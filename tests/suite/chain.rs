@@ -76,10 +76,11 @@ fn fix_for_synced_nodes_without_a_position_is_a_comparison() {
 
 #[test]
 fn every_format_has_the_same_fix() {
+    let risk = regex::Regex::new(r" \[[\w ]+\]| \(\w+: [^)]+\)").expect("a regex");
     for name in ["stale-node-was-bootstrapped", "only-the-arbitrator-is-left", "survivors-in-a-rotated-log"] {
         let outline: galera_rca_plan::FixOutline =
             serde_json::from_value(analyze(&[incident(name)])["fix"].take()).expect("a fix");
-        let (fix, risk) = (outline.text, regex::Regex::new(r" \[[\w ]+\]| \(\w+: [^)]+\)").expect("a regex"));
+        let fix = outline.text;
         for command in [&["--brief", "--width=400"], &["--full", "--width=400"], &["runbook", "--width=400"]] {
             let output = output_of(command, name);
             let (_, after_label) = output.split_once(" FIX ").expect("the label");

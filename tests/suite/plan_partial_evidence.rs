@@ -115,7 +115,10 @@ fn a_standalone_server_is_not_restarted_into_an_unknown_cluster() {
     let evidence = Evidence::of("standalone-node-chosen-as-donor").without("db1.log").without("db2.log");
     assert_data_is_kept(&evidence.plan(), "db3");
     let screen = evidence.0.run(&["--brief", "--width=200", "case"]).text();
-    assert!(screen.contains("Save the data on db3 before it joins a cluster"), "{screen}");
+    assert!(
+        crate::support::tmux::collapse_whitespace(&screen).contains("Save the data on db3 before it joins a cluster"),
+        "{screen}"
+    );
 }
 
 #[test]

@@ -59,6 +59,7 @@ risk = "none"
 [[remedy]]
 step = "Start the node with an empty data directory."
 risk = "data-loss"
+kind = "rebuild"
 
 [[source]]
 repo = "own/server"

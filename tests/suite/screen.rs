@@ -45,6 +45,9 @@ fn section(screen: &str, label: &str) -> String {
 /// cut off the decisive evidence, the check or the fix.
 fn invalid_screens(document: &Document) -> Vec<String> {
     let first = document.diagnoses.first().filter(|first| first.severity > Severity::Info);
+    // Each repair after the third may add three rows.
+    let items = document.fix.iter().flat_map(|fix| &fix.items);
+    let max_rows = 22 + 3 * items.filter(|item| item.action == galera_rca_plan::Action::Fix).count().saturating_sub(3);
     let screen_if_invalid = |width: usize| {
         let text = render(document, width, false);
         assert_terminal_safe(text.as_bytes(), "the screen");
@@ -56,20 +59,26 @@ fn invalid_screens(document: &Document) -> Vec<String> {
             let last_word = last_word.filter(|word| word.chars().all(char::is_alphabetic)).unwrap_or_default();
             let check = document.next_check().map(|check| &check.run);
             let success_check = document.success_check.as_ref().map(|check| &check.run);
+            // A message that names no cause has a check and a repair for each likely one.
+            let has_check_and_fix = if first.alternatives.iter().any(|likely| !likely.repair.is_empty())
+                && !first.is_resolved()
+            {
+                first.alternatives.iter().all(|likely| shows(&likely.check) && shows(&likely.repair))
+            } else {
+                check.or(success_check.filter(|_| has_section("CHECK"))).map_or(!has_section("CHECK"), |run| shows(run))
+                    && document.fix.as_ref().is_none_or(|fix| {
+                        fix.numbered().all(|(number, item)| {
+                            section(&text, "FIX").contains(&without_whitespace(&(number + &item.text)))
+                        })
+                    })
+            };
             ["STATUS", "EVIDENCE"].into_iter().all(has_section)
                 && shows(&format!("{}, {} confidence", first.rule, first.confidence_level))
                 && section(&text, "EVIDENCE").contains(last_word)
-                && check
-                    .or(success_check.filter(|_| has_section("CHECK")))
-                    .map_or(!has_section("CHECK"), |run| shows(run))
-                && document.fix.as_ref().is_none_or(|fix| {
-                    fix.numbered().all(|(number, item)| {
-                        section(&text, "FIX").contains(&without_whitespace(&(number + &item.text)))
-                    })
-                })
+                && has_check_and_fix
                 && !text.contains(['»', '«'])
         });
-        (rows > 22 || !has_section("MORE") || !is_complete).then_some(text)
+        (rows > max_rows || !has_section("MORE") || !is_complete).then_some(text)
     };
     [60, 80, 120].into_iter().filter_map(screen_if_invalid).collect()
 }

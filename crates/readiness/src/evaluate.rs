@@ -189,6 +189,7 @@ impl Readiness {
                 let is_set = facts.option_names.iter().any(|name| name.ends_with(subject) || subject.starts_with(name));
                 is_known(facts) && facts.is_stopped && !is_set
             }
+            Proof::GaleraEnabled => is_known(facts) && facts.is_stopped,
             Proof::SettingsAgree => self.nodes.len() > 1 && self.nodes.values().all(is_known),
             Proof::OwnTlsFiles => is_known(facts) && facts.is_stopped && uses_known_files(node),
             Proof::AllTlsFiles => {

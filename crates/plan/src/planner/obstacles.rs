@@ -26,6 +26,16 @@ fn insert_repairs(repairs: &Repairs, earlier: &[Step], planned: Vec<Step>) -> Ve
         if step.repair.is_some() && is_done(&step, &result) {
             continue;
         }
+        if step.repair.is_some() {
+            let is_repaired = |node: &String| {
+                result.iter().any(|earlier| earlier.change() == step.change() && earlier.nodes.contains(node))
+            };
+            let (role, remaining) =
+                (step.role, Vec::from_iter(step.nodes.iter().filter(|node| !is_repaired(node)).cloned()));
+            if remaining.len() < step.nodes.len() {
+                step = step.on(role, &remaining);
+            }
+        }
         for obstacle in &repairs.obstacles {
             let is_serving = |node: &&Node| {
                 obstacle.is_on(&node.name) && !step.nodes.contains(&node.name) && is_member(node, &result)

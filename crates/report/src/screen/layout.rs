@@ -38,6 +38,8 @@ pub(crate) enum LayoutPriority {
 /// The summary screen under construction.
 pub(crate) struct ScreenLayout {
     pub options: TextOptions,
+    /// The rows that the screen may have beyond [`MAX_ROWS`].
+    pub extra_rows: usize,
     /// The label of each section, or `None` for the headline.
     labels: Vec<Option<&'static str>>,
     /// The priority, section index and lines of each variant.
@@ -46,7 +48,7 @@ pub(crate) struct ScreenLayout {
 
 impl ScreenLayout {
     pub(crate) fn new(options: TextOptions) -> Self {
-        Self { options, labels: Vec::new(), variants: Vec::new() }
+        Self { options, extra_rows: 0, labels: Vec::new(), variants: Vec::new() }
     }
 
     /// Returns the number of columns to the right of the label.
@@ -119,7 +121,7 @@ impl ScreenLayout {
         self.variants.sort_by_key(|(priority, ..)| *priority);
         for (priority, section, lines) in std::mem::take(&mut self.variants) {
             let previous = std::mem::replace(&mut shown[section], lines);
-            if priority != LayoutPriority::Always && self.row_count(&shown) > MAX_ROWS {
+            if priority != LayoutPriority::Always && self.row_count(&shown) > MAX_ROWS + self.extra_rows {
                 shown[section] = previous;
             }
         }

@@ -41,6 +41,10 @@ const MAX_LINE_NUMBER_CHARS: usize = 4;
 /// The rule that reports automatic restarts by systemd.
 const RESTART_LOOP_RULE: &str = "service-restart-loop";
 
+/// FIX never omits a repair, so the screen grows by [`ROWS_PER_REPAIR`] for each one beyond this number.
+const REPAIRS_PER_SCREEN: usize = 3;
+const ROWS_PER_REPAIR: usize = 3;
+
 /// Replaces a command or a fix that does not fit. They are never truncated, because a part may do something different.
 const TOO_LONG: &str = "Too long for this screen; add --full to see it.";
 
@@ -216,7 +220,11 @@ impl<'a> SummaryScreen<'a> {
             variants.push((High, checks));
         }
         self.layout.add_section("CHECK", variants);
-        self.layout.add_section("FIX", [(Always, self.layout.wrap(TOO_LONG)), (Highest, repairs)]);
+        let sentences =
+            diagnosis.alternatives.iter().zip(1..).map(|(likely, number)| format!("{number}. {}", likely.repair));
+        let paragraph = self.layout.wrap(&Vec::from_iter(sentences).join(" "));
+        self.layout
+            .add_section("FIX", [(Always, self.layout.wrap(TOO_LONG)), (Highest, paragraph), (Highest, repairs)]);
     }
 
     /// Adds up to three more evidence lines, because no single status row proves a stall.
@@ -306,7 +314,7 @@ impl<'a> SummaryScreen<'a> {
         }
         // After a clean shutdown of all nodes, the sentence would only repeat the rows above.
         let outage = summary::describe_outage(self.document).filter(|_| !summary::is_cluster_shut_down(self.document));
-        self.layout.add_text("STATUS", &outage.unwrap_or_default(), &[(Highest, usize::MAX)]);
+        self.layout.add_text("STATUS", &outage.unwrap_or_default(), &[(Higher, usize::MAX)]);
         let service = self.document.service.as_deref().unwrap_or_default();
         self.layout.add_text("STATUS", service, &[(Important, usize::MAX)]);
         if let Some(zone) = &self.document.cluster.time_zone {
@@ -422,6 +430,8 @@ impl<'a> SummaryScreen<'a> {
     /// Adds the outline of the recovery plan, as a list if there is room. `lead_in` precedes it.
     fn add_fix(&mut self, lead_in: &str) {
         let Some(fix) = &self.document.fix else { return };
+        let repairs = fix.items.iter().filter(|item| item.action == galera_rca_plan::Action::Fix).count();
+        self.layout.extra_rows = repairs.saturating_sub(REPAIRS_PER_SCREEN) * ROWS_PER_REPAIR;
         let layout = &self.layout;
         let rows = |is_compact| {
             let mut rows = layout.wrap(lead_in.trim_end());

@@ -48,6 +48,8 @@ pub enum TakesEffect {
 pub enum Proof {
     /// The server is stopped, and no option file has the option in question.
     OptionRemoved,
+    /// The server is stopped, and its option files enable Galera.
+    GaleraEnabled,
     /// The option files of all nodes are known.
     SettingsAgree,
     /// The server is stopped, and its TLS files are known. A running server may have loaded other files.
