@@ -331,6 +331,16 @@ impl AnalysisArgs {
         let mut session = self.new_session(&scanner, limits)?;
         feed_non_logs(self.logs.clone(), &mut session)?.read_into(&mut session);
         let mut scanned = session.finish();
+        // Messages are often pasted without their timestamps and levels.
+        if let Some((source, text)) = &scanned.short_text
+            && let Some(log) = galera_rca_report::explain::with_levels(&scanner, text.trim_ascii_end())
+        {
+            let mut session = self.new_session(&scanner, limits)?;
+            session.node_files = scanned.node_files.clone();
+            self.logs.nodes.iter().for_each(|(node, path)| session.set_node_name(&path.to_string_lossy(), node));
+            session.feed(source, &log);
+            scanned = session.finish();
+        }
         if self.logs.is_empty() && local_log::is_nothing_piped() {
             scanned.local_configuration = local_log::configuration(&scanned.logs);
         }

@@ -115,7 +115,10 @@ fn a_standalone_server_is_not_restarted_into_an_unknown_cluster() {
     let evidence = Evidence::of("standalone-node-chosen-as-donor").without("db1.log").without("db2.log");
     assert_data_is_kept(&evidence.plan(), "db3");
     let screen = evidence.0.run(&["--brief", "--width=200", "case"]).text();
-    assert!(screen.contains("Save the data on db3 before it joins a cluster"), "{screen}");
+    assert!(
+        crate::support::tmux::collapse_whitespace(&screen).contains("Save the data on db3 before it joins a cluster"),
+        "{screen}"
+    );
 }
 
 #[test]
@@ -140,7 +143,7 @@ fn a_node_is_queried_before_it_is_stopped_for_a_bootstrap() {
 fn nodes_that_are_ahead_are_stopped_before_their_link_is_repaired() {
     let case = "site-boots-without-its-link";
     assert_eq!(outline(&runbook(case, &[]))[..3], ["Stop fra1", "Stop fra2", "Fix"]);
-    assert!(fix(case).starts_with("FIX First stop fra1 and fra2"), "{}", fix(case));
+    assert!(fix(case).starts_with("FIX 1. Stop fra1 and fra2"), "{}", fix(case));
 }
 
 #[test]

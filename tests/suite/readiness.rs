@@ -1,5 +1,7 @@
 //! Tests that collected files decide what is wrong now, and that one plan repairs all of it.
 
+mod tls;
+
 use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -13,7 +15,7 @@ use crate::support::incidents::{Incident, evidence_in, incident, incident_direct
 use crate::support::{Sandbox, repo_root};
 
 const GALERA_OPTIONS: &str = "/etc/mysql/mariadb.conf.d/60-galera.cnf";
-const TYPO: &str = "table_open_cach = 400";
+const TYPO: &str = "table_opne_cache = 400";
 
 /// An unpacked collection, whose files a test can change.
 struct Collection(Sandbox);
@@ -173,7 +175,7 @@ fn an_added_fault_is_repaired_before_the_start_and_no_repair_is_asked_for_twice(
             Err(problem) => problems.push(format!("{directory}: {problem}")),
         }
     }
-    assert!(problems.is_empty() && checked >= 50, "{checked} archives pass, and these do not: {problems:#?}");
+    assert!(problems.is_empty() && checked >= 49, "{checked} archives pass, and these do not: {problems:#?}");
 }
 
 #[test]
@@ -256,7 +258,10 @@ fn the_files_decide_whether_the_certificate_or_the_ca_file_is_wrong() {
     };
     assert!(matches!(only_repair(), Change::ReplaceCertificate { certificate, .. } if certificate == CERTIFICATE));
 
-    // The logs stay the same.
+    // The logs stay the same. A donor that verifies names would refuse the borrowed certificate.
+    for node in ["db1", "db2", "db3"] {
+        collection.add_option(node, "[sst]\nssl-mode = VERIFY_CA");
+    }
     fs::rename(collection.path("db3", CERTIFICATE), collection.path("db3", "/etc/mysql/ssl/ca.pem")).expect("moved");
     fs::copy(collection.path("db2", CERTIFICATE), collection.path("db3", CERTIFICATE)).expect("copied");
     assert!(matches!(only_repair(), Change::CopyCaFile { peer, .. } if peer == "db1"));

@@ -137,6 +137,7 @@ pub struct Log {
     pub history_lines: PagedQueue<HistoryLine>,
     /// The latest line at which an asynchronous replica started without having lost its position.
     pub replica_resumed: Option<super::process::LinePosition>,
+    pub refusals: super::refusals::CertificateRefusals,
     /// The last lines of the log, verbatim.
     pub recent: RecentLines,
     /// Index for finding any line of the log again. Filled only on request.
@@ -325,10 +326,17 @@ impl Log {
         process.suppressed.filter(|_| !is_from_log_file)
     }
 
+    /// Returns the start of the last process. garbd has no start line, so the line with its options stands for that.
+    pub fn last_start(&self) -> Option<super::process::LinePosition> {
+        self.last_process()?.started.or(self.quorum.options.last().map(|options| options.position))
+    }
+
     /// Returns whether this is the log of an arbitrator.
     pub fn is_arbitrator(&self) -> bool {
         let last = self.last_line.as_ref().and_then(|(_, _, text)| parse_line_prefix(text));
+        // The journal of a garbd that has exited ends with lines of systemd.
         last.is_some_and(|prefix| prefix.producer == Producer::Garbd)
+            || self.last_process().is_some_and(|process| process.availability.is_arbitrator && !process.start_seen)
     }
 
     /// Returns whether this is the log of an arbitrator whose last run logged a fatal error. garbd may then close its

@@ -96,6 +96,8 @@ pub struct ScannedInputs {
     pub options: AnalysisOptions,
     /// The decisions for the recovery plan. The nodes that are left out are taken from `options`.
     pub choices: OperatorChoices,
+    /// The name and the content of the only log input, if it is short and does not look like a database log.
+    pub short_text: Option<(String, Vec<u8>)>,
     pub(super) texts: TextFiles,
     /// Whether all files lie outside the requested time range.
     pub is_outside_window: bool,
@@ -111,6 +113,7 @@ impl ScannedInputs {
         texts: TextFiles,
         mut problems: Vec<SessionProblem>,
     ) -> Self {
+        let short_text = short_text(&logs).filter(|_| problems.is_empty());
         problems.extend(non_database_file_problems(&logs, &problems));
         // An input that is not a database log must not appear as a node.
         logs.retain(|collector| {
@@ -131,7 +134,7 @@ impl ScannedInputs {
             }
         }
         let is_outside_window = flag_files_outside_window(window, &mut logs);
-        Self { logs, node_files, problems, texts, is_outside_window, window, ..Self::default() }
+        Self { logs, node_files, problems, short_text, texts, is_outside_window, window, ..Self::default() }
     }
 
     /// Adds the files discovered in node directories and reports those that cannot be parsed.
@@ -339,9 +342,18 @@ impl ScannedInputs {
             unreachable_hosts: self.node_files.unreachable_hosts(),
             attempted_hosts: self.node_files.gaps.iter().map(|gap| gap.node.as_str()).collect(),
             decision: decision.as_ref(),
-            has_time_window: self.window.until.is_some() || self.options.incident.is_some(),
+            has_time_window: self.may_have_later_evidence() || self.options.incident.is_some(),
         };
         ClusterState::from_model(model, &sources, choices)
+    }
+
+    /// Returns whether the end of the time range may exclude a log line or a state file.
+    fn may_have_later_evidence(&self) -> bool {
+        let Some(until) = self.window.until else { return false };
+        let mut last_times = self.logs.iter().flat_map(|log| &log.files).map(|file| file.last_time);
+        // The margin covers any difference between the time zones of the logs.
+        !self.node_files.state_files.is_empty()
+            || last_times.any(|last| last.is_none_or(|last| (until - last.time).num_days() < 2))
     }
 
     /// Determines which node is safe to bootstrap. `model` is the one that [`Self::analyze`] passes to its query.
@@ -435,6 +447,15 @@ fn interleaved_servers_problem(log: &Log) -> Option<SessionProblem> {
          with --by FIELD"
     );
     Some(SessionProblem::unreadable(&log.files.get(second.first_line.position.file)?.path, &reason))
+}
+
+fn short_text(logs: &[Collector<'_>]) -> Option<(String, Vec<u8>)> {
+    const MAX_PASTED_LINES: u64 = 20;
+    let [Collector { log, .. }] = logs else { return None };
+    let [file] = &log.files[..] else { return None };
+    let is_short = file.lines <= MAX_PASTED_LINES && log.recent.has_entire_log();
+    let text = || log.recent.lines().flat_map(|(_, _, line)| line).copied().collect();
+    (is_short && !has_database_lines(file) && !file.is_optional).then(|| (file.path.clone(), text()))
 }
 
 /// Reports text files without any line of a known form, unless they already have a fatal problem. Optional files are

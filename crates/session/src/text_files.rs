@@ -83,7 +83,10 @@ impl TextFiles {
             match kind {
                 InputKind::Configuration => {
                     let configuration = load(&self.resolver_for(path), &[path]);
-                    configurations.push((source, NodeOptionFiles { node, configuration, is_local: false }));
+                    configurations.push((
+                        source,
+                        NodeOptionFiles { node, configuration, is_local: false, host: Default::default() },
+                    ));
                 }
                 InputKind::Status => {
                     node_files.statuses.push(StatusInput { node, input: source.clone(), text: text.into_owned() })
@@ -116,6 +119,12 @@ impl TextFiles {
         unread
     }
 
+    /// Returns the copy of the TLS file `path`, to which the file `source` refers.
+    pub(crate) fn tls_file_named_in(&self, source: &Path, path: &Path) -> Option<TlsFile> {
+        let resolver = self.resolver_for(source);
+        Some(TlsFile::new(&resolver.resolved(path).ok()?, Ok(resolver.read(path).ok()?)))
+    }
+
     fn is_read_by(&self, server: &NodeOptionFiles, source: &str) -> bool {
         let Some((first, included)) = server.configuration.files.split_first() else { return false };
         let resolver = self.resolver_for(Path::new(&first.path));
@@ -133,8 +142,7 @@ impl TextFiles {
 
 impl HostEnv for TextFiles {
     fn tls_file(&self, node: &NodeConfig, path: &Path) -> Option<TlsFile> {
-        let resolver = self.resolver_for(Path::new(&node.configuration.files.first()?.path));
-        Some(TlsFile::new(&resolver.resolved(path).ok()?, Ok(resolver.read(path).ok()?)))
+        self.tls_file_named_in(Path::new(&node.configuration.files.first()?.path), path)
     }
 }
 

@@ -267,7 +267,7 @@ impl<'a> Operator<'a> {
     fn provide(&mut self, step: &Step) -> Result<(), String> {
         match step.change() {
             // The printed command must make the change.
-            Some(Change::SetOption(_)) if !step.run.is_empty() => return Ok(()),
+            Some(Change::SetOption(_) | Change::AcceptPlaintext { .. }) if !step.run.is_empty() => return Ok(()),
             Some(Change::SetOption(edit)) => {
                 let script = match edit.line {
                     Some(line) => format!("{line}c {}", edit.new_line()),
@@ -280,8 +280,8 @@ impl<'a> Operator<'a> {
                 return self.on_nodes_of(step, script, &[file, &line.to_string(), option]);
             }
             Some(Change::FreeSpace { path }) => return self.on_nodes_of(step, r#"delete_old_dumps "$@""#, &[path]),
-            Some(Change::ReplaceCertificate { certificate, key, .. }) => {
-                return self.on_nodes_of(step, r#"sign_certificate "$@""#, &[certificate, key]);
+            Some(Change::ReplaceCertificate { certificate, key, issuer, .. }) => {
+                return self.on_nodes_of(step, r#"sign_certificate "$@""#, &[certificate, key, issuer]);
             }
             Some(Change::CopyCaFile { ca_file, peer, source, .. }) => {
                 return self.on_nodes_of(step, r#"cp "$lab/$2/root$3" "$lab/$1/root$4""#, &[peer, source, ca_file]);

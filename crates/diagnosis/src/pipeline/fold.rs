@@ -10,10 +10,10 @@ use galera_rca_document::id::{cluster_key, short_hash};
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck, Effect, Source};
-use galera_rca_model::thresholds::MAX_CAUSE_TO_STALL_GAP;
-use galera_rca_readiness::repair::Change;
+use galera_rca_model::thresholds::{MAX_CAUSE_TO_STALL_GAP, SAME_EVENT_WINDOW};
 use galera_rca_readiness::{MissingFact, Obstacle, Readiness, Stage, Status};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
+use galera_rca_rules::tables::Handshake;
 
 use crate::diagnose::matching::finding::Finding;
 use crate::verify::verdict::{combined_outcome, confirms_claim};
@@ -115,14 +115,20 @@ pub(super) fn fold<'a>(
         {
             finding.scope.effect = Some(Effect::MemberOut);
         }
+        if finding.scope.obstacle.as_ref().is_some_and(|obstacle| obstacle.fails.prerequisite().handshake.is_some()) {
+            add_handshake_obstacle(&mut faults, finding, readiness);
+            continue;
+        }
         let is_overruled = |other: &mut Fault<'_>| {
             let Some(obstacle) = &finding.scope.obstacle else { return false };
             overrules(obstacle, other, readiness)
                 || (is_symptom_of_obstacle(other, obstacle) && !finding.scope.prevents_start)
         };
         let mut overruled = Vec::from_iter(faults.extract_if(.., is_overruled));
-        let is_same_fault =
-            |root: &Finding<'_>| has_same_cause(&finding, root) && (root.is_open() || overruled.is_empty());
+        // A warning about the next start would be hidden in a fault that is over.
+        let is_latent = finding.scope.obstacle.is_some() && finding.severity < Severity::Error;
+        let may_be_over = overruled.is_empty() && !is_latent;
+        let is_same_fault = |root: &Finding<'_>| has_same_cause(&finding, root) && (root.is_open() || may_be_over);
         if !finding.scope.prevents_start
             && let Some(confirmed) = most_current(&mut faults, is_same_fault)
         {
@@ -227,7 +233,7 @@ fn has_same_cause(check: &Finding<'_>, logged: &Finding<'_>) -> bool {
         && check.nodes().any(|node| logged.involves(node))
 }
 
-/// Returns whether an open fault in the logs blames a node or a file that is correct, while `obstacle` shows which one
+/// Returns whether an open fault in the logs blames a node whose files are correct, while `obstacle` shows which one
 /// is not. The logs of a refused connection look the same whichever end has the wrong file.
 fn overrules(obstacle: &Obstacle, fault: &Fault<'_>, readiness: &Readiness) -> bool {
     let logged = &fault.root;
@@ -238,12 +244,73 @@ fn overrules(obstacle: &Obstacle, fault: &Fault<'_>, readiness: &Readiness) -> b
     if !is_about_group || !logged.is_open() || !fault.confirmations.is_empty() || logged.observed.node.is_none() {
         return false;
     }
-    let blames_other_file = match obstacle.repair.change {
-        Change::ReplaceCertificate { .. } => logged.scope.blames_ca_file,
-        Change::CopyCaFile { .. } => !logged.scope.blames_ca_file,
-        _ => false,
+    logged.nodes().any(|node| readiness.has_correct_files(node, failed))
+}
+
+/// Makes an obstacle to a TLS handshake the cause of the refusals that the logs show. Each end of a refused connection has
+/// only guessed the node and the file, and the table of who accepts whom has decided them.
+fn add_handshake_obstacle<'a>(faults: &mut Vec<Fault<'a>>, check: Finding<'a>, readiness: &Readiness) {
+    let obstacle = check.scope.obstacle.as_ref().filter(|_| check.severity >= Severity::Error);
+    let is_explained = |fault: &mut Fault<'_>| {
+        let is_decided = fault.confirmations.iter().any(|other| other.scope.obstacle.is_some());
+        !is_decided && obstacle.is_some_and(|obstacle| explains_refusal(obstacle, &fault.root, readiness))
     };
-    logged.nodes().any(|node| readiness.has_correct_files(node, failed) || (blames_other_file && obstacle.is_on(node)))
+    let mut refusals = Vec::from_iter(faults.extract_if(.., is_explained));
+    refusals.sort_by_key(|fault| (fault.root.severity, fault.root.observed.last_seen));
+    for refusal in refusals.iter_mut().filter(|refusal| !refusal.root.is_open()) {
+        refusal.root.scope.nodes_out = observers_still_out(&refusal.root, readiness);
+    }
+    let is_split = |other: &mut Fault<'_>| {
+        let needs_bootstrap = other.root.scope.prevents_bootstrap && !readiness.trust.has_running_server;
+        !needs_bootstrap && refusals.iter().any(|refusal| is_split_by(&other.root, &refusal.root))
+    };
+    let splits = Vec::from_iter(faults.extract_if(.., is_split));
+    let Some(mut fault) = refusals.pop() else { return faults.push(Fault::new(check)) };
+    fault.confirmations.clear();
+    fault.replace_cause(check);
+    for symptom in refusals.into_iter().chain(splits) {
+        fault.root.observed.observed_by.extend_from_slice(&symptom.root.observed.observed_by);
+        fault.add_symptom(symptom);
+    }
+    fault.root.observed.observed_by.sort();
+    fault.root.observed.observed_by.dedup();
+    faults.push(fault);
+}
+
+/// Returns whether an open loss of contact lasts because of refused handshakes. A node that logs those can reach its peer.
+fn is_split_by(loss: &Finding<'_>, refusal: &Finding<'_>) -> bool {
+    let Some(((began, _), (_, last_refusal))) = loss.observed.latest.zip(refusal.observed.latest) else { return false };
+    let handshake = refusal.scope.fails.as_ref().and_then(|failed| failed.prerequisite().handshake);
+    let is_lost_contact = loss.scope.resolved_by == Some(ResolvedBy::Reconnect);
+    let has_same_nodes = loss.nodes().any(|node| refusal.involves(node));
+    is_lost_contact
+        && loss.is_open()
+        && handshake == Some(Handshake::Group)
+        && has_same_nodes
+        && began - last_refusal <= SAME_EVENT_WINDOW
+}
+
+/// Returns the nodes that have not been in service since they logged a finding.
+fn observers_still_out(logged: &Finding<'_>, readiness: &Readiness) -> Vec<String> {
+    let Some((_, last_line)) = logged.observed.latest else { return Vec::new() };
+    let is_still_out = |node: &&String| readiness.trust.out_since.get(*node).is_some_and(|since| *since <= last_line);
+    logged.observed.observed_by.iter().filter(is_still_out).cloned().collect()
+}
+
+/// Returns whether `obstacle` is the best explanation of an open finding in the logs about a refused handshake.
+fn explains_refusal(obstacle: &Obstacle, logged: &Finding<'_>, readiness: &Readiness) -> bool {
+    let Some(failed) = &logged.scope.fails else { return false };
+    let Some(handshake) = failed.prerequisite().handshake else { return false };
+    // The SST script often shares the files of the group, and the repair of those is listed only once.
+    let is_on_channel = handshake == Handshake::Sst || obstacle.fails.prerequisite().handshake == Some(handshake);
+    let has_closer_obstacle =
+        !obstacle.fails.overlaps(failed) && readiness.obstacles.iter().any(|other| other.fails.overlaps(failed));
+    let is_covered = |node| obstacle.is_on(node) || readiness.is_checked(node, &obstacle.fails);
+    // The member that a rule blames may have regained its quorum, while the joiner that it refused is still out.
+    let is_on_blamed_node =
+        logged.nodes().any(|node| obstacle.is_on(node) && !readiness.trust.out_since.contains_key(node));
+    let is_open = logged.is_open() || (is_on_blamed_node && !observers_still_out(logged, readiness).is_empty());
+    is_open && is_on_channel && !has_closer_obstacle && logged.nodes().all(is_covered)
 }
 
 /// Returns whether a stall is the cause of an open finding on one of its nodes.

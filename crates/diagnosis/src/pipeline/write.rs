@@ -313,8 +313,8 @@ fn prefer_fix(remedies: &mut Vec<RemedyStep>, mut fix: RemedyStep) {
     let has_repair = remedies.iter().any(|remedy| remedy.repair.is_some());
     match (fix.repair.as_ref().map(|repair| &repair.change), remedies.iter().position(is_guess)) {
         (Some(Change::Manual { .. }), Some(index)) if !has_repair => {
-            let RemedyStep { example, values, .. } = remedies.remove(index);
-            (fix.example, fix.values) = (example, values);
+            let RemedyStep { run, example, values, .. } = remedies.remove(index);
+            (fix.run, fix.example, fix.values) = (run, example, values);
         }
         (Some(Change::Manual { .. }), _) | (None, None) => {}
         (Some(_), _) => remedies.retain(|remedy| !is_guess(remedy)),

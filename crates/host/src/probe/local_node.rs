@@ -158,6 +158,10 @@ impl LocalSettings {
         }
     }
 
+    pub(super) fn has_tls(&self) -> bool {
+        self.config.has_tls()
+    }
+
     /// Returns all options set in `wsrep_provider_options`.
     pub fn provider(&self) -> &[ProviderOption] {
         &self.config.provider.options

@@ -39,6 +39,10 @@ const MAX_DATA_STATEMENTS: usize = 2;
 /// The room for a colon and a line number after a file name that takes half of a row.
 const MAX_LINE_NUMBER_CHARS: usize = 4;
 
+/// FIX never omits a repair, so the screen grows by [`ROWS_PER_REPAIR`] for each one beyond this number.
+const REPAIRS_PER_SCREEN: usize = 3;
+const ROWS_PER_REPAIR: usize = 3;
+
 /// Replaces a command or a fix that does not fit. They are never truncated, because a part may do something different.
 const TOO_LONG: &str = "Too long for this screen; add --full to see it.";
 
@@ -117,7 +121,11 @@ impl<'a> SummaryScreen<'a> {
             &[(High, 3)],
         );
         self.add_data();
-        if diagnosis.is_symptom() {
+        // A message that names no cause has no single check or fix.
+        let lists_causes = diagnosis.alternatives.iter().any(|alternative| !alternative.repair.is_empty())
+            && !diagnosis.is_resolved()
+            && diagnosis.verified.is_none();
+        if diagnosis.is_symptom() && !lists_causes {
             self.add_possible_causes(diagnosis);
         }
         if let Some(line) = diagnosis.evidence.iter().find(|line| line.role == EvidenceRole::Decisive) {
@@ -138,6 +146,9 @@ impl<'a> SummaryScreen<'a> {
         }
         if diagnosis.is_refuted() {
             return;
+        }
+        if lists_causes {
+            return self.add_likely_causes(diagnosis);
         }
         if let Some(check) = self.document.next_check() {
             self.add_check(check);
@@ -191,6 +202,27 @@ impl<'a> SummaryScreen<'a> {
             variants.push((priority, rows.clone()));
         }
         self.layout.add_section("POSSIBLE", variants);
+    }
+
+    /// Adds the likely causes in order with their checks, and then their repairs under the same numbers.
+    fn add_likely_causes(&mut self, diagnosis: &Diagnosis) {
+        let (mut checks, mut repairs) = (Vec::new(), Vec::new());
+        for (likely, number) in diagnosis.alternatives.iter().zip(1..) {
+            let lead_in = format!("{number}. {} On {}:", likely.cause, describe_location(&likely.on));
+            checks.extend(self.layout.format_command(&lead_in, &likely.check));
+            repairs.extend(self.layout.wrap(&format!("{number}. {}", likely.repair)));
+        }
+        let mut variants = vec![(Always, self.layout.wrap(TOO_LONG)), (Highest, checks.clone())];
+        if let Some(likely) = diagnosis.alternatives.iter().find(|likely| !likely.lookup_command.is_empty()) {
+            checks.extend(self.layout.format_command("To find the missing values, run:", &likely.lookup_command));
+            variants.push((High, checks));
+        }
+        self.layout.add_section("CHECK", variants);
+        let sentences =
+            diagnosis.alternatives.iter().zip(1..).map(|(likely, number)| format!("{number}. {}", likely.repair));
+        let paragraph = self.layout.wrap(&Vec::from_iter(sentences).join(" "));
+        self.layout
+            .add_section("FIX", [(Always, self.layout.wrap(TOO_LONG)), (Highest, paragraph), (Highest, repairs)]);
     }
 
     /// Adds up to three more evidence lines, because no single status row proves a stall.
@@ -280,7 +312,7 @@ impl<'a> SummaryScreen<'a> {
         }
         // After a clean shutdown of all nodes, the sentence would only repeat the rows above.
         let outage = summary::describe_outage(self.document).filter(|_| !summary::is_cluster_shut_down(self.document));
-        self.layout.add_text("STATUS", &outage.unwrap_or_default(), &[(Highest, usize::MAX)]);
+        self.layout.add_text("STATUS", &outage.unwrap_or_default(), &[(Higher, usize::MAX)]);
         let service = self.document.service.as_deref().unwrap_or_default();
         self.layout.add_text("STATUS", service, &[(Important, usize::MAX)]);
         if let Some(zone) = &self.document.cluster.time_zone {
@@ -396,6 +428,8 @@ impl<'a> SummaryScreen<'a> {
     /// Adds the outline of the recovery plan, as a list if there is room. `lead_in` precedes it.
     fn add_fix(&mut self, lead_in: &str) {
         let Some(fix) = &self.document.fix else { return };
+        let repairs = fix.items.iter().filter(|item| item.action == galera_rca_plan::Action::Fix).count();
+        self.layout.extra_rows = repairs.saturating_sub(REPAIRS_PER_SCREEN) * ROWS_PER_REPAIR;
         let layout = &self.layout;
         let rows = |is_compact| {
             let mut rows = layout.wrap(lead_in.trim_end());

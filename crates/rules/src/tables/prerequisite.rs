@@ -13,6 +13,8 @@ pub struct Prerequisite {
     /// member also keeps other nodes out.
     #[serde(default)]
     pub is_mutual: bool,
+    /// The TLS handshake that fails without it. The table of who accepts whom then decides the node and the file.
+    pub handshake: Option<Handshake>,
     /// When a running server notices a repair.
     #[serde(default)]
     pub takes_effect: TakesEffect,
@@ -21,6 +23,16 @@ pub struct Prerequisite {
     /// The log rules whose lines an obstacle causes, although they suggest another cause. Its diagnosis replaces theirs.
     #[serde(default)]
     pub symptoms: Vec<String>,
+}
+
+/// A kind of TLS handshake between members.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Handshake {
+    /// That of group communication and IST.
+    Group,
+    /// That of the SST script.
+    Sst,
 }
 
 /// When a repair takes effect on a running server.
@@ -39,10 +51,12 @@ pub enum TakesEffect {
 pub enum Proof {
     /// The server is stopped, and no option file has the option in question.
     OptionRemoved,
+    /// The server is stopped, and its option files enable Galera.
+    GaleraEnabled,
     /// The option files of all nodes are known.
     SettingsAgree,
     /// The server is stopped, and its TLS files are known. A running server may have loaded other files.
     OwnTlsFiles,
-    /// The same for all nodes.
+    /// The TLS files of all members are known, and each is stopped or presents the certificate on disk.
     AllTlsFiles,
 }
