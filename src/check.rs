@@ -189,6 +189,7 @@ fn feed_non_log_inputs(options: &CheckArgs, mut logs: InputArgs, session: &mut S
     session.node_files.accepts_option_files = true;
     session.node_files.tls = read_tls_files(tls)?;
     session.node_files.options = CheckOptions {
+        only_obstacles: false,
         now: Some(Utc::now()),
         min_validity: match tls.days {
             Some(days) => Some(TimeDelta::days(days.into())),
@@ -316,7 +317,7 @@ fn is_local_option_file(path: &Path) -> bool {
 /// name or address.
 fn certificate_requests(ScannedInputs { node_files: given, logs, .. }: &ScannedInputs) -> Result<String> {
     let mut hosts_by_node: Vec<Vec<String>> =
-        given.configured_nodes(logs, &LocalHost).iter().map(|node| given.certificate_hosts(node, &LocalHost)).collect();
+        given.configured_nodes(logs).iter().map(|node| given.certificate_hosts(node, &LocalHost)).collect();
     if hosts_by_node.is_empty() {
         hosts_by_node.push(given.options.extra_hosts.clone());
     }

@@ -133,6 +133,11 @@ pub(crate) fn run(options: &VerifyArgs) -> Result<u8> {
         files.options.now = Some(context.now);
         files.tls.extend(context.local_nodes.iter().filter_map(|node| node.configured_tls_files()));
     }
+    // The log shows only the first obstacle to a start, and the files and facts of this host show the others.
+    if files.configurations.is_empty() && files.tls.is_empty() && (has_probes || options.yes) {
+        files.options.only_obstacles = true;
+        files.configurations.extend(context.local_nodes.iter().filter_map(|node| node.with_host_facts()));
+    }
     let document = analysis.scanned.document(&crate::options::load_rule_table(&options.analysis.rules)?, &LocalHost);
     options.output.print(&document, options.detail)?;
     Ok(options.exit_policy.exit_status(&document))

@@ -29,10 +29,6 @@ impl HostEnv for LocalHost {
         Some(read_tls_file(&CopiedFiles { dir: option_file.parent()?.to_path_buf() }.locate(path)?))
     }
 
-    fn is_missing(&self, node: &NodeConfig, need: &str) -> bool {
-        node.is_local && if need.contains('/') { !Path::new(need).is_file() } else { program::find(need).is_none() }
-    }
-
     fn host_name(&self, node: &NodeConfig) -> Option<String> {
         node.is_local.then(local_node::host_name)
     }

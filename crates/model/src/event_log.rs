@@ -74,6 +74,7 @@ const EXCLUDED_KINDS: &[&str] = &[
     "exited",
     "server-synced",
     "new-tablespace",
+    "unused-shutdown",
     "buffer-pool-file",
     "temporary-server",
     "post-processing",

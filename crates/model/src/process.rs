@@ -94,6 +94,8 @@ pub struct ServerProcess {
     pub ending: ProcessEnding,
     /// Set if the process only prepares the data directory.
     pub setup: Option<SetupRun>,
+    /// The process ran without Galera, and ended with the data of a fresh installation.
+    pub is_unused: bool,
     /// A shutdown was requested.
     pub stopping: bool,
     /// The line that reports the shutdown request.
@@ -147,6 +149,7 @@ impl ServerProcess {
             synced: false,
             ending: ProcessEnding::Running,
             setup: None,
+            is_unused: false,
             stopping: false,
             shutdown_requested: None,
             stopped_by: None,
@@ -282,6 +285,7 @@ impl ServerProcess {
             Event::NewTablespace if self.start_seen && self.provider_loaded.is_none() => {
                 self.setup.get_or_insert(SetupRun::Install);
             }
+            Event::UnusedShutdown => self.is_unused = self.start_seen && self.synced && self.provider_loaded.is_none(),
             Event::Connected | Event::ServerConnected { .. } => {
                 self.connected.get_or_insert(position);
             }

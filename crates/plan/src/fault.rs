@@ -247,3 +247,11 @@ impl Check {
         !node.is_host_unreachable && self.requires <= available
     }
 }
+
+impl Fault {
+    /// Returns whether its repair is an exact edit on `node`, which a start in progress has not read.
+    pub(crate) fn edits_options_of(&self, node: &String) -> bool {
+        let mut repairs = self.remedies.iter().filter_map(|remedy| remedy.repair.as_ref());
+        repairs.any(|repair| matches!(repair.change, Change::SetOption(_)) && repair.nodes.contains(node))
+    }
+}

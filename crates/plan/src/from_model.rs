@@ -249,6 +249,7 @@ impl NodeReader<'_> {
                     .data_history(history)
                     .is_some_and(|data| data.lacks_log_of(history.name) && !data.is_contained(history.name));
             node.lacks_state_file = self.model.has_lost_state_file(history);
+            node.is_new = self.model.is_new(history);
             node.has_placeholder_name = !log.is_named_after_host();
             node.is_data_in_cluster = self.data_history(history).is_some_and(|data| data.is_contained(history.name));
         }

@@ -320,4 +320,6 @@ pub enum Precondition {
     AllStopped,
     PrimaryComponent,
     NoPrimaryComponent,
+    /// The node is the only member, and all other servers are stopped.
+    OnlyMember,
 }

@@ -52,6 +52,11 @@ pub(crate) fn find(steps: &[Step], shell: &Shell) -> Vec<Placeholder> {
             "the private key of the cluster's CA. If it is not on a node, ask whoever has issued the other certificates",
             "sudo find /etc /root -iname '*ca*key*' -type f".to_owned(),
         ),
+        (
+            "password",
+            "what follows the colon in wsrep_sst_auth, in this file",
+            "sudo grep -rls wsrep.sst.auth /etc/mysql /etc/my.cnf*".to_owned(),
+        ),
         ("database", "a database of your application", shell.sql("SHOW DATABASES")),
     ];
     let mut placeholders = Vec::new();

@@ -73,6 +73,7 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
     planner.confirm(&urgent);
     planner.prepare_containers();
     planner.fix(&urgent, is_urgent);
+    planner.restart_only_member(&repairs.obstacles);
     let has_primary_component = planner.restore_primary_component().is_continue();
     if has_primary_component && (first.is_some() || !later.is_empty()) {
         let start = planner.planned.len();

@@ -170,7 +170,7 @@ impl Repairs {
                 }
                 let has_won_vote = fault.is_inconsistency && node.condition.is_member();
                 let suspicion = match remedy.kind {
-                    RemedyKind::Discard if is_divergence_known || has_won_vote => Suspicion::None,
+                    RemedyKind::Discard if node.is_new || is_divergence_known || has_won_vote => Suspicion::None,
                     RemedyKind::Discard => Suspicion::MayHaveDiverged,
                     RemedyKind::Rebuild if *is_comparison && has_milder_remedy => Suspicion::MayNeedRebuild,
                     RemedyKind::Rebuild if *is_comparison => Suspicion::MayHaveDiverged,
@@ -207,6 +207,11 @@ fn is_failing_to_start(node: &Node, is_at_fault: bool, failures: &[Fault]) -> bo
         Condition::Joining if node.is_volume_too_small() => true,
         // Whatever has failed before, a stop would discard what has arrived.
         Condition::Joining if node.transfer.is_some_and(|sizes| sizes.is_making_progress()) => false,
+        Condition::Joining
+            if node.transfer.is_none() && failures.iter().any(|fault| fault.edits_options_of(&node.name)) =>
+        {
+            true
+        }
         // What took the node out of service before its first transfer says nothing about the second.
         Condition::Joining if let LastTransfer::Retry { first_requested_at } = node.last_transfer => {
             causes.any(|fault| fault.last_seen >= first_requested_at)

@@ -172,6 +172,10 @@ impl<'a> Simulation<'a> {
         let takes_out_of_service = match action {
             // A clean shutdown gives up the member's vote, so the others keep their quorum.
             Action::Stop if step.precondition == Precondition::PrimaryComponent => is_last_member(),
+            // The last member of a running cluster has all of its data, so it can be bootstrapped again.
+            Action::Stop if step.precondition == Precondition::OnlyMember => {
+                self.nodes.iter().any(|other| other.node.name != *name && other.condition != Condition::Down)
+            }
             Action::Stop | Action::MoveDataAside => true,
             Action::StopWrites => contested.is_none(),
             Action::Restart => is_last_member(),
@@ -210,7 +214,13 @@ impl<'a> Simulation<'a> {
         if self.has_bootstrapped || may_have_other_side || !self.nodes.iter().all(cannot_be_primary) {
             return Err(format!("A primary component on {name} might not be the only one."));
         }
-        if action == Action::Bootstrap && !target.is_kept && self.state.bootstrap.as_ref() != Some(name) {
+        let was_only_member = target.node.condition == Condition::Member
+            && self.state.nodes.iter().all(|node| node.name == *name || !node.condition.is_member());
+        if action == Action::Bootstrap
+            && !target.is_kept
+            && !was_only_member
+            && self.state.bootstrap.as_ref() != Some(name)
+        {
             return Err(format!("Nothing proves that {name} is the most advanced node."));
         }
         Ok(())

@@ -92,6 +92,8 @@ pub struct Node {
     pub is_marked_safe: bool,
     /// Whether `collect` has found no `grastate.dat` on the stopped node.
     pub lacks_state_file: bool,
+    /// Whether the node has never been a member, and its data directory has no database of a user.
+    pub is_new: bool,
     /// Whether `grastate.dat` has the all-zero UUID.
     pub has_nil_state_uuid: bool,
     /// Its data directory according to `collect`, and the sizes there.

@@ -356,6 +356,13 @@ impl<'a> Steps<'a> {
         step.on_node(NodeRole::Member, node).requiring(Precondition::PrimaryComponent)
     }
 
+    /// Stops the only running server, so that it can be bootstrapped with other options.
+    pub(crate) fn stop_only_member(self, node: &Node) -> Step {
+        let reason = ", because no node can join it with its present options. The cluster is down until the next step";
+        let step = self.stop(node, Rejoin, reason).outlined("Stop {nodes}, which takes the cluster down.");
+        step.on_node(NodeRole::Member, node).requiring(Precondition::OnlyMember)
+    }
+
     /// Stops a server that may be starting. While it waits for a primary component, or after a failed SST, a server can
     /// ignore SIGTERM (seen on 10.11 and 11.8). `systemctl stop` then blocks for 15 minutes and leaves it running.
     pub(crate) fn stop_starting(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {

@@ -139,11 +139,7 @@ fn correct(
     targets: GcacheTargets,
 ) -> Option<(NodeConfig, Problems)> {
     let configuration = apply_fix(node, check, finding, problems)?;
-    let corrected = NodeConfig {
-        missing_files: node.missing_files.clone(),
-        host: node.host.clone(),
-        ..NodeConfig::new(Some(&node.name), configuration, node.version.as_deref())
-    };
+    let corrected = node.with_configuration(configuration);
     let remaining = errors_and_warnings(&corrected, targets);
     let is_safe = keeps_replication(node, &corrected) && (starts(&remaining) || !starts(problems));
     is_safe.then_some((corrected, remaining))

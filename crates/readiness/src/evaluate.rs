@@ -14,7 +14,7 @@ use crate::finding::fix_text;
 use crate::node_config::collected_path;
 use crate::repair::{Change, Repair};
 use crate::tls::{TlsPurpose, TrustTable};
-use crate::{CheckFinding, NodeConfig, cluster, configuration};
+use crate::{CheckFinding, NodeConfig, cluster, configuration, joining};
 
 /// A prerequisite, which may be narrowed to one option or one aspect of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,9 +53,9 @@ impl Requirement {
 pub enum Stage {
     /// The server does not start with Galera.
     Start,
-    /// The server starts, but does not connect to its peers or receive their state.
+    /// The server starts, but does not connect to its peers.
     Join,
-    /// Only an SST fails.
+    /// Only the state transfer fails.
     Transfer,
 }
 
@@ -70,6 +70,10 @@ pub struct Obstacle {
     pub blocks: Stage,
     /// Whether the next start is certain to fail.
     pub is_certain: bool,
+    /// The escaped names of the other nodes that cannot join because of it.
+    pub keeps_out: Vec<String>,
+    /// Whether it harms nobody yet, because its nodes are in service and would notice it only at their next join.
+    pub is_latent: bool,
     pub repair: Repair,
 }
 
@@ -81,11 +85,13 @@ impl Obstacle {
 
     /// Returns whether the obstacle causes the lines of the log rule with this id, which suggests another cause.
     pub fn has_symptom(&self, rule: &str) -> bool {
-        rule != self.check_id && self.fails.prerequisite().symptoms.iter().any(|symptom| symptom == rule)
+        !self.is_latent
+            && rule != self.check_id
+            && self.fails.prerequisite().symptoms.iter().any(|symptom| symptom == rule)
     }
 
     /// Returns `None` if the finding's check names no prerequisite.
-    fn of(finding: &CheckFinding, nodes: &[NodeConfig]) -> Option<Self> {
+    fn of(finding: &CheckFinding, nodes: &[NodeConfig], model: &ClusterModel<'_>) -> Option<Self> {
         use StartupOutcome::{DoesNotJoin, DoesNotStart, MayNotStart, Standalone};
         let check = config_check(finding.check_id)?;
         let mut fails = Requirement::new(check.fails.as_deref()?, &finding.render(&check.subject))?;
@@ -98,6 +104,7 @@ impl Obstacle {
         let blocks = match outcome {
             _ if is_for_sst => Stage::Transfer,
             Some(DoesNotStart | MayNotStart | Standalone) => Stage::Start,
+            _ if fails.prerequisite().is_for_transfer => Stage::Transfer,
             _ => Stage::Join,
         };
         let node = nodes.iter().find(|node| finding.node.single() == Some(&node.name));
@@ -107,7 +114,14 @@ impl Obstacle {
             change: change.unwrap_or_else(|| manual_change(node, check, finding)),
             takes_effect: if is_for_sst { TakesEffect::AtOnce } else { fails.prerequisite().takes_effect },
         };
+        let is_serving = |name: &str| model.nodes().any(|node| node.name == name && node.is_serving());
+        let keeps_out =
+            Vec::from_iter(finding.keeps_out.iter().filter(|name| !is_serving(name)).map(|name| sanitize(name)));
+        let awaits_join = repair.takes_effect == TakesEffect::AtNextStart || blocks != Stage::Start;
+        let is_latent = awaits_join && keeps_out.is_empty() && finding.node.iter().all(is_serving);
         Some(Self {
+            keeps_out,
+            is_latent,
             check_id: finding.check_id,
             cause: finding.render(&check.cause),
             fails,
@@ -151,6 +165,8 @@ pub enum MissingFact {
     FilesOfAllNodes,
     /// The files show no obstacle, but only a start can prove that there is none.
     NextStart,
+    /// The hosts have no firewall rules, and nothing shows the network between them.
+    Network,
 }
 
 impl MissingFact {
@@ -159,7 +175,7 @@ impl MissingFact {
         match self {
             Self::OwnFiles => Some("sudo galera-rca check"),
             Self::FilesOfAllNodes => Some("galera-rca collect HOST..."),
-            Self::NextStart => None,
+            Self::NextStart | Self::Network => None,
         }
     }
 }
@@ -171,6 +187,8 @@ pub struct Readiness {
     pub trust: TrustTable,
     /// The facts about each data node, by escaped name.
     nodes: BTreeMap<String, NodeFacts>,
+    /// No host of those nodes has firewall rules.
+    has_no_firewall: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -194,30 +212,33 @@ impl Readiness {
     ) -> Self {
         let mut readiness = Self { trust, ..Self::default() };
         for finding in findings {
-            finding.obstacle = Obstacle::of(finding, configurations);
+            finding.obstacle = Obstacle::of(finding, configurations, model);
             readiness.obstacles.extend(finding.obstacle.clone());
         }
         for node in model.nodes().filter(|node| !node.is_arbitrator && !configurations.is_empty()) {
             let facts = readiness.nodes.entry(sanitize(node.name)).or_default();
             let Some(own) = configurations.iter().find(|own| own.name == node.name) else { continue };
-            let is_collected = own.configuration.files.iter().all(|file| collected_path(&file.path).is_some());
             let names = own.configuration.options.iter().map(|option| &option.name);
             let names = names.chain(own.provider.options.iter().map(|option| &option.key));
             *facts = NodeFacts {
                 has_options: own.configuration.not_provided.is_empty() && own.is_galera_enabled(),
-                is_current: (is_collected || own.is_local) && node.live.container.is_none(),
+                is_current: (own.is_collected() || own.is_local) && node.live.container.is_none(),
                 is_stopped: node.live.is_not_running(),
                 option_names: names.map(|name| normalize_option_name(name).into_owned()).collect(),
             };
         }
+        readiness.has_no_firewall =
+            readiness.nodes.len() == configurations.len() && joining::have_no_firewall(configurations);
         readiness
     }
 
-    /// Evaluates option files without any other evidence. No prerequisite is then [`Status::Met`].
+    /// Evaluates option files and host facts without any other evidence. No prerequisite is then [`Status::Met`].
     pub fn of_option_files(configurations: &[NodeConfig]) -> Self {
         let mut findings = cluster::findings(configurations, &[]);
         findings.extend(configurations.iter().flat_map(|node| configuration::findings(node, Default::default())));
-        Self::evaluate(&mut findings, configurations, TrustTable::default(), &ClusterModel::without_logs())
+        let model = ClusterModel::without_logs();
+        joining::add_findings(&mut findings, configurations, &[], &model);
+        Self::evaluate(&mut findings, configurations, TrustTable::default(), &model)
     }
 
     /// Returns whether the node with this escaped name meets a requirement.
@@ -227,11 +248,13 @@ impl Readiness {
         if !own.is_empty() {
             return Status::Unmet(own);
         }
-        let Prerequisite { is_mutual, met_when, .. } = requirement.prerequisite();
+        let Prerequisite { is_mutual, met_when, needs_network, .. } = requirement.prerequisite();
         let is_known = |facts: &NodeFacts| facts.has_options && facts.is_current;
         let has_own_files = self.nodes.get(node).is_some_and(|facts| facts.has_options);
         let has_all_files = has_own_files && self.nodes.values().all(|facts| facts.has_options);
         let unknown = Status::Unknown(match is_mutual {
+            _ if *needs_network && self.has_no_firewall => MissingFact::Network,
+            _ if *needs_network && !has_all_files => MissingFact::FilesOfAllNodes,
             true if !has_all_files => MissingFact::FilesOfAllNodes,
             false if !has_own_files => MissingFact::OwnFiles,
             _ => MissingFact::NextStart,
@@ -245,7 +268,7 @@ impl Readiness {
                 let is_set = facts.option_names.iter().any(|name| name.ends_with(subject) || subject.starts_with(name));
                 is_known(facts) && facts.is_stopped && !is_set
             }
-            Proof::GaleraEnabled => is_known(facts) && facts.is_stopped,
+            Proof::GaleraEnabled => is_known(facts),
             Proof::SettingsAgree => self.nodes.len() > 1 && self.nodes.values().all(is_known),
             Proof::OwnTlsFiles => is_known(facts) && facts.is_stopped && uses_known_files(node),
             Proof::AllTlsFiles => {

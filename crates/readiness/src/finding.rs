@@ -40,6 +40,8 @@ pub struct CheckFinding {
     pub endangers_data: bool,
     /// The typed change that repairs the problem, if the check knows it.
     pub change: Option<Change>,
+    /// The other nodes that cannot join because of the problem.
+    pub keeps_out: Vec<String>,
     /// What the TLS files are used for, if the finding is about such files.
     pub tls_purpose: Option<TlsPurpose>,
     /// The problem as an obstacle to a prerequisite. [`crate::Readiness::evaluate`] sets it.
@@ -84,6 +86,25 @@ impl CheckFinding {
     pub fn startup_outcome(&self) -> Option<StartupOutcome> {
         let of_check = self.startup.or(config_check(self.check_id)?.startup);
         of_check.or(self.is_error().then_some(StartupOutcome::MayNotJoin))
+    }
+
+    /// Returns the id of the prerequisite that its check fails.
+    pub(crate) fn prerequisite(&self) -> Option<&'static str> {
+        config_check(self.check_id)?.fails.as_deref()
+    }
+
+    /// Returns whether this finding says more about the same node than `other`, whose check it `replaces`.
+    pub(crate) fn supersedes(&self, other: &Self) -> bool {
+        let is_replaced =
+            config_check(self.check_id).is_some_and(|check| check.replaces.iter().any(|id| id == other.check_id));
+        is_replaced && self.node.iter().any(|node| other.node.contains(node))
+    }
+
+    /// Sets the typed change that repairs the problem, unless one of its values could not be printed as it is.
+    #[must_use]
+    pub fn with_repair(self, change: Change) -> Self {
+        let text = change.describe();
+        Self { change: (sanitize(&text) == text).then_some(change), ..self }
     }
 
     /// Returns whether the first evidence of the finding is this line.

@@ -1,7 +1,7 @@
 //! Finds what keeps each node from starting and joining, from its files. It does no IO and cannot fail.
 //!
-//! Logs say what happened, and files say what is true now. The checks in [`configuration`], [`cluster`], [`tls`] and
-//! [`volumes`] return a [`CheckFinding`] for each problem. [`Readiness`] turns those whose check names a prerequisite
+//! Logs say what happened, and files say what is true now. The checks in [`configuration`], [`cluster`], [`joining`],
+//! [`tls`] and [`volumes`] return a [`CheckFinding`] for each problem. [`Readiness`] turns those whose check names a prerequisite
 //! into an [`Obstacle`] with a typed [`repair::Repair`], and says whether a node meets a prerequisite. It never decides
 //! about data.
 //!
@@ -17,6 +17,8 @@ pub mod configuration;
 pub mod corrections;
 mod evaluate;
 pub mod finding;
+mod hidden;
+pub mod joining;
 mod node_config;
 pub mod repair;
 pub mod tls;
@@ -24,4 +26,5 @@ pub mod volumes;
 
 pub use evaluate::{MissingFact, Obstacle, Readiness, Requirement, Stage, Status};
 pub use finding::CheckFinding;
+pub use hidden::with_hidden_obstacles;
 pub use node_config::{CitedFileLine, NodeConfig};

@@ -1,6 +1,5 @@
 //! The effective configuration of one node, derived from its option files.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use galera_rca_log::parse::version::Series;
@@ -28,8 +27,6 @@ pub struct NodeConfig {
     pub cluster: ClusterAddress,
     /// Whether the node is on the local host, so that its paths can be inspected.
     pub is_local: bool,
-    /// Required files and programs that are missing on the node's host. Empty if the node is not local.
-    pub missing_files: BTreeSet<String>,
     /// What `collect` or a local `check` found on the node's host. For other inputs, every fact is unknown.
     pub host: Arc<HostFacts>,
 }
@@ -67,17 +64,25 @@ impl NodeConfig {
         let provider = ProviderOptionSet::parse(server.value("wsrep_provider_options").unwrap_or_default());
         let cluster = ClusterAddress::parse(server.value("wsrep_cluster_address").unwrap_or_default());
         let version = version.map(str::to_owned);
-        Self {
-            name,
-            configuration,
-            version,
-            server,
-            provider,
-            cluster,
-            is_local: false,
-            missing_files: BTreeSet::new(),
-            host: Arc::default(),
-        }
+        Self { name, configuration, version, server, provider, cluster, is_local: false, host: Arc::default() }
+    }
+
+    /// Returns the same node with other option files.
+    pub(crate) fn with_configuration(&self, configuration: Configuration) -> Self {
+        let changed = Self::new(Some(&self.name), configuration, self.version.as_deref());
+        Self { is_local: self.is_local, host: Arc::clone(&self.host), ..changed }
+    }
+
+    /// Returns whether `collect` has fetched the option files.
+    pub fn is_collected(&self) -> bool {
+        self.configuration.files.iter().all(|file| collected_path(&file.path).is_some())
+    }
+
+    /// Returns whether an option that these files lack is not set: no include is missing, and the unit is not known to
+    /// pass an option with a value.
+    pub(crate) fn has_all_options(&self) -> bool {
+        let mut arguments = self.host.unit_arguments.iter().flat_map(|list| &list.items);
+        self.configuration.not_provided.is_empty() && !arguments.any(|item| item.value.argument.contains('='))
     }
 
     /// Returns whether `wsrep_on` is enabled. An unset or invalid value counts as off.

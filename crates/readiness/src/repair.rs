@@ -33,6 +33,24 @@ pub enum Change {
         #[serde(skip)]
         paste: String,
     },
+    /// The header `[group]` in the option file `file` becomes `[galera]`.
+    RenameGroup { file: String, group: String },
+    /// A file gets a name that no other file has.
+    RenameFile { from: String, to: String },
+    /// `user` becomes the owner of the directory `path` and of everything in it.
+    SetOwner { path: String, user: String },
+    /// A drop-in turns off `ProtectHome` for a systemd unit.
+    AllowHomeDirectories { unit: String },
+    /// A unit file or drop-in no longer passes `argument` to the server.
+    RemoveUnitArgument { file: String, argument: String },
+    /// `filter` accepts new TCP connections to `ports` from or to the addresses `peers`, and no others.
+    OpenPorts { ports: Vec<u16>, peers: Vec<String>, direction: Direction, filter: PacketFilter },
+    /// A person installs `program`, which Debian ships in `package`.
+    Install { program: String, package: String },
+    /// A person creates the account `user@localhost` with the password in `wsrep_sst_auth`.
+    CreateSstAccount { user: String },
+    /// The account `user@localhost` gets the privileges that `mariadb-backup` needs.
+    GrantSstPrivileges { user: String },
     /// A person chooses what to delete from the file system that is mounted on `path`.
     FreeSpace { path: String },
     /// The CA with the subject `issuer` must issue a new certificate for the node.
@@ -69,6 +87,38 @@ pub enum Change {
     },
 }
 
+/// Whether a host accepts or opens a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Direction {
+    Incoming,
+    Outgoing,
+}
+
+impl Direction {
+    /// Returns the word that precedes the other end of the connection.
+    pub(crate) fn preposition(self) -> &'static str {
+        if self == Self::Incoming { "from" } else { "to" }
+    }
+}
+
+/// The tool or chain that has a firewall rule.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(tag = "tool", rename_all = "kebab-case")]
+pub enum PacketFilter {
+    Nftables {
+        family: String,
+        table: String,
+        chain: String,
+    },
+    /// `program` is a variant such as `ip6tables` or `iptables-legacy`.
+    Iptables {
+        program: String,
+    },
+    Ufw,
+    Firewalld,
+}
+
 /// The replacement or addition of one line in an option file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct OptionEdit {
@@ -100,8 +150,21 @@ impl Change {
     pub(crate) fn set_option(node: &NodeConfig, name: &str, new: &str) -> Option<Self> {
         match node.server.get(name) {
             Some(setting) => Self::replace_line(node, &setting.position, new),
-            None => Self::edit(node.is_local, &node.server.get("wsrep_provider")?.position.file, None, "", new),
+            None => {
+                let neighbor = node.server.get("wsrep_provider").or(node.server.get("wsrep_cluster_address"))?;
+                Self::edit(node.is_local, &neighbor.position.file, None, "", new)
+            }
         }
+    }
+
+    /// Returns the edit that sets one provider option and keeps the others. A `value` of `None` removes it.
+    pub(crate) fn set_provider_option(node: &NodeConfig, key: &str, value: Option<&str>) -> Option<Self> {
+        Self::set_option(node, "wsrep_provider_options", &node.provider.render_with_changes(&[(key, value)]))
+    }
+
+    /// Returns whether the option files after the change are known.
+    pub(crate) fn edits_options(&self) -> bool {
+        matches!(self, Self::SetOption(_) | Self::RenameGroup { .. })
     }
 
     /// Returns the edit that replaces a line of a collected file, or `None` if its path on the node is unknown or either
@@ -136,6 +199,34 @@ impl Change {
                 format!("Replace {certificate} with a new certificate from '{issuer}'.")
             }
             Self::ChooseValue { file, line, text, .. } => format!("{text} The line in effect is {file}:{line}."),
+            Self::RenameGroup { file, group } => format!("In {file}, change `[{group}]` to `[galera]`."),
+            Self::RenameFile { from, to } => format!("Rename {from} to {to}."),
+            Self::SetOwner { path, user } => format!("Make {user} the owner of {path} and its files."),
+            Self::AllowHomeDirectories { unit } => format!("Set ProtectHome=false in a drop-in for {unit}."),
+            Self::RemoveUnitArgument { file, argument } => format!("Remove {argument} from {file}."),
+            Self::OpenPorts { ports, peers, direction, filter } => {
+                let place = match filter {
+                    PacketFilter::Nftables { family, table, chain } => {
+                        &format!("the nftables chain {family} {table} {chain}")
+                    }
+                    PacketFilter::Iptables { program } => program,
+                    PacketFilter::Ufw => "ufw",
+                    PacketFilter::Firewalld => "firewalld",
+                };
+                format!(
+                    "Allow TCP {} {} {} in {place}.",
+                    describe_ports(ports),
+                    direction.preposition(),
+                    peers.join(", ")
+                )
+            }
+            Self::Install { program, .. } => format!("Install {program}."),
+            Self::CreateSstAccount { user } => {
+                format!("Create the account {user}@localhost with the password in wsrep_sst_auth.")
+            }
+            Self::GrantSstPrivileges { user } => {
+                format!("Grant RELOAD, PROCESS, LOCK TABLES and BINLOG MONITOR to {user}@localhost.")
+            }
             Self::FreeSpace { path } => {
                 format!("Free disk space in {path}, but do not delete the server's own files by hand.")
             }
@@ -167,4 +258,10 @@ const MAX_INLINE_BYTES: usize = 60;
 /// Removes the padding with which option files align their values.
 fn collapse_spaces(line: &str) -> String {
     Vec::from_iter(line.split_whitespace()).join(" ")
+}
+
+/// Returns `port 4444` or `ports 4444, 4567`.
+pub(crate) fn describe_ports(ports: &[u16]) -> String {
+    let noun = if ports.len() == 1 { "port" } else { "ports" };
+    format!("{noun} {}", Vec::from_iter(ports.iter().map(u16::to_string)).join(", "))
 }

@@ -12,8 +12,9 @@ use galera_rca_diagnosis::check::gaps::CollectionGap;
 use galera_rca_diagnosis::check::live::{
     collection_observation, container_observation, supervision_observation, unit_observation,
 };
-use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles, NodeOptionFiles, UnknownHost};
+use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles, NodeOptionFiles};
 use galera_rca_input::{NodeDir, open, read_small_file};
+use galera_rca_model::cluster::live::Collection;
 use galera_rca_model::log::Log;
 use galera_rca_node::catalog::{Catalog, MAX_CATALOG_BYTES};
 use galera_rca_node::container;
@@ -24,6 +25,7 @@ use galera_rca_node::storage::Storage;
 use galera_rca_node::supervision::SUPERVISION_FILE;
 use galera_rca_node::tls_facts::TLS_FACTS_FILE;
 use galera_rca_readiness::NodeConfig;
+use galera_rca_readiness::joining::ignored_option_file;
 use galera_rca_readiness::tls::{CollectedTls, TlsFile};
 
 use super::text_files::TextFiles;
@@ -91,8 +93,10 @@ impl DiscoveredFiles {
         if name.is_some() {
             servers = self.combine_option_files(&servers).into_iter().collect();
         }
+        let mut has_user_databases = None;
         if let Some(source) = self.texts.sources().iter().find(|source| source.ends_with(HOST_FACTS_FILE)) {
             let facts = Arc::new(HostFacts::parse(source, &String::from_utf8_lossy(self.texts.content(source))));
+            has_user_databases = facts.user_databases().map(|databases| !databases.is_empty());
             servers.iter_mut().for_each(|server| server.host = Arc::clone(&facts));
         }
         node_files.configurations.extend(servers.into_iter().filter(|server| is_galera_config(server, log)));
@@ -116,7 +120,9 @@ impl DiscoveredFiles {
                     failures.contains(STATE_FILE) || nodes.keys().any(|path| path.ends_with(STATE_FILE));
                 let is_container = nodes.keys().any(|path| is_description(self.texts.content(path)));
                 let storage = if is_container { Storage::parse(&disk).of_container() } else { Storage::parse(&disk) };
-                node_files.observations.push(collection_observation(node, &text(), storage, !may_have_state_file));
+                let found =
+                    Collection { at: None, lacks_state_file: !may_have_state_file, has_user_databases, storage };
+                node_files.observations.push(collection_observation(node, &text(), found));
             } else if is_description(content) {
                 descriptions.push((source.as_str(), text().into_owned()));
             }
@@ -165,7 +171,7 @@ pub fn read_option_files(directory: &NodeDir) -> Option<NodeConfig> {
     {
         files.add(&path.display().to_string(), &read_small_file(path).unwrap_or_default());
     }
-    let mut nodes = DiscoveredFiles::to_node_files(&[files], &[]).configured_nodes(&[], &UnknownHost);
+    let mut nodes = DiscoveredFiles::to_node_files(&[files], &[]).configured_nodes(&[]);
     nodes.pop().filter(|_| nodes.is_empty())
 }
 
@@ -177,7 +183,8 @@ pub fn read_option_files(directory: &NodeDir) -> Option<NodeConfig> {
 fn is_galera_config(files: &NodeOptionFiles, log: Option<&Log>) -> bool {
     let node = NodeConfig::new(None, files.configuration.clone(), None);
     let was_member = log.is_some_and(Log::has_last_run_used_galera);
-    node.is_galera_enabled() || (!was_member && node.server.iter().any(|setting| setting.name.starts_with("wsrep")))
+    let mentions_galera = node.configuration.options.iter().any(|option| option.name.starts_with("wsrep"));
+    node.is_galera_enabled() || (!was_member && (mentions_galera || ignored_option_file(&files.host).is_some()))
 }
 
 /// A host environment in which a discovered configuration refers to files in its own node directory, never to files on
@@ -195,10 +202,6 @@ impl HostEnv for DiscoveredFilesEnv<'_> {
             Some(directory) => directory.texts.tls_file(node, path),
             None => self.fallback.tls_file(node, path),
         }
-    }
-
-    fn is_missing(&self, node: &NodeConfig, need: &str) -> bool {
-        self.fallback.is_missing(node, need)
     }
 
     fn host_name(&self, node: &NodeConfig) -> Option<String> {

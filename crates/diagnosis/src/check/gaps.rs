@@ -35,12 +35,42 @@ pub const GREETING_TIMEOUT: &str = "reading initial communication packet', syste
 /// The reason after [`UNREACHABLE_PREFIX`] for a pod that does not exist.
 pub const POD_NOT_CREATED: &str = "the StatefulSet has not created this pod";
 
+/// What a line of the list reports.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum GapKind {
+    PodNotCreated,
+    Unreachable,
+    /// Everything could be read, but had no lines of a server.
+    NoLogLines,
+    NoLog,
+    ServerStopped,
+    NotListening,
+    GreetingTimeout,
+    Other,
+}
+
+impl GapKind {
+    fn parse(line: &str) -> Self {
+        match (line.strip_prefix(NO_LOG_PREFIX), line.strip_prefix(NO_STATUS_PREFIX)) {
+            _ if line.ends_with(POD_NOT_CREATED) => Self::PodNotCreated,
+            _ if line.starts_with(UNREACHABLE_PREFIX) => Self::Unreachable,
+            (Some(reason), _) if reason.starts_with(NO_LOG_LINES) => Self::NoLogLines,
+            (Some(_), _) => Self::NoLog,
+            _ if line.contains(NO_SERVER_PROCESS) || line.contains(SERVER_STOPPED) => Self::ServerStopped,
+            (_, Some(error)) if error.starts_with(CONNECTION_ERROR) => Self::NotListening,
+            (_, Some(error)) if error.contains(GREETING_TIMEOUT) => Self::GreetingTimeout,
+            _ => Self::Other,
+        }
+    }
+}
+
 /// Something that could not be collected from a node.
 #[derive(Clone, Debug)]
 pub struct CollectionGap {
     pub node: String,
     pub(super) input: String,
     pub(super) line: u64,
+    pub(super) kind: GapKind,
     /// What is missing, and why.
     pub text: String,
 }
@@ -49,38 +79,37 @@ impl CollectionGap {
     /// Returns one gap for each of the first 20 lines of `text`, the content of the file `input`.
     pub fn parse_all(node: &str, input: &str, text: &str) -> Vec<Self> {
         const MAX_GAPS: u64 = 20;
-        let gap = |(line, text): (u64, &str)| Self { node: node.into(), input: input.into(), line, text: text.into() };
+        let gap = |(line, text): (u64, &str)| Self {
+            node: node.into(),
+            input: input.into(),
+            line,
+            kind: GapKind::parse(text),
+            text: text.into(),
+        };
         (1..=MAX_GAPS).zip(text.lines()).map(gap).collect()
     }
 
     /// Returns whether the server was not queried because it is not running.
     pub fn is_server_stopped(&self) -> bool {
-        self.text.contains(NO_SERVER_PROCESS) || self.text.contains(SERVER_STOPPED)
+        self.kind == GapKind::ServerStopped
     }
 
     /// Returns the observation that the node's server is not running, listening or answering, if that is why it was not queried.
     pub fn observation(&self) -> Option<LiveObservation> {
-        let fact = if self.is_server_stopped() {
-            LiveFact::NotRunning
-        } else if self.text.strip_prefix(NO_STATUS_PREFIX).is_some_and(|error| error.starts_with(CONNECTION_ERROR)) {
-            LiveFact::NotListening
-        } else if self.has_greeting_timed_out() {
-            LiveFact::NotAnswering
-        } else {
-            return None;
+        let fact = match self.kind {
+            GapKind::ServerStopped => LiveFact::NotRunning,
+            GapKind::NotListening => LiveFact::NotListening,
+            GapKind::GreetingTimeout => LiveFact::NotAnswering,
+            _ => return None,
         };
         let citation = Citation { input: self.input.clone(), line: self.line, text: self.text.clone() };
         Some(LiveObservation { node: self.node.clone(), fact, citation: Some(citation) })
     }
 
-    fn has_greeting_timed_out(&self) -> bool {
-        self.text.starts_with(NO_STATUS_PREFIX) && self.text.contains(GREETING_TIMEOUT)
-    }
-
     /// Returns a finding if the node's server did not greet the client, and no peer is in contact with it. A server that
     /// is starting does not greet clients either.
     pub(crate) fn frozen_server(&self, model: &ClusterModel<'_>) -> Option<CheckFinding> {
-        let node = model.nodes().find(|node| self.has_greeting_timed_out() && node.name == self.node)?;
+        let node = model.nodes().find(|node| self.kind == GapKind::GreetingTimeout && node.name == self.node)?;
         let finding = CheckFinding::new("server-frozen", &self.node).with_evidence(&self.input, self.line, &self.text);
         (node.present_state() == Some(OperationalState::Unreachable)).then_some(finding)
     }
@@ -88,10 +117,13 @@ impl CollectionGap {
     /// Returns a finding if the node was unreachable or its log is missing. Other gaps return `None` and are reported
     /// only as missing evidence.
     pub fn finding(&self) -> Option<CheckFinding> {
-        let kinds = [(UNREACHABLE_PREFIX, "node-not-reached"), (NO_LOG_PREFIX, "log-not-collected")];
-        let (reason, check_id) =
-            kinds.iter().find_map(|(prefix, check_id)| Some((self.text.strip_prefix(prefix)?, check_id)))?;
-        let check_id = if reason.starts_with(NO_LOG_LINES) { "log-not-found" } else { check_id };
+        let check_id = match self.kind {
+            GapKind::PodNotCreated | GapKind::Unreachable => "node-not-reached",
+            GapKind::NoLogLines => "log-not-found",
+            GapKind::NoLog => "log-not-collected",
+            _ => return None,
+        };
+        let (_, reason) = self.text.split_once(": ")?;
         let finding = CheckFinding::new(check_id, &self.node).with_evidence(&self.input, self.line, &self.text);
         Some(finding.with_text("reason", reason.trim_end_matches('.')))
     }

@@ -9,7 +9,6 @@ use galera_rca_model::state::OperationalState;
 use galera_rca_node::container::{Container, DescriptionLine};
 use galera_rca_node::layout::{Grouping, node_dir};
 use galera_rca_node::status::StatusSnapshot;
-use galera_rca_node::storage::Storage;
 use galera_rca_node::supervision::Supervision;
 
 use super::status::interval::comparison_pair;
@@ -86,10 +85,10 @@ pub fn supervision_observation(node: &str, input: &str, text: &str) -> Option<Li
 }
 
 /// Describes the collection on a node. `clock` is the content of the file in which `collect` saves the output of `date`.
-pub fn collection_observation(node: &str, clock: &str, storage: Storage, lacks_state_file: bool) -> LiveObservation {
+pub fn collection_observation(node: &str, clock: &str, found: Collection) -> LiveObservation {
     let time = clock.lines().find_map(|line| DateTime::parse_from_str(line, "%Y-%m-%dT%H:%M:%S%z").ok());
     let at = time.map(|time| Timestamp { time: time.naive_local(), offset: Some(time.offset().local_minus_utc()) });
-    let collection = Collection { at, lacks_state_file, storage };
+    let collection = Collection { at, ..found };
     LiveObservation { node: node.to_owned(), fact: LiveFact::Collection(collection), citation: None }
 }
 

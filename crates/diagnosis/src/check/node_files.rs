@@ -28,7 +28,7 @@ use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::tables::stall::StallRuleSet;
 use galera_rca_rules::tables::{Release, StartupOutcome};
 
-use super::gaps::{CollectionGap, POD_NOT_CREATED, UNREACHABLE_PREFIX};
+use super::gaps::{CollectionGap, GapKind};
 use super::status::attribution::StatusByNode;
 pub use super::status::attribution::StatusInput;
 use super::status::names::KnownNode;
@@ -43,21 +43,16 @@ use crate::settings::Difference;
 use galera_rca_model::platform::container_platforms;
 use galera_rca_plan::bootstrap::Refusal;
 use galera_rca_plan::bootstrap::evidence::NodeStateFile;
-use galera_rca_readiness::configuration::{self, GcacheTargets, required_files};
+use galera_rca_readiness::configuration::{self, GcacheTargets};
 use galera_rca_readiness::corrections::build_patch;
 use galera_rca_readiness::tls::{self, CollectedTls, TlsEvidence, TlsFile, TlsFileSet, ValidityWindow};
-use galera_rca_readiness::{Readiness, cluster, volumes};
+use galera_rca_readiness::{Readiness, cluster, joining, volumes, with_hidden_obstacles};
 
 /// Access to the host files and programs that a configuration refers to. Implementations only return bytes and facts,
 /// which keeps I/O out of the analysis.
 pub trait HostEnv {
     /// Reads a TLS file that the node's configuration names. Returns `None` if the file is on another host.
     fn tls_file(&self, node: &NodeConfig, path: &Path) -> Option<TlsFile>;
-
-    /// Returns whether a file or program is known to be missing on the node's host.
-    fn is_missing(&self, _node: &NodeConfig, _path: &str) -> bool {
-        false
-    }
 
     /// Returns the host name of the node's host, if known.
     fn host_name(&self, _node: &NodeConfig) -> Option<String> {
@@ -93,6 +88,8 @@ pub struct CheckOptions {
     pub upgrade_to: Option<&'static Release>,
     /// Whether the user asks if the nodes will start and join with their option files.
     pub forecasts_startup: bool,
+    /// Whether only obstacles other than TLS files are reported, because the caller tests those files itself.
+    pub only_obstacles: bool,
     /// The release series of all nodes, if the user specified it.
     pub server_series: Option<Series>,
     /// The release series of the server on the local host, if known.
@@ -155,10 +152,14 @@ impl NodeFiles {
         let CheckOptions { now, min_validity, downtime, interval, .. } = self.options;
         let (logs, snapshots) = (model.logs(), &by_node.snapshots);
         let targets = GcacheTargets { downtime, write_rate: status::write_rate(snapshots, interval) };
-        let mut findings: Vec<CheckFinding> =
-            nodes.iter().flat_map(|node| configuration::findings(node, targets)).collect();
+        let catalogs = Vec::from_iter(self.catalogs.iter().map(|(name, catalog)| (name.as_str(), &**catalog)));
+        let mut findings = with_hidden_obstacles(nodes, |nodes| {
+            let mut findings = Vec::from_iter(nodes.iter().flat_map(|node| configuration::findings(node, targets)));
+            findings.extend(cluster::findings(nodes, snapshots));
+            joining::add_findings(&mut findings, nodes, &catalogs, model);
+            findings
+        });
         document.corrections = nodes.iter().filter_map(|node| build_patch(node, targets)).collect();
-        findings.extend(cluster::findings(nodes, snapshots));
         findings.extend(settings::findings(differences));
         findings.extend(volumes::findings(&by_node.activities, nodes, model));
         // Logs and status snapshots also show the members that the address list leaves out.
@@ -179,6 +180,9 @@ impl NodeFiles {
         let current: Vec<StatusSnapshot> =
             snapshots.iter().filter(|snapshot| !is_outdated(snapshot)).cloned().collect();
         let mut observed = status::findings(&current, &stopped);
+        if self.options.forecasts_startup && model.is_before_first_bootstrap() {
+            observed.clear();
+        }
         // Logs that show this UUID also show whether the nodes have received an SST since, which a snapshot does not.
         if !model.has_view_without_position() {
             observed.extend(status::cluster::check_nil_state_uuid(snapshots));
@@ -209,7 +213,7 @@ impl NodeFiles {
             findings.extend(obstacles);
             missing.extend(unverified);
         }
-        let files = self.tls_files(nodes, host_env, missing);
+        let files = self.tls_files(if self.options.only_obstacles { &[] } else { nodes }, host_env, missing);
         let end_of_logs = || Some(logs.iter().filter_map(Log::utc_end_time).max()?.and_utc());
         let now = self.collection_time().or(now).or_else(end_of_logs);
         missing.extend((now.is_none() && !files.is_empty()).then(|| MissingEvidence {
@@ -233,8 +237,16 @@ impl NodeFiles {
         document.inputs.extend(self.statuses.iter().map(|status| status.summary(by_node)));
         document.coverage.has_server_data |= !snapshots.is_empty();
         document.inputs.sort_by(|left, right| left.name.cmp(&right.name));
-        if self.options.forecasts_startup && self.options.upgrade_to.is_none() && self.tls.is_empty() {
+        let has_forecasts = self.options.forecasts_startup && self.options.upgrade_to.is_none() && self.tls.is_empty();
+        if has_forecasts {
             findings.extend(release::findings(self, nodes, logs, snapshots));
+        }
+        let platforms = self.container_platforms(logs, snapshots);
+        for finding in findings.iter_mut().chain(&mut observed) {
+            finding.containers.clone_from(&platforms);
+        }
+        let readiness = Readiness::evaluate(findings.iter_mut().chain(&mut observed), nodes, trust, model);
+        if has_forecasts {
             add_forecasts(
                 document,
                 nodes,
@@ -242,11 +254,7 @@ impl NodeFiles {
                 !logs.is_empty() || !snapshots.is_empty(),
             );
         }
-        let platforms = self.container_platforms(logs, snapshots);
-        for finding in findings.iter_mut().chain(&mut observed) {
-            finding.containers.clone_from(&platforms);
-        }
-        let readiness = Readiness::evaluate(findings.iter_mut().chain(&mut observed), nodes, trust, model);
+        findings.retain(|finding| finding.obstacle.is_some() || !self.options.only_obstacles);
         let configured = findings.into_iter().filter_map(|finding| to_finding(finding, Source::Check));
         let observed = observed.into_iter().filter_map(|finding| to_finding(finding, Source::Status));
         (configured.chain(observed).collect(), readiness)
@@ -285,7 +293,7 @@ impl NodeFiles {
     /// Describes each pod that does not exist by another pod of its StatefulSet, unless the archive has the template.
     pub fn add_pods_without_description(&mut self) {
         let mut added = Vec::new();
-        for gap in self.gaps.iter().filter(|gap| gap.text.ends_with(POD_NOT_CREATED)) {
+        for gap in self.gaps.iter().filter(|gap| gap.kind == GapKind::PodNotCreated) {
             if self.containers().all(|(node, _)| node != gap.node) {
                 let line = DescriptionLine { input: gap.input.clone(), line: gap.line, text: gap.text.clone() };
                 let pod = self.containers().find_map(|(_, other)| other.missing_sibling(&gap.node, &line));
@@ -304,7 +312,8 @@ impl NodeFiles {
     /// Returns the nodes that `collect` could not reach. The volume of a stopped container can be reached.
     pub fn unreachable_hosts(&self) -> Vec<&str> {
         let is_stopped = |name: &str| self.containers().any(|(node, container)| node == name && container.is_stopped());
-        let unreached = self.gaps.iter().filter(|gap| gap.text.starts_with(UNREACHABLE_PREFIX));
+        let unreached =
+            self.gaps.iter().filter(|gap| matches!(gap.kind, GapKind::Unreachable | GapKind::PodNotCreated));
         unreached.map(|gap| gap.node.as_str()).filter(|name| !is_stopped(name)).collect()
     }
 
@@ -333,7 +342,7 @@ impl NodeFiles {
     }
 
     /// Builds the effective configuration of each node from its option files. The returned names are made distinct.
-    pub fn configured_nodes(&self, logs: &[Log], host_env: &dyn HostEnv) -> Vec<NodeConfig> {
+    pub fn configured_nodes(&self, logs: &[Log]) -> Vec<NodeConfig> {
         let node = |files: &NodeOptionFiles| {
             let for_series =
                 |series: Option<&str>| NodeConfig::new(files.node.as_deref(), files.configuration.clone(), series);
@@ -347,8 +356,6 @@ impl NodeFiles {
             }
             node.is_local = files.is_local;
             node.host = Arc::clone(&files.host);
-            node.missing_files =
-                required_files(&node).filter(|path| host_env.is_missing(&node, path)).map(str::to_owned).collect();
             node
         };
         disambiguate_names(self.configurations.iter().map(node).collect())
@@ -438,7 +445,7 @@ impl NodeFiles {
 }
 
 /// Adds the startup forecast of each node to `document`. If the input shows what the servers really do
-/// (`has_observations`), that is the better headline, so only a certain failure is added.
+/// (`has_observations`), that is the better headline, so only a certain failure is added, except for a collection.
 fn add_forecasts(document: &mut Document, nodes: &[NodeConfig], findings: &[CheckFinding], has_observations: bool) {
     for node in nodes {
         let forecast = startup::forecast(node, findings);
@@ -446,7 +453,9 @@ fn add_forecasts(document: &mut Document, nodes: &[NodeConfig], findings: &[Chec
         let is_unchecked = !node.is_galera_enabled()
             && forecast.as_ref().is_none_or(|forecast| forecast.outcome != StartupOutcome::Standalone);
         document.coverage.is_inconclusive |= is_unchecked;
-        let forecast = forecast.filter(|forecast| !has_observations || forecast.outcome >= StartupOutcome::Standalone);
+        let forecast = forecast.filter(|forecast| {
+            !has_observations || node.is_collected() || forecast.outcome >= StartupOutcome::Standalone
+        });
         if is_unchecked && forecast.as_ref().is_none_or(|forecast| forecast.outcome != StartupOutcome::NotGalera) {
             document.missing_evidence.push(MissingEvidence {
                 what: printable(format!("the Galera settings of {}", node.name).as_bytes()),

@@ -3,6 +3,8 @@
 use galera_rca_document::printable::printable;
 use galera_rca_document::startup::StartupForecast;
 use galera_rca_node::configuration::table::{OptionTable, tables_for};
+use galera_rca_readiness::Stage;
+use galera_rca_readiness::joining::unchecked_facts;
 use galera_rca_rules::tables::{StartupOutcome, config_check};
 
 use super::{CheckFinding, NodeConfig};
@@ -16,9 +18,17 @@ pub(crate) fn forecast(node: &NodeConfig, findings: &[CheckFinding]) -> Option<S
     let tables = tables_for(node.series());
     let mut outcome = if node.is_galera_enabled() { StartupOutcome::Joins } else { StartupOutcome::NotGalera };
     let mut reason = None;
-    for finding in findings.iter().filter(|finding| finding.node.contains(&node.name)) {
-        if let Some(worse) = finding.startup_outcome().filter(|other| *other > outcome) {
-            (outcome, reason) = (worse, Some(finding));
+    let only_fails_transfer =
+        |finding: &CheckFinding| finding.obstacle.as_ref().is_some_and(|obstacle| obstacle.blocks == Stage::Transfer);
+    for finding in findings {
+        let own = finding.startup_outcome().filter(|_| finding.node.contains(&node.name));
+        let Some(other) = own.or(finding.keeps_out.contains(&node.name).then_some(StartupOutcome::DoesNotJoin)) else {
+            continue;
+        };
+        if other > outcome
+            || (other == outcome && reason.is_some_and(only_fails_transfer) && !only_fails_transfer(finding))
+        {
+            (outcome, reason) = (other, Some(finding));
         }
     }
     let is_complete = node.configuration.not_provided.is_empty();
@@ -28,6 +38,12 @@ pub(crate) fn forecast(node: &NodeConfig, findings: &[CheckFinding]) -> Option<S
     let name = printable(node.name.as_bytes());
     let name = if name == "this node" { "This node" } else { &name };
     let mut summary = match outcome {
+        StartupOutcome::Joins if node.is_collected() => {
+            format!("{name}: found no obstacle to its start, connection or state transfer")
+        }
+        StartupOutcome::DoesNotJoin if reason.is_some_and(only_fails_transfer) => {
+            format!("{name} will start and connect, but will not get state")
+        }
         StartupOutcome::Joins => format!("{name} will start and can join the cluster"),
         StartupOutcome::MayNotJoin => format!("{name} will start, but may not join the cluster"),
         StartupOutcome::MayNotStart => format!("{name} may not start"),
@@ -45,7 +61,11 @@ pub(crate) fn forecast(node: &NodeConfig, findings: &[CheckFinding]) -> Option<S
         _ => format!("MariaDB {series}"),
     };
     let unchecked = if is_complete { "The data directory" } else { "Some included files, the data directory" };
-    let scope = format!("Checked against the options of {versions}. {unchecked} and the network were not checked.");
+    let scope = if node.is_collected() || node.is_local {
+        format!("Checked against the options of {versions}. Not checked: {}.", unchecked_facts(node).join(", "))
+    } else {
+        format!("Checked against the options of {versions}. {unchecked} and the network were not checked.")
+    };
     Some(StartupForecast {
         node: printable(node.name.as_bytes()),
         outcome,

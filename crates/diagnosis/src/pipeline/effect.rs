@@ -25,6 +25,8 @@ pub(super) struct ClusterEffects<'a> {
     pub read: ReadSummary,
     /// The user asks whether the configuration is right, so an error in it is a failure even on a serving node.
     pub is_configuration_check: bool,
+    /// The user asks that before the first bootstrap, when it is normal that no node is in service.
+    pub is_preflight: bool,
     pub detail: Detail,
     /// All nodes, by their escaped name.
     nodes: BTreeMap<String, &'a NodeHistory<'a>>,
@@ -63,6 +65,7 @@ impl<'a> ClusterEffects<'a> {
             incidents,
             read,
             is_configuration_check: false,
+            is_preflight: false,
             detail: Detail::Full,
             nodes,
             failing,
@@ -102,6 +105,8 @@ impl<'a> ClusterEffects<'a> {
             let failing =
                 Vec::from_iter(root.nodes().filter(|node| self.failing.contains_key(*node)).map(String::from));
             root.scope.nodes_out.extend(failing);
+            let kept_out = root.scope.obstacle.iter().flat_map(|obstacle| &obstacle.keeps_out);
+            root.scope.nodes_out.extend(kept_out.filter(|node| self.failing.contains_key(*node)).cloned());
         }
         let nodes_out = &mut root.scope.nodes_out;
         let is_only_about_removed = !nodes_out.is_empty() && nodes_out.iter().all(|node| self.without.contains(node));

@@ -122,7 +122,7 @@ pub(super) fn fold<'a>(
         let is_overruled = |other: &mut Fault<'_>| {
             let Some(obstacle) = &finding.scope.obstacle else { return false };
             overrules(obstacle, other, readiness)
-                || (is_symptom_of_obstacle(other, obstacle) && !finding.scope.prevents_start)
+                || (is_symptom_of_obstacle(other, obstacle, readiness) && !finding.scope.prevents_start)
         };
         let mut overruled = Vec::from_iter(faults.extract_if(.., is_overruled));
         // A warning about the next start would be hidden in a fault that is over.
@@ -192,15 +192,23 @@ fn fold_other_ends(faults: &mut Vec<Fault<'_>>) {
 }
 
 /// Returns whether an open fault in the logs, which no other obstacle explains, is a known symptom of `obstacle`.
-fn is_symptom_of_obstacle(fault: &Fault<'_>, obstacle: &Obstacle) -> bool {
+fn is_symptom_of_obstacle(fault: &Fault<'_>, obstacle: &Obstacle, readiness: &Readiness) -> bool {
     let logged = &fault.root;
     let is_involved = |node: &String| logged.involves(node) || logged.observed.peers.contains(node);
-    let is_related = obstacle.repair.nodes.iter().any(is_involved) || logged.observed.node.is_none();
+    let is_related =
+        obstacle.repair.nodes.iter().chain(&obstacle.keeps_out).any(is_involved) || logged.observed.node.is_none();
+    // Several nodes can log the same symptom for different reasons, and one of those may not be in the files.
+    let is_explained = |node: &str| {
+        let mut causes = readiness.obstacles.iter().filter(|other| other.has_symptom(logged.rule));
+        causes.any(|other| other.is_on(node) || other.keeps_out.iter().any(|name| name == node))
+    };
+    let blamed = Vec::from_iter(logged.observed.node.iter().flat_map(NodeNames::iter));
     logged.source == Source::Log
         && logged.is_open()
         && fault.obstacle().is_none()
         && obstacle.has_symptom(logged.rule)
         && is_related
+        && (blamed.len() < 2 || blamed.into_iter().all(is_explained))
 }
 
 /// Returns the fault that is most likely to be in force among those whose root satisfies `predicate`.
@@ -227,7 +235,14 @@ fn has_same_cause(check: &Finding<'_>, logged: &Finding<'_>) -> bool {
         _ => check.rule == logged.rule,
     };
     let is_same_cause = has_same_subject || check.scope.explains.iter().any(|rule| rule == logged.rule);
+    // What a member would meet at its next join is not why it has seen a joiner fail.
+    let is_only_observer = check.scope.obstacle.as_ref().is_some_and(|obstacle| {
+        obstacle.is_latent
+            && !obstacle.fails.prerequisite().is_mutual
+            && !logged.nodes().any(|node| obstacle.is_on(node))
+    });
     matches!(check.source, Source::Check | Source::Status)
+        && !is_only_observer
         && logged.source == Source::Log
         && is_same_cause
         && check.nodes().any(|node| logged.involves(node))

@@ -229,6 +229,10 @@ fn analyze_nodes(
 
     let mut effects = ClusterEffects::new(model, incidents, inputs.read, &options.without);
     effects.is_configuration_check = nodes.files.options.forecasts_startup;
+    if effects.is_configuration_check && model.is_before_first_bootstrap() {
+        (effects.is_preflight, effects.last_of_down_cluster) = (true, None);
+        effects.failing.clear();
+    }
     effects.detail = inputs.detail;
     let mut document = decide_and_write(document, findings, &readiness, &effects, options);
 

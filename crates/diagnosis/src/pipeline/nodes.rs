@@ -25,7 +25,7 @@ pub struct NodeEvidence<'a> {
 impl<'a> NodeEvidence<'a> {
     /// Parses `files`. `host_env` supplies what the checks need from the host.
     pub fn new(files: &'a NodeFiles, model: &ClusterModel<'_>, host_env: &'a dyn HostEnv) -> Self {
-        let configurations = files.configured_nodes(model.logs(), host_env);
+        let configurations = files.configured_nodes(model.logs());
         let logged_nodes = if files.statuses.is_empty() { Vec::new() } else { summarize_cluster(model).nodes };
         let mut statuses = files.status_by_node(&logged_nodes, &configurations);
         let samples = NodeSample::take_all(&mut statuses, files.options.interval);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
+use galera_rca_document::Source;
 use galera_rca_document::data::{DataAnswer, DataReport};
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
@@ -17,6 +18,7 @@ use galera_rca_readiness::MissingFact;
 use galera_rca_readiness::repair::Change;
 use galera_rca_rules::schema::{RemedyKind, Risk, Severity};
 use galera_rca_rules::table::RuleTable;
+use galera_rca_rules::tables::StartupOutcome;
 
 use super::effect::ClusterEffects;
 use super::fold::Fault;
@@ -46,6 +48,7 @@ pub(super) fn write(
     if document.startup.iter().any(|forecast| forecast.rule.as_deref().is_some_and(is_ignored)) {
         document.startup.clear();
     }
+    qualify_forecasts(&mut document, &faults);
     let mut listed = incidents::list(effects, &faults);
     since::hide_faults(&mut document, &mut listed, &mut faults, effects);
     if let Some(index) = listed.iter().position(|incident| Some(incident.number) == options.incident) {
@@ -97,6 +100,20 @@ pub(super) fn write(
         document.cluster_outage = selected.cluster_outages.last().copied();
     }
     document
+}
+
+/// Withdraws the good forecast of each node that a fault in the logs keeps out, although the files do not show it.
+fn qualify_forecasts(document: &mut Document, faults: &[Fault<'_>]) {
+    for forecast in document.startup.iter_mut().filter(|forecast| forecast.outcome == StartupOutcome::Joins) {
+        let keeps_out = |fault: &&Fault<'_>| {
+            let is_open = fault.effect.is_some() && fault.root.source == Source::Log && !fault.is_corrected;
+            is_open && fault.root.scope.nodes_out.contains(&forecast.node)
+        };
+        let Some(rule) = faults.iter().find(keeps_out).map(|fault| fault.root.rule) else { continue };
+        forecast.summary =
+            format!("{} may not join: its files show no obstacle, but the logs show a fault ({rule})", forecast.node);
+        (forecast.outcome, forecast.rule) = (StartupOutcome::MayNotJoin, Some(rule.to_owned()));
+    }
 }
 
 /// Removes what lies outside an incident. If it is over, the nodes get the states that they had at its end.
@@ -228,7 +245,7 @@ fn set_verdict(document: &mut Document, faults: &[Fault<'_>], effects: &ClusterE
     let is_proven_healthy = coverage.has_server_data
         && !coverage.is_incomplete
         && !coverage.is_inconclusive
-        && document.now.iter().filter(is_in_range).all(NodeStatus::is_healthy);
+        && (effects.is_preflight || document.now.iter().filter(is_in_range).all(NodeStatus::is_healthy));
     document.verdict = match document.worst_severity {
         Some(Severity::Error | Severity::Critical) => Verdict::Failure,
         Some(Severity::Warning) => Verdict::Warning,
@@ -259,6 +276,9 @@ fn write_fault(fault: Fault<'_>) -> Diagnosis {
     let mut diagnosis = Diagnosis { id, rule, effect, verified, is_corrected, undecided, ..write_finding(fault.root) };
     if awaits_restart && diagnosis.severity == Severity::Warning {
         diagnosis.title = format!("{} will not rejoin after a restart: {}", diagnosis.node, diagnosis.title);
+    }
+    if fault.missing_fact == Some(MissingFact::Network) {
+        diagnosis.cause += " The hosts have no firewall rules, so a filter would be in the network between them.";
     }
     if is_corrected {
         let (cause, nodes) = (&diagnosis.cause, &diagnosis.node);

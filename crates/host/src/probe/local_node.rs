@@ -3,6 +3,7 @@
 use std::net::{IpAddr, UdpSocket};
 use std::path::{Path, PathBuf, absolute};
 
+use galera_rca_diagnosis::check::node_files::NodeOptionFiles;
 use galera_rca_model::facts::{LogFact, LogFacts};
 use galera_rca_model::identity::address_source;
 use galera_rca_model::identity::id::host_of;
@@ -172,6 +173,23 @@ impl LocalNode {
     /// Returns the input of the evaluator, or `None` if the option files were not found.
     pub(crate) fn config(&self) -> Option<NodeConfig> {
         Some(NodeConfig { name: self.name.clone(), ..self.settings.as_ref()?.config.clone() })
+    }
+
+    /// Returns the option files of the node with the facts of this host, unless others can change those files or they do
+    /// not enable Galera.
+    pub fn with_host_facts(&self) -> Option<NodeOptionFiles> {
+        let config = &self
+            .settings
+            .as_ref()
+            .filter(|settings| settings.is_trusted && settings.config.is_galera_enabled())?
+            .config;
+        let (node, configuration) = (Some(self.name.clone()), config.configuration.clone());
+        Some(NodeOptionFiles {
+            node,
+            configuration,
+            is_local: true,
+            host: super::host_facts::gather_local(config).into(),
+        })
     }
 
     /// Returns the value of a setting in the node's option files.

@@ -314,6 +314,9 @@ events! {
         /// `<via user signal>` mean a signal, such as the one systemd sends.
         by: Option<CompactString>,
     },
+    /// `Shutdown completed; log sequence number 45434; transaction id 15` (`storage/innobase/srv/srv0start.cc`), if both
+    /// numbers are still those of a fresh installation.
+    "unused-shutdown" => UnusedShutdown,
     /// `/usr/sbin/mariadbd: Shutdown complete` (`sql/mysqld.cc`).
     "shutdown-complete" => ShutdownComplete,
     /// `/usr/sbin/mariadbd got signal 6 ;` (`sql/signal_handler.cc`), `10:07:43 UTC - mysqld got signal 11 ;` (MySQL).

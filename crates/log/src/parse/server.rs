@@ -75,6 +75,16 @@ pub(crate) fn shutdown_complete(message: &[u8]) -> Option<Event> {
     (!rest.starts_with(b"d")).then_some(Event::ShutdownComplete)
 }
 
+/// Reads `Shutdown completed; log sequence number 45434; transaction id 15`, if InnoDB has never had a user's table.
+///
+/// `mariadb-install-db` of 10.11 and 11.8 leaves a log sequence number below 50,000, and the first idle run ends with the
+/// transaction id 15. The first `CREATE TABLE` raises that id.
+pub(crate) fn unused_shutdown(message: &[u8]) -> Option<Event> {
+    let (_, rest) = split_first(message, b"Shutdown completed; log sequence number ")?;
+    let (_, transaction) = split_first(rest, b"; transaction id ")?;
+    (run_parser(number64, rest)? < 50_000 && run_parser(number64, transaction)? <= 15).then_some(Event::UnusedShutdown)
+}
+
 /// Reads `/usr/sbin/mariadbd got signal 6 ;` (`sql/signal_handler.cc`) and `10:07:43 UTC - mysqld got signal 11 ;`.
 pub fn crash(message: &[u8]) -> Option<Event> {
     let (before, suffix) = split_first(message, b" got signal ")?;

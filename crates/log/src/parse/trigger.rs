@@ -48,6 +48,7 @@ pub const TRIGGERS: &[Trigger] = &[
     first_line(": Normal shutdown", server::shutdown_start),
     first_line("Received SHUTDOWN from user ", server::shutdown_start),
     first_line("Received shutdown signal. Will sleep for ", server::shutdown_start),
+    first_line("Shutdown completed; log sequence number ", server::unused_shutdown),
     first_line(": Shutdown complete", server::shutdown_complete),
     any_line(" got signal ", server::crash),
     any_line("Query (0x", server::crash_query),

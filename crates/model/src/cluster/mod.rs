@@ -25,6 +25,7 @@ mod events;
 mod failures;
 pub mod history;
 pub mod incidents;
+mod installation;
 pub mod live;
 mod liveness;
 pub mod local_changes;

@@ -21,7 +21,8 @@ pub(super) fn own_intervals(logs: &[Log], own_logs: &[LogId], node: &mut NodeHis
         // The lines of one log stay in their order even if its clock was set back.
         let mut latest = None;
         for process in log.processes.iter() {
-            if process.is_auxiliary() {
+            // The start that a package makes is no outage of the node.
+            if process.is_auxiliary() || (process.is_unused && process.number + 1 < log.process_count()) {
                 continue;
             }
             let moment = |position| Moment::new(logs, id, position);

@@ -28,6 +28,7 @@ pub(crate) fn group_logs(logs: &mut [&mut Log]) {
     for (log, cluster) in logs.iter_mut().zip(clusters) {
         log.cluster = ClusterId::new(cluster);
     }
+    correct_copied_names(logs);
     disambiguate_names(logs);
     separate_non_members(logs);
 }
@@ -67,6 +68,33 @@ pub fn disambiguate_names(logs: &mut [&mut Log]) {
     let labels = unique_labels(logs);
     for (log, label) in logs.iter_mut().zip(labels) {
         log.label = label.or(log.label.take());
+    }
+}
+
+/// Renames each collected server that has logged the name of another one. The name stays with the host of that name, or
+/// else with the first to use it. The others get the name that they have used since, or that of their host.
+fn correct_copied_names(logs: &mut [&mut Log]) {
+    let claim = |log: &Log, name: &str| {
+        let first_use = log.identity.own_names().next().and_then(|fact| fact.first_seen_at(&log.clock));
+        (short_host(&log.stem) != name, first_use, log.stem.clone())
+    };
+    for index in 0..logs.len() {
+        let log = &logs[index];
+        let Some(name) =
+            log.identity.own_name().filter(|_| log.is_collected && !log.is_arbitrator() && log.assigned_name.is_none())
+        else {
+            continue;
+        };
+        let others = || {
+            logs.iter().filter(|other| {
+                other.is_collected && other.cluster_label == log.cluster_label && other.stem != log.stem
+            })
+        };
+        if others().any(|other| other.name() == name && claim(other, name) < claim(log, name)) {
+            let latest = log.identity.own_names().last().map(|fact| &fact.value);
+            let unique = latest.filter(|latest| others().all(|other| other.name() != *latest));
+            logs[index].identity.corrected_name = Some(unique.unwrap_or(&log.stem).clone());
+        }
     }
 }
 

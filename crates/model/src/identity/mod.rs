@@ -59,6 +59,8 @@ pub struct LogIdentities {
     /// The name under which the node requested a state transfer. Galera 3 logs and partial logs reveal the name in no
     /// other way.
     joined_as: Option<String>,
+    /// The name of a collected node that has logged the name of another one.
+    pub(crate) corrected_name: Option<String>,
     pub(super) own_ids: FactHistory,
     cluster_names: FactHistory,
     /// The process that has the latest own UUID is still running.
@@ -78,7 +80,8 @@ impl LogIdentities {
     ///
     /// The first name is used so that a node that is later given another node's name is not mistaken for that node.
     pub fn own_name(&self) -> Option<&str> {
-        self.own_names().next().map(|fact| fact.value.as_str()).or(self.joined_as.as_deref())
+        let logged = || self.own_names().next().map(|fact| fact.value.as_str()).or(self.joined_as.as_deref());
+        self.corrected_name.as_deref().or_else(logged)
     }
 
     /// Returns all names of the log's own node, oldest first.

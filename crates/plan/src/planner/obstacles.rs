@@ -1,14 +1,15 @@
 //! Removes whatever would stop a start before that start, whether or not a log has reported it yet.
 
+use galera_rca_readiness::repair::Change;
 use galera_rca_readiness::{Obstacle, Stage};
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::{RunbookStage, TakesEffect};
 
-use super::{append, must_rejoin};
+use super::{Planner, Situation, append, must_rejoin};
 use crate::fault::Fault;
-use crate::state::Node;
+use crate::state::{Condition, Node};
 use crate::steps::Steps;
-use crate::{Action, Repairs, Step};
+use crate::{Action, Precondition, Repairs, Step};
 
 /// Returns `planned` with the repair of each obstacle before the first step that it would make fail, also in branches.
 pub(super) fn remove_before_starts(repairs: &Repairs, planned: Vec<Step>) -> Vec<Step> {
@@ -44,7 +45,7 @@ fn insert_repairs(repairs: &Repairs, earlier: &[Step], planned: Vec<Step>) -> Ve
             if !is_in_the_way(obstacle, &step, !members.is_empty()) {
                 continue;
             }
-            let repair = steps.repair(&obstacle.repair, step.stage);
+            let repair = steps.repair(&obstacle.repair, step.stage.min(RunbookStage::Rejoin));
             if is_done(&repair, &result) {
                 continue;
             }
@@ -64,13 +65,25 @@ fn insert_repairs(repairs: &Repairs, earlier: &[Step], planned: Vec<Step>) -> Ve
 /// Returns whether `obstacle` would make `step` fail. `is_on_member` says whether another node, which serves, has it.
 fn is_in_the_way(obstacle: &Obstacle, step: &Step, is_on_member: bool) -> bool {
     let is_own = step.nodes.iter().any(|node| obstacle.is_on(node));
+    let is_kept_out = step.nodes.iter().any(|node| obstacle.keeps_out.contains(node));
     let is_mutual = obstacle.fails.prerequisite().is_mutual;
     let needs_restart = obstacle.repair.takes_effect == TakesEffect::AtNextStart;
     match step.action {
         // A member does not use an option that was changed after its start, so that does not keep a joiner out.
-        Action::Start | Action::Restart => is_own || (is_on_member && is_mutual && !needs_restart),
+        Action::Start | Action::Restart => is_own || (is_on_member && (is_kept_out || (is_mutual && !needs_restart))),
+        Action::Wait => !needs_restart && !is_mutual && (is_kept_out || (is_own && !obstacle.is_latent)),
+        // What would stop the next join of a member is removed too, if that takes neither a decision nor an interruption.
+        Action::Verify => {
+            is_own
+                && !is_mutual
+                && !matches!(obstacle.repair.change, Change::Manual { .. })
+                && obstacle.repair.takes_effect != TakesEffect::AfterTlsReload
+        }
         // The first member cannot be restarted until another has joined, so it must be able to accept one.
-        Action::Bootstrap => is_own && (obstacle.blocks == Stage::Start || (is_mutual && needs_restart)),
+        Action::Bootstrap => {
+            is_own
+                && (obstacle.blocks == Stage::Start || ((is_mutual || !obstacle.keeps_out.is_empty()) && needs_restart))
+        }
         _ => step.runs_recovery && is_own && obstacle.blocks == Stage::Start,
     }
 }
@@ -128,4 +141,27 @@ pub(super) fn postponed_repairs(repairs: &Repairs, planned: &[Step]) -> Vec<Step
         }
     }
     postponed
+}
+
+impl Planner<'_> {
+    /// Stops and bootstraps the only member, if it runs with options under which no node can join it.
+    pub(super) fn restart_only_member(&mut self, obstacles: &[Obstacle]) {
+        let steps = self.steps;
+        let [member] = &self.select(|node| node.condition.is_member())[..] else { return };
+        let needs_restart = |obstacle: &Obstacle| {
+            obstacle.is_on(&member.name)
+                && !obstacle.keeps_out.is_empty()
+                && obstacle.repair.takes_effect == TakesEffect::AtNextStart
+        };
+        if self.situation != Situation::Running || self.state.has_unseen_members || !obstacles.iter().any(needs_restart)
+        {
+            return;
+        }
+        self.planned.retain(|step| (step.action, step.precondition) != (Action::Protect, Precondition::NodeRunning));
+        for node in self.select(|node| node.name != member.name && node.condition != Condition::Down) {
+            self.push(steps.stop_starting(&node, RunbookStage::Rejoin, ""));
+        }
+        self.push(steps.stop_only_member(member));
+        self.push(steps.bootstrap(member));
+    }
 }

@@ -2,7 +2,7 @@
 //!
 //! Only hosts have commands. The files of a container come from a mount or a ConfigMap, whose source a person must edit.
 
-use galera_rca_readiness::repair::{Change, OptionEdit, Repair};
+use galera_rca_readiness::repair::{Change, Direction, OptionEdit, PacketFilter, Repair};
 use galera_rca_rules::schema::{CaptureType, Risk};
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_rules::tables::platform::Operation;
@@ -10,13 +10,59 @@ use galera_rca_rules::tables::platform::Operation;
 use super::Steps;
 use crate::shell::{Shell, paths};
 use crate::{Action, NodeRole, Step};
+use galera_rca_text::fill::CommandValues;
 
 impl Steps<'_> {
     pub(crate) fn repair(self, repair: &Repair, stage: RunbookStage) -> Step {
         let (change, shell) = (&repair.change, self.shell(repair.nodes.first().map_or("", String::as_str)));
         let step = Step::new(stage, Action::Fix, change.describe()).on(NodeRole::Faulty, &repair.nodes);
         let step = Step { repair: Some(repair.clone()), paste: change.paste().to_owned(), risk: Risk::Low, ..step };
+        let changing = |step: Step, operation, check, values: CommandValues| {
+            step.then(&shell, operation, values.clone()).chained().printing(&shell, check, "", values, "changed")
+        };
         match change {
+            Change::RenameGroup { file, group } => {
+                let edit = format!(r"s/^\s*\[{group}\]/[galera]/I");
+                let values = paths([("file", file), ("edit", &edit), ("new", "[galera]")]);
+                changing(step, Operation::RenameOptionGroup, Operation::VerifyOptionLine, values)
+            }
+            Change::RenameFile { from, to } => {
+                changing(step, Operation::RenameFile, Operation::VerifyFile, paths([("from", from), ("to", to)]))
+            }
+            Change::SetOwner { path, user } => {
+                changing(step, Operation::SetOwner, Operation::VerifyOwner, paths([("path", path), ("user", user)]))
+            }
+            Change::AllowHomeDirectories { unit } => {
+                let values = paths([("directory", &format!("/etc/systemd/system/{unit}.d")), ("name", unit)]);
+                changing(step, Operation::AllowHomeDirectories, Operation::VerifyHomeDirectories, values)
+            }
+            Change::RemoveUnitArgument { file, argument } => {
+                let values = paths([
+                    ("file", file),
+                    ("edit", &format!("s/ *{argument}//g")),
+                    ("old", argument.trim_start_matches('-')),
+                ]);
+                changing(step, Operation::RemoveUnitArgument, Operation::VerifyUnitArgument, values)
+            }
+            Change::OpenPorts { ports, peers, direction, filter } => {
+                let step = peers.iter().fold(step, |step, peer| opening(step, &shell, filter, *direction, peer, ports));
+                if matches!(filter, PacketFilter::Ufw | PacketFilter::Firewalld) {
+                    return step;
+                }
+                step.unless("This lasts until the rules are reloaded, so add it to the saved rules too.", Vec::new())
+            }
+            Change::Install { program, package } => {
+                let values = paths([("program", program), ("package", package)]);
+                let example = shell.commands_with(Operation::InstallPackage, "", values.clone()).join("\n");
+                Step { example, ..step }.printing(&shell, Operation::VerifyProgram, "", values, "installed")
+            }
+            Change::CreateSstAccount { user } => {
+                let create = format!("CREATE USER '{user}'@localhost IDENTIFIED BY '<password>'; {}", sst_grant(user));
+                having_sst_privileges(Step { example: shell.sql(&create), ..step }, &shell, user)
+            }
+            Change::GrantSstPrivileges { user } => {
+                having_sst_privileges(Step { run: vec![shell.sql(&sst_grant(user))], ..step }, &shell, user)
+            }
             Change::Manual { .. } | Change::ChooseValue { .. } | Change::ReloadTls => step,
             Change::FreeSpace { path } => {
                 let values = paths([("path", path)]);
@@ -73,4 +119,40 @@ fn editing(step: Step, shell: &Shell, edit: &OptionEdit) -> Step {
     }
     let step = step.then(shell, operation, values.clone()).guarded("the file as it was collected");
     step.printing(shell, Operation::VerifyOptionLine, "", values, "changed")
+}
+
+/// Returns the statement that lets an account take a backup. The check has restricted `user` to the letters of a host name.
+fn sst_grant(user: &str) -> String {
+    format!("GRANT RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR ON *.* TO '{user}'@localhost")
+}
+
+fn having_sst_privileges(step: Step, shell: &Shell, user: &str) -> Step {
+    let query = format!("SELECT 'granted' FROM mysql.user WHERE User = '{user}' AND Reload_priv = 'Y'");
+    step.printing(shell, Operation::Sql, &format!("-Ne \"{query}\""), CommandValues::new(), "granted")
+}
+
+/// Adds the commands that open `ports` for the address of one peer.
+fn opening(step: Step, shell: &Shell, filter: &PacketFilter, direction: Direction, peer: &str, ports: &[u16]) -> Step {
+    let (is_incoming, is_ipv6) = (direction == Direction::Incoming, peer.contains(':'));
+    let list = Vec::from_iter(ports.iter().map(u16::to_string)).join(",");
+    let mut values = paths([("peer", peer), ("ports", &list)]);
+    match filter {
+        PacketFilter::Nftables { family, table, chain } => {
+            let (protocol, end) = (if is_ipv6 { "ip6" } else { "ip" }, if is_incoming { "saddr" } else { "daddr" });
+            values.extend(paths([("family", family), ("table", table), ("chain", chain)]));
+            values.extend(paths([("protocol", protocol), ("end", end), ("ports", &format!("{{ {list} }}"))]));
+            step.then(shell, Operation::OpenNftablesPorts, values)
+        }
+        PacketFilter::Iptables { program } => {
+            let (chain, end) = if is_incoming { ("INPUT", "source") } else { ("OUTPUT", "destination") };
+            values.extend(paths([("program", program), ("chain", chain), ("end", end)]));
+            step.then(shell, Operation::OpenIptablesPorts, values)
+        }
+        PacketFilter::Ufw => step.then(shell, Operation::OpenUfwPorts, values),
+        PacketFilter::Firewalld => ports.iter().fold(step, |step, port| {
+            let family = if is_ipv6 { "ipv6" } else { "ipv4" };
+            let rule = format!("rule family={family} source address={peer} port port={port} protocol=tcp accept");
+            step.then(shell, Operation::OpenFirewalldPort, paths([("rule", &rule)]))
+        }),
+    }
 }

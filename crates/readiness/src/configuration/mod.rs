@@ -80,10 +80,9 @@ fn set_provider_options_fixes(node: &NodeConfig, findings: &mut [CheckFinding]) 
     }
 }
 
-/// Returns the files and programs that must exist on the node's host: the provider library, the notification command
-/// and the SST programs.
+/// Returns the files that must exist on the node's host: the provider library and the notification command.
 pub fn required_files(node: &NodeConfig) -> impl Iterator<Item = &str> {
     let library = node.server.value("wsrep_provider").filter(|_| node.has_provider());
     let notify = node.server.value("wsrep_notify_cmd").and_then(|command| command.split_whitespace().next());
-    library.into_iter().chain(notify).chain(sst::required_programs(node).iter().copied())
+    library.into_iter().chain(notify)
 }

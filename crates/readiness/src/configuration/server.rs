@@ -2,10 +2,11 @@
 
 use galera_rca_node::configuration::getopt::parse_number;
 use galera_rca_node::configuration::server::parse_bool;
+use galera_rca_node::layout::is_safe_host_name;
 use galera_rca_rules::schema::CaptureType;
 
 use crate::finding::CheckFinding;
-use crate::node_config::NodeConfig;
+use crate::node_config::{NodeConfig, collected_path};
 use crate::repair::Change;
 
 /// Variables that are set only on a server that is meant to be part of a cluster.
@@ -63,7 +64,7 @@ fn check_standalone(node: &NodeConfig) -> Option<CheckFinding> {
         (true, false, Some(_)) => Some(finding("provider-not-named")),
         (true, false, None) => Some(finding("cluster-not-configured")),
         (false, _, Some(_)) => {
-            let change = Change::set_option(node, "wsrep_on", "wsrep_on = ON").filter(|_| node.has_provider());
+            let change = Change::set_option(node, "wsrep_on", "wsrep_on = ON");
             Some(CheckFinding { change, ..finding("wsrep-off") })
         }
         (false, _, None) => check_unread_group(node),
@@ -74,6 +75,13 @@ fn check_standalone(node: &NodeConfig) -> Option<CheckFinding> {
 fn check_unread_group(node: &NodeConfig) -> Option<CheckFinding> {
     let line = node.configuration.options.iter().rfind(|option| option.name == "wsrep_cluster_address")?;
     let finding = CheckFinding::new("galera-group-not-read", &node.name).with_line(&line.position);
+    // The server would refuse the options of another program in that group.
+    let is_shared = ["client", "mysql", "sst", "safe", "backup", "dump"].iter().any(|word| line.group.ends_with(word));
+    let file = collected_path(&line.position.file).or(node.is_local.then_some(&line.position.file));
+    let finding = match file.filter(|_| !is_shared && is_safe_host_name(&line.group)) {
+        Some(file) => finding.with_repair(Change::RenameGroup { file: file.to_owned(), group: line.group.clone() }),
+        None => finding,
+    };
     node.server.get("wsrep_cluster_address").is_none().then(|| finding.with_text("group", &line.group))
 }
 
@@ -144,7 +152,8 @@ pub(crate) fn check_missing_files(node: &NodeConfig) -> Vec<CheckFinding> {
     let checks = [("wsrep_provider", "library-missing"), ("wsrep_notify_cmd", "notification-command-failed")];
     let findings = checks.into_iter().filter_map(|(variable, check_id)| {
         let setting = node.server.get(variable)?;
-        let path = setting.value.split_whitespace().next().filter(|path| node.missing_files.contains(*path))?;
+        let path = setting.value.split_whitespace().next()?;
+        node.host.path(path.as_ref()).filter(|entry| entry.value.metadata.is_none())?;
         Some(CheckFinding::new(check_id, &node.name).with_settings([setting]).with_value(
             "path",
             path,

@@ -19,29 +19,25 @@ pub fn findings(node: &NodeConfig) -> Vec<CheckFinding> {
     findings
 }
 
-fn sst_method(node: &NodeConfig) -> SstMethod {
+pub(crate) fn sst_method(node: &NodeConfig) -> SstMethod {
     node.server.value("wsrep_sst_method").filter(|name| !name.is_empty()).map_or(SstMethod::Rsync, SstMethod::from)
 }
 
 fn check_method(node: &NodeConfig) -> Option<CheckFinding> {
     let method = sst_method(node);
     let setting = node.server.get("wsrep_sst_method");
-    let finding = |check_id| {
-        CheckFinding::new(check_id, &node.name)
-            .with_settings(setting.or(node.server.get("wsrep_on")))
-            .with_text("method", method.as_str())
-    };
-    let Some(programs) = programs_for_method(&method) else {
-        // If only the quotes around the name are wrong, the fix must not switch the node to another method.
-        let unquoted = method.as_str().trim_matches(|character: char| !character.is_ascii_alphanumeric());
-        let unknown = finding("sst-method-unknown");
-        return Some(match programs_for_method(&SstMethod::from(unquoted)) {
-            Some(_) => unknown.with_fix(format!("wsrep_sst_method = \"{unquoted}\"")),
-            None => CheckFinding { needs_decision: true, ..unknown },
-        });
-    };
-    let missing = programs.iter().find(|program| node.missing_files.contains(**program))?;
-    Some(finding("sst-program-missing").with_text("program", missing))
+    let script = node.host.program(&format!("wsrep_sst_{}", method.as_str()));
+    if programs_for_method(&method).is_some() || script.is_some_and(|script| script.value.is_installed) {
+        return None;
+    }
+    let unknown =
+        CheckFinding::new("sst-method-unknown", &node.name).with_settings(setting).with_text("method", method.as_str());
+    // If only the quotes around the name are wrong, the fix must not switch the node to another method.
+    let unquoted = method.as_str().trim_matches(|character: char| !character.is_ascii_alphanumeric());
+    Some(match programs_for_method(&SstMethod::from(unquoted)) {
+        Some(_) => unknown.with_fix(format!("wsrep_sst_method = \"{unquoted}\"")),
+        None => CheckFinding { needs_decision: true, ..unknown },
+    })
 }
 
 /// Returns the programs that the SST script of `method` requires, or `None` if MariaDB ships no script for it.

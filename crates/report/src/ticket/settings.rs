@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use galera_rca_diagnosis::check::node_files::UnknownHost;
 use galera_rca_diagnosis::settings::differing_values;
 use galera_rca_document::Document;
 use galera_rca_document::printable::{printable, truncate_chars};
@@ -127,7 +126,7 @@ impl Values {
 /// Returns the versions and settings of each node for which the inputs show any.
 pub(crate) fn gather(document: &Document, inputs: &ScannedInputs) -> Vec<NodeSettings> {
     let mut nodes: BTreeMap<String, Values> = BTreeMap::new();
-    let configurations = inputs.node_files.configured_nodes(&inputs.logs, &UnknownHost);
+    let configurations = inputs.node_files.configured_nodes(&inputs.logs);
     add_option_files(&mut nodes, &configurations);
     for (node, container) in inputs.node_files.containers() {
         nodes.entry(printable(node.as_bytes())).or_default().add_options(|name| container.option(name));

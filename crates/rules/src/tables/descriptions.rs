@@ -55,6 +55,12 @@ pub struct ConfigCheck {
     /// node. A check without it is listed as a decision for the user.
     #[serde(default)]
     pub applies: Option<FixPlacement>,
+    /// The server option whose value the repair takes from the other nodes, if they agree. It is not specific to a node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copies: Option<String>,
+    /// The checks of option files whose findings on the same node this check of the host makes more exact.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub replaces: Vec<String>,
     /// A shell command that fixes the problem, if one does. Values are inserted as quoted words.
     #[serde(default)]
     pub command: String,

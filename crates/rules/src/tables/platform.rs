@@ -117,6 +117,36 @@ pub enum Operation {
     AppendOptionLine,
     /// Prints `changed` if `{file}` has the line `{new}`.
     VerifyOptionLine,
+    /// Applies the `sed` command `{edit}` to the option file `{file}`, and keeps the old file.
+    RenameOptionGroup,
+    /// Renames `{from}` to `{to}`, unless that exists.
+    RenameFile,
+    /// Prints `changed` if the file `{to}` exists.
+    VerifyFile,
+    /// Makes `{user}` the owner of the data directory `{path}` and its files.
+    SetOwner,
+    /// Prints `changed` if `{user}` can write to `{path}`.
+    VerifyOwner,
+    /// Turns off `ProtectHome` in a drop-in in `{directory}`.
+    AllowHomeDirectories,
+    /// Prints `changed` if the unit `{name}` can access home directories.
+    VerifyHomeDirectories,
+    /// Applies the `sed` command `{edit}` to the unit file `{file}`, and keeps the old file.
+    RemoveUnitArgument,
+    /// Prints `changed` if `{file}` does not contain `{old}`.
+    VerifyUnitArgument,
+    /// Accepts `{ports}` for `{peer}` in `{chain}` of `{table}`. `{protocol} {end}` is like `ip saddr`.
+    OpenNftablesPorts,
+    /// Accepts `{ports}` for `{peer}` in `{chain}`. `{end}` is `source` or `destination`.
+    OpenIptablesPorts,
+    /// Accepts `{ports}` from `{peer}`, permanently.
+    OpenUfwPorts,
+    /// Adds the rich rule `{rule}`, both now and permanently.
+    OpenFirewalldPort,
+    /// Installs the Debian package `{package}`.
+    InstallPackage,
+    /// Prints `installed` if `{program}` is in the `PATH`.
+    VerifyProgram,
     /// Lists the largest files and directories of the file system at `{path}`.
     ListLargestFiles,
     /// Prints `free` unless the file system at `{path}` is full.

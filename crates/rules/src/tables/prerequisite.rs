@@ -13,6 +13,12 @@ pub struct Prerequisite {
     /// member also keeps other nodes out.
     #[serde(default)]
     pub is_mutual: bool,
+    /// Whether only the state transfer needs it, so that the node still starts and connects.
+    #[serde(default)]
+    pub is_for_transfer: bool,
+    /// Whether it also depends on the network between the hosts, which no fact shows.
+    #[serde(default)]
+    pub needs_network: bool,
     /// The TLS handshake that fails without it. The table of who accepts whom then decides the node and the file.
     pub handshake: Option<Handshake>,
     /// When a running server notices a repair.
@@ -51,7 +57,7 @@ pub enum TakesEffect {
 pub enum Proof {
     /// The server is stopped, and no option file has the option in question.
     OptionRemoved,
-    /// The server is stopped, and its option files enable Galera.
+    /// The option files enable Galera.
     GaleraEnabled,
     /// The option files of all nodes are known.
     SettingsAgree,

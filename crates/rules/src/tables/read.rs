@@ -70,7 +70,7 @@ macro_rules! table {
 }
 
 /// The configuration checks, in one file per topic.
-pub(crate) static CONFIG_CHECKS: [TableFile<ConfigChecksFile>; 11] = [
+pub(crate) static CONFIG_CHECKS: [TableFile<ConfigChecksFile>; 12] = [
     table!("tables/checks/server.toml"),
     table!("tables/checks/address.toml"),
     table!("tables/checks/provider.toml"),
@@ -81,6 +81,7 @@ pub(crate) static CONFIG_CHECKS: [TableFile<ConfigChecksFile>; 11] = [
     table!("tables/checks/container.toml"),
     table!("tables/checks/status.toml"),
     table!("tables/checks/certificates.toml"),
+    table!("tables/checks/joining.toml"),
     table!("tables/checks/upgrade.toml"),
 ];
 /// The stall indicators and the stall rules.

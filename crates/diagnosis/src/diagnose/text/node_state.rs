@@ -85,6 +85,21 @@ pub(crate) fn record_exits<'a>(model: &mut ClusterModel<'a>, exits: &ExitsByNode
         let Some(log_id) = model.node(cluster, name).and_then(|node| node.log) else { continue };
         let log = &logs[log_id];
         let process = log.last_process();
+        // A start that fails while it recovers the position has no start line, and so is no process of its own.
+        let shutdown = process.filter(|last| last.ending == ProcessEnding::Shutdown).and_then(|last| last.ended);
+        let is_failed_start = |exit: &&ExitEvidence| {
+            exit.cause == ExitCause::Abort
+                && exit.log == log_id
+                && shutdown.is_some_and(|end| exit.hit.position() > (end.file, end.line))
+        };
+        if let Some(ExitEvidence { hit, .. }) = evidence.iter().rfind(is_failed_start).filter(|_| !log.is_reversed()) {
+            model.record_exit(
+                (cluster, name),
+                OperationalState::Aborted,
+                Moment::of_hit(log_id, hit),
+                printable(&hit.text),
+            );
+        }
         if log.is_reversed() || process.is_some_and(|last| last.has_ended() && last.ending != ProcessEnding::Unknown) {
             continue;
         }

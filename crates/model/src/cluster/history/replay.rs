@@ -566,7 +566,10 @@ impl<'m, 'a> Replay<'m, 'a> {
             Event::ServerReady { .. } => {
                 node.ran_standalone |= process.is_some_and(|process| {
                     let has_provider = process.provider_loaded.is_some() || process.availability.in_group;
-                    process.start_seen && !has_provider && !process.is_auxiliary()
+                    process.start_seen
+                        && !has_provider
+                        && !process.is_auxiliary()
+                        && self.model.may_have_left_data(line.log, process)
                 });
             }
             Event::SavedState { uuid, seqno, .. } => {

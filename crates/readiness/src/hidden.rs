@@ -1,0 +1,168 @@
+//! Finds the obstacles that other obstacles hide, by applying exact repairs in memory and checking again.
+//!
+//! For example, nothing about Galera is checked while `wsrep_on` is missing, and a new SST method needs other programs.
+
+use std::collections::BTreeSet;
+
+use galera_rca_node::configuration::load::{FileLine, OptionLine};
+use galera_rca_node::configuration::option_file::{OptionFileLine, normalize_option_name, parse_lines};
+use galera_rca_rules::tables::config_check;
+
+use crate::corrections::exact_change;
+use crate::node_config::collected_path;
+use crate::repair::{Change, OptionEdit};
+use crate::{CheckFinding, NodeConfig};
+
+/// Guarantees that the loop ends. Each round reaches a later stage of the start.
+const MAX_ROUNDS: usize = 6;
+
+/// Returns the findings of `check` for `nodes`, followed by the obstacles that it finds after their repair. Each obstacle
+/// gets its exact change if there is one. Those in the same line share one edit, which removes all of them.
+pub fn with_hidden_obstacles(
+    nodes: &[NodeConfig],
+    check: impl Fn(&[NodeConfig]) -> Vec<CheckFinding>,
+) -> Vec<CheckFinding> {
+    let (mut all, mut repaired) = (Vec::<CheckFinding>::new(), Vec::new());
+    for round in 0..MAX_ROUNDS {
+        let current = if round == 0 { nodes } else { &repaired };
+        let mut findings = check(current);
+        add_exact_changes(&mut findings, current);
+        let mut next: Option<Vec<NodeConfig>> = None;
+        let mut applied = Vec::new();
+        for mut finding in findings {
+            if round > 0 && (finding.prerequisite().is_none() || update_known(&mut all, &finding)) {
+                continue;
+            }
+            let index = current.iter().position(|node| finding.node.single() == Some(&node.name));
+            if let Some((index, change)) =
+                index.zip(finding.change.clone()).filter(|(_, change)| change.edits_options())
+            {
+                if !applied.contains(&(index, change.clone())) {
+                    let node = &mut next.get_or_insert_with(|| current.to_vec())[index];
+                    match apply(node, &change) {
+                        Some(changed) => *node = changed,
+                        // Another edit has changed the line. The next round shows what is left of this obstacle.
+                        None if applied.iter().any(|(other, _)| *other == index) => continue,
+                        None => {}
+                    }
+                    applied.push((index, change));
+                }
+                combine_edits(&mut all, &mut finding);
+            }
+            if round > 0 {
+                cite_original_lines(&mut finding, nodes);
+            }
+            all.push(finding);
+        }
+        let Some(next) = next else { break };
+        repaired = next;
+    }
+    all
+}
+
+/// Returns whether an earlier round has found the same obstacle, which may now keep out further nodes.
+fn update_known(known: &mut [CheckFinding], finding: &CheckFinding) -> bool {
+    let subject = |finding: &CheckFinding| config_check(finding.check_id).map(|check| finding.render(&check.subject));
+    let is_same = |other: &&mut CheckFinding| {
+        let has_same_node = finding.node.iter().any(|node| other.node.contains(node));
+        has_same_node && other.check_id == finding.check_id && subject(other) == subject(finding)
+    };
+    let Some(same) = known.iter_mut().find(is_same) else { return false };
+    same.keeps_out = Vec::from_iter(BTreeSet::from_iter(same.keeps_out.iter().chain(&finding.keeps_out).cloned()));
+    true
+}
+
+fn add_exact_changes(findings: &mut [CheckFinding], nodes: &[NodeConfig]) {
+    for index in 0..findings.len() {
+        let finding = &findings[index];
+        let node = nodes.iter().find(|node| finding.node.single() == Some(&node.name));
+        let check = config_check(finding.check_id).filter(|check| check.fails.is_some() && finding.change.is_none());
+        let Some((node, check)) = node.zip(check) else { continue };
+        let from_peers = || value_of_peers(node, check.copies.as_deref()?, nodes, findings);
+        findings[index].change = exact_change(node, check, finding).or_else(from_peers);
+    }
+}
+
+/// Returns the edit that gives an option the one value that the other nodes have without an error.
+fn value_of_peers(node: &NodeConfig, option: &str, nodes: &[NodeConfig], findings: &[CheckFinding]) -> Option<Change> {
+    let mut values = BTreeSet::new();
+    for peer in nodes.iter().filter(|peer| peer.name != node.name) {
+        let Some(setting) = peer.server.get(option) else { continue };
+        // A list that leaves out its own node is specific to that node.
+        let is_specific = option == "wsrep_cluster_address" && peer.cluster.members.len() < nodes.len();
+        if !is_specific && !findings.iter().any(|finding| finding.is_error() && finding.is_about(&setting.position)) {
+            values.insert(setting.value.as_str());
+        }
+    }
+    let value = values.first().filter(|value| values.len() == 1 && node.server.value(option) != Some(**value))?;
+    Change::set_option(node, option, &format!("{option} = {value}")).filter(|_| !value.contains(['#', '"', '\'']))
+}
+
+/// Returns the node with a change to its option files, or `None` if the line is no longer as the change expects it.
+fn apply(node: &NodeConfig, change: &Change) -> Option<NodeConfig> {
+    let mut configuration = node.configuration.clone();
+    let options = &mut configuration.options;
+    let is_in = |option: &OptionLine, file: &str| {
+        collected_path(&option.position.file).unwrap_or(&option.position.file) == file
+    };
+    match change {
+        Change::RenameGroup { file, group } => {
+            for option in options.iter_mut().filter(|option| is_in(option, file) && option.group == *group) {
+                "galera".clone_into(&mut option.group);
+            }
+        }
+        Change::SetOption(OptionEdit { file, line: Some(line), old, new }) => {
+            let is_old = |option: &OptionLine| {
+                is_in(option, file) && option.position.line == *line && option.position.text == *old
+            };
+            let index = options.iter().position(is_old)?;
+            let replacement = parse_option(new, &options[index]);
+            options.splice(index..=index, replacement);
+        }
+        Change::SetOption(OptionEdit { file, new, .. }) => {
+            let index = options.iter().rposition(|option| is_in(option, file))?;
+            let added = parse_option(new, &options[index]).filter(|added| node.server.get(&added.name).is_none())?;
+            options.insert(index + 1, OptionLine { group: "mysqld".to_owned(), ..added });
+        }
+        _ => return None,
+    }
+    Some(node.with_configuration(configuration))
+}
+
+/// Parses `text` as an option at the place of the line `at`.
+fn parse_option(text: &str, at: &OptionLine) -> Option<OptionLine> {
+    let OptionFileLine::Setting { name, value } = parse_lines(format!("[any]\n{text}").as_bytes()).pop()?.line else {
+        return None;
+    };
+    let position = FileLine { text: text.to_owned(), ..at.position.clone() };
+    let (name, raw_line) = (normalize_option_name(&name).into_owned(), Some(format!("{text}\n")));
+    Some(OptionLine { group: at.group.clone(), name, value, position, raw_line })
+}
+
+/// Merges the edit of `later` into an earlier edit of the same line, so that it refers to the file as it is on the node.
+fn combine_edits(earlier: &mut [CheckFinding], later: &mut CheckFinding) {
+    let Some(Change::SetOption(second)) = later.change.clone() else { return };
+    for finding in earlier.iter_mut().filter(|finding| finding.node == later.node) {
+        if let Some(Change::SetOption(first)) = &mut finding.change
+            && first.file == second.file
+            && second.line.is_some()
+            && !first.new.is_empty()
+            && (first.new == second.old || first.new == second.new)
+        {
+            first.new.clone_from(&second.new);
+            later.change.clone_from(&finding.change);
+        }
+    }
+}
+
+/// Removes the citations of lines that exist only in memory, or restores the text that they have in `nodes`.
+fn cite_original_lines(finding: &mut CheckFinding, nodes: &[NodeConfig]) {
+    let options = || nodes.iter().flat_map(|node| &node.configuration.options).map(|option| &option.position);
+    let name = |text: &str| normalize_option_name(text.split('=').next().unwrap_or_default().trim()).into_owned();
+    finding.evidence.retain_mut(|cited| {
+        let Some(original) = options().find(|line| line.file == cited.input && line.line == cited.line) else {
+            return true;
+        };
+        name(&std::mem::replace(&mut cited.text, original.text.clone())) == name(&original.text)
+    });
+}

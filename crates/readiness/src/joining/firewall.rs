@@ -1,0 +1,87 @@
+//! Reports the plain firewall rules that block a connection between two members, and whom each keeps out.
+//!
+//! A joiner dials the group port of a member, and that one direction is enough. The donor then dials the IST and SST
+//! ports of the joiner.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use galera_rca_node::configuration::load::FileLine;
+use galera_rca_rules::tables::StartupOutcome;
+use galera_rca_text::prose::format_name_list;
+
+use super::member::{Member, possible_donors};
+use super::plain_rules::{Attempt, blocking_rules};
+use crate::CheckFinding;
+use crate::repair::{Change, Direction, PacketFilter};
+
+/// What one chain or tool on one host blocks in one direction.
+#[derive(Default)]
+struct Blocked<'a> {
+    lines: BTreeSet<&'a FileLine>,
+    ports: BTreeSet<u16>,
+    peers: BTreeSet<IpAddr>,
+    /// The nodes that cannot join because of it.
+    joiners: BTreeSet<&'a str>,
+    prevents_connection: bool,
+}
+
+pub(super) fn findings<'a>(member: &Member<'a>, members: &[Member<'a>]) -> Vec<CheckFinding> {
+    let mut all: BTreeMap<(Direction, PacketFilter), Blocked<'_>> = BTreeMap::new();
+    for peer in member.peers(members).filter(|peer| peer.own_address != member.own_address) {
+        let Some(address) = ip_address(peer) else { continue };
+        for (direction, caller, listener) in [(Direction::Incoming, peer, member), (Direction::Outgoing, member, peer)]
+        {
+            for port in listener.ports() {
+                let is_group_port = port == listener.ports()[0];
+                let (joiner, donor) = if is_group_port { (caller, listener) } else { (listener, caller) };
+                for (filter, line) in blocking_rules(&member.config.host, Attempt { direction, peer: address, port }) {
+                    let blocked = all.entry((direction, filter)).or_default();
+                    blocked.lines.insert(line);
+                    blocked.ports.insert(port);
+                    blocked.peers.insert(address);
+                    let donors = possible_donors(joiner, members);
+                    let has_other_way = is_group_port && donors.iter().any(|other| may_connect(joiner, other));
+                    if donors.iter().any(|other| other.name() == donor.name()) && !has_other_way {
+                        blocked.joiners.insert(joiner.name());
+                        blocked.prevents_connection |= is_group_port;
+                    }
+                }
+            }
+        }
+    }
+    all.into_iter().map(|((direction, filter), blocked)| describe(member, direction, filter, &blocked)).collect()
+}
+
+fn ip_address(member: &Member<'_>) -> Option<IpAddr> {
+    member.address_for_peers()?.parse().ok()
+}
+
+/// Returns whether no plain rule keeps `joiner` from dialing the group port of `member`.
+fn may_connect(joiner: &Member<'_>, member: &Member<'_>) -> bool {
+    let port = member.ports()[0];
+    let may_pass = |host: &Member<'_>, direction, peer| {
+        ip_address(peer)
+            .is_none_or(|peer| blocking_rules(&host.config.host, Attempt { direction, peer, port }).is_empty())
+    };
+    may_pass(joiner, Direction::Outgoing, member) && may_pass(member, Direction::Incoming, joiner)
+}
+
+fn describe(member: &Member<'_>, direction: Direction, filter: PacketFilter, blocked: &Blocked<'_>) -> CheckFinding {
+    let mut finding = member.finding(match blocked.prevents_connection {
+        true => "firewall-blocks-group",
+        false if blocked.joiners.is_empty() => "firewall-blocks-later-join",
+        false => "firewall-blocks-transfer",
+    });
+    finding = blocked.lines.iter().fold(finding, |finding, line| finding.with_line(line));
+    finding.keeps_out =
+        blocked.joiners.iter().filter(|name| **name != member.name()).map(|name| (*name).to_owned()).collect();
+    finding.startup = (!blocked.joiners.contains(member.name())).then_some(StartupOutcome::Joins);
+    let ports = Vec::from_iter(blocked.ports.iter().copied());
+    let peers = Vec::from_iter(blocked.peers.iter().map(IpAddr::to_string));
+    let names = Vec::from_iter(peers.iter().map(String::as_str));
+    finding
+        .with_text("ports", crate::repair::describe_ports(&ports))
+        .with_text("peers", format!("{} {}", direction.preposition(), format_name_list(&names)))
+        .with_repair(Change::OpenPorts { ports, peers, direction, filter })
+}

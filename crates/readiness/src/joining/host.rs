@@ -1,0 +1,112 @@
+//! Checks that the server reads its options and can enter its data directory, as its unit starts it.
+
+use std::path::Path;
+
+use galera_rca_model::facts::LogFact;
+use galera_rca_node::host_facts::{Cited, FileEntry, HostFacts};
+
+use super::member::Member;
+use crate::CheckFinding;
+use crate::repair::Change;
+
+/// The directories that `ProtectHome` hides from a unit (`systemd.exec(5)`).
+const HOME_DIRECTORIES: [&str; 3] = ["/home", "/root", "/run/user"];
+const DEFAULT_DATADIR: &str = "/var/lib/mysql";
+/// Write permission for the group or for others. An access control list shows in the bits of the group.
+const WRITABLE_BY_OTHERS: u32 = 0o022;
+
+pub(super) fn findings(member: &Member<'_>) -> Vec<CheckFinding> {
+    let mut findings = Vec::from_iter(check_file_name(member));
+    let supervision = member.history.and_then(|node| node.live.supervision);
+    let uses_unit = supervision.is_none_or(|supervision| supervision.pacemaker.is_none());
+    findings.extend(check_unit_arguments(member).filter(|_| uses_unit));
+    if !member.is_serving {
+        findings.extend(check_sandbox(member).filter(|_| uses_unit));
+        findings.extend(check_owner(member));
+    }
+    findings
+}
+
+/// Returns the file in an included directory that is named like Galera's options, but lacks the suffix `.cnf`. Backups
+/// of such a file are ignored on purpose.
+pub fn ignored_option_file(host: &HostFacts) -> Option<&Cited<FileEntry>> {
+    host.option_entries.as_ref()?.items.iter().find(|item| {
+        let name = item.value.path.rsplit('/').next().unwrap_or_default();
+        let is_file = item.value.metadata.as_ref().is_some_and(|metadata| !metadata.is_directory);
+        let suffix = name.rsplit_once('.').map_or("", |(_, suffix)| suffix);
+        is_file
+            && ["", "conf", "cfg", "config", "ini", "txt", "CNF"].contains(&suffix)
+            && ["galera", "wsrep", "cluster"].iter().any(|word| name.to_lowercase().contains(word))
+    })
+}
+
+fn check_file_name(member: &Member<'_>) -> Option<CheckFinding> {
+    let config = member.config;
+    let entry = ignored_option_file(&config.host).filter(|_| config.server.get("wsrep_cluster_address").is_none())?;
+    let from = entry.value.path.clone();
+    let mut to = Path::new(&from).with_extension("cnf").to_string_lossy().into_owned();
+    if config.host.option_entries.as_ref()?.items.iter().any(|item| item.value.path == to) {
+        to = format!("{from}.cnf");
+    }
+    let finding = member.finding("option-file-suffix").with_line(&entry.line).with_text("file", &from);
+    Some(finding.with_repair(Change::RenameFile { from, to }))
+}
+
+fn check_unit_arguments(member: &Member<'_>) -> Option<CheckFinding> {
+    let arguments = &member.config.host.unit_arguments.as_ref()?.items;
+    let item = arguments.iter().find(|item| item.value.argument.replace('_', "-") == "--wsrep-new-cluster")?;
+    let (argument, setting) = (item.value.argument.clone(), &item.value.setting);
+    let finding = member.finding("new-cluster-in-unit").with_line(&item.line).with_text("setting", setting);
+    let is_starting = member.history.and_then(|node| node.live.unit).is_none_or(|(unit, _)| unit.is_starting);
+    match item.value.file.clone() {
+        Some(file) => Some(finding.with_repair(Change::RemoveUnitArgument { file, argument })),
+        // `galera_new_cluster` sets a variable of systemd for as long as it runs.
+        None => (!is_starting).then_some(finding),
+    }
+}
+
+fn check_sandbox(member: &Member<'_>) -> Option<CheckFinding> {
+    let (host, setting) = (&member.config.host, member.config.server.get("datadir")?);
+    let datadir = Path::new(&setting.value);
+    if !HOME_DIRECTORIES.iter().any(|home| datadir.starts_with(home)) || host.unit_property("BindPaths").is_some() {
+        return None;
+    }
+    let last_datadir = member.log.and_then(|log| log.facts.get(LogFact::StateDir));
+    let has_served = member.log.and_then(|log| log.last_process()).is_some_and(|process| process.synced);
+    let finding = member.finding("datadir-hidden-by-unit").with_settings([setting]).with_text("path", &setting.value);
+    let (finding, unit) = match host.unit_property("ProtectHome") {
+        Some(property) if matches!(property.value.value.as_str(), "yes" | "tmpfs") => {
+            let unit = &host.unit_property("Id")?.value.value;
+            (finding.with_line(&property.line).with_text("unit", unit), unit)
+        }
+        // The units of all packages have the property, so it is assumed until the server has run in that directory.
+        None if has_served && last_datadir.is_some_and(|last| Path::new(last) != datadir) => {
+            (finding, &member.history?.live.unit?.0.name)
+        }
+        _ => return None,
+    };
+    Some(finding.with_repair(Change::AllowHomeDirectories { unit: unit.clone() }))
+}
+
+fn check_owner(member: &Member<'_>) -> Option<CheckFinding> {
+    let (host, server) = (&member.config.host, &member.config.server);
+    let of_unit = host.unit_property("User").map(|property| property.value.value.as_str());
+    let user = of_unit.filter(|user| *user != "root").or(server.value("user")).filter(|user| *user != "root")?;
+    let datadir = server.value("datadir").unwrap_or(DEFAULT_DATADIR);
+    let is_needed = |entry: &&Cited<FileEntry>| {
+        entry.value.path == "mysql" || entry.value.metadata.as_ref().is_some_and(|metadata| !metadata.is_directory)
+    };
+    // Without the server's files in it, the option may name a directory whose owner must not change.
+    let entries = Vec::from_iter(host.data_entries.as_ref()?.items.iter().filter(is_needed));
+    let directory = host.path(Path::new(datadir)).filter(|_| !entries.is_empty());
+    directory.into_iter().chain(entries).find_map(|entry| {
+        let metadata = entry.value.metadata.as_ref()?;
+        if metadata.owner == user || metadata.mode & WRITABLE_BY_OTHERS != 0 || user.parse::<u32>().is_ok() {
+            return None;
+        }
+        let finding = member.finding("datadir-wrong-owner").with_line(&entry.line).with_text("user", user);
+        let finding = finding.with_text("path", Path::new(datadir).join(&entry.value.path).display());
+        let change = Change::SetOwner { path: datadir.to_owned(), user: user.to_owned() };
+        Some(finding.with_text("owner", &metadata.owner).with_repair(change))
+    })
+}
