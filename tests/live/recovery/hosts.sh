@@ -107,6 +107,16 @@ intended_line() {
 # delete_old_dumps HOST DIRECTORY: frees what a person could free in the file system of that directory.
 delete_old_dumps() { on "$1" "find $2 -xdev -name old-dump.sql -delete"; }
 
+# programs_of PACKAGE: prints the paths of a Debian package's programs.
+programs_of() { grep '^/usr/bin/' "$lab/desk/root/var/lib/dpkg/info/$1.list"; }
+
+# install_package HOST PACKAGE: copies the programs of a package from the workstation, because the hosts have no mirror.
+install_package() {
+    local program programs
+    programs=$(programs_of "$2")
+    for program in $programs; do cp -a --remove-destination "$lab/desk/root$program" "$lab/$1/root$program"; done
+}
+
 stop() { on "$1" 'systemctl stop mariadb'; }
 # Returns when the start has failed, or has been hanging for a while.
 try_start() { on "$1" 'timeout 100 systemctl start mariadb' || true; }
@@ -203,7 +213,18 @@ create_host() {
     [[ $host = db* ]] || return 0
     cp -a "$1/var/lib/mysql/." "$directory/data"
     issue "$host"
-    cat >"$directory/root/etc/mysql/mariadb.conf.d/60-galera.cnf" <<END
+}
+
+# Boots a host. Debian starts the server when it installs the package, so it runs once before Galera is configured.
+install_host() {
+    local host=$1
+    boot "$host"
+    [[ $host = db* ]] || return 0
+    on "$host" 'systemctl start mariadb'
+    # The unit checks the tables in the background, and stopping the server meanwhile would log errors.
+    retry 120 on "$host" '! pgrep -x debian-start >/dev/null'
+    stop "$host"
+    cat >"$lab/$host/root/etc/mysql/mariadb.conf.d/60-galera.cnf" <<END
 [galera]
 wsrep_on = ON
 wsrep_provider = /usr/lib/galera/libgalera_smm.so
@@ -221,17 +242,21 @@ innodb_buffer_pool_size = 32M
 innodb_log_file_size = 16M
 bind-address = 0.0.0.0
 END
+    configure_site "$host"
 }
 
 # The random incidents replace these functions, to vary the hosts and to add an arbitrator.
 prepare_host() { :; }
 complete_cluster() { :; }
-# The lab with large data replaces this one too.
+# The lab with large data replaces these too.
+configure_site() { :; }
 load_data() { :; }
 
 # create_cluster ROOT PROGRAM CGROUP: boots all hosts and starts the cluster.
-create_cluster() {
-    local host
+create_cluster() { create_hosts "$@"; start_cluster; }
+
+create_hosts() {
+    local host job jobs=()
     mount -t tmpfs tmpfs /run
     # Recent versions of systemd do not boot with the older cgroup hierarchy.
     [ -e /sys/fs/cgroup/cgroup.procs ] || mount -t cgroup2 cgroup2 /sys/fs/cgroup
@@ -242,12 +267,22 @@ create_cluster() {
     ip link set switch up
     create_ca cluster-ca
     create_common_layer "$1" "$2"
-    for host in $other_hosts $nodes; do create_host "$1" "$host"; prepare_host "$host"; boot "$host"; done
+    for host in $other_hosts $nodes; do create_host "$1" "$host"; prepare_host "$host"; done
+    for host in $other_hosts $nodes; do install_host "$host" & jobs+=($!); done
+    for job in "${jobs[@]}"; do wait "$job"; done
+}
+
+start_first_node() {
     on db1 galera_new_cluster
     sql db1 "CREATE USER sst@localhost IDENTIFIED BY 'right';
         GRANT RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR, SLAVE MONITOR ON *.* TO sst@localhost;
         CREATE DATABASE shop; CREATE TABLE shop.orders (id BIGINT PRIMARY KEY, version INT)"
     load_data
+}
+
+start_cluster() {
+    local host
+    start_first_node
     for host in ${nodes#db1}; do on "$host" 'systemctl start mariadb'; done
     complete_cluster
     check_cluster

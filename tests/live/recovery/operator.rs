@@ -20,6 +20,8 @@ const MAX_ROUNDS: usize = 4;
 const POSTCONDITION_TIMEOUT: Duration = Duration::from_secs(400);
 /// The same for a step that says what to do if it fails.
 const FALLBACK_TIMEOUT: Duration = Duration::from_secs(120);
+/// The password in the labs' `wsrep_sst_auth`.
+const SST_PASSWORD: &str = "right";
 
 #[derive(Deserialize)]
 pub(super) struct ScenarioFile {
@@ -239,16 +241,24 @@ impl<'a> Operator<'a> {
                 }
             }
             let has_fallback = step.own_branches().any(|branch| branch.on_failure);
-            let deadline = Instant::now() + if has_fallback { FALLBACK_TIMEOUT } else { POSTCONDITION_TIMEOUT };
+            let began = Instant::now();
+            let deadline = began + if has_fallback { FALLBACK_TIMEOUT } else { POSTCONDITION_TIMEOUT };
             while step.postcondition.as_ref().is_some_and(|postcondition| !self.lab.holds(postcondition, host)) {
                 let is_final = matches!(step.action, Action::Inspect | Action::MoveDataAside | Action::VerifyCopy);
-                if is_final || Instant::now() > deadline {
+                if is_final || Instant::now() > deadline || self.has_start_failed(step, host, began) {
                     return Err(format!("on {host}, it is not true that {}", step.check));
                 }
                 thread::sleep(Duration::from_secs(3));
             }
         }
         Ok(())
+    }
+
+    /// Returns whether `step` has been waiting since `began` for a server that the lab knows will not join.
+    fn has_start_failed(&self, step: &Step, host: &str, began: Instant) -> bool {
+        let script = format!("declare -F has_start_failed && has_start_failed $1 {}", began.elapsed().as_secs());
+        matches!(step.action, Action::Bootstrap | Action::Start | Action::Restart | Action::Wait | Action::Verify)
+            && self.lab.run(&script, &[host]).is_ok()
     }
 
     /// Inserts the data directory where the evidence has not shown it. It is the same in all labs.
@@ -267,7 +277,17 @@ impl<'a> Operator<'a> {
     fn provide(&mut self, step: &Step) -> Result<(), String> {
         match step.change() {
             // The printed command must make the change.
-            Some(Change::SetOption(_) | Change::AcceptPlaintext { .. }) if !step.run.is_empty() => return Ok(()),
+            Some(
+                Change::SetOption(_)
+                | Change::AcceptPlaintext { .. }
+                | Change::RenameGroup { .. }
+                | Change::RenameFile { .. }
+                | Change::SetOwner { .. }
+                | Change::AllowHomeDirectories { .. }
+                | Change::RemoveUnitArgument { .. }
+                | Change::OpenPorts { .. }
+                | Change::GrantSstPrivileges { .. },
+            ) if !step.run.is_empty() => return Ok(()),
             Some(Change::SetOption(edit)) => {
                 let script = match edit.line {
                     Some(line) => format!("{line}c {}", edit.new_line()),
@@ -278,6 +298,13 @@ impl<'a> Operator<'a> {
             Some(Change::ChooseValue { option, file, line, .. }) => {
                 let script = r#"edit_options $1 "$2" "$3c $(intended_line $1 "$4")""#;
                 return self.on_nodes_of(step, script, &[file, &line.to_string(), option]);
+            }
+            Some(Change::Install { package, .. }) => {
+                return self.on_nodes_of(step, r#"install_package "$@""#, &[package]);
+            }
+            Some(Change::CreateSstAccount { .. }) => {
+                let command = step.example.replace("<password>", SST_PASSWORD);
+                return self.on_nodes_of(step, r#"as_admin "$@""#, &[&command]);
             }
             Some(Change::FreeSpace { path }) => return self.on_nodes_of(step, r#"delete_old_dumps "$@""#, &[path]),
             Some(Change::ReplaceCertificate { certificate, key, issuer, .. }) => {

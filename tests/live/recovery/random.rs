@@ -4,6 +4,7 @@
 
 mod catalog;
 mod incident;
+mod installation;
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -46,6 +47,7 @@ fn long_running_random_incidents() {
     for seed in first_seed.. {
         let mut catalog = Catalog::read();
         env::var("GALERA_RCA_FAULT").iter().for_each(|name| catalog.restrict_to(name));
+        env::var("GALERA_RCA_MISTAKES").iter().for_each(|names| catalog.force_mistakes(names));
         let directory = output.join(seed.to_string());
         let _ = fs::remove_dir_all(&directory);
         fs::create_dir_all(&directory).expect("a directory");

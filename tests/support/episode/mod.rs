@@ -51,10 +51,22 @@ pub(crate) struct Episode {
     /// Whether `verify` on each host kept the failure in its log. `None` unless a change of TLS was interrupted.
     #[serde(default)]
     pub has_verify_kept_fault: Option<bool>,
+    /// Present if the episode began with a first installation, whose mistakes are the `actions`.
+    #[serde(default)]
+    pub installation: Option<Installation>,
     /// Why the episode does not count, such as an overloaded machine.
     pub spoiled_by: Option<String>,
     /// Whether a server logged a fatal signal. Such an episode must not be added to the repository.
     pub has_server_crashed: bool,
+}
+
+/// How the first plan dealt with the mistakes of a first installation.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Installation {
+    /// The mistakes that were still in force after it, each with the hosts on which it was.
+    pub unrepaired: Vec<String>,
+    /// Its fixes that match no mistake.
+    pub invented: Vec<String>,
 }
 
 /// When an action was performed, and the events with which a chain must show it.

@@ -129,7 +129,8 @@ pub(crate) fn judge(episode: &Episode, directory: &Path, program: &str) -> Judgm
             }
         };
         let is_incident = index == 0;
-        if is_incident {
+        // The mistakes of an installation are judged by the effect of the first plan.
+        if is_incident && episode.installation.is_none() {
             judgment.first_cause = check_first_cause(&answer, &round.truth, &episode.faults);
             judgment.cause = match &judgment.first_cause {
                 Outcome::Passed => check_other_causes(&answer, &episode.faults),

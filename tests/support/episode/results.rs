@@ -2,8 +2,8 @@
 
 use std::fmt::Write as _;
 
-use super::Episode;
 use super::oracle::{CHECKS, Judgment, Outcome};
+use super::{Episode, Installation};
 
 /// Returns the tables for `results`. Spoiled episodes are listed, but are not in the totals.
 pub(crate) fn format_results(results: &[(Episode, Judgment)]) -> String {
@@ -36,7 +36,40 @@ pub(crate) fn format_results(results: &[(Episode, Judgment)]) -> String {
         let spoiled_by = episode.spoiled_by.as_deref().unwrap_or("-").replace(['\n', '|'], " ");
         let _ = writeln!(text, "| {seed} | {cluster} | {actions} | {outcomes} | {spoiled_by} |");
     }
-    text
+    text + &format_installations(results)
+}
+
+/// Returns the table of the unspoiled episodes that began with an installation, or nothing if there are none.
+fn format_installations(results: &[(Episode, Judgment)]) -> String {
+    let mut rows = String::new();
+    let mut totals = [0_usize; 5];
+    let cells = |counts: [usize; 5]| counts.map(|count| count.to_string()).join(" | ");
+    for (episode, _) in results.iter().filter(|(episode, _)| episode.spoiled_by.is_none()) {
+        let Some(Installation { unrepaired, invented }) = &episode.installation else { continue };
+        let mistakes = episode.actions.len();
+        let is_whole = episode.rounds.get(1).is_some_and(|round| round.truth.is_whole() && !round.truth.rows_differ);
+        let counts = [
+            mistakes,
+            mistakes - unrepaired.len(),
+            invented.len(),
+            usize::from(is_whole),
+            episode.writes_lost_by_plans,
+        ];
+        for (total, count) in totals.iter_mut().zip(counts) {
+            *total += count;
+        }
+        let (unrepaired, invented) = (unrepaired.join(", "), invented.join(" ").replace(['\n', '|'], " "));
+        let _ = writeln!(rows, "| {} | {} | {unrepaired} | {invented} |", episode.seed, cells(counts));
+    }
+    if rows.is_empty() {
+        return rows;
+    }
+    format!(
+        "\n| installation | mistakes | repaired by the first plan | invented fixes | whole after one plan | lost writes \
+         | unrepaired | invented |\n|---|---|---|---|---|---|---|---|\n{rows}| all {} | {} | | |\n",
+        rows.lines().count(),
+        cells(totals)
+    )
 }
 
 fn format_totals<'a>(check: &str, outcomes: impl Iterator<Item = &'a Outcome>) -> String {

@@ -13,7 +13,10 @@ prepare_host() {
     mount -t tmpfs -o size=500m,mode=755 tmpfs "$root/srv/binlog"
     mount -t tmpfs -o size=3g,mode=755 tmpfs "$root/srv/spare"
     chown --reference="$lab/$1/data" "$root/srv/binlog"
-    printf '[mariadbd]\nlog_bin = /srv/binlog/bin\nlog_slave_updates = ON\n' >"$root/etc/mysql/mariadb.conf.d/70-site.cnf"
+}
+
+configure_site() {
+    printf '[mariadbd]\nlog_bin = /srv/binlog/bin\nlog_slave_updates = ON\n' >"$lab/$1/root/etc/mysql/mariadb.conf.d/70-site.cnf"
 }
 
 # The rows are loaded before the other nodes join, which is faster than replicating them.

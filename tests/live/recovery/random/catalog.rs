@@ -10,6 +10,9 @@ use crate::live::recovery::lab::{Lab, Site};
 use crate::support::repo_root;
 use crate::support::seeded::SeededChoices;
 
+/// The value of the setting `beginning` for a cluster that is installed during its episode.
+pub(super) const INSTALLATION: &str = "installation";
+
 /// The site and the settings of one cluster. Each is a variable in the shell functions.
 pub(super) type ClusterSettings = BTreeMap<String, String>;
 
@@ -23,6 +26,27 @@ pub(super) struct Catalog {
     pub(super) reaction: Vec<Primitive>,
     pub(super) consequence: Vec<Primitive>,
     pub(super) damage: Vec<Primitive>,
+    pub(super) mistake: Vec<Mistake>,
+    /// Whether every installation has all of `mistake`.
+    #[serde(skip)]
+    pub(super) are_mistakes_forced: bool,
+}
+
+/// One thing that can be wrong in a first installation.
+#[derive(Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Mistake {
+    pub(super) name: String,
+    pub(super) hosts: Option<Vec<String>>,
+    #[serde(default)]
+    pub(super) changes: Vec<String>,
+    #[serde(default)]
+    pub(super) requires: String,
+    pub(super) run: String,
+    pub(super) in_force: String,
+    pub(super) when_asked: String,
+    #[serde(default)]
+    pub(super) repair: String,
 }
 
 /// One thing that can happen to a cluster or its evidence.
@@ -74,6 +98,23 @@ impl Catalog {
         self.fault.retain(|fault| fault.name == name);
         assert!(!self.fault.is_empty(), "actions.toml has no fault `{name}`");
         (self.reaction, self.damage) = Default::default();
+        self.cluster.retain(|kind| kind["beginning"] != [INSTALLATION]);
+    }
+
+    /// Makes every episode an installation with exactly the mistakes in `names`, such as `multicast old-address:db2,db3`.
+    pub(super) fn force_mistakes(&mut self, names: &str) {
+        let known = std::mem::take(&mut self.mistake);
+        for word in names.split_whitespace() {
+            let (name, hosts) = word.split_once(':').unwrap_or((word, ""));
+            let found = known.iter().find(|mistake| mistake.name == name);
+            let mut mistake = found.unwrap_or_else(|| panic!("actions.toml has no mistake `{name}`")).clone();
+            if !hosts.is_empty() {
+                mistake.hosts = Some(hosts.split(',').map(str::to_owned).collect());
+            }
+            self.mistake.push(mistake);
+        }
+        self.are_mistakes_forced = true;
+        self.cluster.retain(|kind| kind["beginning"] == [INSTALLATION]);
     }
 
     /// Draws a cluster. `fixed` lists allowed values, such as `site=bookworm,trixie size=3`.
@@ -104,7 +145,8 @@ pub(super) fn create_lab(settings: &ClusterSettings, program: &str) -> Result<La
         other => panic!("actions.toml names the unknown site {other}"),
     };
     let mut prelude: Vec<String> = settings.iter().map(|(name, value)| format!("{name}={value}")).collect();
-    for file in [library, "common.sh"] {
+    let installation = (settings["beginning"] == INSTALLATION).then_some("installation.sh");
+    for file in [library, "common.sh"].into_iter().chain(installation) {
         prelude.push(format!("source '{}'", directory().join(file).display()));
     }
     Lab::customized(site, program, prelude.join("; "))

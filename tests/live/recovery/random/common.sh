@@ -86,6 +86,7 @@ await_quiet() {
 
 # Peers drop a silent member after evs.suspect_timeout, which is 5 seconds, and systemd restarts a server after 5 more.
 await_views() { await_quiet 6 0; }
+await_settled() { await_quiet 9 $settle_seconds; }
 
 # Writes a row on a node about every five seconds, as an application that respects read_only, and records the commits.
 write_continuously() {
@@ -193,13 +194,16 @@ rows_differ() {
 
 can objects_differ || objects_differ() { false; }
 
+start_writer() {
+    local node
+    sql "${nodes%% *}" 'CREATE TABLE shop.stock (id BIGINT PRIMARY KEY, version INT)'
+    for node in $nodes; do write_continuously "$node" >/dev/null 2>&1 & done
+    watch_for_stalls >/dev/null 2>&1 &
+}
+
 begin_episode() {
     local node
-    if [ ! -e $lab/written ]; then
-        sql "${nodes%% *}" 'CREATE TABLE shop.stock (id BIGINT PRIMARY KEY, version INT)'
-        for node in $nodes; do write_continuously "$node" >/dev/null 2>&1 & done
-        watch_for_stalls >/dev/null 2>&1 &
-    fi
+    [ -e $lab/written ] || start_writer
     # shellcheck disable=SC2046
     rm -rf $lab/{old-copies,gone-before-plans,started-without-primary-*,left-stopped-*} $(saved_data)
     : >$lab/written >$lab/stalls >$lab/trace
@@ -215,7 +219,7 @@ begin_episode() {
 
 # The writer pauses while the evidence is collected, so that the rows of the nodes can be compared.
 begin_observation() {
-    await_quiet 9 $settle_seconds
+    await_settled
     pause_writer
     observe >$lab/before
     list_processes >$lab/processes

@@ -19,7 +19,10 @@ datadir() { echo "$lab/$1/data"; }
 # Prints what a server has logged in this episode.
 server_log() { on "$1" "journalctl -u mariadb --since=@$(cat $lab/began)"; }
 # Prints the paths of the dumps and copies that plans have made.
-saved_data() { compgen -G "$lab/db*/root/var/lib/mysql.saved-*/data"; compgen -G "$lab/db*/root/var/lib/*.sql"; compgen -G "$lab/db*/root/var/lib/mysql.copy-*/*.sql"; true; }
+saved_data() {
+    local path
+    for path in "$lab"/db*/root/{var/lib,home}/{mysql.saved-*/data,*.sql,mysql.copy-*/*.sql}; do [ ! -e "$path" ] || echo "$path"; done
+}
 # read_copy SCRIPT runs a script where the server is installed and the scratch directory is /copy.
 scratch_directory() { echo $lab/desk/root/copy; }
 read_copy() { on desk "$1"; }
@@ -48,10 +51,10 @@ write_restored_position() {
     printf '# GALERA saved state\nversion: 2.1\nuuid:    %s\nseqno:   %s\nsafe_to_bootstrap: 0\n' "$uuid" "$seqno" >"$(datadir "$1")/grastate.dat"
     chown --reference="$(datadir "$1")" "$(datadir "$1")/grastate.dat"
 }
-# set_option NODE NAME [LINE]: adds a line to the server's options under a name, or removes the line with that name.
+# set_option NODE NAME [LINE [GROUP]]: adds a line to the server's options under a name, or removes the line with that name.
 set_option() {
     local file=$lab/$1/root/etc/mysql/mariadb.conf.d/90-$2.cnf
-    if [ -n "${3:-}" ]; then printf '[galera]\n%s\n' "$3" >"$file"; else rm -f "$file"; fi
+    if [ -n "${3:-}" ]; then printf '[%s]\n%s\n' "${4:-galera}" "$3" >"$file"; else rm -f "$file"; fi
 }
 has_option() { [ -e "$lab/$1/root/etc/mysql/mariadb.conf.d/90-$2.cnf" ]; }
 

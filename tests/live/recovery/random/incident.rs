@@ -9,10 +9,11 @@ use chrono::Utc;
 use galera_rca_plan::{Action, Step};
 use regex::Regex;
 
-use super::catalog::{Blame, Catalog, Primitive};
+use super::catalog::{Blame, Catalog, INSTALLATION, Primitive};
+use super::installation::{PlacedMistake, draw_mistakes, install, invented_fixes};
 use crate::live::recovery::lab::Lab;
 use crate::live::recovery::operator::{Operator, Progress, Provision, Scenario};
-use crate::support::episode::{Episode, Fault, Round, TracedAction};
+use crate::support::episode::{Episode, Fault, Installation, Round, TracedAction};
 use crate::support::seeded::SeededChoices;
 
 /// The number of complete plans that may be needed to repair the cluster.
@@ -73,6 +74,8 @@ struct Incident<'a> {
     nodes: Vec<String>,
     /// The faults and reactions so far.
     performed: Vec<Instance<'a>>,
+    /// Empty unless the episode begins with an installation.
+    mistakes: Vec<PlacedMistake<'a>>,
 }
 
 /// Performs the episode with the seed of `episode`, and fills in the rest of it. The evidence and the transcript are
@@ -80,7 +83,7 @@ struct Incident<'a> {
 pub(super) fn run_episode(lab: &Lab, catalog: &Catalog, episode: &mut Episode, directory: &Path) -> bool {
     let nodes = lab.run("echo $nodes", &[]).expect("the nodes").split(' ').map(str::to_owned).collect();
     let choices = SeededChoices::new(episode.seed);
-    let mut incident = Incident { lab, catalog, episode, choices, nodes, performed: Vec::new() };
+    let mut incident = Incident { lab, catalog, episode, choices, nodes, performed: Vec::new(), mistakes: Vec::new() };
     if let Err(problem) = incident.perform().and_then(|()| incident.recover(directory)) {
         incident.episode.spoiled_by = Some(format!("the harness failed: {problem}"));
     }
@@ -142,8 +145,20 @@ impl<'a> Incident<'a> {
         result
     }
 
+    /// Installs the cluster with mistakes, all of which count as unrepaired until a plan has been followed.
+    fn perform_installation(&mut self) -> Result<(), String> {
+        self.mistakes = draw_mistakes(self.lab, self.catalog, &self.nodes[1..], &mut self.choices)?;
+        self.episode.actions = self.mistakes.iter().map(PlacedMistake::name).collect();
+        self.episode.installation =
+            Some(Installation { unrepaired: self.episode.actions.clone(), invented: Vec::new() });
+        install(self.lab, &self.mistakes)
+    }
+
     /// Injects the faults and does what people do next, while the writer runs.
     fn perform(&mut self) -> Result<(), String> {
+        if self.episode.cluster["beginning"] == INSTALLATION {
+            return self.perform_installation();
+        }
         self.lab.run("begin_episode", &[])?;
         let catalog = self.catalog;
         for (primitives, counts) in [(&catalog.fault, &FAULT_COUNTS[..]), (&catalog.reaction, &REACTION_COUNTS[..])] {
@@ -187,6 +202,13 @@ impl<'a> Incident<'a> {
             is_interrupted = false;
             let result = self.follow(&mut operator, &steps[..length]);
             is_whole = self.observe(&mut operator, None)?;
+            if complete_plans == 1
+                && let Some(installation) = &mut self.episode.installation
+            {
+                installation.unrepaired =
+                    self.mistakes.iter().filter_map(|placed| placed.remainder(self.lab)).collect();
+                installation.invented = invented_fixes(&steps, &self.mistakes);
+            }
             if is_whole {
                 break;
             }
@@ -219,7 +241,7 @@ impl<'a> Incident<'a> {
 
     /// Returns the repairs that the operator supplies if a plan asks for them.
     fn provisions(&self) -> Vec<Provision> {
-        let mut provisions = Vec::new();
+        let mut provisions = Vec::from_iter(self.mistakes.iter().map(PlacedMistake::provision));
         for instance in &self.performed {
             let Some(when_asked) = &instance.primitive.when_asked else { continue };
             let when_asked = when_asked.replace("$subject", &self.subject(instance));
@@ -233,6 +255,9 @@ impl<'a> Incident<'a> {
 
     /// Records the first round, whose evidence may be damaged, and the faults that are in force.
     fn observe_incident(&mut self, operator: &mut Operator<'_>) -> Result<bool, String> {
+        if self.episode.installation.is_some() {
+            return self.observe(operator, None);
+        }
         let catalog = self.catalog;
         let damage = if *self.choices.pick(&DAMAGE_COUNTS) > 0 { self.draw(&catalog.damage) } else { None };
         let is_whole = self.observe(operator, damage.as_ref())?;
@@ -307,6 +332,10 @@ impl<'a> Incident<'a> {
         for branch in &decision.branches {
             offers.extend(option.captures(&branch.text).map(|captures| captures[1].to_owned()));
         }
+        // Whoever installs a cluster knows which node has its data.
+        if self.episode.installation.is_some() {
+            offers.retain(|offer| offer.ends_with(self.nodes[0].as_str()));
+        }
         let asks_for_size = decision.branches.iter().any(|branch| branch.text.contains("`--size "));
         let answer = if !offers.is_empty() && !operator.options.contains("--keep") {
             self.choices.pick(&offers).clone()
@@ -332,6 +361,7 @@ impl<'a> Incident<'a> {
             self.episode.spoiled_by.get_or_insert(format!("the machine stalled for {delay} seconds"));
         }
         if self.episode.obstacle.is_some()
+            || self.episode.installation.is_some()
             || self.episode.has_server_crashed
             || self.episode.has_fault_returned == Some(true)
         {
