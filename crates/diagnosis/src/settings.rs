@@ -441,7 +441,7 @@ pub(crate) fn of_nodes<'a>(
     let configured = configurations.iter().filter(|node| node.is_galera_enabled());
     let mut nodes =
         Vec::from_iter(configured.map(|node| NodeSettings { name: &node.name, files: Some(node), running: None }));
-    for (name, catalog) in catalogs {
+    for (name, catalog) in catalogs.filter(|(_, catalog)| catalog.value("wsrep_on") != "OFF") {
         match nodes.iter_mut().find(|node| node.name == name) {
             Some(node) => node.running = Some(catalog),
             None => nodes.push(NodeSettings { name, files: None, running: Some(catalog) }),

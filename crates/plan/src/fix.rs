@@ -147,7 +147,9 @@ fn describe(step: &Step, nodes: &[&String]) -> String {
         Outline::Sentence(sentence) => sentence,
         Outline::Text | Outline::Omitted => &step.text,
     };
-    if nodes.iter().all(|node| mentions(text, node)) { text.clone() } else { format!("On {place}: {text}") }
+    // In a typed change, the name of a node can only be part of a value.
+    let is_prose = matches!(step.change(), None | Some(Change::Manual { .. }));
+    if nodes.iter().all(|node| is_prose && mentions(text, node)) { text.clone() } else { format!("On {place}: {text}") }
 }
 
 /// A read-only command whose output shows that the cluster has been repaired.

@@ -69,6 +69,9 @@ impl ClusterState {
             state.bootstrap_doubts = if advice.node.is_none() { advice.reasons } else { Vec::new() };
             (state.bootstrap, state.may_lack_nodes) = (advice.node, decision.may_lack_nodes);
         }
+        if let Some(first) = model.first_node_of_installation().filter(|_| sources.unreachable_hosts.is_empty()) {
+            (state.bootstrap, state.bootstrap_doubts) = (Some(sanitize(first)), Vec::new());
+        }
         if state.kept_node().is_none() {
             state.choices.keep = None;
         }
@@ -114,6 +117,9 @@ impl ClusterState {
             clusters.push(nodes.map(|node| sanitize(node.name)).collect());
         }
         let have_same_name = model.has_one_cluster_name();
+        if have_same_name && self.choices.keep.is_none() {
+            self.choices.keep = only_side_with_data(model, groups).map(sanitize);
+        }
         let (Some(keep), true) = (&self.choices.keep, have_same_name) else {
             self.gaps.push(EvidenceGap::SeveralClusters { clusters, have_same_name });
             return;
@@ -172,6 +178,19 @@ impl ClusterState {
             }
         }
     }
+}
+
+/// Returns a serving node of the only group that has a database, if all nodes list a common member. The other groups
+/// were then bootstrapped by mistake during the installation, and there is nothing to choose.
+fn only_side_with_data<'a>(model: &ClusterModel<'a>, groups: &[RelatedNodes<'_>]) -> Option<&'a str> {
+    let kept = model.nodes().find(|node| node.is_serving() && node.has_user_databases() == Some(true))?;
+    let (own, hosts) = (groups.iter().find(|group| group.members.contains(kept.name))?, kept.live.cluster_address?);
+    let is_empty_peer = |name: &&str| {
+        let node = model.nodes().find(|node| node.name == *name && node.has_user_databases() == Some(false));
+        node.and_then(|node| node.live.cluster_address).is_some_and(|listed| listed.iter().any(|host| hosts.contains(host)))
+    };
+    let mut others = groups.iter().flat_map(|group| &group.members).filter(|name| !own.members.contains(*name));
+    others.all(is_empty_peer).then_some(kept.name)
 }
 
 /// Returns the nodes that may have writes that their main primary component lacks, by escaped name.
@@ -248,7 +267,7 @@ impl NodeReader<'_> {
                 || self
                     .data_history(history)
                     .is_some_and(|data| data.lacks_log_of(history.name) && !data.is_contained(history.name));
-            node.lacks_state_file = self.model.has_lost_state_file(history);
+            node.lacks_state_file = self.model.has_lost_state_file(history) || (self.model.is_before_first_bootstrap() && !node.has_nil_state_uuid);
             node.is_new = self.model.is_new(history);
             node.has_placeholder_name = !log.is_named_after_host();
             node.is_data_in_cluster = self.data_history(history).is_some_and(|data| data.is_contained(history.name));

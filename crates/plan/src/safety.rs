@@ -87,6 +87,8 @@ struct Simulation<'a> {
     state: &'a ClusterState,
     nodes: Vec<SimulatedNode<'a>>,
     has_bootstrapped: bool,
+    /// The node that is proven to have all data of the cluster.
+    most_advanced: Option<&'a String>,
     /// How many of the next steps a branch may leave out.
     optional_steps: usize,
 }
@@ -104,7 +106,7 @@ impl<'a> Simulation<'a> {
             nodes.push(SimulatedNode { has_unique_writes, ..SimulatedNode::new(node, state) });
         }
         nodes.extend(excluded_pods.iter().map(|pod| SimulatedNode::new(pod, state)));
-        Self { state, nodes, has_bootstrapped: false, optional_steps: 0 }
+        Self { state, nodes, has_bootstrapped: false, most_advanced: state.bootstrap.as_ref(), optional_steps: 0 }
     }
 
     fn play(&mut self, step: &Step) -> Result<(), String> {
@@ -214,12 +216,9 @@ impl<'a> Simulation<'a> {
         if self.has_bootstrapped || may_have_other_side || !self.nodes.iter().all(cannot_be_primary) {
             return Err(format!("A primary component on {name} might not be the only one."));
         }
-        let was_only_member = target.node.condition == Condition::Member
-            && self.state.nodes.iter().all(|node| node.name == *name || !node.condition.is_member());
         if action == Action::Bootstrap
             && !target.is_kept
-            && !was_only_member
-            && self.state.bootstrap.as_ref() != Some(name)
+            && self.most_advanced != Some(name)
         {
             return Err(format!("Nothing proves that {name} is the most advanced node."));
         }
@@ -243,7 +242,10 @@ impl<'a> Simulation<'a> {
 
     /// Records the effect of a step on one node.
     fn apply(&mut self, step: &Step, index: usize) {
-        let is_proven = self.state.bootstrap.as_ref() == Some(&self.nodes[index].node.name);
+        if step.precondition == Precondition::OnlyMember {
+            self.most_advanced = Some(&self.nodes[index].node.name);
+        }
+        let is_proven = self.most_advanced == Some(&self.nodes[index].node.name);
         if matches!(step.action, Action::Bootstrap | Action::ForcePrimary) {
             self.has_bootstrapped = true;
             let seqno = self.nodes[index].node.seqno();

@@ -73,6 +73,17 @@ impl NodeConfig {
         Self { is_local: self.is_local, host: Arc::clone(&self.host), ..changed }
     }
 
+    /// Returns the node as it would be if the server read the group that has its cluster address.
+    #[must_use]
+    pub fn with_all_galera_options(&self) -> Self {
+        let mut configuration = self.configuration.clone();
+        let is_unread = self.server.get("wsrep_cluster_address").is_none();
+        for option in configuration.options.iter_mut().filter(|option| is_unread && option.name.starts_with("wsrep")) {
+            "galera".clone_into(&mut option.group);
+        }
+        self.with_configuration(configuration)
+    }
+
     /// Returns whether `collect` has fetched the option files.
     pub fn is_collected(&self) -> bool {
         self.configuration.files.iter().all(|file| collected_path(&file.path).is_some())

@@ -180,6 +180,7 @@ impl NodeFiles {
         let current: Vec<StatusSnapshot> =
             snapshots.iter().filter(|snapshot| !is_outdated(snapshot)).cloned().collect();
         let mut observed = status::findings(&current, &stopped);
+        observed.retain_mut(|finding| status::qualify_standalone(finding, nodes));
         if self.options.forecasts_startup && model.is_before_first_bootstrap() {
             observed.clear();
         }
@@ -448,7 +449,7 @@ impl NodeFiles {
 /// (`has_observations`), that is the better headline, so only a certain failure is added, except for a collection.
 fn add_forecasts(document: &mut Document, nodes: &[NodeConfig], findings: &[CheckFinding], has_observations: bool) {
     for node in nodes {
-        let forecast = startup::forecast(node, findings);
+        let forecast = startup::forecast(node, nodes, findings);
         // Almost nothing was checked on a server without Galera, so it must not be called healthy.
         let is_unchecked = !node.is_galera_enabled()
             && forecast.as_ref().is_none_or(|forecast| forecast.outcome != StartupOutcome::Standalone);

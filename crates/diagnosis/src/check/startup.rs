@@ -11,10 +11,10 @@ use super::{CheckFinding, NodeConfig};
 use crate::diagnose::commands::checks::Placeholders;
 use galera_rca_readiness::configuration::options::join_series;
 
-/// Returns the forecast for one node. `findings` may include those of other nodes.
+/// Returns the forecast for one of `nodes`. `findings` may include those of other nodes.
 ///
 /// Returns `None` if the server is not MariaDB, or if the Galera settings may be in a file that was not provided.
-pub(crate) fn forecast(node: &NodeConfig, findings: &[CheckFinding]) -> Option<StartupForecast> {
+pub(crate) fn forecast(node: &NodeConfig, nodes: &[NodeConfig], findings: &[CheckFinding]) -> Option<StartupForecast> {
     let tables = tables_for(node.series());
     let mut outcome = if node.is_galera_enabled() { StartupOutcome::Joins } else { StartupOutcome::NotGalera };
     let mut reason = None;
@@ -62,7 +62,7 @@ pub(crate) fn forecast(node: &NodeConfig, findings: &[CheckFinding]) -> Option<S
     };
     let unchecked = if is_complete { "The data directory" } else { "Some included files, the data directory" };
     let scope = if node.is_collected() || node.is_local {
-        format!("Checked against the options of {versions}. Not checked: {}.", unchecked_facts(node).join(", "))
+        format!("Checked against the options of {versions}. Not checked: {}.", printable(unchecked_facts(nodes).join(", ").as_bytes()))
     } else {
         format!("Checked against the options of {versions}. {unchecked} and the network were not checked.")
     };

@@ -1,9 +1,11 @@
 //! Recognizes a first installation. Debian starts each server once without Galera when it installs the package.
 
+use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_log::parse::event::Event;
 
 use super::{ClusterModel, NodeHistory};
 use crate::ids::LogId;
+use crate::log::Log;
 use crate::process::ServerProcess;
 
 impl ClusterModel<'_> {
@@ -12,23 +14,64 @@ impl ClusterModel<'_> {
     pub(super) fn may_have_left_data(&self, log: LogId, process: &ServerProcess) -> bool {
         let mut later = self.logs[log].event_log.events.iter().rev().take_while(|timed| timed.process > process.number);
         let is_replaced = later.any(|timed| matches!(timed.event, Event::SstRun { .. } | Event::Synchronized));
-        let listing = self.node_of_log(log).and_then(|node| node.live.collection?.has_user_databases);
+        let listing = self.node_of_log(log).and_then(NodeHistory::has_user_databases);
         listing.filter(|_| !is_replaced).unwrap_or(!process.is_unused)
     }
 
     /// Returns whether no log shows the node with the state of a cluster, and its listing shows no database of a user.
     pub fn is_new(&self, node: &NodeHistory<'_>) -> bool {
-        let is_empty = node.live.collection.is_some_and(|collection| collection.has_user_databases == Some(false));
-        is_empty && !node.intervals.iter().any(|interval| interval.state.is_available())
+        node.has_user_databases() == Some(false) && self.has_never_had_state(node)
     }
 
-    /// Returns whether all nodes were collected, and none has ever loaded the provider.
+    /// Returns whether a node has databases that no cluster is known to have given it. An SST would delete them.
+    pub(super) fn has_data_of_its_own(&self, node: &NodeHistory<'_>) -> bool {
+        let mut events = self.log_of(node).into_iter().flat_map(|log| log.event_log.events.iter());
+        node.has_user_databases() == Some(true)
+            && self.has_never_had_state(node)
+            && !events.any(|timed| matches!(timed.event, Event::SstRun { .. }))
+    }
+
+    fn has_never_had_state(&self, node: &NodeHistory<'_>) -> bool {
+        let mut saved = self.saved_positions.iter().filter(|saved| saved.node == node.name).peekable();
+        let is_known = saved.peek().is_some() || node.live.collection.is_some_and(|collection| collection.lacks_state_file);
+        is_known
+            && saved.all(|saved| &*saved.gtid.uuid == NIL_STATE_UUID)
+            && !node.is_serving()
+            && !node.intervals.iter().any(|interval| interval.state.is_available())
+    }
+
+    /// Returns whether all nodes were collected, and neither their logs nor their files show a primary component.
     pub fn is_before_first_bootstrap(&self) -> bool {
-        let lacks_state =
-            |node: &NodeHistory<'_>| node.live.collection.is_some_and(|collection| collection.lacks_state_file);
-        let mut processes = self.logs.iter().flat_map(|log| log.processes.iter());
         self.nodes().next().is_some()
-            && self.nodes().all(|node| lacks_state(node) && !node.is_serving())
-            && processes.all(|process| process.provider_loaded.is_none() && !process.availability.in_group)
+            && self.nodes().all(|node| self.has_never_had_state(node))
+            && self.logs.iter().all(|log| !log.identity.was_in_primary)
+    }
+
+    /// Returns the node with which a new cluster begins: the only one with a database, or the first if none has one.
+    ///
+    /// Every listed member must have been collected. Each log must show a run without Galera, because the empty data
+    /// directory of an old member may be a volume that is not mounted.
+    pub fn first_node_of_installation(&self) -> Option<&str> {
+        let is_installed = |node: &NodeHistory<'_>| {
+            let has_run_alone = |log: &Log| log.processes.iter().any(|process| process.synced && log.is_standalone(process));
+            node.has_user_databases().is_some()
+                && self.log_of(node).is_some_and(has_run_alone)
+                && node.live.cluster_address.is_none_or(|hosts| hosts.len() <= self.nodes.len())
+        };
+        if !self.is_before_first_bootstrap() || !self.nodes().all(is_installed) || self.nodes().all(|node| node.live.cluster_address.is_none()) {
+            return None;
+        }
+        match Vec::from_iter(self.nodes().filter(|node| node.has_user_databases() == Some(true)))[..] {
+            [] => self.nodes().map(|node| node.name).min(),
+            [only] => Some(only.name),
+            _ => None,
+        }
+    }
+}
+
+impl NodeHistory<'_> {
+    /// Returns whether its data directory has a database of a user, or `None` if `collect` has not listed it.
+    pub fn has_user_databases(&self) -> Option<bool> {
+        self.live.collection?.has_user_databases
     }
 }

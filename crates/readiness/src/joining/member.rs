@@ -55,6 +55,7 @@ impl<'a> Member<'a> {
             member.own_address = member.find_own_address(nodes);
             members.push(member);
         }
+        assign_remaining_address(&mut members);
         members.sort_by_key(|member| member.is_serving);
         members
     }
@@ -165,4 +166,16 @@ fn address_seen_by_peers<'a>(log: &Log, model: &ClusterModel<'a>) -> Option<&'a 
         let (host, _) = sightings.find(|(host, fact)| !is_loopback(host) && is_same_id(&fact.value, &id.value))?;
         Some(host.trim_start_matches("::ffff:"))
     })
+}
+
+/// Gives the only member whose addresses are unknown the only entry of its cluster address that no other member has.
+fn assign_remaining_address(members: &mut [Member<'_>]) {
+    let taken = Vec::from_iter(members.iter().filter_map(|member| member.own_address));
+    let count = members.len();
+    let is_unknown = |member: &&mut Member<'_>| member.own_address.is_none() && member.config.host.addresses.is_none();
+    let Some(member) = members.iter_mut().find(is_unknown).filter(|_| taken.len() + 1 == count) else { return };
+    let entries = &member.config.cluster.members;
+    if let [only] = Vec::from_iter(entries.iter().filter(|entry| !taken.contains(&entry.host.as_str())))[..] {
+        member.own_address = (entries.len() == count && looks_like_ip_address(&only.host)).then_some(&only.host);
+    }
 }

@@ -48,18 +48,29 @@ pub(crate) fn have_no_firewall(nodes: &[NodeConfig]) -> bool {
     nodes.len() > 1 && nodes.iter().all(|node| plain_rules::has_no_rules(&node.host))
 }
 
-/// Names what the checks could not decide for `node`, in phrases such as `the firewall`.
-pub fn unchecked_facts(node: &NodeConfig) -> Vec<&'static str> {
-    let host = &node.host;
-    let facts = [
-        (node.configuration.not_provided.is_empty(), "some included files"),
-        (host.data_entries.is_some(), "the data directory"),
-        (host.unit_arguments.is_some(), "the unit"),
-        (host.addresses.is_some(), "the addresses"),
-        (host.programs.is_some(), "the SST programs"),
-        (plain_rules::has_no_rules(host), "firewall rules other than plain ones"),
-        (node.server.get("wsrep_sst_auth").is_none(), "the SST password"),
-        (false, "the network between the hosts"),
-    ];
-    facts.into_iter().filter(|(is_checked, _)| !is_checked).map(|(_, phrase)| phrase).collect()
+/// Names what the checks could not decide for `nodes`, in phrases such as `the unit of db2`. Names are not escaped.
+pub fn unchecked_facts(nodes: &[NodeConfig]) -> Vec<String> {
+    let mut phrases = Vec::new();
+    let mut add = |fact: &str, is_checked: fn(&NodeConfig) -> bool| {
+        let names = Vec::from_iter(nodes.iter().filter(|node| !is_checked(node)).map(|node| node.name.as_str()));
+        match names.len() {
+            0 => {}
+            count if count == nodes.len() => phrases.push(fact.to_owned()),
+            _ => phrases.push(format!("{fact} of {}", names.join(" and "))),
+        }
+    };
+    add("some included files", |node| node.configuration.not_provided.is_empty());
+    add("the data directory", |node| node.host.data_entries.is_some());
+    add("the unit", |node| node.host.unit_arguments.is_some());
+    add("the addresses", |node| node.host.addresses.is_some());
+    add("the SST programs", |node| node.host.programs.is_some());
+    if nodes.len() > 1 {
+        add("the firewall", |node| !node.host.firewalls.is_empty());
+        add("complex firewall rules", |node| node.host.firewalls.is_empty() || plain_rules::has_no_rules(&node.host));
+    } else {
+        add("the other nodes, the firewall", |_| false);
+    }
+    add("the SST login", |node| node.server.get("wsrep_sst_auth").is_none());
+    add("the network between the hosts", |_| false);
+    phrases
 }

@@ -59,3 +59,11 @@ pub fn write_rate(snapshots: &[StatusSnapshot], interval: Option<f64>) -> Option
     }
     rates.into_iter().filter(|rate| *rate > 0.0).max_by(f64::total_cmp)
 }
+
+/// Lets collected option files say why a server runs without Galera. Returns false if their own check reports that.
+pub(crate) fn qualify_standalone(finding: &mut CheckFinding, nodes: &[super::NodeConfig]) -> bool {
+    let node = nodes.iter().find(|node| node.is_collected() && finding.node.contains(&node.name));
+    let Some(node) = node.filter(|_| finding.check_id == "status-replication-off") else { return true };
+    finding.check_id = "status-options-not-loaded";
+    node.is_galera_enabled()
+}

@@ -87,6 +87,7 @@ pub(crate) struct FactCommands {
 impl FactCommands {
     /// Returns the commands that apply both on a host and in a container. `datadir` must be absolute.
     pub(crate) fn new(node: &NodeConfig, datadir: &Path) -> Self {
+        let node = &node.with_all_galera_options();
         let own_ports = listening_ports(node);
         let peer_ports = node.cluster.members.iter().filter_map(|member| member.port).take(MAX_SUBJECTS);
         let cluster_ports =

@@ -172,6 +172,11 @@ impl<'m, 'a> Replay<'m, 'a> {
             replay.apply_events_across_gaps(node);
             replay.apply_stored_position(node);
         }
+        // The log of the run that created these databases may be gone.
+        for node in model.nodes_of(cluster).filter(|node| model.has_data_of_its_own(node)) {
+            let index = replay.node_named(node.name);
+            replay.nodes[index].ran_standalone = true;
+        }
         replay
     }
 
