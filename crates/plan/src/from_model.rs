@@ -187,7 +187,8 @@ fn only_side_with_data<'a>(model: &ClusterModel<'a>, groups: &[RelatedNodes<'_>]
     let (own, hosts) = (groups.iter().find(|group| group.members.contains(kept.name))?, kept.live.cluster_address?);
     let is_empty_peer = |name: &&str| {
         let node = model.nodes().find(|node| node.name == *name && node.has_user_databases() == Some(false));
-        node.and_then(|node| node.live.cluster_address).is_some_and(|listed| listed.iter().any(|host| hosts.contains(host)))
+        node.and_then(|node| node.live.cluster_address)
+            .is_some_and(|listed| listed.iter().any(|host| hosts.contains(host)))
     };
     let mut others = groups.iter().flat_map(|group| &group.members).filter(|name| !own.members.contains(*name));
     others.all(is_empty_peer).then_some(kept.name)
@@ -267,7 +268,8 @@ impl NodeReader<'_> {
                 || self
                     .data_history(history)
                     .is_some_and(|data| data.lacks_log_of(history.name) && !data.is_contained(history.name));
-            node.lacks_state_file = self.model.has_lost_state_file(history) || (self.model.is_before_first_bootstrap() && !node.has_nil_state_uuid);
+            node.lacks_state_file = self.model.has_lost_state_file(history)
+                || (self.model.is_before_first_bootstrap() && !node.has_nil_state_uuid);
             node.is_new = self.model.is_new(history);
             node.has_placeholder_name = !log.is_named_after_host();
             node.is_data_in_cluster = self.data_history(history).is_some_and(|data| data.is_contained(history.name));

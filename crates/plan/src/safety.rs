@@ -216,10 +216,7 @@ impl<'a> Simulation<'a> {
         if self.has_bootstrapped || may_have_other_side || !self.nodes.iter().all(cannot_be_primary) {
             return Err(format!("A primary component on {name} might not be the only one."));
         }
-        if action == Action::Bootstrap
-            && !target.is_kept
-            && self.most_advanced != Some(name)
-        {
+        if action == Action::Bootstrap && !target.is_kept && self.most_advanced != Some(name) {
             return Err(format!("Nothing proves that {name} is the most advanced node."));
         }
         Ok(())

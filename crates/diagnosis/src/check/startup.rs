@@ -62,7 +62,10 @@ pub(crate) fn forecast(node: &NodeConfig, nodes: &[NodeConfig], findings: &[Chec
     };
     let unchecked = if is_complete { "The data directory" } else { "Some included files, the data directory" };
     let scope = if node.is_collected() || node.is_local {
-        format!("Checked against the options of {versions}. Not checked: {}.", printable(unchecked_facts(nodes).join(", ").as_bytes()))
+        format!(
+            "Checked against the options of {versions}. Not checked: {}.",
+            printable(unchecked_facts(nodes).join(", ").as_bytes())
+        )
     } else {
         format!("Checked against the options of {versions}. {unchecked} and the network were not checked.")
     };

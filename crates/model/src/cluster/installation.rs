@@ -1,7 +1,7 @@
 //! Recognizes a first installation. Debian starts each server once without Galera when it installs the package.
 
-use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_log::parse::event::Event;
+use galera_rca_node::state_file::NIL_STATE_UUID;
 
 use super::{ClusterModel, NodeHistory};
 use crate::ids::LogId;
@@ -33,7 +33,8 @@ impl ClusterModel<'_> {
 
     fn has_never_had_state(&self, node: &NodeHistory<'_>) -> bool {
         let mut saved = self.saved_positions.iter().filter(|saved| saved.node == node.name).peekable();
-        let is_known = saved.peek().is_some() || node.live.collection.is_some_and(|collection| collection.lacks_state_file);
+        let is_known =
+            saved.peek().is_some() || node.live.collection.is_some_and(|collection| collection.lacks_state_file);
         is_known
             && saved.all(|saved| &*saved.gtid.uuid == NIL_STATE_UUID)
             && !node.is_serving()
@@ -53,12 +54,16 @@ impl ClusterModel<'_> {
     /// directory of an old member may be a volume that is not mounted.
     pub fn first_node_of_installation(&self) -> Option<&str> {
         let is_installed = |node: &NodeHistory<'_>| {
-            let has_run_alone = |log: &Log| log.processes.iter().any(|process| process.synced && log.is_standalone(process));
+            let has_run_alone =
+                |log: &Log| log.processes.iter().any(|process| process.synced && log.is_standalone(process));
             node.has_user_databases().is_some()
                 && self.log_of(node).is_some_and(has_run_alone)
                 && node.live.cluster_address.is_none_or(|hosts| hosts.len() <= self.nodes.len())
         };
-        if !self.is_before_first_bootstrap() || !self.nodes().all(is_installed) || self.nodes().all(|node| node.live.cluster_address.is_none()) {
+        if !self.is_before_first_bootstrap()
+            || !self.nodes().all(is_installed)
+            || self.nodes().all(|node| node.live.cluster_address.is_none())
+        {
             return None;
         }
         match Vec::from_iter(self.nodes().filter(|node| node.has_user_databases() == Some(true)))[..] {
