@@ -1,5 +1,6 @@
 //! Tests that collected files decide what is wrong now, and that one plan repairs all of it.
 
+mod donor;
 mod tls;
 
 use std::fs::{self, File};

@@ -5,6 +5,7 @@
 //! their addresses, users and packet filters.
 
 mod addresses;
+mod donor;
 mod firewall;
 mod group;
 mod host;
@@ -40,6 +41,7 @@ pub fn add_findings(
     for member in &members {
         findings.extend(firewall::findings(member, &members));
         findings.extend(transfer::findings(member, &members));
+        findings.extend(donor::check_own_donor(member, &members, model));
     }
 }
 
