@@ -33,7 +33,7 @@ static LOSSES: LazyLock<BTreeMap<String, Loss>> = LazyLock::new(|| {
         String::from_utf8(fs::read(repo_root().join("tests/snapshots/incident_table.snap")).expect("the table"));
     let mut losses = BTreeMap::new();
     for row in table.expect("UTF-8").lines() {
-        let [name, _, _, _, data, _] = row.split(" | ").collect::<Vec<_>>()[..] else { continue };
+        let [name, _, _, _, data, _, _] = row.split(" | ").collect::<Vec<_>>()[..] else { continue };
         if !["about-to-be-lost", "may-differ", "lost", "may-be-lost"].contains(&data) || name.contains(' ') {
             continue;
         }

@@ -307,7 +307,9 @@ fn the_fix_for_exhausted_inodes_is_one_that_works() {
 #[test]
 fn a_copied_address_is_corrected_on_the_copy_only() {
     let steps = runbook("address-of-another-node", &[]);
-    assert!(steps.iter().any(|step| step.text.contains("wsrep_node_address") && step.text.contains("wsrep_node_name")));
+    for line in ["wsrep_node_address = 10.77.0.13", "wsrep_node_name = db3"] {
+        assert!(steps.iter().any(|step| step.text.contains(line)), "{line}");
+    }
     let branch_steps = steps.iter().flat_map(|step| &step.branches).flat_map(|branch| &branch.steps);
     let mut changed = steps.iter().chain(branch_steps).filter(|step| step.action.is_change());
     assert!(changed.all(|step| step.on == "db3"), "{:#?}", outline(&steps));

@@ -1,6 +1,7 @@
 //! Tests that collected files decide what is wrong now, and that one plan repairs all of it.
 
 mod donor;
+mod installation;
 mod tls;
 
 use std::fs::{self, File};

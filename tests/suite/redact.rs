@@ -587,7 +587,7 @@ fn every_command_honors_or_rejects_redact() {
     let mut tested = 0;
     for command in commands.filter(|command| *command != "help") {
         // These commands read no logs, or always redact.
-        if ["explain", "rules", "redact"].contains(&command) {
+        if ["explain", "rules", "redact", "mcp"].contains(&command) {
             continue;
         }
         tested += 1;

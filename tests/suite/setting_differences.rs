@@ -95,7 +95,7 @@ fn an_unknown_difference_is_listed_without_a_value_that_may_be_a_secret() {
 fn a_filter_is_removed_before_the_rebuild_and_all_local_rows_are_saved() {
     let evidence = Evidence::of("binlog-filter-loses-a-vote");
     assert_says(&evidence.run(&["--brief"]), &["binlog_ignore_db on db3", "only db3 has", "any table of audit"], &[]);
-    let removal = format!("Remove binlog_ignore_db from /{LOCAL_OPTIONS}");
+    let removal = format!("Remove `binlog_ignore_db=audit` from /{LOCAL_OPTIONS}");
     assert_says(
         &evidence.run(&["runbook"]),
         &[&removal, "Start the server", "no other node has"],
@@ -131,10 +131,10 @@ fn the_chain_leads_from_the_setting_through_the_donor_to_the_vote() {
         event = &events[event["caused_by"].as_u64().expect("a cause") as usize];
         assert_eq!(event["kind"], kind);
     }
-    assert_says(&evidence.run(&["runbook"]), &["Remove innodb_force_primary_key", "We recommend db1"], &[]);
+    assert_says(&evidence.run(&["runbook"]), &["Remove `innodb_force_primary_key", "We recommend db1"], &[]);
     assert_says(
         &evidence.run(&["runbook", "--keep=db1"]),
-        &["Remove innodb_force_primary_key", "An SST replaces"],
+        &["Remove `innodb_force_primary_key", "An SST replaces"],
         &[],
     );
 }
@@ -178,7 +178,11 @@ fn the_plans_repeat_neither_the_method_nor_the_options_that_failed() {
     let plan = Evidence::of("rsync-leaves-out-a-table").run(&["runbook"]);
     assert_says(&plan, &["wsrep_sst_method=mariabackup", "An SST replaces"], &[]);
     let plan = Evidence::of("skipped-row-without-a-vote").run(&["runbook", "--keep=db1"]);
-    assert_says(&plan, &["Remove slave_skip_errors", "Remove slave_exec_mode", "An SST replaces"], &["node that left"]);
+    assert_says(
+        &plan,
+        &["Remove `slave_skip_errors", "Remove `slave_exec_mode", "An SST replaces"],
+        &["node that left"],
+    );
 }
 
 #[test]

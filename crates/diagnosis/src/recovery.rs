@@ -122,7 +122,11 @@ pub fn repairs(document: &Document, observed: &ClusterState) -> Repairs {
             && diagnosis.role.is_none()
             && diagnosis.remedy.iter().all(|step| step.repair.is_none());
         let is_symptom = diagnosis.role == Some(Role::Symptom) || is_observed_effect;
-        if has_cause && is_symptom && diagnosis.rank > 1 {
+        // Without a cause, one guess for each node is enough.
+        let has_guess = faults.iter().any(|earlier: &Fault| {
+            earlier.nodes == fault.nodes && earlier.remedies.iter().any(|remedy| remedy.kind == RemedyKind::Fix)
+        });
+        if (has_cause || has_guess) && is_symptom && diagnosis.rank > 1 {
             fault.remedies.retain(|remedy| {
                 !matches!(remedy.kind, RemedyKind::Fix | RemedyKind::Alternative) || remedy.then.is_some()
             });

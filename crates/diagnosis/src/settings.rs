@@ -397,6 +397,8 @@ impl Difference {
         let is_set_elsewhere = !self.is_harmful() && right.is_some_and(|right| right.file_line.is_some());
         let is_literal = !matches!(wanted, DEFAULT | HIDDEN);
         let source = right.map_or("the other nodes", |right| &right.node);
+        let nodes = wrong.iter().map(|value| sanitize(&value.node)).collect();
+        let repair = |change| Repair { nodes, change, takes_effect: TakesEffect::AtNextStart };
         let (step, line) = match (name.strip_prefix(PLUGIN_PREFIX), file) {
             (Some(library), _) if wanted == LOADED => (
                 format!("Install the {name}, and load it with this line in the [mysqld] group."),
@@ -410,12 +412,9 @@ impl Difference {
             (_, None) if is_set_elsewhere && is_literal => {
                 (format!("Set {name} with this line in the [mysqld] group."), format!("{name} = {wanted}"))
             }
-            (_, None) if is_literal => (
-                format!(
-                    "No option file sets {name}. Make sure that no script or command line does, so that a restart resets it to '{wanted}'."
-                ),
-                String::new(),
-            ),
+            (_, None) if is_literal => {
+                return repair(Change::ResetOption { option: sanitize(name), value: sanitize(wanted) });
+            }
             _ => (format!("Give {name} the value that it has on {source}."), String::new()),
         };
         let new_line = if is_set_elsewhere { is_literal.then_some(line.as_str()) } else { Some("") };
@@ -425,11 +424,7 @@ impl Difference {
             }
             _ => None,
         };
-        Repair {
-            nodes: wrong.iter().map(|value| sanitize(&value.node)).collect(),
-            change: edit.unwrap_or_else(|| Change::Manual { text: sanitize(&step), paste: sanitize(&line) }),
-            takes_effect: TakesEffect::AtNextStart,
-        }
+        repair(edit.unwrap_or_else(|| Change::Manual { text: sanitize(&step), paste: sanitize(&line) }))
     }
 }
 

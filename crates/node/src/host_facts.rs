@@ -281,6 +281,8 @@ impl HostFacts {
     pub fn user_databases(&self) -> Option<Vec<&Cited<FileEntry>>> {
         let is_database = |entry: &FileEntry| {
             entry.metadata.as_ref().is_some_and(|metadata| metadata.is_directory)
+                // The server encodes these characters in the name of a database.
+                && !entry.path.starts_with(['.', '#'])
                 && !SYSTEM_DIRECTORIES.contains(&entry.path.as_str())
         };
         Some(self.data_entries.as_ref()?.items.iter().filter(|item| is_database(&item.value)).collect())

@@ -56,6 +56,7 @@ impl ClusterState {
         if groups.len() > 1 {
             state.add_other_clusters(model, &groups, &mut unique);
         }
+        contest_first_data(model, &mut unique);
         state.add_platforms(model);
         state.add_nodes(model, sources, &unique);
         state.recovery_blockers = model.blocked_recovery().map(|blocked| {
@@ -176,6 +177,21 @@ impl ClusterState {
                 let condition = Condition::Unreachable;
                 self.nodes.push(Node { name, condition, is_host_unreachable: true, ..Node::default() });
             }
+        }
+    }
+}
+
+/// Leaves it to a person with whose data a new cluster begins, if several servers have databases before the first
+/// bootstrap, or if an empty node was bootstrapped beside a standalone server that has some.
+fn contest_first_data(model: &ClusterModel<'_>, unique: &mut BTreeMap<String, UniqueData>) {
+    let with_data = Vec::from_iter(model.nodes().filter(|node| node.has_user_databases() == Some(true)));
+    let is_cluster_empty = model.nodes().any(|node| node.is_serving() && node.has_user_databases() == Some(false))
+        && !with_data.iter().any(|node| node.is_serving());
+    let has_rivals = with_data.len() > 1 && model.is_before_first_bootstrap();
+    let origin = Origin::History { reason: Reason::Standalone, is_likely: true };
+    for (index, name) in with_data.iter().map(|node| sanitize(node.name)).enumerate() {
+        if has_rivals || (is_cluster_empty && unique.contains_key(&name)) {
+            unique.entry(name).or_insert(UniqueData::contested(origin, Side::Group(index))).is_contested = true;
         }
     }
 }

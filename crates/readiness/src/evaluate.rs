@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::facts::LogFact;
+use galera_rca_node::configuration::address::HostAndPort;
 use galera_rca_node::configuration::option_file::normalize_option_name;
 use galera_rca_rules::tables::{
     ConfigCheck, Prerequisite, Proof, StartupOutcome, TakesEffect, config_check, prerequisites,
@@ -198,6 +200,8 @@ struct NodeFacts {
     /// The files were fetched together with the log, and no container adds options to them.
     is_current: bool,
     is_stopped: bool,
+    /// `wsrep_node_address` differs from the address that the last start has logged.
+    has_new_address: bool,
     /// The names of all options in its files, and of its provider options.
     option_names: BTreeSet<String>,
 }
@@ -220,7 +224,10 @@ impl Readiness {
             let Some(own) = configurations.iter().find(|own| own.name == node.name) else { continue };
             let names = own.configuration.options.iter().map(|option| &option.name);
             let names = names.chain(own.provider.options.iter().map(|option| &option.key));
+            let logged = model.log_of(node).and_then(|log| HostAndPort::parse(log.facts.get(LogFact::NodeAddress)?));
+            let configured = own.server.value("wsrep_node_address").and_then(HostAndPort::parse);
             *facts = NodeFacts {
+                has_new_address: logged.zip(configured).is_some_and(|(old, new)| old.host != new.host),
                 has_options: own.configuration.not_provided.is_empty() && own.is_galera_enabled(),
                 is_current: (own.is_collected() || own.is_local) && node.live.container.is_none(),
                 is_stopped: node.live.is_not_running(),
@@ -268,6 +275,7 @@ impl Readiness {
                 let is_set = facts.option_names.iter().any(|name| name.ends_with(subject) || subject.starts_with(name));
                 is_known(facts) && facts.is_stopped && !is_set
             }
+            Proof::AddressChanged => is_known(facts) && facts.has_new_address,
             Proof::GaleraEnabled => is_known(facts),
             Proof::SettingsAgree => self.nodes.len() > 1 && self.nodes.values().all(is_known),
             Proof::OwnTlsFiles => is_known(facts) && facts.is_stopped && uses_known_files(node),
@@ -279,6 +287,16 @@ impl Readiness {
         };
         let is_blocked_by_peer = *is_mutual && related().next().is_some();
         if is_proven && !is_blocked_by_peer { Status::Met } else { unknown }
+    }
+
+    /// Returns whether a node now meets a prerequisite of which the log rule with this id is a symptom.
+    pub fn has_removed_cause_of(&self, node: &str, rule: &str) -> bool {
+        let is_met =
+            |id: &String| Requirement::new(id, "").is_some_and(|known| self.status(node, &known) == Status::Met);
+        self.nodes.contains_key(node)
+            && prerequisites()
+                .iter()
+                .any(|(id, known)| known.symptoms.iter().any(|symptom| symptom == rule) && is_met(id))
     }
 
     /// Returns whether the files of a node were checked for a requirement, and have no obstacle to it. Unlike

@@ -27,6 +27,17 @@ pub fn with_hidden_obstacles(
         let current = if round == 0 { nodes } else { &repaired };
         let mut findings = check(current);
         add_exact_changes(&mut findings, current);
+        // A line to paste must not undo an exact edit of the same line, so the next round writes it.
+        let edited = Vec::from_iter(
+            findings
+                .iter()
+                .filter(|finding| matches!(finding.change, Some(Change::SetOption(_))))
+                .filter_map(|finding| finding.evidence.first().cloned()),
+        );
+        findings.retain(|finding| {
+            let is_pasted = finding.change.is_none() && !finding.changes.is_empty() && finding.prerequisite().is_some();
+            !is_pasted || finding.evidence.first().is_none_or(|line| !edited.contains(line))
+        });
         let mut next: Option<Vec<NodeConfig>> = None;
         let mut applied = Vec::new();
         for mut finding in findings {

@@ -84,6 +84,21 @@ impl NodeConfig {
         self.with_configuration(configuration)
     }
 
+    /// Returns the node with the groups that the `--defaults-group-suffix` of its unit selects, such as `[mysqld.a]`.
+    #[must_use]
+    pub fn with_group_suffix(self) -> Self {
+        let mut arguments = self.host.unit_arguments.iter().flat_map(|list| &list.items);
+        let Some(suffix) = arguments.find_map(|item| item.value.argument.strip_prefix("--defaults-group-suffix="))
+        else {
+            return self;
+        };
+        let mut configuration = self.configuration.clone();
+        for option in &mut configuration.options {
+            option.group = option.group.strip_suffix(&suffix.to_lowercase()).unwrap_or(&option.group).to_owned();
+        }
+        self.with_configuration(configuration)
+    }
+
     /// Returns whether `collect` has fetched the option files.
     pub fn is_collected(&self) -> bool {
         self.configuration.files.iter().all(|file| collected_path(&file.path).is_some())

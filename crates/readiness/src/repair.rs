@@ -33,6 +33,8 @@ pub enum Change {
         #[serde(skip)]
         paste: String,
     },
+    /// The option files are right, and the running server has another value than `value`, with which it would start.
+    ResetOption { option: String, value: String },
     /// The header `[group]` in the option file `file` becomes `[galera]`.
     RenameGroup { file: String, group: String },
     /// A file gets a name that no other file has.
@@ -200,6 +202,9 @@ impl Change {
             }
             Self::ChooseValue { file, line, text, .. } => format!("{text} The line in effect is {file}:{line}."),
             Self::RenameGroup { file, group } => format!("In {file}, change `[{group}]` to `[galera]`."),
+            Self::ResetOption { option, value } => format!(
+                "No option file sets {option}. Make sure that no script or command line does, so that a restart resets it to '{value}'."
+            ),
             Self::RenameFile { from, to } => format!("Rename {from} to {to}."),
             Self::SetOwner { path, user } => format!("Make {user} the owner of {path} and its files."),
             Self::AllowHomeDirectories { unit } => format!("Set ProtectHome=false in a drop-in for {unit}."),

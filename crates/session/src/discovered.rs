@@ -93,10 +93,10 @@ impl DiscoveredFiles {
         if name.is_some() {
             servers = self.combine_option_files(&servers).into_iter().collect();
         }
-        let mut has_user_databases = None;
+        let mut user_databases = None;
         if let Some(source) = self.texts.sources().iter().find(|source| source.ends_with(HOST_FACTS_FILE)) {
             let facts = Arc::new(HostFacts::parse(source, &String::from_utf8_lossy(self.texts.content(source))));
-            has_user_databases = facts.user_databases().map(|databases| !databases.is_empty());
+            user_databases = self.user_databases(&facts);
             servers.iter_mut().for_each(|server| server.host = Arc::clone(&facts));
         }
         node_files.configurations.extend(servers.into_iter().filter(|server| is_galera_config(server, log)));
@@ -120,8 +120,12 @@ impl DiscoveredFiles {
                     failures.contains(STATE_FILE) || nodes.keys().any(|path| path.ends_with(STATE_FILE));
                 let is_container = nodes.keys().any(|path| is_description(self.texts.content(path)));
                 let storage = if is_container { Storage::parse(&disk).of_container() } else { Storage::parse(&disk) };
-                let found =
-                    Collection { at: None, lacks_state_file: !may_have_state_file, has_user_databases, storage };
+                let found = Collection {
+                    at: None,
+                    lacks_state_file: !may_have_state_file,
+                    user_databases: user_databases.clone(),
+                    storage,
+                };
                 node_files.observations.push(collection_observation(node, &text(), found));
             } else if is_description(content) {
                 descriptions.push((source.as_str(), text().into_owned()));
@@ -134,6 +138,13 @@ impl DiscoveredFiles {
             node_files.observations.extend(container.map(|container| container_observation(node, container)));
         }
         unread
+    }
+
+    /// Returns the databases in the listing, or else in the catalog, because a running server may use another directory.
+    fn user_databases(&self, facts: &HostFacts) -> Option<Vec<String>> {
+        let listed = Vec::from_iter(facts.user_databases()?.iter().map(|entry| entry.value.path.clone()));
+        let served = self.catalog.iter().flat_map(|catalog| catalog.of_kind("schema")).map(|fact| fact.schema.clone());
+        Some(if listed.is_empty() { served.collect() } else { listed })
     }
 
     /// Loads the option files that no other file includes as the configuration of one server.

@@ -357,9 +357,11 @@ impl NodeFiles {
             }
             node.is_local = files.is_local;
             node.host = Arc::clone(&files.host);
-            node
+            node.with_group_suffix()
         };
-        disambiguate_names(self.configurations.iter().map(node).collect())
+        let mut nodes = Vec::from_iter(self.configurations.iter().map(node));
+        nodes.sort_by(|left, right| left.name.cmp(&right.name));
+        disambiguate_names(nodes)
     }
 
     /// Returns the release series of a node according to its log. Without one, returns the series of the other logs and

@@ -157,9 +157,14 @@ pub(super) fn fold<'a>(
         }
     }
     for fault in faults.iter_mut().filter(|fault| fault.root.is_open() && fault.confirmations.is_empty()) {
-        let (Some(requirement), Some(nodes)) = (&fault.root.scope.fails, &fault.root.observed.node) else { continue };
-        fault.is_corrected =
-            until.is_none() && nodes.iter().all(|node| readiness.status(node, requirement) == Status::Met);
+        let Some(nodes) = fault.root.observed.node.as_ref().filter(|_| fault.root.source == Source::Log) else {
+            continue;
+        };
+        let is_met =
+            |node| fault.root.scope.fails.as_ref().is_some_and(|failed| readiness.status(node, failed) == Status::Met);
+        fault.is_corrected = until.is_none()
+            && nodes.iter().all(|node| is_met(node) || readiness.has_removed_cause_of(node, fault.root.rule));
+        let Some(requirement) = fault.root.scope.fails.as_ref().filter(|_| !fault.is_corrected) else { continue };
         fault.missing_fact = nodes.iter().find_map(|node| match readiness.status(node, requirement) {
             Status::Unknown(fact) => Some(fact),
             Status::Met | Status::Unmet(_) => None,

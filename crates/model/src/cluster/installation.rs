@@ -7,6 +7,7 @@ use super::{ClusterModel, NodeHistory};
 use crate::ids::LogId;
 use crate::log::Log;
 use crate::process::ServerProcess;
+use crate::state::OperationalState;
 
 impl ClusterModel<'_> {
     /// Returns whether a run without Galera may have left data of a user. The listing of the data directory decides,
@@ -26,9 +27,18 @@ impl ClusterModel<'_> {
     /// Returns whether a node has databases that no cluster is known to have given it. An SST would delete them.
     pub(super) fn has_data_of_its_own(&self, node: &NodeHistory<'_>) -> bool {
         let mut events = self.log_of(node).into_iter().flat_map(|log| log.event_log.events.iter());
-        node.has_user_databases() == Some(true)
-            && self.has_never_had_state(node)
-            && !events.any(|timed| matches!(timed.event, Event::SstRun { .. }))
+        let Some(own) = node.user_databases().filter(|own| !own.is_empty() && self.has_never_had_state(node)) else {
+            return false;
+        };
+        // An SST that has failed may not have touched them yet.
+        let is_from_donor = |donor: &NodeHistory<'_>| {
+            donor.is_serving() && donor.user_databases().is_none_or(|names| own.iter().all(|name| names.contains(name)))
+        };
+        let has_donor = self.nodes().any(|other| other.present_state() == Some(OperationalState::Donor));
+        let is_receiving = has_donor
+            && node.present_state() == Some(OperationalState::Joining)
+            && events.any(|timed| matches!(timed.event, Event::SstRun { .. }));
+        !((is_receiving || !node.ssts.is_empty()) && self.nodes().any(is_from_donor))
     }
 
     fn has_never_had_state(&self, node: &NodeHistory<'_>) -> bool {
@@ -77,6 +87,10 @@ impl ClusterModel<'_> {
 impl NodeHistory<'_> {
     /// Returns whether its data directory has a database of a user, or `None` if `collect` has not listed it.
     pub fn has_user_databases(&self) -> Option<bool> {
-        self.live.collection?.has_user_databases
+        self.user_databases().map(|names| !names.is_empty())
+    }
+
+    fn user_databases(&self) -> Option<&[String]> {
+        self.live.collection?.user_databases.as_deref()
     }
 }

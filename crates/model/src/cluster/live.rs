@@ -73,8 +73,8 @@ pub struct Collection {
     pub at: Option<Timestamp>,
     /// The data directory has no `grastate.dat`. It is `false` if the file could not be read.
     pub lacks_state_file: bool,
-    /// Whether the data directory has a database of a user. `None` if it was not listed.
-    pub has_user_databases: Option<bool>,
+    /// The databases of users in the data directory or on the running server. `None` if the directory was not listed.
+    pub user_databases: Option<Vec<String>>,
     pub storage: Storage,
 }
 

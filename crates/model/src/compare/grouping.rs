@@ -87,7 +87,10 @@ fn correct_copied_names(logs: &mut [&mut Log]) {
         };
         let others = || {
             logs.iter().filter(|other| {
-                other.is_collected && other.cluster_label == log.cluster_label && other.stem != log.stem
+                other.is_collected
+                    && other.cluster_label == log.cluster_label
+                    && (other.cluster == log.cluster || cluster_names_of(other) == cluster_names_of(log))
+                    && other.stem != log.stem
             })
         };
         if others().any(|other| other.name() == name && claim(other, name) < claim(log, name)) {

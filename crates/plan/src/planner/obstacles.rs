@@ -42,7 +42,8 @@ fn insert_repairs(repairs: &Repairs, earlier: &[Step], planned: Vec<Step>) -> Ve
                 obstacle.is_on(&node.name) && !step.nodes.contains(&node.name) && is_member(node, &result)
             };
             let members = Vec::from_iter(repairs.state.nodes.iter().filter(is_serving));
-            if !is_in_the_way(obstacle, &step, !members.is_empty()) {
+            let is_last_chance = step.action == Action::Verify && repeats_fault(obstacle, repairs);
+            if !is_last_chance && !is_in_the_way(obstacle, &step, !members.is_empty()) {
                 continue;
             }
             let repair = steps.repair(&obstacle.repair, step.stage.min(RunbookStage::Rejoin));
@@ -72,13 +73,6 @@ fn is_in_the_way(obstacle: &Obstacle, step: &Step, is_on_member: bool) -> bool {
         // A member does not use an option that was changed after its start, so that does not keep a joiner out.
         Action::Start | Action::Restart => is_own || (is_on_member && (is_kept_out || (is_mutual && !needs_restart))),
         Action::Wait => !needs_restart && !is_mutual && (is_kept_out || (is_own && !obstacle.is_latent)),
-        // What would stop the next join of a member is removed too, if that takes neither a decision nor an interruption.
-        Action::Verify => {
-            is_own
-                && !is_mutual
-                && !matches!(obstacle.repair.change, Change::Manual { .. })
-                && obstacle.repair.takes_effect != TakesEffect::AfterTlsReload
-        }
         // The first member cannot be restarted until another has joined, so it must be able to accept one.
         Action::Bootstrap => {
             is_own
@@ -86,6 +80,13 @@ fn is_in_the_way(obstacle: &Obstacle, step: &Step, is_on_member: bool) -> bool {
         }
         _ => step.runs_recovery && is_own && obstacle.blocks == Stage::Start,
     }
+}
+
+/// Returns whether a member has the same mistake that keeps another node out, with an exact edit for its next start.
+fn repeats_fault(obstacle: &Obstacle, repairs: &Repairs) -> bool {
+    obstacle.is_latent
+        && matches!(obstacle.repair.change, Change::SetOption(_))
+        && repairs.obstacles.iter().any(|other| other.check_id == obstacle.check_id && !other.is_latent)
 }
 
 /// Returns whether a node is in the primary component after the steps `earlier`.

@@ -20,26 +20,41 @@ impl Steps<'_> {
         let changing = |step: Step, operation, check, values: CommandValues| {
             step.then(&shell, operation, values.clone()).chained().printing(&shell, check, "", values, "changed")
         };
+        // Options that were not in effect may name a data directory that was not listed, and an SST would delete its data.
+        let activating = |step: Step, operation, check, values: CommandValues| {
+            let step = step.then(&shell, Operation::RequireNoDatadirOption, values.clone()).then(
+                &shell,
+                operation,
+                values.clone(),
+            );
+            if step.run.is_empty() {
+                return step;
+            }
+            step.guarded(
+                "a file without datadir. Otherwise make the change by hand, and collect again before any start",
+            )
+            .printing(&shell, check, "", values, "changed")
+        };
         match change {
             Change::RenameGroup { file, group } => {
                 let edit = format!(r"s/^\s*\[{group}\]/[galera]/I");
                 let values = paths([("file", file), ("edit", &edit), ("new", "[galera]")]);
-                changing(step, Operation::RenameOptionGroup, Operation::VerifyOptionLine, values)
+                activating(step, Operation::RenameOptionGroup, Operation::VerifyOptionLine, values)
             }
             Change::RenameFile { from, to } => {
-                changing(step, Operation::RenameFile, Operation::VerifyFile, paths([("from", from), ("to", to)]))
+                activating(step, Operation::RenameFile, Operation::VerifyFile, paths([("file", from), ("to", to)]))
             }
             Change::SetOwner { path, user } => {
                 changing(step, Operation::SetOwner, Operation::VerifyOwner, paths([("path", path), ("user", user)]))
             }
             Change::AllowHomeDirectories { unit } => {
-                let values = paths([("directory", &format!("/etc/systemd/system/{unit}.d")), ("name", unit)]);
+                let values = paths([("directory", &format!("/etc/systemd/system/{unit}.d")), ("service", unit)]);
                 changing(step, Operation::AllowHomeDirectories, Operation::VerifyHomeDirectories, values)
             }
             Change::RemoveUnitArgument { file, argument } => {
                 let values = paths([
                     ("file", file),
-                    ("edit", &format!("s/ *{argument}//g")),
+                    ("edit", &format!("s| *{argument}||g")),
                     ("old", argument.trim_start_matches('-')),
                 ]);
                 changing(step, Operation::RemoveUnitArgument, Operation::VerifyUnitArgument, values)
@@ -63,7 +78,7 @@ impl Steps<'_> {
             Change::GrantSstPrivileges { user } => {
                 having_sst_privileges(Step { run: vec![shell.sql(&sst_grant(user))], ..step }, &shell, user)
             }
-            Change::Manual { .. } | Change::ChooseValue { .. } | Change::ReloadTls => step,
+            Change::Manual { .. } | Change::ChooseValue { .. } | Change::ResetOption { .. } | Change::ReloadTls => step,
             Change::FreeSpace { path } => {
                 let values = paths([("path", path)]);
                 let example = shell.commands_with(Operation::ListLargestFiles, "", values.clone()).join("\n");

@@ -75,7 +75,9 @@ fn check_cluster_address(node: &NodeConfig) -> Option<CheckFinding> {
         return Some(finding("cluster-address-without-scheme").with_text("value", value).with_fix(fix));
     }
     let own_address = node.address();
-    let is_own = |member: &HostAndPort| own_address.as_ref().is_some_and(|own| own.host == member.host);
+    // Several servers on one host differ only in their ports.
+    let has_one_port = members.iter().all(|member| member.port == members[0].port);
+    let is_own = |member: &HostAndPort| has_one_port && own_address.as_ref().is_some_and(|own| own.host == member.host);
     if let Some(wrong) = address.invalid.first() {
         let has_peer = !members.iter().all(is_own);
         let check_id = if has_peer { "cluster-address-member-invalid" } else { "cluster-address-malformed" };
@@ -91,7 +93,7 @@ fn check_cluster_address(node: &NodeConfig) -> Option<CheckFinding> {
     if members.is_empty() {
         return Some(finding("cluster-address-empty"));
     }
-    if members.iter().all(|member| is_own(member) || (member.is_loopback() && own_address.is_none())) {
+    if members.iter().all(|member| is_own(member) || (has_one_port && member.is_loopback() && own_address.is_none())) {
         return Some(finding("cluster-address-only-self").with_text("value", value));
     }
     let local = members.iter().find(|member| member.is_loopback()).filter(|_| !node.is_single_host_cluster())?;

@@ -75,8 +75,8 @@ fn check_standalone(node: &NodeConfig) -> Option<CheckFinding> {
 fn check_unread_group(node: &NodeConfig) -> Option<CheckFinding> {
     let line = node.configuration.options.iter().rfind(|option| option.name == "wsrep_cluster_address")?;
     let finding = CheckFinding::new("galera-group-not-read", &node.name).with_line(&line.position);
-    // The server would refuse the options of another program in that group.
-    let is_shared = ["client", "mysql", "sst", "safe", "backup", "dump"].iter().any(|word| line.group.ends_with(word));
+    // The group may belong to another program or to another server on the host.
+    let is_shared = ["client", "mysql", "mariadb", "sst", "backup"].iter().any(|word| line.group.contains(word));
     let file = collected_path(&line.position.file).or(node.is_local.then_some(&line.position.file));
     let finding = match file.filter(|_| !is_shared && is_safe_host_name(&line.group)) {
         Some(file) => finding.with_repair(Change::RenameGroup { file: file.to_owned(), group: line.group.clone() }),

@@ -44,6 +44,9 @@ fn is_typo(typed: &str, expected: &str, known: &[&str]) -> bool {
     if typed.strip_suffix('s') == Some(expected) || expected.strip_suffix('s') == Some(typed) {
         return true;
     }
+    if typed.replace('z', "s") == expected.replace('z', "s") {
+        return true;
+    }
     // A word that other options use, or one with another initial (`height`, `weight`), was probably typed on purpose.
     let edits = strsim::osa_distance(typed, expected);
     let is_used_elsewhere = || known.iter().any(|name| name.contains(typed) && words(name).contains(&typed));

@@ -3,8 +3,8 @@
 //! A joiner dials the group port of a member, and that one direction is enough. The donor then dials the IST and SST
 //! ports of the joiner.
 
+use core::net::IpAddr;
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
 
 use galera_rca_node::configuration::load::FileLine;
 use galera_rca_rules::tables::StartupOutcome;

@@ -41,14 +41,17 @@ impl<'a> Member<'a> {
                 continue;
             }
             let log = history.and_then(|node| model.log_of(node));
-            let mut saved = model.saved_positions().iter().filter(|saved| saved.node == config.name);
+            let mut saved = model.saved_positions().iter().filter(|saved| saved.node == config.name).peekable();
+            let lacks_state_file =
+                history.and_then(|node| node.live.collection).is_some_and(|found| found.lacks_state_file);
             let mut member = Self {
                 config,
                 history,
                 log,
                 catalog: catalogs.iter().find(|(name, _)| *name == config.name).map(|(_, catalog)| *catalog),
                 is_serving: history.is_some_and(NodeHistory::is_serving),
-                needs_sst: saved.all(|saved| &*saved.gtid.uuid == NIL_STATE_UUID),
+                needs_sst: (lacks_state_file || saved.peek().is_some())
+                    && saved.all(|saved| &*saved.gtid.uuid == NIL_STATE_UUID),
                 seen_at: log.and_then(|log| address_seen_by_peers(log, model)),
                 own_address: None,
             };
@@ -146,7 +149,7 @@ pub(super) fn has_address(node: &NodeConfig, address: &str) -> Option<bool> {
 
 /// Compares two addresses. One of IPv6 has several spellings.
 pub(super) fn is_same_address(left: &str, right: &str) -> bool {
-    let parse = |address: &str| address.split('%').next()?.parse::<std::net::IpAddr>().ok();
+    let parse = |address: &str| address.split('%').next()?.parse::<core::net::IpAddr>().ok();
     left == right || (parse(left).is_some() && parse(left) == parse(right))
 }
 

@@ -3,7 +3,7 @@
 //! This is no interpreter. A plain rule tests only the protocol, the destination port, the peer's address, the state of
 //! the connection and the loopback interface. Any other rule, a jump or a named set makes its chain unknown.
 
-use std::net::IpAddr;
+use core::net::IpAddr;
 
 use galera_rca_node::configuration::load::FileLine;
 use galera_rca_node::host_facts::{Cited, FirewallTool, HostFacts};

@@ -55,6 +55,9 @@ const FIXED_FIELDS: &[&str] = &[
     "revises",
     "change",
     "effect",
+    "takes_effect",
+    "direction",
+    "tags",
 ];
 
 /// Fields that hold log lines or parts of them.
@@ -172,6 +175,8 @@ struct ObjectLayout {
     text_is_sentence: bool,
     /// About lost data, `answer` is an enum value. In a check, it is an object with names and log lines.
     answer_is_enum: bool,
+    /// In a repair, `change` is an object with paths, names and option lines. Elsewhere it is an enum value.
+    change_is_object: bool,
 }
 
 impl ObjectLayout {
@@ -180,6 +185,7 @@ impl ObjectLayout {
         let is_diagnosis_row = fields.get("kind").is_some_and(|kind| kind == "diagnosis");
         Self {
             answer_is_enum: fields.get("answer").is_some_and(Value::is_string),
+            change_is_object: fields.get("change").is_some_and(Value::is_object),
             check_is_command: fields.contains_key("cause"),
             text_is_sentence: fields.contains_key("text")
                 && (is_diagnosis_row || FIELDS_NEXT_TO_SENTENCES.iter().any(|key| fields.contains_key(*key))),
@@ -190,6 +196,7 @@ impl ObjectLayout {
     fn role_of(self, key: &str) -> &str {
         match key {
             "answer" if self.answer_is_enum => "kind",
+            "change" if self.change_is_object => "repair",
             "check" if self.check_is_command => "run",
             "text" if self.text_is_sentence => "title",
             "lines" if self.text_is_sentence => "run",

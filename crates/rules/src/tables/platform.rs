@@ -119,7 +119,9 @@ pub enum Operation {
     VerifyOptionLine,
     /// Applies the `sed` command `{edit}` to the option file `{file}`, and keeps the old file.
     RenameOptionGroup,
-    /// Renames `{from}` to `{to}`, unless that exists.
+    /// Fails unless the option file `{file}` can be read and does not set `datadir`.
+    RequireNoDatadirOption,
+    /// Renames `{file}` to `{to}`, unless that exists.
     RenameFile,
     /// Prints `changed` if the file `{to}` exists.
     VerifyFile,
@@ -129,7 +131,7 @@ pub enum Operation {
     VerifyOwner,
     /// Turns off `ProtectHome` in a drop-in in `{directory}`.
     AllowHomeDirectories,
-    /// Prints `changed` if the unit `{name}` can access home directories.
+    /// Prints `changed` if the unit `{service}` can access home directories.
     VerifyHomeDirectories,
     /// Applies the `sed` command `{edit}` to the unit file `{file}`, and keeps the old file.
     RemoveUnitArgument,

@@ -59,6 +59,8 @@ pub enum Proof {
     OptionRemoved,
     /// The option files enable Galera.
     GaleraEnabled,
+    /// `wsrep_node_address` is no longer the address of the last start.
+    AddressChanged,
     /// The option files of all nodes are known.
     SettingsAgree,
     /// The server is stopped, and its TLS files are known. A running server may have loaded other files.
