@@ -122,13 +122,17 @@ pub fn repairs(document: &Document, observed: &ClusterState) -> Repairs {
             && diagnosis.role.is_none()
             && diagnosis.remedy.iter().all(|step| step.repair.is_none());
         let is_symptom = diagnosis.role == Some(Role::Symptom) || is_observed_effect;
+        let is_explained_by_files = diagnosis
+            .nodes()
+            .all(|node| document.obstacles.iter().any(|obstacle| obstacle.keeps_out.iter().any(|name| name == node)));
         // Without a cause, one guess for each node is enough.
         let has_guess = faults.iter().any(|earlier: &Fault| {
             earlier.nodes == fault.nodes && earlier.remedies.iter().any(|remedy| remedy.kind == RemedyKind::Fix)
         });
         if (has_cause || has_guess) && is_symptom && diagnosis.rank > 1 {
             fault.remedies.retain(|remedy| {
-                !matches!(remedy.kind, RemedyKind::Fix | RemedyKind::Alternative) || remedy.then.is_some()
+                !matches!(remedy.kind, RemedyKind::Fix | RemedyKind::Alternative)
+                    || (remedy.then.is_some() && !is_explained_by_files)
             });
         }
         faults.push(fault);

@@ -32,6 +32,10 @@ keyword_enum! {
         NodeAddress,
         /// The provider option `ist.recv_addr`.
         IstAddress,
+        /// The provider option `ist.recv_bind`.
+        IstBindAddress,
+        /// The method of the last SST.
+        SstMethod,
         /// The data directory, or the provider's `base_dir`, whichever was logged last.
         Datadir,
         /// The directory that contains the tables.
@@ -99,6 +103,7 @@ const EVENT_FIELD_FACTS: &[(&str, &str, LogFact)] = &[
     ("sst-run", "datadir", LogFact::Datadir),
     ("sst-run", "datadir", LogFact::TableDir),
     ("buffer-pool-file", "directory", LogFact::TableDir),
+    ("sst-run", "method", LogFact::SstMethod),
     ("sst-run", "role", LogFact::SstRole),
     ("own-uuid", "uuid", LogFact::NodeUuid),
     ("quorum", "group_uuid", LogFact::StateUuid),
@@ -118,6 +123,7 @@ const PROVIDER_OPTION_FACTS: &[(&str, LogFact)] = &[
     ("base_dir", LogFact::Datadir),
     ("base_dir", LogFact::StateDir),
     ("base_host", LogFact::NodeAddress),
+    ("ist.recv_bind", LogFact::IstBindAddress),
     ("ist.recv_addr", LogFact::IstAddress),
     ("evs.suspect_timeout", LogFact::SuspectTimeout),
     ("evs.inactive_timeout", LogFact::InactiveTimeout),
@@ -193,6 +199,8 @@ impl LogFacts {
     }
 
     fn observe_options(&mut self, options: &OptionList) {
+        // The provider lists this option only if it is set.
+        self.values.retain(|(fact, _)| *fact != LogFact::IstBindAddress);
         for (name, fact) in PROVIDER_OPTION_FACTS {
             for (_, value) in options.pairs_with_prefix(name).filter(|(option, _)| option == name) {
                 self.set(*fact, value);

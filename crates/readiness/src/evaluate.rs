@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::facts::LogFact;
+use galera_rca_model::identity::address_source;
+use galera_rca_model::log::Log;
 use galera_rca_node::configuration::address::HostAndPort;
 use galera_rca_node::configuration::option_file::normalize_option_name;
 use galera_rca_rules::tables::{
@@ -200,8 +202,8 @@ struct NodeFacts {
     /// The files were fetched together with the log, and no container adds options to them.
     is_current: bool,
     is_stopped: bool,
-    /// `wsrep_node_address` differs from the address that the last start has logged.
-    has_new_address: bool,
+    /// How the option files differ from what the last start has logged.
+    changes: Vec<Proof>,
     /// The names of all options in its files, and of its provider options.
     option_names: BTreeSet<String>,
 }
@@ -224,10 +226,8 @@ impl Readiness {
             let Some(own) = configurations.iter().find(|own| own.name == node.name) else { continue };
             let names = own.configuration.options.iter().map(|option| &option.name);
             let names = names.chain(own.provider.options.iter().map(|option| &option.key));
-            let logged = model.log_of(node).and_then(|log| HostAndPort::parse(log.facts.get(LogFact::NodeAddress)?));
-            let configured = own.server.value("wsrep_node_address").and_then(HostAndPort::parse);
             *facts = NodeFacts {
-                has_new_address: logged.zip(configured).is_some_and(|(old, new)| old.host != new.host),
+                changes: model.log_of(node).map(|log| changes_since_last_start(own, log)).unwrap_or_default(),
                 has_options: own.configuration.not_provided.is_empty() && own.is_galera_enabled(),
                 is_current: (own.is_collected() || own.is_local) && node.live.container.is_none(),
                 is_stopped: node.live.is_not_running(),
@@ -275,7 +275,9 @@ impl Readiness {
                 let is_set = facts.option_names.iter().any(|name| name.ends_with(subject) || subject.starts_with(name));
                 is_known(facts) && facts.is_stopped && !is_set
             }
-            Proof::AddressChanged => is_known(facts) && facts.has_new_address,
+            Proof::AddressChanged | Proof::ClusterAddressChanged | Proof::RsyncReplaced => {
+                facts.is_current && facts.changes.contains(proof)
+            }
             Proof::GaleraEnabled => is_known(facts),
             Proof::SettingsAgree => self.nodes.len() > 1 && self.nodes.values().all(is_known),
             Proof::OwnTlsFiles => is_known(facts) && facts.is_stopped && uses_known_files(node),
@@ -287,6 +289,11 @@ impl Readiness {
         };
         let is_blocked_by_peer = *is_mutual && related().next().is_some();
         if is_proven && !is_blocked_by_peer { Status::Met } else { unknown }
+    }
+
+    /// Returns the number of data nodes, or zero if none has option files.
+    pub fn node_count(&self) -> usize {
+        self.nodes.len()
     }
 
     /// Returns whether a node now meets a prerequisite of which the log rule with this id is a symptom.
@@ -313,4 +320,40 @@ impl Readiness {
             .get(node)
             .map_or(has_tls_files && needs_tls_files, |facts| facts.has_options && (has_tls_files || !needs_tls_files))
     }
+}
+
+/// Compares the options that the files set with the values that the last start has logged.
+fn changes_since_last_start(node: &NodeConfig, log: &Log) -> Vec<Proof> {
+    let host = |address: &str| HostAndPort::parse(address.trim_end_matches(':')).map(|parsed| parsed.host);
+    let for_sst = log
+        .identity
+        .addresses
+        .facts_for(address_source::SST)
+        .next_back()
+        .filter(|_| node.server.get("wsrep_sst_receive_address").is_none());
+    let has_new_address =
+        log.facts.get(LogFact::NodeAddress).or(for_sst.map(|fact| fact.value.as_str())).is_some_and(|old| {
+            node.server.value("wsrep_node_address").is_some_and(|new| host(new) != host(old))
+                || node
+                    .provider
+                    .get("ist.recv_bind")
+                    .is_some_and(|new| Some(new) != log.facts.get(LogFact::IstBindAddress))
+        });
+    let has_new_entry = match log.facts.get(LogFact::ClusterAddress) {
+        // One entry that remains may be the node itself. With more, the list has only grown.
+        Some(old) => {
+            let is_kept = |new: &&HostAndPort| old.split(',').filter_map(host).any(|old| old == new.host);
+            node.cluster.members.iter().filter(is_kept).count() < node.cluster.members.len().min(2)
+        }
+        None => !node.cluster.members.is_empty() && log.identity.own_ids().next().is_none(),
+    };
+    let has_replaced_rsync = log.facts.get(LogFact::SstMethod) == Some("rsync")
+        && node.server.get("innodb_log_group_home_dir").is_some()
+        && !configuration::sst::sst_method(node).is_rsync();
+    let changes = [
+        (has_new_address, Proof::AddressChanged),
+        (has_new_entry, Proof::ClusterAddressChanged),
+        (has_replaced_rsync, Proof::RsyncReplaced),
+    ];
+    changes.into_iter().filter_map(|(has_changed, proof)| has_changed.then_some(proof)).collect()
 }

@@ -35,6 +35,8 @@ pub enum Change {
     },
     /// The option files are right, and the running server has another value than `value`, with which it would start.
     ResetOption { option: String, value: String },
+    /// The option files have been corrected since the server started.
+    LoadOptions,
     /// The header `[group]` in the option file `file` becomes `[galera]`.
     RenameGroup { file: String, group: String },
     /// A file gets a name that no other file has.
@@ -205,6 +207,7 @@ impl Change {
             Self::ResetOption { option, value } => format!(
                 "No option file sets {option}. Make sure that no script or command line does, so that a restart resets it to '{value}'."
             ),
+            Self::LoadOptions => "Keep the corrected option files, which the running server has not read.".to_owned(),
             Self::RenameFile { from, to } => format!("Rename {from} to {to}."),
             Self::SetOwner { path, user } => format!("Make {user} the owner of {path} and its files."),
             Self::AllowHomeDirectories { unit } => format!("Set ProtectHome=false in a drop-in for {unit}."),

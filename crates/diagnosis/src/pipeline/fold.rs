@@ -13,7 +13,7 @@ use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck
 use galera_rca_model::thresholds::{MAX_CAUSE_TO_STALL_GAP, SAME_EVENT_WINDOW};
 use galera_rca_readiness::{MissingFact, Obstacle, Readiness, Stage, Status};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
-use galera_rca_rules::tables::Handshake;
+use galera_rca_rules::tables::{Handshake, Proof};
 
 use crate::diagnose::matching::finding::Finding;
 use crate::verify::verdict::{combined_outcome, confirms_claim};
@@ -157,9 +157,19 @@ pub(super) fn fold<'a>(
         }
     }
     for fault in faults.iter_mut().filter(|fault| fault.root.is_open() && fault.confirmations.is_empty()) {
-        let Some(nodes) = fault.root.observed.node.as_ref().filter(|_| fault.root.source == Source::Log) else {
+        // If the logs blame no node, the other end may be a stranger, unless all nodes have logged the mismatch.
+        let is_mutual = fault
+            .root
+            .scope
+            .fails
+            .as_ref()
+            .is_some_and(|failed| failed.prerequisite().met_when == Some(Proof::SettingsAgree));
+        let nodes: NodeNames = fault.root.nodes().collect();
+        if fault.root.source != Source::Log
+            || (fault.root.observed.node.is_none() && !(is_mutual && nodes.iter().count() == readiness.node_count()))
+        {
             continue;
-        };
+        }
         let is_met =
             |node| fault.root.scope.fails.as_ref().is_some_and(|failed| readiness.status(node, failed) == Status::Met);
         fault.is_corrected = until.is_none()

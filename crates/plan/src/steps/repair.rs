@@ -78,7 +78,11 @@ impl Steps<'_> {
             Change::GrantSstPrivileges { user } => {
                 having_sst_privileges(Step { run: vec![shell.sql(&sst_grant(user))], ..step }, &shell, user)
             }
-            Change::Manual { .. } | Change::ChooseValue { .. } | Change::ResetOption { .. } | Change::ReloadTls => step,
+            Change::Manual { .. }
+            | Change::ChooseValue { .. }
+            | Change::ResetOption { .. }
+            | Change::LoadOptions
+            | Change::ReloadTls => step,
             Change::FreeSpace { path } => {
                 let values = paths([("path", path)]);
                 let example = shell.commands_with(Operation::ListLargestFiles, "", values.clone()).join("\n");

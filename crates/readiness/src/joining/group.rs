@@ -82,12 +82,18 @@ fn check_address_family(member: &Member<'_>, members: &[Member<'_>]) -> Option<C
     let dialed =
         config.cluster.members.iter().map(|entry| resolve(config, &entry.host)).collect::<Option<Vec<_>>>()?.concat();
     let listens_on_ipv4 = config.provider.get(LISTEN_ADDRESS).is_none_or(|value| value.contains("0.0.0.0"));
-    if dialed.is_empty() || !dialed.iter().all(|address| address.contains(':')) || !listens_on_ipv4 {
+    let logged = member.log.and_then(|log| log.facts.get(LogFact::ListenAddress));
+    let runs_on_ipv4 = member.is_serving && logged.is_some_and(|address| address.contains("0.0.0.0"));
+    if dialed.is_empty() || !dialed.iter().all(|address| address.contains(':')) || !(listens_on_ipv4 || runs_on_ipv4) {
         return None;
     }
     let scheme = if config.has_tls() { "ssl" } else { "tcp" };
     let right = format!("{scheme}://[::]:{}", member.ports()[0]);
-    let change = Change::set_provider_option(config, LISTEN_ADDRESS, Some(&right));
+    let change = if listens_on_ipv4 {
+        Change::set_provider_option(config, LISTEN_ADDRESS, Some(&right))
+    } else {
+        Some(Change::LoadOptions)
+    };
     let finding = member.finding("listen-address-family").with_settings(config.server.get(CLUSTER_ADDRESS));
     Some(CheckFinding { change, keeps_out: joiners_of_only_member(member, members), ..finding })
 }

@@ -59,8 +59,12 @@ pub enum Proof {
     OptionRemoved,
     /// The option files enable Galera.
     GaleraEnabled,
-    /// `wsrep_node_address` is no longer the address of the last start.
+    /// `wsrep_node_address` or `ist.recv_bind` differs from what the last start has logged.
     AddressChanged,
+    /// `wsrep_cluster_address` has an entry that the last start did not dial.
+    ClusterAddressChanged,
+    /// The last SST used rsync, and `wsrep_sst_method` no longer does.
+    RsyncReplaced,
     /// The option files of all nodes are known.
     SettingsAgree,
     /// The server is stopped, and its TLS files are known. A running server may have loaded other files.
