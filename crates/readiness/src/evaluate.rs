@@ -325,14 +325,14 @@ impl Readiness {
 /// Compares the options that the files set with the values that the last start has logged.
 fn changes_since_last_start(node: &NodeConfig, log: &Log) -> Vec<Proof> {
     let host = |address: &str| HostAndPort::parse(address.trim_end_matches(':')).map(|parsed| parsed.host);
-    let for_sst = log
+    let for_ist = log
         .identity
         .addresses
-        .facts_for(address_source::SST)
+        .facts_for(address_source::IST)
         .next_back()
-        .filter(|_| node.server.get("wsrep_sst_receive_address").is_none());
+        .filter(|_| node.provider.get("ist.recv_addr").is_none());
     let has_new_address =
-        log.facts.get(LogFact::NodeAddress).or(for_sst.map(|fact| fact.value.as_str())).is_some_and(|old| {
+        log.facts.get(LogFact::NodeAddress).or(for_ist.map(|fact| fact.value.as_str())).is_some_and(|old| {
             node.server.value("wsrep_node_address").is_some_and(|new| host(new) != host(old))
                 || node
                     .provider

@@ -123,3 +123,6 @@ create_desk() {
     : >$lab/acknowledged
     ip link set lo up
 }
+
+# intended_line NODE OPTION: the scenarios only add options, so the intended line is a comment.
+intended_line() { echo "# $2"; }

@@ -131,6 +131,8 @@ fn judge_rule(rule: &str, attempt: Attempt) -> Option<Verdict> {
             "tcp" | "ip" | "ip6" | "ct" | "meta" | "l4proto" | "protocol" | "nexthdr" | "counter" | "log" | "-p"
             | "-j" => true,
             "-A" | "-m" | "packets" | "bytes" => words.next().is_some(),
+            // Without /etc/protocols, nft prints the numbers of ICMP, UDP and ICMPv6.
+            "1" | "17" | "58" => false,
             "udp" | "icmp" | "icmpv6" | "ipv6-icmp" | "LOG" => false,
             "iif" | "iifname" | "oif" | "oifname" | "-i" | "-o" if words.next()?.trim_matches('"') == "lo" => false,
             "state" | "--state" | "--ctstate" => {
@@ -251,6 +253,7 @@ mod tests {
         let cases = [
             ("drop", "ct state established,related accept;iif \"lo\" accept", true),
             ("drop", "tcp dport { 4444, 4567-4568 } accept", false),
+            ("drop", "ip protocol 1 accept", true),
             ("drop", "udp dport 4567 accept", true),
             ("drop", "ip saddr 192.0.2.0/24 accept", false),
             ("drop", "ip saddr { 192.0.2.2, 192.0.2.3 } tcp dport 4567 accept", true),
