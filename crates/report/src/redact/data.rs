@@ -57,6 +57,7 @@ const FIXED_FIELDS: &[&str] = &[
     "effect",
     "takes_effect",
     "direction",
+    "channel",
     "tags",
 ];
 
