@@ -17,6 +17,21 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("foreign-node-given-our-address", ORDER_OF_LOGS),
     ("split-brain-repaired-by-an-sst", ORDER_OF_LOGS),
     ("seed-1202", NO_CERTIFICATES),
+    ("faults-behind-missing-wsrep-on", NO_ADDRESSES),
+    ("firewalld-default-zone", NO_ADDRESSES),
+    ("ipv6-default-listener", NO_ADDRESSES),
+    ("own-name-is-loopback", NO_ADDRESSES),
+    ("ufw-allows-only-ssh", NO_ADDRESSES),
+    ("arbitrator-exited-in-a-rotation", NO_CERTIFICATES),
+    ("archive-paths-in-commands", NO_CERTIFICATES),
+    ("expired-after-the-last-log-line", NO_CERTIFICATES),
+    ("files-replaced-during-a-start", NO_CERTIFICATES),
+    ("files-replaced-without-reload", NO_CERTIFICATES),
+    ("one-node-of-another-ca", NO_CERTIFICATES),
+    ("refused-joiner-costs-the-quorum", NO_CERTIFICATES),
+    ("refused-pair-splits-two-segments", NO_CERTIFICATES),
+    ("reload-on-the-wrong-node", NO_CERTIFICATES),
+    ("sst-certificates-expired-on-all", NO_CERTIFICATES),
     ("certificate-name-in-request", "The rule matches the secret in the SST request, which is redacted."),
     ("donor-passed-on-its-gap", NO_STATEMENTS),
     ("statement-fails-again-on-another-node", NO_STATEMENTS),
@@ -33,6 +48,8 @@ const ORDER_OF_LOGS: &str = "db1 and test1 cannot both keep their number, so the
     analysis depends on that order, and renaming the original file has the same effect.";
 
 const NO_CERTIFICATES: &str = "The first diagnosis rests on certificate files, which are never shared.";
+
+const NO_ADDRESSES: &str = "The first diagnosis rests on IP addresses, and a pseudonym has no family or network.";
 
 const CRASH: &str = "\
 2026-11-24 23:00:00 0x7f1a2b3c4700  InnoDB: Assertion failure in file ./storage/innobase/btr/btr0cur.cc line 836

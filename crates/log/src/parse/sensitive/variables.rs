@@ -47,6 +47,7 @@ fn names_in_value(name: &str, value: &[u8]) -> Vec<SensitiveSpan> {
 fn kind_of_variable(name: &str) -> Option<NameKind> {
     match name {
         "wsrep_node_name" | "wsrep_sst_donor" => return Some(NameKind::Node),
+        "character_set_database" | "collation_database" => return None,
         "wsrep_cluster_name" => return Some(NameKind::Cluster),
         "ignore_db_dir" | "ignore_db_dirs" | "databases_exclude" => return Some(NameKind::Schema),
         _ => {}
