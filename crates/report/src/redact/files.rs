@@ -35,7 +35,10 @@ impl Redactor {
         }
         // A filter that is set on the command line is in no option file.
         for fact in inputs.node_files.catalogs.iter().flat_map(|(_, catalog)| catalog.of_kind("setting")) {
-            self.learn_from_variable(&fact.name, &fact.value);
+            // These are named like options that take a schema, but have a character set or a switch.
+            if !matches!(fact.name.as_str(), "character_set_database" | "collation_database" | "skip_show_database") {
+                self.learn_from_variable(&fact.name, &fact.value);
+            }
         }
         // A statement is replaced as a whole, but a diagnosis names its object.
         for timed in inputs.logs.iter().flat_map(|log| log.event_log.local_changes.iter()) {
