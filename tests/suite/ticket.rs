@@ -17,6 +17,7 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("foreign-node-given-our-address", ORDER_OF_LOGS),
     ("split-brain-repaired-by-an-sst", ORDER_OF_LOGS),
     ("seed-1202", NO_CERTIFICATES),
+    ("arbitrator-left-without-tls", NO_CERTIFICATES),
     ("faults-behind-missing-wsrep-on", NO_ADDRESSES),
     ("firewalld-default-zone", NO_ADDRESSES),
     ("ipv6-default-listener", NO_ADDRESSES),
