@@ -8,12 +8,17 @@ use rustix::fs::{StatVfs, StatVfsMountFlags, statvfs};
 
 use super::ProbeResult;
 
+/// A server deletes a file that it could not finish, so less room than this does not rule out the error that it logged.
+const MIN_FREE_BYTES: u64 = 16 << 20;
+const MIN_FREE_INODES: u64 = 16;
+
 /// Checks the claim that the file system is full for users other than root.
 pub(crate) fn check_disk_full(path: &Path) -> ProbeResult {
     with_file_system(path, |stats, description| {
         let (free, total) = (stats.f_bavail * stats.f_frsize, stats.f_blocks * stats.f_frsize);
         ProbeResult::decided(
-            is_full(stats.f_blocks.saturating_sub(stats.f_bfree), stats.f_bavail),
+            is_full(stats.f_blocks.saturating_sub(stats.f_bfree), stats.f_bavail)
+                || stats.f_bavail.saturating_mul(stats.f_frsize) < MIN_FREE_BYTES,
             format!("{description} has {} of {} free", format_bytes(free as f64), format_bytes(total as f64)),
         )
     })
@@ -23,7 +28,8 @@ pub(crate) fn check_disk_full(path: &Path) -> ProbeResult {
 pub(crate) fn check_inodes_full(path: &Path) -> ProbeResult {
     with_file_system(path, |stats, description| {
         let why = format!("{description} has {} of {} inodes free", stats.f_favail, stats.f_files);
-        ProbeResult::decided(is_full(stats.f_files.saturating_sub(stats.f_ffree), stats.f_favail), why)
+        let has_too_few = stats.f_files > 0 && stats.f_favail < MIN_FREE_INODES;
+        ProbeResult::decided(has_too_few || is_full(stats.f_files.saturating_sub(stats.f_ffree), stats.f_favail), why)
     })
 }
 
