@@ -9,7 +9,7 @@ use rustix::fs::{StatVfs, StatVfsMountFlags, statvfs};
 use super::ProbeResult;
 
 /// A server deletes a file that it could not finish, so less room than this does not rule out the error that it logged.
-const MIN_FREE_BYTES: u64 = 16 << 20;
+const MIN_FREE_BYTES: u64 = 8 << 20;
 const MIN_FREE_INODES: u64 = 16;
 
 /// Checks the claim that the file system is full for users other than root.
