@@ -65,6 +65,8 @@ fn soak(rotate: RotateFn, sort_key: fn(&Path) -> i64) {
     let mut fixture = TailFixture::new();
     let path = fixture.path.clone();
     let wake = ChangeWatcher::new(vec![path.clone()]);
+    // Files that were rotated before the first poll are history, and are not delivered.
+    fixture.poll();
     let done = AtomicBool::new(false);
     let writer_result = thread::scope(|scope| {
         let writer = scope.spawn(|| {

@@ -92,6 +92,8 @@ pub(super) struct RotatedFiles {
     pub(super) files: Vec<RotatedFile>,
     /// Whether there were more than [`MAX_ROTATED_FILES`] candidates.
     pub(super) exceeds_limit: bool,
+    /// False if files were renamed, added or removed during every attempt, so that one may be missing from `files`.
+    pub(super) is_stable: bool,
 }
 
 impl RotatedFiles {
@@ -100,17 +102,15 @@ impl RotatedFiles {
     pub(super) fn scan(path: &Path) -> Self {
         let mut tries = 1;
         loop {
-            let (listing, is_stable) = Self::scan_once(path);
-            if is_stable || tries == MAX_SCAN_ATTEMPTS {
+            let listing = Self::scan_once(path);
+            if listing.is_stable || tries == MAX_SCAN_ATTEMPTS {
                 return listing;
             }
             tries += 1;
         }
     }
 
-    /// Scans once. The flag is `false` if files were renamed, added or removed during the scan, so that one may have
-    /// been missed.
-    fn scan_once(path: &Path) -> (Self, bool) {
+    fn scan_once(path: &Path) -> Self {
         let before = list_candidates(path);
         let mut newest: Vec<&RotationCandidate> = before.iter().collect();
         newest.sort_by_key(|candidate| Reverse(candidate.modified));
@@ -124,8 +124,8 @@ impl RotatedFiles {
         let names = |candidates_found: &[RotationCandidate]| {
             candidates_found.iter().map(|candidate| (candidate.path.clone(), candidate.file)).collect::<Vec<_>>()
         };
-        let stable = names(&before) == names(&list_candidates(path));
-        (Self { files, exceeds_limit: before.len() > MAX_ROTATED_FILES }, stable)
+        let is_stable = names(&before) == names(&list_candidates(path));
+        Self { files, exceeds_limit: before.len() > MAX_ROTATED_FILES, is_stable }
     }
 
     /// Removes `file` and all newer files from the list. They were rotated while the directory was being scanned.

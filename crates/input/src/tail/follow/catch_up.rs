@@ -17,8 +17,8 @@ use crate::tail::rotated::{FileSignature, RotatedFile, RotatedFiles, feed_stream
 const MAX_REPORTED_MISSING: usize = 10;
 
 /// How many times the directory is rescanned before a rotation number is reported as missing.
-const MAX_GAP_RESCANS: usize = 4;
-/// The pause before each of those rescans.
+const MAX_GAP_RESCANS: u32 = 7;
+/// The pause before the first of those rescans. It doubles each time, because a busy host can interrupt a rotation.
 const GAP_RESCAN_DELAY: Duration = Duration::from_millis(5);
 
 /// Limits the attempts to open a file that keeps being renamed.
@@ -202,11 +202,11 @@ impl Tail {
     /// file at a time, which briefly leaves holes in the sequence.
     fn confirm_missing_numbers(&self, last: FileId, previous: &RotatedFile, listing: &RotatedFiles) -> Vec<u32> {
         let mut numbers = missing_numbers(previous, listing);
-        for _ in 0..MAX_GAP_RESCANS {
+        for attempt in 0..MAX_GAP_RESCANS {
             if numbers.is_empty() {
                 break;
             }
-            thread::sleep(GAP_RESCAN_DELAY);
+            thread::sleep(GAP_RESCAN_DELAY * 2_u32.pow(attempt));
             let listing = RotatedFiles::scan(&self.path);
             numbers =
                 self.find_rotated(last, &listing).map_or(Vec::new(), |previous| missing_numbers(previous, &listing));

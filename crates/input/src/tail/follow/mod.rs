@@ -190,7 +190,7 @@ impl Tail {
         if appeared && (new.is_none() || self.current_id.is_none()) {
             sink(TailOutput::Notice(TailNotice::Appeared { file: id }));
         }
-        new.map(|reader| self.resume_if_known(reader))
+        new
     }
 
     /// If the file was followed before, returns a reader that continues at its previous position. Otherwise returns
@@ -210,11 +210,16 @@ impl Tail {
 
     /// Handles a rotation: reads the open files, then any files rotated in and out between two polls, and then the new
     /// file.
-    fn switch_to_new_file(&mut self, mut new: FileReader, now: Instant, sink: &mut TailSink) {
+    fn switch_to_new_file(&mut self, new: FileReader, now: Instant, sink: &mut TailSink) {
         // Measure the new file first. Everything written before those bytes is then already in the older files.
         let end_offset = new.length();
         let file = new.progress.file;
         let listing = RotatedFiles::scan(&self.path).older_than(file);
+        // A file that the listing has missed would be read out of order, so the next poll tries again.
+        if !listing.is_stable {
+            return self.read_open_files(now, sink);
+        }
+        let mut new = self.resume_if_known(new);
         self.read_open_files(now, sink);
         if let Some(from) = self.current_id {
             let moved_to = self.find_rotated(from, &listing).map(|rotated| rotated.path.clone());
@@ -247,7 +252,11 @@ impl Tail {
         };
         let listing = RotatedFiles::scan(&self.path);
         self.read_open_files(now, sink);
-        self.catch_up(&listing, &[], now, sink);
+        if listing.is_stable {
+            self.catch_up(&listing, &[], now, sink);
+        } else {
+            self.dir_scan = None;
+        }
     }
 
     /// Reads all open files, oldest first, up to the sizes they had when the call started.
