@@ -105,8 +105,17 @@ pub(crate) fn run(options: &RunbookArgs) -> Result<u8> {
         (Some(procedure), RunbookFormat::Text) => runbook::write_procedure(&mut output, procedure, text_options)?,
         (None, RunbookFormat::Text) => runbook::write_procedure_list(&mut output, procedures(), text_options)?,
     }
-    io::stdout().lock().write_all(&output)?;
+    print(&output, options.format.selected())?;
     Ok(EXIT_OK)
+}
+
+/// Prints `output`, through the pager if it is text that does not fit the terminal.
+fn print(output: &[u8], format: RunbookFormat) -> io::Result<()> {
+    if matches!(format, RunbookFormat::Text) {
+        crate::pager::show(output)
+    } else {
+        io::stdout().lock().write_all(output)
+    }
 }
 
 /// Analyzes the logs and prints the plan. The JSON output is a list, which is empty if there is nothing to repair.
@@ -155,7 +164,7 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
     if let Some(redaction) = redaction {
         redaction.finish(&output)?;
     }
-    io::stdout().lock().write_all(&output)?;
+    print(&output, options.format.selected())?;
     Ok(analysis.exit_status(false))
 }
 

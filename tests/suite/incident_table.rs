@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::follow::scanner;
 use crate::support::incidents::{Expected, Incident, evidence_in, incident_directories};
-use crate::support::{RunOutput, Sandbox, assert_snapshot, plan_properties, repo_root, run_command};
+use crate::support::{RunOutput, Sandbox, assert_snapshot, plan_properties, repo_root, run_command, screen_properties};
 
 const HEADER: &str = "incident | truth | verdict | first diagnosis | data | plan | fix";
 
@@ -81,6 +81,11 @@ fn rows_of(directory: &str, calibration: &Calibration) -> Vec<String> {
             (*right, *all) = (*right + usize::from(truth == "ok"), *all + 1);
         }
         let (verdict, data) = (text(&document["verdict"]), text(&document["data"]["answer"]));
+        let mut screen_flaws = Vec::new();
+        if command == "analyze" && label == name {
+            screen_flaws = screen_properties::violations(directory, &document, &first_screen(directory, arguments));
+        }
+        let truth = screen_flaws.iter().fold(truth, |truth, flaw| format!("{truth}; SCREEN: {flaw}"));
         let (plan, fix) = (plan_outline(directory, command, arguments), text(&document["fix"]["text"]));
         format!("{label} | {truth} | {verdict} | {} | {data} | {plan} | {fix}", describe(&document["diagnoses"][0]))
     };
@@ -108,6 +113,13 @@ fn run(directory: &str, command: &[&str], arguments: &[String]) -> RunOutput {
     let output = run_command(program.args(arguments));
     assert!(!output.stdout.is_empty(), "{directory} {command:?} {arguments:?}: {}", output.stderr);
     output
+}
+
+fn first_screen(directory: &str, arguments: &[String]) -> String {
+    let sandbox = Sandbox::new();
+    let mut program = sandbox.command();
+    program.current_dir(repo_root().join(directory)).args(["analyze", "--brief", "--width=80", "--year=2026"]);
+    run_command(program.args(arguments)).text()
 }
 
 /// Lists the action and the nodes of each step. The steps of branches are left out.

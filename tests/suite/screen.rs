@@ -1,5 +1,4 @@
-//! Tests that the first screen (`--brief`) fits the headline and the STATUS, EVIDENCE and FIX sections into 22 rows for
-//! every diagnosis.
+//! Tests that the first screen (`--brief`) has the same content at every width, and all sections for every diagnosis.
 //!
 //! `GALERA_RCA_CASES=DIR:DIR cargo test --test integration suite::screen::` also checks each subdirectory of logs in the given
 //! directories.
@@ -15,7 +14,6 @@ use galera_rca_report::{screen, text::TextOptions};
 use galera_rca_rules::schema::Severity;
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::Session;
-use textwrap::core::display_width;
 
 use crate::support::incidents::incident_directories;
 use crate::support::prerequisites::require_programs;
@@ -41,28 +39,23 @@ fn section(screen: &str, label: &str) -> String {
     lines.take_while(|line| line.starts_with(label) || line.starts_with(' ')).map(without_whitespace).collect()
 }
 
-/// Renders the first screen at 60, 80 and 120 columns. Returns the renderings that exceed 22 rows, lack a section, or
-/// cut off the decisive evidence, the check or the fix.
-fn invalid_screens(document: &Document) -> Vec<String> {
+/// Returns the first screen if its content depends on the width, or if it lacks a section, the decisive evidence, the check
+/// or the fix.
+fn invalid_screens(document: &Document) -> Option<String> {
+    let text = render(document, 80, false);
+    assert_terminal_safe(text.as_bytes(), "the screen");
+    let is_same = |width: usize| without_whitespace(&render(document, width, false)) == without_whitespace(&text);
+    let has_section = |label: &str| text.lines().any(|line| line.starts_with(label));
     let first = document.diagnoses.first().filter(|first| first.severity > Severity::Info);
-    // Each repair after the third may add three rows.
-    let items = document.fix.iter().flat_map(|fix| &fix.items);
-    let max_rows = 22 + 3 * items.filter(|item| item.action == galera_rca_plan::Action::Fix).count().saturating_sub(3);
-    let screen_if_invalid = |width: usize| {
-        let text = render(document, width, false);
-        assert_terminal_safe(text.as_bytes(), "the screen");
-        let rows: usize = text.lines().map(|line| display_width(line).div_ceil(width)).sum();
-        let has_section = |label: &str| text.lines().any(|line| line.starts_with(label));
-        let is_complete = first.is_none_or(|first| {
-            let shows = |part: &str| without_whitespace(&text).contains(&without_whitespace(part));
-            let last_word = first.evidence[0].deciding.split_whitespace().last();
-            let last_word = last_word.filter(|word| word.chars().all(char::is_alphabetic)).unwrap_or_default();
-            let check = document.next_check().map(|check| &check.run);
-            let success_check = document.success_check.as_ref().map(|check| &check.run);
-            // A message that names no cause has a check and a repair for each likely one.
-            let has_check_and_fix = if first.alternatives.iter().any(|likely| !likely.repair.is_empty())
-                && !first.is_resolved()
-            {
+    let is_complete = first.is_none_or(|first| {
+        let shows = |part: &str| without_whitespace(&text).contains(&without_whitespace(part));
+        let last_word = first.evidence[0].deciding.split_whitespace().last();
+        let last_word = last_word.filter(|word| word.chars().all(char::is_alphabetic)).unwrap_or_default();
+        let check = document.next_check().map(|check| &check.run);
+        let success_check = document.success_check.as_ref().map(|check| &check.run);
+        // A message that names no cause has a check and a repair for each likely one.
+        let has_check_and_fix =
+            if first.alternatives.iter().any(|likely| !likely.repair.is_empty()) && !first.is_resolved() {
                 first.alternatives.iter().all(|likely| shows(&likely.check) && shows(&likely.repair))
             } else {
                 check.or(success_check.filter(|_| has_section("CHECK"))).map_or(!has_section("CHECK"), |run| shows(run))
@@ -72,15 +65,13 @@ fn invalid_screens(document: &Document) -> Vec<String> {
                         })
                     })
             };
-            ["STATUS", "EVIDENCE"].into_iter().all(has_section)
-                && shows(&format!("{}, {} confidence", first.rule, first.confidence_level))
-                && section(&text, "EVIDENCE").contains(last_word)
-                && has_check_and_fix
-                && !text.contains(['»', '«'])
-        });
-        (rows > max_rows || !has_section("MORE") || !is_complete).then_some(text)
-    };
-    [60, 80, 120].into_iter().filter_map(screen_if_invalid).collect()
+        ["STATUS", "CAUSE"].into_iter().all(has_section)
+            && shows(&format!("{}, {} confidence", first.rule, first.confidence_level))
+            && section(&text, "CAUSE").contains(last_word)
+            && has_check_and_fix
+            && !text.contains(['»', '«'])
+    });
+    (!is_same(60) || !is_same(120) || !has_section("MORE") || !is_complete).then_some(text)
 }
 
 /// Returns the paths in `directory`, or none if it is not a readable directory.
@@ -89,7 +80,7 @@ fn entries(directory: PathBuf) -> impl Iterator<Item = PathBuf> {
 }
 
 #[test]
-fn every_case_fits_the_first_screen() {
+fn every_case_has_a_complete_first_screen() {
     let mut cases = Vec::from_iter(incident_directories().iter().map(|directory| repo_root().join(directory)));
     cases.extend(std::env::var_os("GALERA_RCA_CASES").iter().flat_map(std::env::split_paths).flat_map(entries));
     let mut failures = Vec::new();
@@ -109,7 +100,7 @@ fn every_case_fits_the_first_screen() {
 }
 
 #[test]
-fn every_rule_example_fits_the_first_screen() {
+fn every_rule_example_has_a_complete_first_screen() {
     let (mut failures, mut diagnosis_count) = (Vec::new(), 0);
     for example in galera_rca_builtin::rules(&[]).expect("rules").iter().flat_map(|loaded| &loaded.rule.examples) {
         let mut session = Session::new(&SCANNER);

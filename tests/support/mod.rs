@@ -16,6 +16,7 @@ pub(crate) mod pki;
 pub(crate) mod plan_properties;
 pub(crate) mod prerequisites;
 pub(crate) mod replay;
+pub(crate) mod screen_properties;
 pub(crate) mod seeded;
 pub(crate) mod tmux;
 

@@ -2,7 +2,7 @@
 
 use galera_rca_document::headline::CheckRef;
 use galera_rca_document::{CheckResult, CommandKind, Diagnosis, DiagnosisCheck, Document, Source};
-use galera_rca_plan::fault::{Basis, Check, Fault, Refutation, Requirement};
+use galera_rca_plan::fault::{Basis, Check, Fault, Requirement};
 use galera_rca_plan::state::Node;
 use galera_rca_plan::{ClusterState, FixOutline, Repairs, plan, success_check};
 use galera_rca_rules::schema::{CheckSubject, RemedyKind, Risk, Role, RunOn, Severity};
@@ -59,8 +59,9 @@ pub fn add_plan(document: &mut Document, observed: &ClusterState) {
     document.plan = plan;
 }
 
-/// Makes the next check of an open failure one that works in the present state and asks for nothing in the input. If there
-/// is none, the document gets the command that will show that the fix has worked.
+/// Makes the next check of an open failure one that works in the present state and asks for nothing in the input. On a
+/// collected node, its result must also be able to change FIX. If there is no such check and only logs were given, the
+/// document gets the command that will show that the fix has worked.
 fn choose_check(document: &mut Document, state: &ClusterState) {
     let Some(diagnosis) = document.headline_diagnosis().filter(|diagnosis| diagnosis.effect.is_some()) else { return };
     let first = match document.headline.next_check {
@@ -70,7 +71,7 @@ fn choose_check(document: &mut Document, state: &ClusterState) {
     let is_confirmed =
         |check: &DiagnosisCheck| check.answer.as_ref().is_some_and(|answer| answer.result == CheckResult::Confirmed);
     let mut is_cause_confirmed = diagnosis.verify.iter().any(is_confirmed);
-    let mut chosen = None;
+    let (fault, mut chosen) = (to_fault(diagnosis, state), None);
     for (index, check) in diagnosis.verify.iter().enumerate().skip(first) {
         if !check.safe || check.answer.as_ref().is_some_and(|answer| answer.result != CheckResult::NotRun) {
             continue;
@@ -84,10 +85,14 @@ fn choose_check(document: &mut Document, state: &ClusterState) {
                     && nodes.iter().all(|node| node.is_observed || node.host.is_none())
             }
             Some(CheckSubject::SavedState) => document.bootstrap.is_some(),
-            Some(CheckSubject::Tables) | None => false,
+            Some(CheckSubject::Tables | CheckSubject::Host) | None => false,
         };
+        let can_change_fix =
+            |node: &&Node| !node.is_collected || fault.repair_decided_by(&placed, Some(node)).is_some();
         if is_collected {
             is_cause_confirmed = true;
+        } else if !nodes.is_empty() && !nodes.iter().any(can_change_fix) {
+            continue;
         } else if nodes.is_empty()
             || (placed.nodes.is_empty() && state.has_unseen_members)
             || nodes.iter().any(|node| placed.works_on(node))
@@ -98,8 +103,9 @@ fn choose_check(document: &mut Document, state: &ClusterState) {
     }
     let at_fault = Vec::from_iter(diagnosis.nodes().map(str::to_owned));
     is_cause_confirmed &= !diagnosis.is_symptom();
+    let has_only_logs = state.nodes.iter().all(|node| !node.is_collected);
     let success = success_check(state, &at_fault, is_cause_confirmed)
-        .filter(|_| chosen.is_none() && diagnosis.verified.is_none());
+        .filter(|_| chosen.is_none() && diagnosis.verified.is_none() && has_only_logs);
     (document.headline.next_check, document.success_check) = (chosen, success);
 }
 
@@ -218,13 +224,10 @@ fn place_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Check {
         _ if template.is_in_container => Requirement::Container,
         _ => Requirement::Host,
     };
-    let refutation = if template.misses_arguments {
-        Refutation::MissesArguments
-    } else if check.refutes.is_empty() {
-        Refutation::Inconclusive
-    } else {
-        Refutation::Conclusive(check.refutation_with("The cause is ruled out if"))
-    };
+    // A check of option files misses an option on the command line of a container.
+    let refutation =
+        if template.misses_arguments { String::new() } else { check.refutation_with("The cause is ruled out if") };
+    let is_collected = spec.reads_log || spec.reads.is_some_and(|subject| subject != CheckSubject::Tables);
     let every_node = || cluster.nodes.iter().map(|node| node.name.clone()).collect();
     let nodes = match spec.target {
         // The output of one node says nothing if it must be compared with that of the others.
@@ -244,6 +247,7 @@ fn place_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Check {
         // What a rule concludes after a semicolon is for readers without a plan.
         confirms: check.confirms.split("; ").next().unwrap_or_default().to_owned(),
         refutation,
+        is_collected,
     }
 }
 

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::data::{DataAnswer, DataStatement};
 use crate::prose::as_clause;
 use crate::timestamp::ReportTimestamp;
-use crate::{ClusterOutage, Diagnosis, Document};
+use crate::{ClusterOutage, Diagnosis, Document, Source};
 
 /// With this many failures, all of which are over, the list of incidents says more than the latest diagnosis.
 const MIN_FAILURES_FOR_LIST: usize = 3;
@@ -327,6 +327,20 @@ impl Document {
     /// Returns the incident that a diagnosis belongs to.
     pub fn incident_of(&self, diagnosis: &Diagnosis) -> Option<&Incident> {
         self.incidents.iter().find(|incident| incident.diagnoses.contains(&diagnosis.rank))
+    }
+
+    /// Returns the incident that the headline is about. A fault in the files has no time, and belongs to the open incident.
+    pub fn headline_incident(&self) -> Option<&Incident> {
+        let own = self.headline_diagnosis().and_then(|diagnosis| self.incident_of(diagnosis));
+        let open = || self.incidents.iter().rfind(|incident| incident.is_open && self.is_open_failure());
+        own.or(self.selected_incident()).or_else(open)
+    }
+
+    /// Returns when the latest occurrence of a logged fault began, in cluster time. Returns `None` if no log shows that.
+    pub fn start_of(&self, diagnosis: &Diagnosis) -> Option<ReportTimestamp> {
+        let events = self.incident_of(diagnosis).into_iter().flat_map(|incident| &incident.events);
+        let mut own = events.filter(|event| event.diagnosis == Some(diagnosis.rank));
+        own.find_map(|event| event.at).or(diagnosis.first_seen.filter(|_| diagnosis.source == Source::Log))
     }
 
     /// Returns the diagnosis of the root cause of an incident.

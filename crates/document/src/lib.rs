@@ -64,6 +64,9 @@ pub const SCHEMA: &str = "galera-rca/diagnosis/1";
 /// The format name under which status snapshots appear in the list of inputs.
 pub const STATUS_FORMAT: &str = "status snapshot";
 
+/// The format name under which certificates and keys appear in the list of inputs.
+pub const PEM_FORMAT: &str = "PEM";
+
 /// The complete result of one analysis.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Document {
@@ -240,6 +243,13 @@ pub struct InputSummary {
     pub last_time: Option<ReportTimestamp>,
     /// Problems that occurred while reading the file.
     pub problems: Vec<String>,
+}
+
+impl InputSummary {
+    /// Returns whether the input is read as lines of text, unlike a certificate or the description of a container.
+    pub fn has_lines(&self) -> bool {
+        !self.format.is_empty() && self.format != PEM_FORMAT
+    }
 }
 
 /// Facts about the whole cluster, taken from the logs.
@@ -723,12 +733,13 @@ impl Document {
         self.inputs.iter().filter_map(|input| input.last_time).max_by_key(|time| time.instant())
     }
 
-    /// Restores the fields that a redacted copy loses because they are not serialized: the role of each diagnosis,
-    /// `follows_error`, and the decisive words of each evidence line. `original` must have the same diagnoses in the
+    /// Restores the fields that a redacted copy loses because they are not serialized: the role and the tags of each
+    /// diagnosis, `follows_error`, and the decisive words of each evidence line. `original` must have the same diagnoses in the
     /// same order.
     pub fn copy_unserialized_from(&mut self, original: &Self) {
         for (diagnosis, original) in self.diagnoses.iter_mut().zip(&original.diagnoses) {
             (diagnosis.role, diagnosis.follows_error) = (original.role, original.follows_error);
+            diagnosis.tags.clone_from(&original.tags);
         }
         let lines = self.diagnoses.iter_mut().flat_map(|diagnosis| &mut diagnosis.evidence);
         for (line, original) in lines.zip(original.diagnoses.iter().flat_map(|diagnosis| &diagnosis.evidence)) {

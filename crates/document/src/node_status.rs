@@ -144,6 +144,14 @@ impl NodeStatus {
         format!("{}{since}{}", self.state.display_parts().0, parenthesized(&self.qualifier()))
     }
 
+    /// Describes a node without a log for a reader who must not rely on its last state, because no peer is left that would
+    /// have logged a change. Returns `None` unless a peer saw it serving clients.
+    pub fn describe_last_sighting(&self, end: Option<ReportTimestamp>) -> Option<String> {
+        let last = self.state_seen_by_peer()?.display_parts().0;
+        let time = self.since.map(|at| format!(" at {}", at.format_relative_to(end.unwrap_or(at))));
+        Some(format!("state unknown (no log; a peer saw it {last}{})", time.unwrap_or_default()))
+    }
+
     /// Describes the state without the time.
     pub fn describe_briefly(&self) -> String {
         if let Some(last) = self.available_state_at_log_end() {

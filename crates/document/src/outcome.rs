@@ -1,9 +1,10 @@
 //! Queries about the result of an analysis: the outcome for the exit status, and the status of each diagnosis.
 
 use galera_rca_log::parse::line_prefix::Level;
-use galera_rca_rules::schema::Severity;
+use galera_rca_rules::schema::{RemedyKind, Role, Severity};
 
-use super::{CheckResult, Diagnosis, Document, InputCoverage, Verdict};
+use super::node_status::Liveness;
+use super::{CheckResult, Diagnosis, Document, Evidence, InputCoverage, InputSummary, Source, Verdict};
 
 impl InputCoverage {
     /// Returns the outcome for the exit status. Unreadable or incomplete input takes precedence over findings.
@@ -57,6 +58,36 @@ impl Document {
         self.coverage.outcome(self.worst_severity >= Some(fail_on))
     }
 
+    /// Returns whether the document is about a failure that lasts to the end of the evidence.
+    pub fn is_open_failure(&self) -> bool {
+        self.verdict == Verdict::Failure && !self.describes_past() && self.range_end.is_none() && !self.now.is_empty()
+    }
+
+    /// Iterates by rank over the open failures that are independent of that of the headline. A further cause on the same
+    /// nodes is only another view of that failure, unless it has a repair of its own.
+    pub fn further_faults(&self) -> impl Iterator<Item = &Diagnosis> {
+        let headline = self.headline_diagnosis();
+        self.diagnoses.iter().filter(move |other| {
+            let is_cause = (other.role == Some(Role::Cause) && !other.follows_error) || other.source == Source::Check;
+            let is_elsewhere = headline.is_none_or(|first| other.nodes().any(|node| !first.node.contains(node)));
+            let has_repair = other.remedy.iter().any(|remedy| remedy.kind == RemedyKind::Fix);
+            let is_open = other.effect.is_some() && !other.is_refuted();
+            is_cause && is_open && (is_elsewhere || has_repair) && Some(other.rank) != self.headline.diagnosis
+        })
+    }
+
+    /// Returns whether the input has neither the status nor the unit of any server.
+    pub fn has_only_logs(&self) -> bool {
+        self.now.iter().all(|node| node.unit.is_none() && node.alive != Some(Liveness::Status))
+    }
+
+    /// Returns whether the text of an evidence line is in its input. For a certificate, the description of a container or
+    /// a state that the model has derived, it is a summary.
+    pub fn is_quotation(&self, diagnosis: &Diagnosis, line: &Evidence) -> bool {
+        let has_lines = |input: &InputSummary| input.name == line.input && input.has_lines();
+        diagnosis.source != Source::Model && self.inputs.iter().any(has_lines)
+    }
+
     /// Returns true if the logs contain errors that no rule recognizes.
     pub fn has_unknown_errors(&self) -> bool {
         self.unexplained.iter().any(|message| message.level == Level::Error)
@@ -72,6 +103,11 @@ impl Diagnosis {
     /// Returns true if `galera-rca verify` found that the fault is not present now.
     pub fn is_refuted(&self) -> bool {
         self.verified.as_ref().is_some_and(|answer| answer.result == CheckResult::Refuted)
+    }
+
+    /// Returns whether the files show that the fault will keep its nodes from starting or joining, and how to repair it.
+    pub fn is_obstacle(&self) -> bool {
+        self.role == Some(Role::Cause) && self.remedy.iter().any(|remedy| remedy.repair.is_some())
     }
 
     /// Returns true if all affected nodes have returned to service.

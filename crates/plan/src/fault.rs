@@ -82,7 +82,10 @@ pub struct Check {
     pub optional_program: Option<&'static str>,
     /// The output that confirms the fault, as a clause.
     pub confirms: String,
-    pub refutation: Refutation,
+    /// The sentence that says which output rules out the cause. Empty if a negative result does not.
+    pub refutation: String,
+    /// Whether `collect` saves what the command prints.
+    pub is_collected: bool,
 }
 
 /// What a command needs on its node. Each variant includes the earlier ones.
@@ -98,18 +101,6 @@ pub enum Requirement {
     Connection,
     /// A server in a primary component.
     Quorum,
-}
-
-/// What it means if a check does not confirm its fault.
-#[derive(Clone, Debug, Default)]
-pub enum Refutation {
-    /// A negative result does not rule out the cause.
-    #[default]
-    Inconclusive,
-    /// The check reads option files, and misses an option on the command line of a container.
-    MissesArguments,
-    /// This sentence says which output rules out the cause.
-    Conclusive(String),
 }
 
 /// One step of the fix.
@@ -232,6 +223,16 @@ impl RemedyStep {
                 TakesEffect::AtOnce
             },
         })
+    }
+}
+
+impl Fault {
+    /// Returns the repair that the result of `check` on `node` can rule out, or `None` if that result changes nothing.
+    pub fn repair_decided_by(&self, check: &Check, node: Option<&Node>) -> Option<&RemedyStep> {
+        let is_known = self.remedies.iter().any(|remedy| remedy.repair.is_some())
+            || (check.is_collected && node.is_some_and(|node| node.is_collected));
+        let repair = self.remedies.iter().find(|remedy| remedy.kind == RemedyKind::Fix);
+        repair.filter(|_| !is_known && !check.refutation.is_empty())
     }
 }
 

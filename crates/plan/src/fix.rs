@@ -10,9 +10,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::fault::{Fault, RemedyStep};
+use super::placeholders::may_have_placeholder;
 use super::state::{ClusterState, Condition, Node};
 use super::steps::{Steps, list};
 use super::{Action, Outline, Plan, Precondition, Step};
+
+/// A longer first command, such as one that recreates a container, is left to the runbook. So is one that lacks a value.
+const MAX_FIRST_COMMAND_BYTES: usize = 140;
 
 /// The changes and precautions of the recovery plan in brief. Without a plan, it has the repairs of one diagnosis, or
 /// the prevention for a resolved fault.
@@ -34,16 +38,22 @@ pub struct OutlineItem {
     pub action: Action,
     /// The instruction with its nodes, without a number.
     pub text: String,
+    /// The nodes on which it is done. Empty if they are unknown, or if it is done on a workstation.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub nodes: Vec<String>,
     pub risk: Risk,
     /// The commands or option file lines to copy. Commands are left out unless they are safe without the earlier steps.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lines: Vec<String>,
+    /// How many of the first `lines` are known to be shell commands.
+    #[serde(default)]
+    pub command_count: usize,
 }
 
 impl FixOutline {
     /// Creates an outline that has one piece of advice.
     pub fn advice(text: String, risk: Risk, lines: Vec<String>) -> Self {
-        Self::new(vec![OutlineItem { action: Action::Fix, text, risk, lines }])
+        Self::new(vec![OutlineItem { action: Action::Fix, text, nodes: Vec::new(), risk, lines, command_count: 0 }])
     }
 
     fn new(items: Vec<OutlineItem>) -> Self {
@@ -113,9 +123,8 @@ fn outline(steps: &[Step]) -> Vec<OutlineItem> {
         nodes.dedup();
         let is_repair =
             matches!(step.change(), Some(Change::Manual { .. })) && step.precondition != Precondition::NodeStopped;
-        let is_first = Some(index) == first_change
-            && step.repair.is_none()
-            && !matches!(step.action, Action::Bootstrap | Action::Stop);
+        // The text of a typed repair is exact, and its command is mostly guards.
+        let is_first = Some(index) == first_change && step.repair.is_none() && step.action != Action::Bootstrap;
         let has_one_command = group.iter().all(|(_, other)| other.run == step.run);
         let mut lines = Vec::new();
         if (is_repair || is_first)
@@ -125,12 +134,19 @@ fn outline(steps: &[Step]) -> Vec<OutlineItem> {
         {
             lines.clone_from(&step.run);
         }
+        let is_ready =
+            matches!(&lines[..], [only] if only.len() <= MAX_FIRST_COMMAND_BYTES && !may_have_placeholder(only));
+        if is_first && !is_ready {
+            lines.clear();
+        }
+        let command_count = lines.len();
         if step.outline == Outline::Text && (step.action == Action::Fix || step.risk != Risk::DataLoss) {
             lines.extend(step.paste.lines().map(str::to_owned));
         }
         // The words of these items say what they risk.
         let risk = if step.risk == Risk::Restart && step.action != Action::Fix { Risk::Low } else { step.risk };
-        items.push(OutlineItem { action: step.action, text: describe(step, &nodes), risk, lines });
+        let (text, nodes) = (describe(step, &nodes), nodes.into_iter().cloned().collect());
+        items.push(OutlineItem { action: step.action, text, nodes, risk, lines, command_count });
     }
     items
 }
@@ -169,7 +185,7 @@ pub struct SuccessCheck {
 pub fn success_check(state: &ClusterState, at_fault: &[String], is_cause_confirmed: bool) -> Option<SuccessCheck> {
     let must_rejoin =
         |node: &&Node| node.unique.is_some() || !(node.condition.is_member() || node.condition == Condition::Unknown);
-    let nodes = state.nodes.iter().filter(must_rejoin).filter(|node| !node.has_placeholder_name);
+    let nodes = state.nodes.iter().filter(must_rejoin).filter(|node| !node.may_have_placeholder_name);
     let node = nodes.min_by_key(|node| !at_fault.contains(&node.name))?;
     // A node in a second primary component is Synced too.
     let (variable, expected) = if node.condition.is_member() {

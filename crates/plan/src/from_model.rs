@@ -262,7 +262,7 @@ impl NodeReader<'_> {
             let candidates = self.sources.decision.map_or(&[][..], |decision| &decision.nodes);
             let candidate = candidates.iter().find(|candidate| candidate.name == node.name);
             live_state = observed_state(history);
-            node.is_observed = live_state.is_some();
+            (node.is_observed, node.is_collected) = (live_state.is_some(), log.is_collected);
             let options =
                 ServerOptions { settings: settings.map(|(_, settings)| *settings), container: history.live.container };
             node.host = Some(Host::from_log(log, options, node.storage.datadir.as_deref()));

@@ -10,6 +10,11 @@ use crate::shell::Shell;
 const PROVIDER_TLS_FILES: &str = "sudo my_print_defaults --mysqld | grep -oE 'socket.ssl_(cert|key|ca) *=[^;]*'";
 const SST_TLS_FILES: &str = "sudo my_print_defaults --mysqld sst | grep -E '^--(t|ssl.)(cert|key|ca)='";
 
+/// Returns whether a person may have to insert a value into a command.
+pub(crate) fn may_have_placeholder(command: &str) -> bool {
+    command.contains('<')
+}
+
 /// Returns the placeholders that `steps` and their branches contain. `shell` is that of any node.
 pub(crate) fn find(steps: &[Step], shell: &Shell) -> Vec<Placeholder> {
     let branch_steps = steps.iter().flat_map(|step| &step.branches).flat_map(|branch| &branch.steps);
@@ -18,7 +23,7 @@ pub(crate) fn find(steps: &[Step], shell: &Shell) -> Vec<Placeholder> {
         let check = step.postcondition.as_ref().map(|postcondition| &postcondition.run);
         commands.extend(step.run.iter().chain(check).chain([&step.paste, &step.example]).map(String::as_str));
     }
-    if !commands.iter().any(|command| command.contains('<')) {
+    if !commands.iter().any(|command| may_have_placeholder(command)) {
         return Vec::new();
     }
     let instances = shell.commands(Operation::ListInstances).concat();

@@ -522,11 +522,14 @@ impl Planner<'_> {
         }
     }
 
-    /// Returns the steps that run `check` on the nodes where it works as printed.
+    /// Returns the steps that run `check` on the nodes where it works as printed, and where its result can change the plan.
     fn confirmation(&self, fault: &Fault, check: &Check) -> Vec<Step> {
         // The first fault is the title of the plan.
         let other_title = (self.faults.first().map(|first| first.rank) != Some(fault.rank)).then_some(&*fault.title);
-        let fix = fault.remedies.iter().find(|remedy| remedy.kind == RemedyKind::Fix);
+        let confirm = |name: Option<&str>| {
+            let node = self.nodes.iter().find(|node| Some(node.name.as_str()) == name);
+            fault.repair_decided_by(check, node).map(|fix| Steps::confirm(other_title, check, name, fix))
+        };
         // A check for several nodes is written for a server, and not for garbd.
         let is_for_servers = self.nodes.iter().any(|node| check.nodes.contains(&node.name));
         let works_on = |name: &&String| {
@@ -537,9 +540,9 @@ impl Planner<'_> {
         };
         if check.nodes.is_empty() {
             let works = check.requires == Requirement::Host || !self.donors().is_empty();
-            return Vec::from_iter(works.then(|| Steps::confirm(other_title, check, None, fix)));
+            return Vec::from_iter(confirm(None).filter(|_| works));
         }
-        check.nodes.iter().filter(works_on).map(|node| Steps::confirm(other_title, check, Some(node), fix)).collect()
+        check.nodes.iter().filter(works_on).filter_map(|name| confirm(Some(name))).collect()
     }
 
     /// Repairs `faults`, and removes what keeps the selected nodes from joining.

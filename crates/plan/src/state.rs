@@ -81,6 +81,8 @@ pub struct Node {
     pub condition: Condition,
     /// Whether a status query or the process list shows the condition. Those are newer than the log.
     pub is_observed: bool,
+    /// Whether its evidence comes from `collect`, and so includes its files and its status.
+    pub is_collected: bool,
     /// Set if the model shows that it may have writes that the cluster lacks. No fault changes this.
     pub unique: Option<UniqueData>,
     /// Whether the evidence proves that a running primary component has all of its data.

@@ -14,7 +14,7 @@ use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::Operation;
 
-use super::fault::{Check, DataDifference, Refutation, RemedyStep};
+use super::fault::{Check, DataDifference, RemedyStep};
 use super::state::{ClusterState, Condition, EvidenceGap, LastService, Node, Origin, Position};
 use super::{Action, Branch, NodeRole, Outline, Postcondition, Precondition, Step};
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
@@ -477,7 +477,7 @@ impl<'a> Steps<'a> {
 
     /// Checks that a node which is about to be stopped for a bootstrap has not become Primary after its log ends.
     pub(crate) fn check_not_primary(self, node: &Node) -> Step {
-        let text = "Check that the server has not joined or formed a primary component since the end of its log.";
+        let text = "Check that the server is not Primary. It may have become so after its log ended.";
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
         let (expected_words, forbidden_words) = (Vec::new(), vec!["Primary".to_owned()]);
         let postcondition =
@@ -526,7 +526,7 @@ impl<'a> Steps<'a> {
             }
             _ => return None,
         };
-        let text = "Check that the position of the data has not moved since the evidence ended.";
+        let text = "Check that the position of the data has not moved.";
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
         let step = step.printing(&shell, operation, &arguments, CommandValues::new(), &word);
         let runs_recovery = operation == Operation::PrintRecoveredPosition;
@@ -577,12 +577,7 @@ impl<'a> Steps<'a> {
 
     /// Confirms a cause with `check`, which is run on `node` or, if that is unknown, where the check says. `other_title`
     /// names the fault unless it is the one that the plan is named after, and `fix` is its first repair.
-    pub(crate) fn confirm(
-        other_title: Option<&str>,
-        check: &Check,
-        node: Option<&str>,
-        fix: Option<&RemedyStep>,
-    ) -> Step {
+    pub(crate) fn confirm(other_title: Option<&str>, check: &Check, node: Option<&str>, fix: &RemedyStep) -> Step {
         let variant = check.variants.iter().find(|(name, _)| Some(name.as_str()) == node);
         let command = variant.map_or(&check.run, |(_, run)| run);
         let mut text = match other_title {
@@ -597,22 +592,11 @@ impl<'a> Steps<'a> {
             Some(node) => step.on(NodeRole::Faulty, &[node.to_owned()]),
             None => Step { on: check.on.clone(), ..step },
         };
-        let outcome = match &check.refutation {
-            Refutation::MissesArguments => {
-                "Continue regardless of the result, because the option may be set on the container's command line."
-            }
-            Refutation::Inconclusive => {
-                "Continue even if the check finds nothing, because a negative result does not rule out this cause."
-            }
-            Refutation::Conclusive(sentence) => &match fix {
-                Some(fix) => format!(
-                    "{sentence} If the cause is not confirmed, skip the step \"{} …\" and see the other causes in \
-                     `galera-rca --full`.",
-                    Vec::from_iter(fix.step.split(' ').take(4)).join(" ").trim_end_matches(['.', ','])
-                ),
-                None => format!("{sentence} Continue with the next step in either case."),
-            },
-        };
+        let outcome = format!(
+            "{} If the cause is not confirmed, skip the step \"{} …\" and see the other causes in `galera-rca --full`.",
+            check.refutation,
+            Vec::from_iter(fix.step.split(' ').take(4)).join(" ").trim_end_matches(['.', ','])
+        );
         Step { check: check.confirms.clone(), ..step }.or_else(outcome, Vec::new())
     }
 
@@ -1027,7 +1011,7 @@ impl<'a> Steps<'a> {
 
     pub(crate) fn check_stopped(self, node: &Node, role: NodeRole) -> Step {
         let shell = self.shell(&node.name);
-        let text = "Check that no server has been started since the logs were collected.";
+        let text = "Check that no server is running. One may have been started after the evidence ended.";
         let mut step = Step::new(Rejoin, Action::Inspect, text).on_node(role, node);
         if role == NodeRole::Every {
             step = step.outlined("Check that all servers are stopped.");
@@ -1061,6 +1045,10 @@ impl<'a> Steps<'a> {
         let text = format!("Bootstrap the cluster from this node. {reason}.");
         let step = Step::new(Rejoin, Action::Bootstrap, text).on_node(NodeRole::MostAdvanced, node);
         let mut step = step.performing(&shell, Operation::Bootstrap, Risk::Restart);
+        if let Some(seqno) = node.position.at_stop().and(node.seqno()).filter(|seqno| !is_kept && *seqno > 0) {
+            let name = &node.name;
+            step = step.summarized(format!("Bootstrap {name} (seqno {seqno}), as described by galera-rca runbook."));
+        }
         if let Some(end) = self.end_bootstrap(node) {
             step = step.or_else("If the bootstrap fails, undo it:", vec![end, self.collect()]);
         }

@@ -121,9 +121,10 @@ impl TextWriter<'_> {
             self.write_command("CHECK", &super::summary::introduce_success_check(check), &check.run)?;
         }
         if let Some(fix) = &details.fix {
-            for (index, (text, lines)) in super::screen::fix_paragraphs(fix, true).into_iter().enumerate() {
+            for (index, (number, item)) in fix.numbered().enumerate() {
+                let text = format!("{number}{}", super::screen::describe_fix_item(item));
                 self.write_field(if index == 0 { "FIX" } else { "" }, &text)?;
-                self.write_verbatim("", &lines.join("\n"))?;
+                self.write_verbatim("", &item.lines.join("\n"))?;
             }
         }
         Ok(())

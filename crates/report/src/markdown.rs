@@ -137,8 +137,8 @@ fn write_step(out: &mut dyn Write, marker: &str, step: &ListedStep<'_>) -> io::R
     writeln!(out, "{marker}{on}{}{}", escape_untrusted(step.text), risk_suffix(step.risk))?;
     write_code(out, &margin, &step.run.join("\n"))?;
     write_code(out, &margin, &step.paste)?;
-    if let Some(check) = &step.check {
-        writeln!(out, "{margin}- {} {}.", check.lead_in, escape_untrusted(&check.condition))?;
+    for check in &step.checks {
+        writeln!(out, "{margin}- {}.", escape_untrusted(&check.text))?;
         write_code(out, &format!("{margin}  "), check.run.as_deref().unwrap_or_default())?;
     }
     for branch in &step.branches {

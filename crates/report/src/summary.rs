@@ -5,7 +5,7 @@ use chrono::TimeDelta;
 use galera_rca_document::history::{Vote, VoteWinner};
 use galera_rca_document::node_status::{NodeStatus, join_as_label, join_as_prose};
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{ClusterOutage, ConfidenceLevel, Diagnosis, Document, Evidence, RangeEnd, Source, Verdict};
+use galera_rca_document::{ClusterOutage, ConfidenceLevel, Diagnosis, Document, Evidence, RangeEnd, Verdict};
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::SuccessCheck;
 use galera_rca_rules::schema::Maturity;
@@ -41,20 +41,30 @@ pub(crate) fn describe_range_end(document: &Document) -> Option<String> {
 /// Groups the nodes by state, with the worst state first, and describes each group, as in `node1, node2: Synced`.
 pub(crate) fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<ReportTimestamp>) -> Vec<String> {
     let mut nodes: Vec<&NodeStatus> = nodes.iter().collect();
-    let group_key =
-        |node: &NodeStatus| (!node.own_log && node.state == OperationalState::Unknown, node.displayed_state());
+    let group_key = |node: &NodeStatus| {
+        let is_unseen = !node.own_log && node.state == OperationalState::Unknown;
+        (is_unseen, node.displayed_state(), node.last_state.filter(|_| is_unseen))
+    };
     nodes.sort_by_key(|node| group_key(node));
     let is_same_group = |left: &&NodeStatus, right: &&NodeStatus| {
         let apart = left.since.zip(right.since).map(|(left, right)| (left.instant() - right.instant()).abs());
         let failed_differently = apart > Some(SAME_TIME_WINDOW) || left.qualifier() != right.qualifier();
         group_key(left) == group_key(right) && !(left.state.has_failed() && failed_differently)
     };
-    let groups = nodes.chunk_by(is_same_group).enumerate();
-    groups.filter_map(|(index, group)| describe_group(group, index == 0, logs_end)).collect()
+    let is_watched = nodes.iter().any(|node| node.own_log && node.displayed_state().is_available());
+    let mut descriptions = Vec::new();
+    for (index, group) in nodes.chunk_by(is_same_group).enumerate() {
+        let state = match group[0].describe_last_sighting(logs_end).filter(|_| !is_watched) {
+            Some(sighting) => Some(sighting),
+            None => describe_state(group, index == 0, logs_end),
+        };
+        descriptions.extend(state.map(|state| format!("{}: {state}", join_as_label(group))));
+    }
+    descriptions
 }
 
 /// Describes nodes that are in the same state. Only the worst group and failed nodes are shown with a time.
-fn describe_group(group: &[&NodeStatus], is_worst: bool, logs_end: Option<ReportTimestamp>) -> Option<String> {
+fn describe_state(group: &[&NodeStatus], is_worst: bool, logs_end: Option<ReportTimestamp>) -> Option<String> {
     // The weakest statement is the one that is true for the whole group.
     let latest = group.iter().max_by_key(|node| (node.available_state_at_log_end().is_some(), node.since))?;
     // "Down since" the latest time is true for the whole group, but "shut down at" that time is not.
@@ -63,8 +73,7 @@ fn describe_group(group: &[&NodeStatus], is_worst: bool, logs_end: Option<Report
     let agree = group.iter().all(|node| node.qualifier() == latest.qualifier())
         && !(latest.state == OperationalState::Stopped && apart > Some(SAME_TIME_WINDOW));
     let in_full = agree && (is_worst || latest.state.has_failed());
-    let state = if in_full { latest.describe(logs_end) } else { latest.describe_briefly() };
-    Some(format!("{}: {state}", join_as_label(group)))
+    Some(if in_full { latest.describe(logs_end) } else { latest.describe_briefly() })
 }
 
 /// Returns one description per node, with its state and the file and line of the evidence.
@@ -196,9 +205,7 @@ pub(crate) fn short_file_name<'a>(document: &Document, input: &'a str) -> &'a st
 /// Says when the latest occurrence of a logged fault began, in cluster time. Returns `None` if that is unknown, or if
 /// the cause already tells it.
 pub(crate) fn describe_start(document: &Document, diagnosis: &Diagnosis) -> Option<String> {
-    let events = document.incident_of(diagnosis).into_iter().flat_map(|incident| &incident.events);
-    let mut own = events.filter(|event| event.diagnosis == Some(diagnosis.rank));
-    let at = own.find_map(|event| event.at).or(diagnosis.first_seen.filter(|_| diagnosis.source == Source::Log))?;
+    let at = document.start_of(diagnosis)?;
     let time = at.format_relative_to(document.end_time().unwrap_or(at));
     let is_last_sign_of_life = document.incident_of(diagnosis).is_some_and(|incident| {
         incident.uncertain_seconds.is_some() && incident.outages.iter().any(|outage| outage.from == Some(at))

@@ -352,17 +352,16 @@ impl TextWriter<'_> {
         self.write_headline(AnsiColor::Green.on_default().bold(), "RUNBOOK", &printable(title.as_bytes()))
     }
 
-    /// Writes each line of an outline on one row, and shortens it if necessary.
-    fn write_outline(&mut self, lines: &[String]) -> io::Result<()> {
+    /// Writes the numbered titles of the steps.
+    fn write_outline(&mut self, titles: &[String]) -> io::Result<()> {
         self.write_blank_line()?;
-        let (mut label, width) = ("OUTLINE", self.options.width.saturating_sub(LABEL_WIDTH + 2));
-        for (number, line) in (1..).zip(lines) {
-            let rows = wrap(&format!("{number}. {line}"), width);
-            let ellipsis = if rows.len() > 1 { " …" } else { "" };
-            self.write_labeled_line(
-                std::mem::take(&mut label),
-                &format!("{}{ellipsis}", rows.first().map_or("", |row| row)),
-            )?;
+        let mut label = "OUTLINE";
+        for (number, title) in (1..).zip(titles) {
+            let mut marker = format!("{number}. ");
+            for row in wrap(title, self.options.width.saturating_sub(LABEL_WIDTH + marker.len())) {
+                self.write_labeled_line(std::mem::take(&mut label), &format!("{marker}{row}"))?;
+                marker = " ".repeat(marker.len());
+            }
         }
         Ok(())
     }
@@ -393,9 +392,9 @@ impl TextWriter<'_> {
         for command in step.run.iter().chain([&step.paste]) {
             self.write_step_command(&margin, command)?;
         }
-        if let Some(check) = &step.check {
+        for check in &step.checks {
             let end = if check.run.is_some() { ':' } else { '.' };
-            self.write_field("", &format!("{margin}{} {}{end}", check.lead_in, check.condition))?;
+            self.write_field("", &format!("{margin}{}{end}", check.text))?;
             check.run.iter().try_for_each(|command| self.write_step_command(&margin, command))?;
         }
         for branch in &step.branches {

@@ -590,6 +590,8 @@ pub enum CheckSubject {
     Membership,
     /// The position in `grastate.dat`.
     SavedState,
+    /// Something else that `collect` saves, such as the options, the TLS files, the free space or the state of the unit.
+    Host,
 }
 
 /// Where to run a command.

@@ -11,7 +11,7 @@ use galera_rca_model::log::Log;
 use galera_rca_model::state::OperationalState;
 use galera_rca_node::container::command::recovers_position;
 use galera_rca_node::container::{
-    Container, ContainerState, DescriptionLine, Mount, MountSource, OperatorKind, STOP_IMAGE,
+    Container, ContainerState, DescriptionLine, Mount, MountSource, OperatorKind, Runtime, STOP_IMAGE,
 };
 
 use super::{CheckFinding, NodeConfig};
@@ -88,8 +88,13 @@ fn container_failure(member: Member<'_>, is_failing: bool) -> Option<CheckFindin
         _ if is_failing && container.last_exit.as_ref()?.is_oom_kill => {
             let limit = container.memory_limit.as_ref()?;
             let limit = limit.parse::<u64>().map_or_else(|_| limit.clone(), |bytes| format!("{} MiB", bytes >> 20));
+            let setting = match container.runtime {
+                Runtime::Kubernetes(_) => "resources.limits.memory in the pod template",
+                Runtime::Engine(_) => "--memory of the container, which Compose calls mem_limit",
+            };
             Some(
                 finding("container-out-of-memory")?
+                    .with_text("setting", setting)
                     .with_text("limit", limit)
                     .with_text("restarts", container.restart_count),
             )

@@ -527,7 +527,7 @@ fn tls_inputs(files: &[TlsFileSet]) -> Vec<InputSummary> {
             inputs.push(InputSummary {
                 name,
                 node: printable(set.node.as_bytes()),
-                format: "PEM".to_owned(),
+                format: galera_rca_document::PEM_FORMAT.to_owned(),
                 lines: text.iter().filter(|byte| **byte == b'\n').count() as u64,
                 bytes: text.len() as u64,
                 ..InputSummary::default()

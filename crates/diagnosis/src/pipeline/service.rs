@@ -1,6 +1,6 @@
 //! Says whether clients can write during a failure, and what the next failure would cost.
 
-use galera_rca_document::{Document, Effect, Verdict};
+use galera_rca_document::{Diagnosis, Document, Effect, Source};
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
@@ -17,7 +17,7 @@ const MAX_NAMED_NODES: usize = 4;
 /// and the evidence shows an answer that the outage of the whole cluster does not already give.
 pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<String> {
     let is_down = document.cluster_outage.is_some_and(|outage| outage.to.is_none());
-    if document.verdict != Verdict::Failure || document.describes_past() || document.range_end.is_some() || is_down {
+    if !document.is_open_failure() || is_down {
         return None;
     }
     if let Some(survivor) = unseen_survivor_of_two(document) {
@@ -26,16 +26,27 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
         ));
     }
     // A node can be Synced while its clients are blocked or get errors.
-    if document.diagnoses.iter().any(|diagnosis| diagnosis.effect == Some(Effect::ClientsFailing))
-        || document.incidents.iter().flat_map(|incident| &incident.blocked_commits).any(|period| period.to.is_none())
-    {
-        return None;
+    if document.incidents.iter().flat_map(|incident| &incident.blocked_commits).any(|period| period.to.is_none()) {
+        return Some("Clients cannot write, because commits are blocked.".to_owned());
+    }
+    let fails_clients =
+        |diagnosis: &Diagnosis| diagnosis.effect == Some(Effect::ClientsFailing) && diagnosis.source != Source::Check;
+    if document.diagnoses.iter().any(fails_clients) {
+        return Some("Clients may be blocked or get errors.".to_owned());
     }
     let status_of = |node: &NodeHistory<'_>| document.now.iter().find(|status| status.node == sanitize(node.name));
     let nodes = Vec::from_iter(model.data_nodes_of(ClusterId::MAIN).filter_map(|node| Some((node, status_of(node)?))));
     let serving =
         Vec::from_iter(nodes.iter().filter(|(_, status)| status.displayed_state() == OperationalState::Synced));
     if serving.is_empty() {
+        let donors = nodes.iter().filter(|(_, status)| status.displayed_state() == OperationalState::Donor);
+        let donors = Vec::from_iter(donors.map(|(_, status)| status.node.as_str()));
+        if !donors.is_empty() && nodes.iter().all(|(_, status)| status.displayed_state() != OperationalState::Running) {
+            return Some(format!(
+                "Clients can write at most on the donor {}, which an SST can block.",
+                format_name_list(&donors)
+            ));
+        }
         let is_out =
             |state: OperationalState| state.has_failed() || state.has_ended() || state == OperationalState::Joining;
         let are_all_out = nodes.len() > 1 && nodes.iter().all(|(_, status)| status.own_log && is_out(status.state));
@@ -45,8 +56,10 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
     let can = if is_proven { "can" } else { "could still" };
     let names = Vec::from_iter(serving.iter().map(|(_, status)| status.node.as_str()));
     let names = if names.len() > MAX_NAMED_NODES { format!("{} nodes", names.len()) } else { format_name_list(&names) };
-    if model.data_histories().iter().any(|(_, history)| !history.sides.is_empty()) {
-        return Some(format!("Clients {can} write on {names}, but the two sides do not replicate to each other."));
+    if let Some((_, history)) = model.data_histories().iter().find(|(_, history)| !history.sides.is_empty()) {
+        let sides = history.sides.iter().map(|side| format_name_list(&Vec::from_iter(side.iter().map(String::as_str))));
+        let sides = sanitize(&Vec::from_iter(sides).join("; "));
+        return Some(format!("Clients {can} write on separate sides ({sides}), which do not replicate to each other."));
     }
     if document.diagnoses.iter().any(|diagnosis| diagnosis.effect == Some(Effect::DataAtRisk)) {
         return Some(format!("Clients {can} write on {names}, although data is at risk."));

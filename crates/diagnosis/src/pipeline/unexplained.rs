@@ -16,6 +16,7 @@ use super::effect::ClusterEffects;
 use super::fold::Fault;
 use crate::check::CheckFinding;
 use crate::diagnose::text::coverage::describe_lost_tail;
+use crate::diagnose::text::history::log_position;
 use crate::diagnose::text::quorum::with_loss_of;
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
 use galera_rca_model::platform::{container_platforms, detect_platform};
@@ -50,10 +51,10 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
         dead.retain(|member| has_died_unnoticed(member.node) && !is_blamed(&member.status.node));
         let check = if dead.is_empty() {
             let last = effects.last_of_down_cluster.map_or("", |node| node.name);
-            finding_for("cluster-out-of-service", &members).with_text("last", last)
+            finding_for("cluster-out-of-service", &members, effects.model).with_text("last", last)
         } else {
             let names = format_name_list(&Vec::from_iter(dead.iter().map(|member| member.node.name)));
-            finding_for("member-died-unnoticed", &dead)
+            finding_for("member-died-unnoticed", &dead, effects.model)
                 .with_text("node", names)
                 .with_text("circumstances", describe_deaths(&dead, effects.model))
         };
@@ -91,11 +92,11 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
     if failures.iter().all(|fault| fault.effect != Some(Effect::DataAtRisk)) {
         let differing = members_that_may_differ(effects.model, document);
         let names = format_name_list(&Vec::from_iter(differing.iter().map(|member| member.node.name)));
-        let check = finding_for("members-may-differ", &differing).with_text("node", names);
+        let check = finding_for("members-may-differ", &differing, effects.model).with_text("node", names);
         result.extend(to_fault(check, Effect::DataAtRisk, &differing, effects));
     }
     for group in groups {
-        let check = finding_for("member-out-of-service", &group)
+        let check = finding_for("member-out-of-service", &group, effects.model)
             .with_text("node", format_name_list(&Vec::from_iter(group.iter().map(|member| member.node.name))))
             .with_text("state", describe_state(&group, document.end_time()))
             .with_text("unexplained", describe_missing_cause(&group));
@@ -125,7 +126,7 @@ fn members_that_may_differ<'a>(model: &'a ClusterModel<'a>, document: &'a Docume
 /// Creates the finding about a `joiner` that receives a second state transfer.
 fn describe_retry(retry: &RetriedTransfer<'_>, joiner: &[FailingMember<'_>], model: &ClusterModel<'_>) -> CheckFinding {
     let donor = retry.running.donor.unwrap_or("its donor");
-    let mut check = finding_for("transfer-retried", joiner).with_text("donor", donor);
+    let mut check = finding_for("transfer-retried", joiner, model).with_text("donor", donor);
     if let Some(restart) = retry.restart.report_time(model.logs()) {
         check = check.with_text("restart", ReportTimestamp::from(restart).format_time());
     }
@@ -180,10 +181,15 @@ fn incident_of(member: FailingMember<'_>, effects: &ClusterEffects<'_>) -> Optio
 }
 
 /// Creates a finding about `members` that cites the line that proves the state of each.
-fn finding_for(check_id: &'static str, members: &[FailingMember<'_>]) -> CheckFinding {
+fn finding_for(check_id: &'static str, members: &[FailingMember<'_>], model: &ClusterModel<'_>) -> CheckFinding {
     let mut check = CheckFinding::for_nodes(check_id, &Vec::from_iter(members.iter().map(|member| member.node.name)));
     for member in members {
-        if let Some(line) = member.node.live.present.and_then(|observation| observation.citation.as_ref()) {
+        // An observation shows only that the server is down, whereas its log shows since when and why.
+        let logged = member.node.intervals.iter().rfind(|interval| interval.basis != Basis::Live);
+        if let Some(end) = logged.filter(|interval| interval.state.has_ended()) {
+            let place = log_position(&model.logs()[end.start.log], end.start.position);
+            check = check.with_evidence(&place.input, place.line, &end.reason.to_string());
+        } else if let Some(line) = member.node.live.present.and_then(|observation| observation.citation.as_ref()) {
             check = check.with_evidence(&line.input, line.line, &line.text);
         } else if let Some(proof) = &member.status.proof {
             check = check.with_evidence(&proof.place.input, proof.place.line, &proof.text);

@@ -19,6 +19,7 @@ use galera_rca_readiness::repair::Change;
 use galera_rca_rules::schema::{RemedyKind, Risk, Severity};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tables::StartupOutcome;
+use galera_rca_rules::tag::Tag;
 
 use super::effect::ClusterEffects;
 use super::fold::Fault;
@@ -190,6 +191,18 @@ fn complete_incidents(document: &mut Document, table: &RuleTable, model: &Cluste
     }
     document.service = service(model, document);
     incidents::add_chains(model, &mut document.incidents, &document.diagnoses);
+    explain_split_brains(document);
+}
+
+/// Gives the diagnosis of each split brain the title and the cause of its incident. A rule knows only that there are two
+/// primary components, whereas the chain shows how the second one began.
+fn explain_split_brains(document: &mut Document) {
+    for incident in &document.incidents {
+        let Some(diagnosis) = incident.root.and_then(|rank| document.diagnoses.get_mut(rank - 1)) else { continue };
+        if let Some(cause) = incident.cause.as_ref().filter(|_| diagnosis.tags.contains(&Tag::SplitBrain)) {
+            (diagnosis.title, diagnosis.cause) = (incident.title.clone(), cause.clone());
+        }
+    }
 }
 
 /// Writes the details of [`Detail::Recent`].

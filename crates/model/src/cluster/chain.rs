@@ -14,6 +14,7 @@ use super::transfers::{StateTransfer, TransferFacts};
 use super::{Basis, ClusterModel, Moment, NodeHistory, Outage, StateInterval};
 use crate::hash::HashMap;
 use crate::ids::{ClusterId, LogId, logs_with_ids};
+use crate::process::ServerProcess;
 use crate::state::OperationalState;
 use crate::thresholds::{CLOCK_SKEW, MAX_LEAVE_AFTER_VOTE};
 
@@ -42,6 +43,8 @@ pub enum Change<'a> {
     Killed {
         /// No peer and no host noticed the death, so it happened at some time after the cited line.
         is_time_unknown: bool,
+        /// The journal continues with a new boot, so the whole host went down.
+        is_with_host: bool,
     },
     Crashed,
     Aborted,
@@ -75,7 +78,10 @@ impl Change<'_> {
     /// Returns whether the same thing happened in both changes, whatever their nodes and positions are.
     pub fn is_like(&self, other: &Self) -> bool {
         match (self, other) {
-            (Self::Killed { is_time_unknown: own }, Self::Killed { is_time_unknown: other }) => own == other,
+            (
+                Self::Killed { is_time_unknown, is_with_host },
+                Self::Killed { is_time_unknown: is_other_unknown, is_with_host: is_other_with_host },
+            ) => (is_time_unknown, is_with_host) == (is_other_unknown, is_other_with_host),
             (Self::TransferFailed(own), Self::TransferFailed(other)) => own.donor.is_some() == other.donor.is_some(),
             (Self::Returned(own), Self::Returned(other)) => own == other,
             (Self::Formed(own), Self::Formed(other)) => own.point.formation == other.point.formation,
@@ -222,7 +228,7 @@ impl<'a> ClusterEvents<'a> {
                     event.count = self.attempts_between(node, intervals[index - 1].start, interval.start);
                 }
                 Change::QuorumLost => event.mechanism = self.lost_members(interval.start),
-                Change::Killed { is_time_unknown: true } => {
+                Change::Killed { is_time_unknown: true, .. } => {
                     let Some(last_line) = self.last_line_before(node, interval) else { continue };
                     event.line = last_line;
                     let latest = if index == 0 { self.model.latest_start(node, outage) } else { None };
@@ -253,7 +259,8 @@ impl<'a> ClusterEvents<'a> {
         let is_live = interval.basis == Basis::Live;
         Some(match interval.state {
             OperationalState::Killed | OperationalState::Down => {
-                Change::Killed { is_time_unknown: is_live || interval.basis == Basis::OwnLog }
+                let is_time_unknown = is_live || interval.basis == Basis::OwnLog;
+                Change::Killed { is_time_unknown, is_with_host: self.has_died_with_host(node, interval) }
             }
             _ if is_live => return None,
             OperationalState::Stopped | OperationalState::Stopping => Change::Stopped,
@@ -273,6 +280,14 @@ impl<'a> ClusterEvents<'a> {
             }
             _ => return None,
         })
+    }
+
+    /// Returns whether a new boot follows the server process that ran last before the interval `death`.
+    fn has_died_with_host(&self, node: &NodeHistory<'_>, death: &StateInterval) -> bool {
+        let earlier = node.intervals.iter().take_while(|interval| !std::ptr::eq(*interval, death));
+        let last_own = earlier.filter(|interval| interval.basis == Basis::OwnLog).last();
+        let process = last_own.and_then(|interval| self.model.logs[interval.start.log].process(interval.process?));
+        process.is_some_and(ServerProcess::is_followed_by_boot)
     }
 
     /// Returns whether an interval is the first of a server process whose start is in the log.

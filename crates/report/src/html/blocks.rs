@@ -177,8 +177,8 @@ fn render_step(step: &ListedStep<'_>) -> Markup {
         (step.text) (risk_badge(step.risk))
         @for run in &step.run { (command_block(run)) }
         @if !step.paste.is_empty() { (command_block(&step.paste)) }
-        @if let Some(check) = &step.check {
-            p.check { b { (check.lead_in) " " } (check.condition) "." }
+        @for check in &step.checks {
+            p.check { (check.text) "." }
             @if let Some(run) = &check.run { (command_block(run)) }
         }
         @for branch in &step.branches { (render_branch(branch)) }

@@ -1,161 +1,154 @@
-//! Fits the sections of the summary screen into a fixed number of rows.
+//! Lays out the first screen. Its content never depends on the width of the terminal.
 //!
-//! Each section offers variants of different lengths. Variants are applied in order of priority, and one is skipped if
-//! the screen would become too long.
+//! Facts are always shown. A remark is shown if it fits a terminal of [`REFERENCE_WIDTH`] columns, whatever the real width
+//! is, so that everybody who looks at an incident reads the same sentences.
 
 use anstyle::{AnsiColor, Style};
 use galera_rca_document::printable::printable;
 use textwrap::core::display_width;
 
-use super::command;
+use super::command::wrap_command;
+use crate::highlight::bold_marked_text;
 use crate::text::{LABEL_WIDTH, TextOptions, wrap};
 
-/// Maximum number of terminal rows for the summary screen. A terminal of 24 rows also shows the command above it and
-/// the prompt below it.
-pub(crate) const MAX_ROWS: usize = 22;
+/// The number of rows up to which remarks are added. A terminal of 24 rows also shows the command above them and the prompt
+/// below them.
+const MAX_ROWS: usize = 22;
+
+/// The width in columns for which the content is chosen.
+pub(super) const REFERENCE_WIDTH: usize = 80;
 
 /// Maximum line width in columns. Longer lines are hard to read on any terminal.
 const MAX_WIDTH: usize = 120;
 
-/// The priority of a section variant, from the highest to the lowest.
+/// How much a reader would miss without a paragraph, from the most to the least.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum LayoutPriority {
-    /// Shown regardless of the row limit. All variants with this priority must fit together.
-    Always,
-    Highest,
-    /// The decisive words of the evidence, and the shortest form of the check.
-    VeryHigh,
-    /// The cause, and a statement about lost data.
-    Higher,
-    /// Whether clients can write, and the shortest story.
-    Important,
-    High,
-    Medium,
-    Low,
-    Lowest,
+pub(super) enum Priority {
+    /// Always shown.
+    Fact,
+    /// It helps to interpret a fact.
+    Explanation,
+    /// It is nearly the same for every incident, or repeats a fact.
+    Stock,
 }
 
-/// The summary screen under construction.
-pub(crate) struct ScreenLayout {
-    pub options: TextOptions,
-    /// The rows that the screen may have beyond [`MAX_ROWS`].
-    pub extra_rows: usize,
-    /// The label of each section, or `None` for the headline.
-    labels: Vec<Option<&'static str>>,
-    /// The priority, section index and lines of each variant.
-    variants: Vec<(LayoutPriority, usize, Vec<String>)>,
+/// How a text is wrapped and styled.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum TextKind {
+    Prose,
+    /// A line of the input, whose decisive words are marked as in [`crate::highlight`].
+    Quotation,
+    /// A shell command, which is wrapped only where the shell allows it.
+    Command,
+    /// A line to copy, which may be one of an option file and is never wrapped.
+    Verbatim,
+}
+
+/// Unescaped text that begins on a row of its own.
+pub(super) struct Paragraph {
+    /// What precedes the first row, such as `2. `. The other rows are indented by its width.
+    pub marker: String,
+    pub text: String,
+    pub kind: TextKind,
+}
+
+impl Paragraph {
+    pub(super) fn new(kind: TextKind, marker: impl Into<String>, text: impl Into<String>) -> Self {
+        Self { marker: marker.into(), text: text.into(), kind }
+    }
+
+    pub(super) fn prose(text: impl Into<String>) -> Self {
+        Self::new(TextKind::Prose, "", text)
+    }
+
+    /// Returns a command with the words that introduce it, as in `On node3: command`. They share a row if they fit one.
+    pub(super) fn command(lead_in: &str, run: &str) -> Vec<Self> {
+        if LABEL_WIDTH + display_width(lead_in) + 1 + display_width(run) <= REFERENCE_WIDTH {
+            return vec![Self::new(TextKind::Command, format!("{lead_in} "), run)];
+        }
+        vec![Self::prose(lead_in), Self::new(TextKind::Command, "", run)]
+    }
+
+    /// Returns the escaped and styled rows to the right of the label.
+    fn rows(&self, options: TextOptions) -> Vec<String> {
+        let marker = printable(self.marker.as_bytes());
+        let (indent, text) = (display_width(&marker), printable(self.text.as_bytes()));
+        let width = options.width.min(MAX_WIDTH).saturating_sub(LABEL_WIDTH + indent);
+        let as_command = |row: &String| options.paint(AnsiColor::Cyan.on_default(), row);
+        let rows = match self.kind {
+            TextKind::Prose => wrap(&text, width),
+            TextKind::Quotation => bold_marked_text(wrap(&text, width), options.color),
+            TextKind::Command => wrap_command(&text, width).iter().map(as_command).collect(),
+            TextKind::Verbatim => vec![as_command(&text)],
+        };
+        let margin = " ".repeat(indent);
+        let margins = std::iter::once(&marker).chain(std::iter::repeat(&margin));
+        margins.zip(rows).map(|(margin, row)| format!("{margin}{row}")).collect()
+    }
+}
+
+/// Paragraphs that are shown or left out together.
+struct Block {
+    label: &'static str,
+    priority: Priority,
+    paragraphs: Vec<Paragraph>,
+}
+
+/// The first screen under construction.
+pub(super) struct ScreenLayout {
+    label: &'static str,
+    style: Style,
+    headline: String,
+    blocks: Vec<Block>,
 }
 
 impl ScreenLayout {
-    pub(crate) fn new(options: TextOptions) -> Self {
-        Self { options, extra_rows: 0, labels: Vec::new(), variants: Vec::new() }
+    /// Creates a screen that begins with `label` in `style`, and the unescaped `headline`.
+    pub(super) fn new(label: &'static str, style: Style, headline: String) -> Self {
+        Self { label, style, headline, blocks: Vec::new() }
     }
 
-    /// Returns the number of columns to the right of the label.
-    pub(crate) fn text_width(&self) -> usize {
-        self.options.width.min(MAX_WIDTH).saturating_sub(LABEL_WIDTH)
+    /// Appends paragraphs without the blank ones. Consecutive paragraphs with the same label show it only once.
+    pub(super) fn add(&mut self, label: &'static str, priority: Priority, mut paragraphs: Vec<Paragraph>) {
+        paragraphs.retain(|paragraph| !paragraph.text.trim().is_empty());
+        self.blocks.push(Block { label, priority, paragraphs });
     }
 
-    /// Appends a section with its variants. Consecutive sections with the same label show it only once.
-    pub(crate) fn add_section(
-        &mut self,
-        label: impl Into<Option<&'static str>>,
-        variants: impl IntoIterator<Item = (LayoutPriority, Vec<String>)>,
-    ) {
-        let section = self.labels.len();
-        self.labels.push(label.into());
-        self.variants.extend(variants.into_iter().map(|(priority, lines)| (priority, section, lines)));
+    /// Appends one paragraph of prose, unless it is blank.
+    pub(super) fn add_text(&mut self, label: &'static str, priority: Priority, text: impl Into<String>) {
+        self.add(label, priority, vec![Paragraph::prose(text)]);
     }
 
-    /// Adds another variant to the section that was appended last.
-    pub(crate) fn extend_last_section(&mut self, priority: LayoutPriority, lines: Vec<String>) {
-        if let Some(section) = self.labels.len().checked_sub(1) {
-            self.variants.push((priority, section, lines));
-        }
-    }
-
-    /// Appends a text section with one variant for each pair of priority and maximum line count in `lengths`.
-    pub(crate) fn add_text(&mut self, label: &'static str, text: &str, lengths: &[(LayoutPriority, usize)]) {
-        let width = self.text_width();
-        self.add_section(
-            label,
-            lengths.iter().map(|(priority, max_lines)| (*priority, wrap_truncated(text, width, *max_lines))),
-        );
-    }
-
-    /// Works like [`Self::add_text`], but leaves out whole sentences instead of truncating one. The first sentence is
-    /// always complete.
-    pub(crate) fn add_sentences(&mut self, label: &'static str, text: &str, lengths: &[(LayoutPriority, usize)]) {
-        let ends = text.match_indices(". ").map(|(at, _)| at + 1).chain([text.len()]);
-        let candidates = Vec::from_iter(ends.map(|end| self.wrap(&text[..end])));
-        let longest =
-            |max_lines: usize| candidates.iter().rfind(|lines| lines.len() <= max_lines).or(candidates.first());
-        let variants =
-            lengths.iter().filter_map(|(priority, max_lines)| Some((*priority, longest(*max_lines)?.clone())));
-        self.add_section(label, variants);
-    }
-
-    /// Formats a command with its lead-in, as in `On node3: command`. Uses several lines if one is not enough.
-    pub(crate) fn format_command(&self, lead: &str, run: &str) -> Vec<String> {
-        let (lead, run) = (printable(lead.as_bytes()), printable(run.as_bytes()));
-        if display_width(&lead) + 1 + display_width(&run) <= self.text_width() {
-            return vec![format!("{lead} {}", self.paint_command(&run))];
-        }
-        let lines = command::wrap_command(&run, self.text_width());
-        self.wrap(&lead).into_iter().chain(lines.iter().map(|line| self.paint_command(line))).collect()
-    }
-
-    /// Escapes `text` and wraps it to the columns to the right of the label.
-    pub(crate) fn wrap(&self, text: &str) -> Vec<String> {
-        wrap_truncated(text, self.text_width(), usize::MAX)
-    }
-
-    /// Colors `text` as something for the user to type.
-    pub(crate) fn paint_command(&self, text: &str) -> String {
-        self.options.paint(AnsiColor::Cyan.on_default(), text)
-    }
-
-    /// Chooses the variant of each section and returns the lines to print.
-    pub(crate) fn into_lines(mut self) -> Vec<String> {
-        let mut shown: Vec<Vec<String>> = vec![Vec::new(); self.labels.len()];
-        self.variants.sort_by_key(|(priority, ..)| *priority);
-        for (priority, section, lines) in std::mem::take(&mut self.variants) {
-            let previous = std::mem::replace(&mut shown[section], lines);
-            if priority != LayoutPriority::Always && self.row_count(&shown) > MAX_ROWS + self.extra_rows {
-                shown[section] = previous;
+    /// Returns the lines to print.
+    pub(super) fn into_lines(self, options: TextOptions) -> Vec<String> {
+        let reference = TextOptions { width: REFERENCE_WIDTH, color: false };
+        let height = |block: &Block| -> usize {
+            let rows = block.paragraphs.iter().flat_map(|paragraph| paragraph.rows(reference));
+            rows.map(|row| (LABEL_WIDTH + display_width(&row)).div_ceil(REFERENCE_WIDTH)).sum()
+        };
+        let mut by_priority = Vec::from_iter(self.blocks.iter().enumerate());
+        by_priority.sort_by_key(|(_, block)| block.priority);
+        let (mut rows, mut shown) = (self.headline_rows(reference).len(), Vec::new());
+        for (index, block) in by_priority {
+            if block.priority == Priority::Fact || rows + height(block) <= MAX_ROWS {
+                rows += height(block);
+                shown.push(index);
             }
         }
-        self.with_labels(&shown)
-    }
+        shown.sort_unstable();
 
-    /// Returns the number of terminal rows that `shown` takes, including those from lines that the terminal wraps.
-    fn row_count(&self, shown: &[Vec<String>]) -> usize {
-        self.with_labels(shown).iter().map(|line| display_width(line).div_ceil(self.options.width.max(1))).sum()
-    }
-
-    fn with_labels(&self, shown: &[Vec<String>]) -> Vec<String> {
-        let mut previous_label = None;
-        let lines =
-            self.labels.iter().zip(shown).flat_map(|(label, lines)| lines.iter().map(move |line| (*label, line)));
-        let add_label = |(label, line): (Option<&'static str>, &String)| {
-            let Some(label) = label else { return line.clone() };
-            let label = if previous_label.replace(label) == Some(label) { "" } else { label };
-            format!("{}{line}", self.options.paint(Style::new().bold(), &format!("{label:LABEL_WIDTH$}")))
-        };
-        lines.map(add_label).collect()
-    }
-}
-
-/// Escapes `text` and wraps it to at most `max_lines` lines. A truncated text ends in `…`.
-pub(crate) fn wrap_truncated(text: &str, width: usize, max_lines: usize) -> Vec<String> {
-    let mut lines = wrap(&printable(text.as_bytes()), width);
-    lines.retain(|line| !line.is_empty());
-    if lines.len() > max_lines {
-        lines.truncate(max_lines);
-        if let Some(last) = lines.last_mut() {
-            while display_width(last) >= width && last.pop().is_some() {}
-            last.push('…');
+        let (mut lines, mut previous_label) = (self.headline_rows(options), None);
+        for block in shown.into_iter().map(|index| &self.blocks[index]) {
+            for row in block.paragraphs.iter().flat_map(|paragraph| paragraph.rows(options)) {
+                let label = if previous_label.replace(block.label) == Some(block.label) { "" } else { block.label };
+                lines.push(format!("{}{row}", options.paint(Style::new().bold(), &format!("{label:LABEL_WIDTH$}"))));
+            }
         }
+        lines
     }
-    lines
+
+    fn headline_rows(&self, options: TextOptions) -> Vec<String> {
+        let rows = Paragraph::prose(&*self.headline).rows(options);
+        options.format_verdict(self.style, self.label, &rows)
+    }
 }

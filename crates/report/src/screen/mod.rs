@@ -1,330 +1,182 @@
-//! Renders the first screen: what failed, the state of the nodes, how to confirm the cause and how to fix it. On
-//! terminals of 60 or more columns, it takes at most `MAX_ROWS` rows.
+//! Renders the first screen: the state of the cluster, the causes of its incident, and the changes that repair it.
 //!
-//! The CHECK section only ever shows a read-only command. Anything that changes the system is under FIX.
+//! A single fault on three nodes fits a terminal of 80 by 24. No fact is left out to make room; see [`layout`]. The CHECK
+//! section only ever shows a read-only command. Anything that changes the system is under FIX.
 
+mod causes;
 mod command;
 mod layout;
-mod story;
 
 use std::io::{self, Write};
 
+use causes::Causes;
 use galera_rca_document::data::{DataAnswer, DataReport};
-use galera_rca_document::incident::IncidentKind;
+use galera_rca_document::incident::{IncidentKind, KeyEvent};
 use galera_rca_document::node_status::NodeStatus;
+use galera_rca_document::printable::truncate_chars;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, EvidenceRole, UnexplainedSummary, Verdict};
+use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, Effect, EvidenceRole, UnexplainedSummary, Verdict};
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::state::OperationalState;
-use galera_rca_plan::{FixOutline, SuccessCheck};
+use galera_rca_plan::{Action, OutlineItem};
 use galera_rca_rules::schema::{Risk, Severity};
 use galera_rca_rules::tag::Tag;
-use layout::LayoutPriority::{Always, High, Higher, Highest, Important, Low, Lowest, Medium, VeryHigh};
-use layout::{MAX_ROWS, ScreenLayout, wrap_truncated};
-use story::Story;
-use textwrap::core::display_width;
+use galera_rca_text::prose::format_name_list;
+use layout::Priority::{Explanation, Fact, Stock};
+use layout::{Paragraph, REFERENCE_WIDTH, ScreenLayout, TextKind};
 
-use super::highlight::{HighlightedMessage, bold_marked_text};
+use super::highlight::HighlightedMessage;
 use super::incidents::wording;
 use super::labels::describe_location;
 use super::summary;
-use super::text::{TextOptions, risk_suffix, verdict_style, wrap};
+use super::text::{LABEL_WIDTH, TextOptions, risk_suffix, verdict_style, wrap};
 
-/// Maximum number of further diagnoses that are listed.
-const MAX_OTHER_DIAGNOSES: usize = 4;
+/// Maximum number of further diagnoses, possible causes or harmless messages that are listed.
+const MAX_LISTED: usize = 4;
+
+/// Maximum number of numbered faults. A cluster of hundreds of nodes can have one for each.
+const MAX_FAULTS: usize = 12;
+
+/// Maximum number of incidents that are listed.
+const MAX_INCIDENTS: usize = 8;
 
 /// Maximum number of statements about lost data that are shown.
 const MAX_DATA_STATEMENTS: usize = 2;
 
-/// The room for a colon and a line number after a file name that takes half of a row.
-const MAX_LINE_NUMBER_CHARS: usize = 4;
+/// Limits a headline or a note, which can contain a value of any length from the input.
+const MAX_SENTENCE_CHARS: usize = 210;
 
-/// FIX never omits a repair, so the screen grows by [`ROWS_PER_REPAIR`] for each one beyond this number.
-const REPAIRS_PER_SCREEN: usize = 3;
-const ROWS_PER_REPAIR: usize = 3;
-
-/// Replaces a command or a fix that does not fit. They are never truncated, because a part may do something different.
-const TOO_LONG: &str = "Too long for this screen; add --full to see it.";
+/// Limits the file name and the line number of a quotation.
+const MAX_PLACE_CHARS: usize = 48;
 
 /// Writes the first screen.
 ///
 /// # Errors
 /// Returns an error if writing to `out` fails.
 pub fn write(out: &mut dyn Write, document: &Document, options: TextOptions) -> io::Result<()> {
-    let mut screen = SummaryScreen { document, layout: ScreenLayout::new(options), story: Story::of(document) };
-    let first = document.headline_diagnosis();
-    screen.add_headline();
+    let (label, text) = (document.headline.label, truncate_chars(&document.headline.text, MAX_SENTENCE_CHARS));
+    let layout = ScreenLayout::new(label.as_str(), verdict_style(label), text);
+    let mut screen = FirstScreen { document, layout };
     if document.leads_with_incidents() {
         screen.add_incident_list();
-        return screen.layout.into_lines().iter().try_for_each(|line| writeln!(out, "{line}"));
+    } else {
+        screen.add_incident(&Causes::of(document));
     }
-    match first {
-        Some(first) => screen.add_diagnosis(first),
-        None => screen.add_state_without_fault(),
-    }
-    screen.add_bootstrap_advice();
-    screen.add_other_diagnoses(first.is_some());
-    screen.add_notes(first.is_some());
-    let more = match first {
-        Some(first) if first.stall.is_some() => "Add --full for details, or --watch to keep monitoring.",
-        _ if document.cluster.nodes.is_empty() => "Add --full for details.",
-        Some(_) => "Add --full for details, or run galera-rca runbook for recovery steps.",
-        None => "Add --full for details, or run galera-rca timeline to list the events.",
-    };
-    screen.layout.add_text("MORE", "Add --full for details.", &[(Always, 1)]);
-    screen.layout.extend_last_section(Medium, screen.layout.wrap(more));
-    screen.layout.into_lines().iter().try_for_each(|line| writeln!(out, "{line}"))
+    screen.layout.into_lines(options).iter().try_for_each(|line| writeln!(out, "{line}"))
 }
 
-/// Returns the items of a fix as paragraphs, each with the lines to copy after it. With `is_compact`, only such lines end
-/// a paragraph. A low risk is omitted, so that the risks that call for caution stand out.
-pub(crate) fn fix_paragraphs(fix: &FixOutline, is_compact: bool) -> Vec<(String, &[String])> {
-    let mut paragraphs: Vec<(String, &[String])> = Vec::new();
-    for (number, item) in fix.numbered() {
-        let earlier = paragraphs.pop_if(|(_, lines)| is_compact && lines.is_empty());
-        let earlier = earlier.map_or_else(String::new, |(text, _)| format!("{text} "));
-        let risk = risk_suffix(if item.risk == Risk::Low { Risk::None } else { item.risk });
-        paragraphs.push((format!("{earlier}{number}{}{risk}", item.text), &item.lines));
-    }
-    paragraphs
+/// Returns the text of an item of FIX with its risk. A low risk is omitted, so that those that call for caution stand out.
+pub(crate) fn describe_fix_item(item: &OutlineItem) -> String {
+    format!("{}{}", item.text, risk_suffix(if item.risk == Risk::Low { Risk::None } else { item.risk }))
 }
 
 /// Collects the sections of the first screen for one document.
-struct SummaryScreen<'a> {
+struct FirstScreen<'a> {
     document: &'a Document,
     layout: ScreenLayout,
-    /// The events of the headline's incident, if their order matters.
-    story: Option<Story>,
 }
 
-impl<'a> SummaryScreen<'a> {
-    /// Adds the top-ranked diagnosis with its cause, evidence, check and fix.
-    fn add_diagnosis(&mut self, diagnosis: &Diagnosis) {
-        self.layout.add_text("", &summary::describe_rule(diagnosis), &[(Always, 2)]);
-        // Directly below the headline, the note cannot be mistaken for the end of a cluster outage.
-        let recovery = diagnosis.recovery_note().unwrap_or_default();
-        self.layout.add_text("", &recovery, &[(High, usize::MAX)]);
-        let incident = self.document.incident_of(diagnosis).filter(|_| diagnosis.is_resolved());
-        if let Some(incident) = incident.filter(|incident| !incident.is_open && !incident.outages.is_empty())
-            && incident.seconds.is_some()
-        {
-            let with_duration = format!("{recovery} The incident lasted {}.", wording::duration(incident));
-            self.layout.extend_last_section(Medium, self.layout.wrap(&with_duration));
+impl<'a> FirstScreen<'a> {
+    fn add_incident(&mut self, causes: &Causes<'_>) {
+        let document = self.document;
+        let headline = document.headline_diagnosis();
+        if let Some(diagnosis) = headline {
+            self.add_rule_and_recovery(diagnosis);
         }
         self.add_status();
-        self.add_cause(diagnosis);
-        self.add_crash(diagnosis);
-        self.add_story();
-        self.layout.add_text(
-            "VOTE",
-            &summary::describe_vote(self.document, diagnosis).unwrap_or_default(),
-            &[(High, 3)],
-        );
-        self.add_data();
-        // A message that names no cause has no single check or fix.
-        let lists_causes = diagnosis.alternatives.iter().any(|alternative| !alternative.repair.is_empty())
-            && !diagnosis.is_resolved()
-            && diagnosis.verified.is_none();
-        if diagnosis.is_symptom() && !lists_causes {
-            self.add_possible_causes(diagnosis);
+        self.add_causes(causes);
+        match headline {
+            Some(diagnosis) => self.add_diagnosis(diagnosis),
+            None => self.add_state_without_fault(),
         }
-        if let Some(line) = diagnosis.evidence.iter().find(|line| line.role == EvidenceRole::Decisive) {
-            // The note of a status row introduces it. Before a log message, a note would look like part of the message.
-            let (label, remark) = match line.note.as_str() {
-                "" => ("", describe_repeats(diagnosis.count)),
-                note if diagnosis.stall.is_some() => (note, String::new()),
-                note => ("", format!(" ({note})")),
-            };
-            let message = HighlightedMessage::new(&line.text, &line.deciding);
-            self.add_evidence(&summary::cite(self.document, line), label, &message, &remark);
-        }
-        if diagnosis.stall.is_some() || diagnosis.is_comparison() {
-            self.add_more_evidence(diagnosis);
-        }
-        if let Some(answer) = &diagnosis.verified {
-            self.layout.add_text("RESULT", &answer.summary(), &[(Always, 1), (High, 3)]);
-        }
-        if diagnosis.is_refuted() {
-            return;
-        }
-        if lists_causes {
-            return self.add_likely_causes(diagnosis);
-        }
-        if let Some(check) = self.document.next_check() {
-            self.add_check(check);
-        } else if let Some(check) = &self.document.success_check {
-            self.add_success_check(check);
-        }
-        self.add_fix("");
-        if let Some(stall) = &diagnosis.stall {
-            self.layout.add_text("AVOID", &stall.avoid, &[(Highest, usize::MAX)]);
-        }
+        self.add_bootstrap_advice();
+        self.add_other_diagnoses(causes);
+        self.add_notes(headline.is_some());
+        let more = match headline {
+            Some(first) if first.stall.is_some() => "Add --full for details, or --watch to keep monitoring.",
+            _ if document.cluster.nodes.is_empty() => "Add --full for details.",
+            Some(_) => "Add --full for details, or run galera-rca runbook for recovery steps.",
+            None => "Add --full for details, or run galera-rca timeline to list the events.",
+        };
+        self.layout.add_text("MORE", Fact, more);
     }
 
-    /// Adds the state of the nodes, the totals and as many of the latest incidents as fit.
+    /// Adds the state of the nodes, the totals and the latest incidents.
     fn add_incident_list(&mut self) {
         let document = self.document;
         self.add_status();
         for (label, sentences) in wording::totals(document).into_iter().filter(|(label, _)| *label != "NODES") {
-            self.layout.add_text(label, &sentences.join(" "), &[(Higher, 1), (High, 2)]);
+            self.layout.add_text(label, Fact, sentences.join(" "));
         }
-        self.layout.add_text("DATA", &wording::describe_losses(document), &[(Always, 1), (Higher, 3)]);
-        let (mut rows, mut variants) = (Vec::new(), Vec::new());
+        self.layout.add_text("DATA", Fact, wording::describe_losses(document));
         let number_width = document.incidents.len().to_string().len();
         let unplanned = document.incidents.iter().rev().filter(|incident| incident.kind != IncidentKind::Planned);
-        for incident in unplanned.take(MAX_ROWS) {
+        for (index, incident) in unplanned.take(MAX_INCIDENTS).enumerate() {
             let start = incident.from.map(ReportTimestamp::format_date_time).unwrap_or_default();
-            let (duration, impact) = (wording::duration(incident), wording::impact(incident));
-            let (width, indent) = (self.layout.text_width(), " ".repeat(number_width + 2));
-            let summary = format!("{:<number_width$}  {start}  {duration}  {impact}", incident.number);
-            rows.extend(wrap_truncated(&summary, width, 1));
-            let title = wrap_truncated(&wording::title(incident), width.saturating_sub(indent.len()), 1);
-            rows.extend(title.iter().map(|line| format!("{indent}{line}")));
-            variants.push((if variants.is_empty() { Always } else { Medium }, rows.clone()));
+            let summary = format!("{start}  {}  {}", wording::duration(incident), wording::impact(incident));
+            let title = truncate_chars(&wording::title(incident), REFERENCE_WIDTH - LABEL_WIDTH - number_width - 3);
+            let paragraphs = vec![
+                Paragraph::new(TextKind::Prose, format!("{:<number_width$}  ", incident.number), summary),
+                Paragraph::new(TextKind::Prose, " ".repeat(number_width + 2), title),
+            ];
+            self.layout.add("LATEST", if index == 0 { Fact } else { Explanation }, paragraphs);
         }
-        self.layout.add_section("LATEST", variants);
         self.add_input_problem();
         let more = "Run galera-rca incidents for the complete list, or add --incident NUMBER for the details of one.";
-        self.layout.add_text("MORE", more, &[(Always, usize::MAX)]);
+        self.layout.add_text("MORE", Fact, more);
     }
 
-    /// Adds the first sentence of each cause of a symptom that the logs do not rule out, as far as they fit.
-    fn add_possible_causes(&mut self, diagnosis: &Diagnosis) {
-        let proven = diagnosis.settled.iter().filter(|settled| settled.holds).map(|settled| &settled.cause);
-        let causes = proven.chain(diagnosis.alternatives.iter().map(|alternative| &alternative.cause));
-        let (mut rows, mut variants) = (Vec::new(), Vec::new());
-        for (cause, priority) in causes.zip([Medium, Medium, Low, Lowest]) {
-            let sentence = cause.split_inclusive(". ").next().unwrap_or_default().trim_end();
-            let lines = wrap_truncated(sentence, self.layout.text_width().saturating_sub(2), usize::MAX);
-            for (index, line) in lines.iter().enumerate() {
-                rows.push(if index == 0 { format!("- {line}") } else { format!("  {line}") });
-            }
-            variants.push((priority, rows.clone()));
-        }
-        self.layout.add_section("POSSIBLE", variants);
-    }
-
-    /// Adds the likely causes in order with their checks, and then their repairs under the same numbers.
-    fn add_likely_causes(&mut self, diagnosis: &Diagnosis) {
-        let (mut checks, mut repairs) = (Vec::new(), Vec::new());
-        for (likely, number) in diagnosis.alternatives.iter().zip(1..) {
-            let lead_in = format!("{number}. {} On {}:", likely.cause, describe_location(&likely.on));
-            checks.extend(self.layout.format_command(&lead_in, &likely.check));
-            repairs.extend(self.layout.wrap(&format!("{number}. {}", likely.repair)));
-        }
-        let mut variants = vec![(Always, self.layout.wrap(TOO_LONG)), (Highest, checks.clone())];
-        if let Some(likely) = diagnosis.alternatives.iter().find(|likely| !likely.lookup_command.is_empty()) {
-            checks.extend(self.layout.format_command("To find the missing values, run:", &likely.lookup_command));
-            variants.push((High, checks));
-        }
-        self.layout.add_section("CHECK", variants);
-        let sentences =
-            diagnosis.alternatives.iter().zip(1..).map(|(likely, number)| format!("{number}. {}", likely.repair));
-        let paragraph = self.layout.wrap(&Vec::from_iter(sentences).join(" "));
-        self.layout
-            .add_section("FIX", [(Always, self.layout.wrap(TOO_LONG)), (Highest, paragraph), (Highest, repairs)]);
-    }
-
-    /// Adds up to three more evidence lines, because no single status row proves a stall.
-    fn add_more_evidence(&mut self, diagnosis: &Diagnosis) {
-        for (line, priority) in diagnosis.evidence.iter().skip(1).zip([High, Medium, Low]) {
-            let note = if line.note.is_empty() { String::new() } else { format!("{}: ", line.note) };
-            let text =
-                format!("{}:{}  {note}{}", summary::short_file_name(self.document, &line.input), line.line, line.text);
-            self.layout.add_text("EVIDENCE", &text, &[(priority, 1), (Lowest, 2)]);
-        }
-    }
-
-    /// Adds the node states and what explains the headline: the state of one node, or the latest unknown error.
-    fn add_state_without_fault(&mut self) {
-        self.add_status();
-        let cause = self.document.selected_incident().and_then(|incident| incident.cause.as_deref());
-        self.layout.add_text("CAUSE", cause.unwrap_or_default(), &[(Higher, usize::MAX)]);
-        self.add_story();
-        self.add_data();
-        if self.document.is_harmless_excerpt() {
-            return self.add_harmless_lines();
-        }
-        if let Some(node) = self.document.headline_node() {
-            self.add_node_state(node);
-        } else if let Some(error) =
-            self.unknown_errors().max_by_key(|error| (error.time, std::cmp::Reverse(error.line)))
+    /// Adds the rule of the headline, and its recovery. There, it cannot be mistaken for the end of a cluster outage.
+    fn add_rule_and_recovery(&mut self, diagnosis: &Diagnosis) {
+        self.layout.add_text("", Fact, summary::describe_rule(diagnosis));
+        let Some(mut recovery) = diagnosis.recovery_note() else { return };
+        if let Some(incident) = self.document.incident_of(diagnosis)
+            && !incident.is_open
+            && !incident.outages.is_empty()
+            && incident.seconds.is_some()
         {
-            self.add_unknown_error(error);
-        } else if let Some(node) = self.document.node_to_check() {
-            self.add_state_evidence(node);
+            recovery = format!("{recovery} The incident lasted {}.", wording::duration(incident));
         }
+        self.layout.add_text("", Fact, recovery);
     }
 
-    /// Adds what the harmless messages of a short excerpt mean, because that is what its reader asks.
-    fn add_harmless_lines(&mut self) {
-        for message in self.document.benign.iter().take(MAX_OTHER_DIAGNOSES) {
-            let text = format!("{}{}. {}", message.title, describe_repeats(message.count), message.meaning);
-            self.layout.add_text("MEANING", &text, &[(Always, 1), (High, 4)]);
-        }
-    }
-
-    fn add_headline(&mut self) {
-        let headline = &self.document.headline;
-        let lines = wrap_truncated(&headline.text, self.layout.text_width(), 3);
-        let rows = self.layout.options.format_verdict(verdict_style(headline.label), headline.label.as_str(), &lines);
-        self.layout.add_section(None, [(Always, rows)]);
-    }
-
-    /// Adds whether data was lost or is at risk. It precedes every fix, because a start can destroy data.
-    fn add_data(&mut self) {
-        let statements = self.document.data.iter().flat_map(DataReport::current);
-        for (index, statement) in statements.take(MAX_DATA_STATEMENTS).enumerate() {
-            let lengths: &[_] = match (index, statement.answer) {
-                (0, DataAnswer::AboutToBeLost) => &[(Always, 2), (Higher, 3), (High, 5)],
-                (_, DataAnswer::NoneLost) => &[(Medium, 3)],
-                (_, DataAnswer::Unknown) => &[(Medium, 3)],
-                (0, _) => &[(VeryHigh, 2), (High, 5)],
-                _ => &[(High, 2), (Medium, 4)],
-            };
-            self.layout.add_sentences("DATA", &statement.text, lengths);
-        }
-    }
-
-    /// Adds the state of the nodes, any outage of the whole cluster, and the time that both refer to.
+    /// Adds whether clients can write, a row for each group of equal nodes, and the time that both refer to.
     fn add_status(&mut self) {
-        const MAX_GROUP_ROWS: usize = 5;
-        let (width, logs_end) = (self.layout.text_width(), self.document.end_time());
-        let groups = summary::describe_node_groups(&self.document.now, logs_end);
-        let one_line = groups.join("   ");
-        if let Some(earlier) = summary::describe_range_end(self.document) {
-            self.layout.add_text("STATUS", &earlier, &[(Always, 2), (High, MAX_GROUP_ROWS)]);
-            let later = format!("At the end of the logs: {}", groups.join("; "));
-            self.layout.add_text("STATUS", &later, &[(Always, 1), (High, MAX_GROUP_ROWS)]);
-        } else if display_width(&one_line) <= width {
-            self.layout.add_text("STATUS", &one_line, &[(Always, 1)]);
+        let (document, logs_end) = (self.document, self.document.end_time());
+        // After a clean shutdown of all nodes, the sentence would only repeat the rows below.
+        let outage = summary::describe_outage(document).filter(|_| !summary::is_cluster_shut_down(document));
+        let is_down = document.cluster_outage.is_some_and(|outage| outage.to.is_none());
+        let service = match &document.service {
+            _ if is_down && outage.is_some() => outage.as_deref(),
+            _ if is_down => Some("Clients cannot write."),
+            None if document.is_open_failure() => Some("The input does not show whether clients can write."),
+            service => service.as_deref(),
+        };
+        self.layout.add_text("STATUS", Fact, service.unwrap_or_default());
+        if let Some(earlier) = summary::describe_range_end(document) {
+            self.layout.add_text("STATUS", Fact, earlier);
+            let later = format!("At the end of the logs: {}", summary::summarize_nodes(&document.now, logs_end));
+            self.layout.add_text("STATUS", Fact, later);
         } else {
-            self.layout.add_text("STATUS", &groups.join("; "), &[(Always, 2), (High, MAX_GROUP_ROWS)]);
-            let rows: Vec<String> = groups.iter().flat_map(|group| self.layout.wrap(group)).collect();
-            if rows.len() <= MAX_GROUP_ROWS {
-                self.layout.extend_last_section(High, rows);
-            }
+            let groups = summary::describe_node_groups(&document.now, logs_end);
+            self.layout.add("STATUS", Fact, groups.into_iter().map(Paragraph::prose).collect());
         }
         self.add_restart_loop();
-        if let Some(incident) = self.document.selected_incident().filter(|incident| !incident.is_open) {
+        if let Some(incident) = document.selected_incident().filter(|incident| !incident.is_open) {
             let note = format!("These are the states at the end of incident {}.", incident.number);
-            self.layout.add_text("STATUS", &note, &[(Always, usize::MAX)]);
+            self.layout.add_text("STATUS", Fact, note);
         }
-        // After a clean shutdown of all nodes, the sentence would only repeat the rows above.
-        let outage = summary::describe_outage(self.document).filter(|_| !summary::is_cluster_shut_down(self.document));
-        self.layout.add_text("STATUS", &outage.unwrap_or_default(), &[(Higher, usize::MAX)]);
-        let service = self.document.service.as_deref().unwrap_or_default();
-        self.layout.add_text("STATUS", service, &[(Important, usize::MAX)]);
-        if let Some(zone) = &self.document.cluster.time_zone {
-            self.layout.add_text("STATUS", &format!("All times are in {zone}."), &[(High, usize::MAX)]);
+        self.layout.add_text("STATUS", Fact, outage.filter(|_| !is_down).unwrap_or_default());
+        if let Some(zone) = &document.cluster.time_zone {
+            self.layout.add_text("STATUS", Fact, format!("All times are in {zone}."));
         }
-        let stalls = self.document.diagnoses.iter().filter(|diagnosis| diagnosis.stall.is_some());
+        let stalls = document.diagnoses.iter().filter(|diagnosis| diagnosis.stall.is_some());
         let as_of = match (stalls.filter_map(|diagnosis| diagnosis.last_seen).next(), logs_end) {
             (Some(sampled_at), _) => format!("The nodes were sampled at {}.", sampled_at.format_date_time()),
             (None, Some(end)) => format!("The last log entry is from {}.", end.format_date_time()),
             (None, None) => String::new(),
         };
-        self.layout.add_text("STATUS", &as_of, &[(Low, usize::MAX)]);
+        self.layout.add_text("STATUS", Stock, as_of);
     }
 
     /// Adds that systemd restarts a node. The diagnosis ranks below the failures that cause the restarts, but without
@@ -333,137 +185,247 @@ impl<'a> SummaryScreen<'a> {
         let document = self.document;
         let mut open = document.diagnoses.iter().filter(|other| !other.is_resolved() && !other.is_refuted());
         let Some(restarts) = open.find(|other| other.tags.contains(&Tag::RestartLoop)) else { return };
-        let nodes = restarts.nodes().collect::<Vec<_>>().join(", ");
-        let last = match restarts.last_seen.zip(document.end_time()) {
-            Some((at, end)) => format!(" (last restart at {})", at.format_relative_to(end)),
-            None => String::new(),
-        };
-        self.layout.add_text("STATUS", &format!("systemd restarts {nodes} automatically{last}."), &[(High, 2)]);
+        let last = restarts.last_seen.map(|at| format!(" (last restart at {})", self.format_time(at)));
+        let text = format!("systemd restarts {} automatically{}.", restarts.node, last.unwrap_or_default());
+        self.layout.add_text("STATUS", Fact, text);
     }
 
-    /// Adds the cause with its time, in full or not at all, because a truncated cause is misleading. Only the arithmetic
-    /// of a lost quorum can be left out.
-    fn add_cause(&mut self, diagnosis: &Diagnosis) {
-        let time = summary::describe_start(self.document, diagnosis).unwrap_or_default();
-        let mut losses = self.document.history.quorum_losses.iter().rev();
-        let essential = losses.find_map(|loss| diagnosis.cause.strip_suffix(&loss.reason)).map(str::trim_end);
-        let complete = self.layout.wrap(&format!("{} {time}", diagnosis.cause));
-        let variants = match essential.filter(|essential| !essential.is_empty()) {
-            // The arithmetic is the cause itself if the diagnosis is about the quorum.
-            Some(_) if diagnosis.tags.contains(&Tag::QuorumArithmetic) => vec![(Higher, complete)],
-            Some(essential) => vec![(Higher, self.layout.wrap(&format!("{essential} {time}"))), (Medium, complete)],
-            None => vec![(Higher, self.layout.wrap(&diagnosis.cause)), (Higher, complete)],
-        };
-        self.layout.add_section("CAUSE", variants);
+    fn format_time(&self, at: ReportTimestamp) -> String {
+        at.format_relative_to(self.document.end_time().unwrap_or(at))
     }
 
-    /// Adds the place of a crash, and what is known about the release.
-    fn add_crash(&mut self, diagnosis: &Diagnosis) {
+    /// Adds the trigger and the faults, with numbers if there are several, and then the later events.
+    fn add_causes(&mut self, causes: &Causes<'_>) {
+        let mut entries = Vec::new();
+        if let Some(first) = causes.trigger.first() {
+            let mut rows = Vec::from_iter(causes.trigger.iter().map(|event| self.describe_event(event)));
+            let file = summary::short_file_name(self.document, &first.input);
+            rows[0].text = format!("{} ({file}:{})", rows[0].text, first.line);
+            entries.push(rows);
+        }
+        entries.extend(causes.faults.iter().take(MAX_FAULTS).map(|fault| self.describe_fault(fault)));
+        let has_numbers = entries.len() > 1;
+        for (number, mut paragraphs) in (1..).zip(entries) {
+            let number = if has_numbers { format!("{number}. ") } else { String::new() };
+            for (index, paragraph) in paragraphs.iter_mut().enumerate() {
+                paragraph.marker.insert_str(0, &if index == 0 { number.clone() } else { " ".repeat(number.len()) });
+            }
+            self.layout.add("CAUSE", Fact, paragraphs);
+        }
+        if let Some(count @ 1..) = causes.faults.len().checked_sub(MAX_FAULTS) {
+            self.layout.add_text("CAUSE", Fact, format!("Add --full for the other faults ({count})."));
+        }
+        if causes.faults.is_empty() && causes.trigger.is_empty() {
+            let cause = self.document.selected_incident().and_then(|incident| incident.cause.as_deref());
+            self.layout.add_text("CAUSE", Fact, cause.unwrap_or_default());
+        }
+        self.layout.add("LATER", Fact, causes.later.iter().map(|event| self.describe_event(event)).collect());
+    }
+
+    fn describe_event(&self, event: &KeyEvent) -> Paragraph {
+        let time = event.at.map(|at| format!("{} ", self.format_time(at))).unwrap_or_default();
+        Paragraph::new(TextKind::Prose, time, event.with_reason())
+    }
+
+    /// Returns the cause of a fault with its node and its time, and the line that proves it.
+    fn describe_fault(&self, fault: &Diagnosis) -> Vec<Paragraph> {
+        let document = self.document;
+        let mut text = fault.cause.as_str();
+        // The weights matter only if they are the fault, or if they have taken the whole cluster down.
+        if !fault.tags.contains(&Tag::QuorumArithmetic) && document.cluster_outage.is_none() {
+            let essential =
+                document.history.quorum_losses.iter().rev().find_map(|loss| text.strip_suffix(&loss.reason));
+            text = essential.map(str::trim_end).filter(|essential| !essential.is_empty()).unwrap_or(text);
+        }
+        let is_named = !fault.node_known || fault.nodes().any(|node| text.contains(node));
+        let node = if is_named { String::new() } else { format!("On {}: ", fault.node) };
+        let time = summary::describe_start(document, fault).map(|time| format!(" {time}")).unwrap_or_default();
+        let mut paragraphs = vec![Paragraph::prose(format!("{node}{text}{time}"))];
+        let Some(line) = fault.evidence.iter().find(|line| line.role == EvidenceRole::Decisive) else {
+            return paragraphs;
+        };
+        let place = summary::cite(document, line);
+        if !document.is_quotation(fault, line) {
+            paragraphs[0].text += &format!(" See {place}.");
+            return paragraphs;
+        }
+        // The note of a status row introduces it. Before a log message, a note would look like part of the message.
+        let (label, remark) = match line.note.as_str() {
+            "" => (String::new(), describe_repeats(fault.count)),
+            note if fault.stall.is_some() => (format!("{note}: "), String::new()),
+            note => (String::new(), format!(" ({note})")),
+        };
+        paragraphs.push(quote("| ", &place, &label, &HighlightedMessage::new(&line.text, &line.deciding), &remark));
+        paragraphs
+    }
+
+    /// Adds what follows the causes: the details of the headline's fault, the data, the check and the fix.
+    fn add_diagnosis(&mut self, diagnosis: &Diagnosis) {
+        if diagnosis.stall.is_some() || diagnosis.is_comparison() {
+            self.add_more_evidence(diagnosis);
+        }
         if let Some(crash) = &diagnosis.crash {
-            let lengths: &[_] = if crash.is_unexplained { &[(Higher, 4), (Medium, 6)] } else { &[(Low, 3)] };
-            self.layout.add_sentences("CRASH", &crash.description, lengths);
+            self.layout.add_text("CRASH", if crash.is_unexplained { Fact } else { Stock }, &crash.description);
         }
-        if let Some(advice) = &diagnosis.release_advice {
-            self.layout.add_sentences("RELEASE", advice, &[(Higher, 3), (Medium, 6)]);
+        self.layout.add_text("RELEASE", Fact, diagnosis.release_advice.as_deref().unwrap_or_default());
+        self.layout.add_text("VOTE", Explanation, summary::describe_vote(self.document, diagnosis).unwrap_or_default());
+        self.add_data();
+        // A message that names no cause has no single check or fix.
+        let lists_causes = diagnosis.alternatives.iter().any(|alternative| !alternative.repair.is_empty())
+            && !diagnosis.is_resolved()
+            && diagnosis.verified.is_none();
+        if diagnosis.is_symptom() && !lists_causes {
+            self.add_possible_causes(diagnosis);
+        }
+        if let Some(answer) = &diagnosis.verified {
+            self.layout.add_text("RESULT", Fact, answer.summary());
+        }
+        if diagnosis.is_refuted() {
+            return;
+        }
+        if lists_causes {
+            return self.add_likely_causes(diagnosis);
+        }
+        // The check of a fault that is over cannot change FIX.
+        if let Some(check) =
+            self.document.next_check().filter(|_| !diagnosis.is_resolved() || self.document.has_only_logs())
+        {
+            self.add_check(check);
+        } else if let Some(check) = &self.document.success_check {
+            let command = Paragraph::command(&summary::introduce_success_check(check), &check.run);
+            self.layout.add("CHECK", Explanation, command);
+        }
+        self.add_fix("");
+        if let Some(stall) = &diagnosis.stall {
+            self.layout.add_text("AVOID", Fact, &stall.avoid);
         }
     }
 
-    /// Adds the key events of the incident, as many as fit.
-    fn add_story(&mut self) {
-        let Some(story) = &self.story else { return };
-        let width = self.layout.text_width();
-        let variants = [(Important, 2), (Important, 3), (High, 4), (High, story::MAX_EVENTS)];
-        self.layout.add_section("STORY", variants.map(|(priority, count)| (priority, story.rows(count, width))));
+    /// Adds up to three more evidence lines, because no single status row proves a stall.
+    fn add_more_evidence(&mut self, diagnosis: &Diagnosis) {
+        for line in diagnosis.evidence.iter().skip(1).take(MAX_LISTED - 1) {
+            let label = if line.note.is_empty() { String::new() } else { format!("{}: ", line.note) };
+            let (place, message) = (summary::cite(self.document, line), HighlightedMessage::new(&line.text, ""));
+            self.layout.add("CAUSE", Explanation, vec![quote("| ", &place, &label, &message, "")]);
+        }
     }
 
-    /// Adds an evidence line after its citation, `place`. `label` precedes the message and `remark` follows it.
-    fn add_evidence(&mut self, place: &str, label: &str, message: &HighlightedMessage, remark: &str) {
-        let (width, color) = (self.layout.text_width(), self.layout.options.color);
-        let start = place.char_indices().nth_back(width / 2 + MAX_LINE_NUMBER_CHARS);
-        let place = start.map_or(place.to_owned(), |(at, _)| format!("…{}", &place[at..]));
-        let label = if label.is_empty() { String::new() } else { format!("{label}: ") };
-        let full_text = |text: &str| format!("{place}  {label}{text}{remark}");
-        let height = |text: &str| wrap(&full_text(text), width).len();
-        let variant = |max_lines| {
-            bold_marked_text(
-                wrap_truncated(&full_text(&message.shorten_to_fit(|text| height(text) <= max_lines)), width, max_lines),
-                color,
-            )
-        };
-        let needed = height(&message.decisive_only()).clamp(2, 5);
-        self.layout.add_section(
-            "EVIDENCE",
-            [(Always, variant(needed.min(3))), (VeryHigh, variant(needed)), (Lowest, variant(needed.max(3)))],
-        );
+    /// Adds the first sentence of each cause of a symptom that the logs do not rule out.
+    fn add_possible_causes(&mut self, diagnosis: &Diagnosis) {
+        let proven = diagnosis.settled.iter().filter(|settled| settled.holds).map(|settled| &settled.cause);
+        let causes = proven.chain(diagnosis.alternatives.iter().map(|alternative| &alternative.cause));
+        for cause in causes.take(MAX_LISTED) {
+            let sentence = cause.split_inclusive(". ").next().unwrap_or_default().trim_end();
+            self.layout.add("POSSIBLE", Explanation, vec![Paragraph::new(TextKind::Prose, "- ", sentence)]);
+        }
+    }
+
+    /// Adds the likely causes in order with their checks, and then their repairs under the same numbers.
+    fn add_likely_causes(&mut self, diagnosis: &Diagnosis) {
+        let mut repairs = Vec::new();
+        for (likely, number) in diagnosis.alternatives.iter().zip(1..) {
+            let lead_in = format!("{number}. {} On {}:", likely.cause, describe_location(&likely.on));
+            self.layout.add("CHECK", Fact, Paragraph::command(&lead_in, &likely.check));
+            repairs.push(Paragraph::new(TextKind::Prose, format!("{number}. "), &likely.repair));
+        }
+        if let Some(likely) = diagnosis.alternatives.iter().find(|likely| !likely.lookup_command.is_empty()) {
+            let lookup = Paragraph::command("To find the missing values, run:", &likely.lookup_command);
+            self.layout.add("CHECK", Explanation, lookup);
+        }
+        self.layout.add("FIX", Fact, repairs);
+    }
+
+    /// Adds what explains a headline that is no diagnosis: the state of one node, or the latest unknown error.
+    fn add_state_without_fault(&mut self) {
+        self.add_data();
+        let latest_error = self.unknown_errors().max_by_key(|error| (error.time, std::cmp::Reverse(error.line)));
+        if self.document.is_harmless_excerpt() {
+            // What the messages of a short excerpt mean is what its reader asks.
+            for message in self.document.benign.iter().take(MAX_LISTED) {
+                let text = format!("{}{}. {}", message.title, describe_repeats(message.count), message.meaning);
+                self.layout.add_text("MEANING", Fact, text);
+            }
+        } else if let Some(node) = self.document.headline_node() {
+            self.add_node_state(node);
+        } else if let Some(error) = latest_error {
+            self.add_unknown_error(error);
+        } else if let Some(node) = self.document.node_to_check() {
+            self.add_state_evidence(node);
+        }
+    }
+
+    /// Adds whether data was lost or is at risk. It precedes every fix, because a start can destroy data.
+    fn add_data(&mut self) {
+        let document = self.document;
+        let statements = Vec::from_iter(document.data.iter().flat_map(DataReport::current).take(MAX_DATA_STATEMENTS));
+        for statement in &statements {
+            // The first sentence is the answer, and the others say what to do or how it is known.
+            let (answer, details) = statement.text.split_at(statement.text.find(". ").map_or(0, |end| end + 1));
+            if statement.answer < DataAnswer::Unknown || answer.is_empty() {
+                self.layout.add_text("DATA", Fact, &statement.text);
+            } else {
+                self.layout.add_text("DATA", Fact, answer);
+                self.layout.add_text("DATA", Explanation, details.trim_start());
+            }
+        }
+        if !statements.is_empty() || !document.is_open_failure() {
+            return;
+        }
+        let items = || document.fix.iter().flat_map(|fix| &fix.items);
+        if let Some(merge) = items().find(|item| item.action == Action::Merge) {
+            let names = format_name_list(&Vec::from_iter(merge.nodes.iter().map(String::as_str)));
+            return self.layout.add_text("DATA", Fact, format!("{names} may have rows that the other nodes lack."));
+        }
+        let is_in_doubt = items().any(|item| matches!(item.action, Action::Decide | Action::StopWrites))
+            || document.diagnoses.iter().any(|diagnosis| diagnosis.effect == Some(Effect::DataAtRisk));
+        let answer = document.headline_incident().and_then(|incident| incident.data.as_ref()).map(|data| data.answer);
+        if !is_in_doubt && matches!(answer, Some(DataAnswer::NoneLost | DataAnswer::Unknown)) {
+            self.layout.add_text("DATA", Fact, "No sign of a loss so far.");
+        }
     }
 
     /// Adds a read-only command, how to fill in its missing values, and how to interpret its output.
     fn add_check(&mut self, check: &DiagnosisCheck) {
-        let location = describe_location(&check.on);
-        // The shortest variant has no room for the note on missing values, so its lead-in names them.
-        let markers: Vec<String> = check.missing.iter().map(|name| format!("<{name}>")).collect();
+        let markers = Vec::from_iter(check.missing.iter().map(|name| format!("<{name}>")));
         let hint = if markers.is_empty() { String::new() } else { format!(" (replace {})", markers.join(", ")) };
-        let shortest = self.layout.format_command(&format!("On {location}{hint}:"), &check.run);
-        self.layout.add_section("CHECK", [(Always, self.layout.wrap(TOO_LONG)), (VeryHigh, shortest)]);
-        let mut command = self.layout.format_command(&format!("On {location}:"), &check.run);
-        if check.lookup_command.is_empty() {
-            command.extend(self.layout.wrap(&check.missing_values_note()));
-        } else {
-            command.extend(self.layout.format_command(&check.missing_values_note(), &check.lookup_command));
-        }
-        let with_text = |text: &str| [command.clone(), self.layout.wrap(text)].concat();
-        let confirmed = with_text(&check.confirmation());
-        let both = with_text(&format!("{} {}", check.confirmation(), check.refutation()));
-        for (priority, lines) in [(Medium, command), (Medium, confirmed), (Low, both)] {
-            self.layout.extend_last_section(priority, lines);
+        let lead_in = format!("On {}{hint}:", describe_location(&check.on));
+        self.layout.add("CHECK", Fact, Paragraph::command(&lead_in, &check.run));
+        self.layout.add_text("CHECK", Explanation, check.confirmation());
+        self.layout.add_text("CHECK", Stock, check.refutation());
+        if !check.lookup_command.is_empty() {
+            let lead_in = if markers.len() == 1 { "To find the value, run:" } else { "To find the values, run:" };
+            self.layout.add("CHECK", Explanation, Paragraph::command(lead_in, &check.lookup_command));
         }
     }
 
-    /// Adds the command that will show that the fix has worked.
-    fn add_success_check(&mut self, check: &SuccessCheck) {
-        let command = self.layout.format_command(&summary::introduce_success_check(check), &check.run);
-        self.layout.add_section("CHECK", [(Medium, command)]);
-    }
-
-    /// Adds the outline of the recovery plan, as a list if there is room. `lead_in` precedes it.
+    /// Adds the outline of the recovery plan. `lead_in` precedes it.
     fn add_fix(&mut self, lead_in: &str) {
         let Some(fix) = &self.document.fix else { return };
-        let repairs = fix.items.iter().filter(|item| item.action == galera_rca_plan::Action::Fix).count();
-        self.layout.extra_rows = repairs.saturating_sub(REPAIRS_PER_SCREEN) * ROWS_PER_REPAIR;
-        let layout = &self.layout;
-        let rows = |is_compact| {
-            let mut rows = layout.wrap(lead_in.trim_end());
-            rows.retain(|row| !row.is_empty());
-            let margin = if is_compact || fix.items.len() == 1 { "" } else { "   " };
-            for (text, lines) in fix_paragraphs(fix, is_compact) {
-                let mut wrapped =
-                    wrap_truncated(&text, layout.text_width().saturating_sub(margin.len()), usize::MAX).into_iter();
-                rows.extend(wrapped.next());
-                let rest = wrapped.chain(lines.iter().map(|line| layout.paint_command(line)));
-                rows.extend(rest.map(|row| format!("{margin}{row}")));
+        let mut paragraphs = vec![Paragraph::prose(lead_in)];
+        for (number, item) in fix.numbered() {
+            let margin = " ".repeat(number.len());
+            paragraphs.push(Paragraph::new(TextKind::Prose, number, describe_fix_item(item)));
+            for (index, line) in item.lines.iter().enumerate() {
+                let kind = if index < item.command_count { TextKind::Command } else { TextKind::Verbatim };
+                paragraphs.push(Paragraph::new(kind, &*margin, line));
             }
-            rows
-        };
-        let mut variants = vec![(Always, layout.wrap(TOO_LONG))];
-        if !fix.lines.is_empty() {
-            variants.push((Highest, [layout.wrap(&format!("{lead_in}{}", fix.text)), layout.wrap(TOO_LONG)].concat()));
         }
-        variants.extend([(Highest, rows(true)), (High, rows(false))]);
-        self.layout.add_section("FIX", variants);
+        self.layout.add("FIX", Fact, paragraphs);
     }
 
-    /// Adds the log line that shows a node's state.
+    /// Adds the place of the log line that shows a node's state, with a summary of that line.
     fn add_state_evidence(&mut self, node: &NodeStatus) {
         let Some(line) = &node.proof else { return };
         let file = summary::short_file_name(self.document, &line.place.input);
-        self.layout.add_text("EVIDENCE", &format!("{file}:{}  {}", line.place.line, line.text), &[(Always, 3)]);
+        let text = truncate_chars(&line.text, MAX_SENTENCE_CHARS);
+        self.layout.add_text("EVIDENCE", Fact, format!("{file}:{} ({text})", line.place.line));
     }
 
     /// Adds the evidence for a state that no fault explains, how to check it, and what to do about it.
     fn add_node_state(&mut self, node: &NodeStatus) {
         self.add_state_evidence(node);
         let name = &node.node;
-        if !node.run.is_empty() {
+        if !node.run.is_empty() && self.document.has_only_logs() {
             let meaning = if node.state == OperationalState::Stopped {
                 "The output shows when the server was stopped and whether it is running again."
             } else if node.suppressed_lines.is_some() || node.alive.is_some() {
@@ -472,31 +434,32 @@ impl<'a> SummaryScreen<'a> {
                 "If no server is running, it stopped after the end of this log or was killed. Check the kernel log for \
                  the OOM killer."
             };
-            let command = self.layout.format_command(&format!("On {name}:"), &node.run);
-            let explained = [command.clone(), self.layout.wrap(meaning)].concat();
-            self.layout
-                .add_section("CHECK", [(Always, self.layout.wrap(TOO_LONG)), (High, command), (High, explained)]);
+            self.layout.add("CHECK", Fact, Paragraph::command(&format!("On {name}:"), &node.run));
+            self.layout.add_text("CHECK", Explanation, meaning);
         }
         if node.state.has_ended() || node.state == OperationalState::Disconnected {
-            let lead_in = if self.document.is_cluster_stopped() {
-                "To start the cluster again, do the following. ".to_owned()
+            self.add_fix(&if self.document.is_cluster_stopped() {
+                "To start the cluster again, do the following.".to_owned()
             } else {
-                format!("If {name} was removed on purpose, it needs no repair. ")
-            };
-            self.add_fix(&lead_in);
+                format!("If {name} was removed on purpose, it needs no repair.")
+            });
         }
     }
 
-    /// Adds which node to bootstrap, if the whole cluster is down.
+    /// Adds which node to bootstrap, or why none can be chosen, if the whole cluster is down.
     fn add_bootstrap_advice(&mut self) {
         let Some(advice) = &self.document.bootstrap else { return };
         // A node is only advised if the state files show that the servers stopped, even though a log may end earlier.
         let state = |node: &NodeStatus| if advice.node.is_some() { node.state } else { node.displayed_state() };
-        if !self.document.now.iter().any(|node| state(node).is_available()) {
-            // FIX already says what to do about the bootstrap.
-            let priority = if self.document.fix.is_some() { High } else { Highest };
-            self.layout.add_sentences("BOOTSTRAP", &advice.summary(), &[(priority, 1), (Low, 3)]);
+        let mut items = self.document.fix.iter().flat_map(|fix| &fix.items);
+        let is_in_fix = items.any(|item| matches!(item.action, Action::Bootstrap | Action::Start | Action::Wait));
+        if is_in_fix || self.document.now.iter().any(|node| state(node).is_available()) {
+            return;
         }
+        let summary = advice.summary();
+        let (answer, details) = summary.split_at(summary.find(". ").map_or(summary.len(), |end| end + 1));
+        self.layout.add_text("BOOTSTRAP", Fact, answer);
+        self.layout.add_text("BOOTSTRAP", Stock, details.trim_start());
     }
 
     fn unknown_errors(&self) -> impl Iterator<Item = &'a UnexplainedSummary> + use<'a> {
@@ -506,61 +469,42 @@ impl<'a> SummaryScreen<'a> {
     fn add_unknown_error(&mut self, error: &UnexplainedSummary) {
         let message = HighlightedMessage::new(&error.text, "");
         let place = format!("{}:{}", summary::short_file_name(self.document, &error.input), error.line);
-        self.add_evidence(&place, "", &message, &describe_repeats(error.count));
-        let text = format!("Read the lines before line {} of {}.", error.line, error.input);
-        self.layout.add_text("CHECK", &text, &[(Always, 3)]);
+        self.layout.add("EVIDENCE", Fact, vec![quote("", &place, "", &message, &describe_repeats(error.count))]);
+        self.layout.add_text("CHECK", Fact, format!("Read the lines before line {} of {}.", error.line, error.input));
     }
 
-    /// Lists the further diagnoses. `has_headline` means that the first diagnosis is already shown.
-    fn add_other_diagnoses(&mut self, has_headline: bool) {
-        // An error that a successful operation has retried would only alarm the reader.
-        let is_listed = |diagnosis: &&Diagnosis| diagnosis.severity > Severity::Info || !diagnosis.is_resolved();
-        let mut others =
-            Vec::from_iter(self.document.diagnoses.iter().skip(usize::from(has_headline)).filter(is_listed));
-        others.retain(|other| !self.story.as_ref().is_some_and(|story| story.tells(other)));
-        if let Some(failure) = self.document.headline_diagnosis().filter(|first| first.effect.is_some()) {
-            let incident = |diagnosis| self.document.incident_of(diagnosis).map(|incident| incident.number);
-            // An earlier incident has nothing to do with this one.
-            others.retain(|other| !other.is_resolved() || incident(other) == incident(failure));
-        }
-        // Advice on the configuration must not displace anything about a failure.
-        let is_urgent =
-            others.first().is_some_and(|other| other.effect.is_some()) || self.document.verdict != Verdict::Failure;
-        let priority = if is_urgent { High } else { Low };
-        let mut summaries: Vec<String> =
-            others.iter().take(MAX_OTHER_DIAGNOSES).map(|diagnosis| self.summarize_diagnosis(diagnosis)).collect();
+    /// Lists the diagnoses that are no causes. During a failure, those are only the obstacles to the next restart.
+    fn add_other_diagnoses(&mut self, causes: &Causes<'_>) {
+        let document = self.document;
+        let is_told = |other: &Diagnosis| {
+            causes.faults.iter().any(|fault| fault.rank == other.rank)
+                || causes.trigger.iter().chain(&causes.later).any(|event| event.diagnosis == Some(other.rank))
+        };
+        let is_listed = |other: &&Diagnosis| match document.is_open_failure() {
+            true => other.effect.is_none() && !other.is_resolved() && other.is_obstacle(),
+            // An error that a successful operation has retried would only alarm the reader.
+            false => other.severity > Severity::Info || !other.is_resolved(),
+        };
+        let others = document.diagnoses.iter().filter(is_listed).filter(|other| !is_told(other));
+        let mut summaries = Vec::from_iter(others.map(|other| self.summarize_diagnosis(other)));
         // Advice about a setting has the same title for each node.
         summaries.dedup();
-        let width = self.layout.text_width();
-        let variant = |shown: usize, rows_each: usize| {
-            let hidden = others.len() - shown;
-            let more = if hidden > 0 { format!(" (+{hidden} more)") } else { String::new() };
-            let mut rows = Vec::new();
-            for (index, text) in summaries.iter().take(shown).enumerate() {
-                let reserved = if index + 1 == shown { more.len() } else { 0 };
-                rows.extend(wrap_truncated(text, width.saturating_sub(reserved), rows_each));
-            }
-            rows.last_mut().into_iter().for_each(|last| last.push_str(&more));
-            rows
-        };
-        // A truncated title may lose its key word, so the screen shows fewer diagnoses rather than shorter titles.
-        let mut variants = Vec::new();
-        if !summaries.is_empty() {
-            variants.extend([(priority, variant(1, 1)), (priority, variant(1, usize::MAX))]);
+        let count = summaries.len();
+        for (index, summary) in summaries.into_iter().take(MAX_LISTED).enumerate() {
+            let total = if index == 0 && count > 1 { format!(" (1 of {count})") } else { String::new() };
+            let text = format!("{}{total}", truncate_chars(&summary, MAX_SENTENCE_CHARS));
+            self.layout.add_text("ALSO", if index == 0 { Fact } else { Stock }, text);
         }
-        variants.extend((2..=summaries.len()).map(|shown| (Low, variant(shown, usize::MAX))));
-        self.layout.add_section("ALSO", variants);
-        if let Some(error) = self.unknown_errors().max_by_key(|error| error.time).filter(|_| has_headline) {
-            let file = summary::short_file_name(self.document, &error.input);
-            self.layout.add_text("ALSO", &format!("Unrecognized error at {file}:{}", error.line), &[(High, 1)]);
+        if let Some(error) = self.unknown_errors().max_by_key(|error| error.time).filter(|_| !causes.faults.is_empty())
+        {
+            let file = summary::short_file_name(document, &error.input);
+            self.layout.add_text("ALSO", Explanation, format!("Unrecognized error at {file}:{}", error.line));
         }
     }
 
     /// Formats the time, status and title of a diagnosis, as in `07:49:14 [resolved] TITLE`.
     fn summarize_diagnosis(&self, diagnosis: &Diagnosis) -> String {
-        let when = diagnosis
-            .last_seen
-            .map(|at| self.document.end_time().map_or_else(|| at.format_date_time(), |end| at.format_relative_to(end)));
+        let when = diagnosis.last_seen.map(|at| format!("{} ", self.format_time(at)));
         let status = match diagnosis.severity {
             _ if diagnosis.is_refuted() => "ruled out",
             Severity::Info => "info",
@@ -568,7 +512,7 @@ impl<'a> SummaryScreen<'a> {
             Severity::Warning => "warning",
             Severity::Error | Severity::Critical => "error",
         };
-        format!("{} [{status}] {}", when.unwrap_or_default(), diagnosis.title).trim_start().to_owned()
+        format!("{}[{status}] {}", when.unwrap_or_default(), diagnosis.title)
     }
 
     /// Adds the missing evidence, and notes on what the logs cannot prove, available corrections and unreadable inputs.
@@ -576,37 +520,52 @@ impl<'a> SummaryScreen<'a> {
         let document = self.document;
         if let Some(missing) = document.missing_evidence.first() {
             let has_cause = has_headline && !document.diagnoses.first().is_some_and(Diagnosis::is_symptom);
-            self.layout.add_text("MISSING", &missing.summary(), &[(if has_cause { Low } else { High }, 5)]);
+            self.layout.add_text("MISSING", if has_cause { Stock } else { Fact }, missing.summary());
         }
         // Next to a failure, the caveat would only distract from the fix.
         if let Some(note) = summary::liveness_note(document).filter(|_| document.verdict != Verdict::Failure) {
+            self.layout.add_text("NOTE", Explanation, note);
             let nodes = document.nodes_with_unproven_liveness();
-            self.layout.add_text("NOTE", &note, &[(Medium, usize::MAX)]);
             if let Some(node) = nodes.first().filter(|node| !has_headline && !node.run.is_empty()) {
-                let command = self.layout.format_command(&format!("To check, run this on {}:", node.node), &node.run);
-                self.layout.add_section("NOTE", [(Low, command)]);
+                let lead_in = format!("To check, run this on {}:", node.node);
+                self.layout.add("NOTE", Stock, Paragraph::command(&lead_in, &node.run));
             }
         }
-        self.layout.add_text("NOTE", summary::short_log_note(document).unwrap_or_default(), &[(High, usize::MAX)]);
+        self.layout.add_text("NOTE", Fact, summary::short_log_note(document).unwrap_or_default());
         // Most logs are from hosts, so only the recovery plan mentions that assumption.
         let platform = document.diagnoses.first().filter(|_| has_headline).map(|diagnosis| &diagnosis.platform);
         if let Some(note) = platform.filter(|platform| !platform.is_host()).and_then(|platform| platform.assumption()) {
-            self.layout.add_text("NOTE", &note, &[(High, 2)]);
+            self.layout.add_text("NOTE", Explanation, note);
         }
         if let Some(comparison) = document.comparison.as_ref().filter(|_| !has_headline) {
-            self.layout.add_text("SCOPE", &comparison.summary(), &[(Highest, usize::MAX)]);
+            self.layout.add_text("SCOPE", Fact, comparison.summary());
         }
         if !document.corrections.is_empty() {
-            self.layout.add_text("NOTE", "Run galera-rca check --diff to get all changes as a patch.", &[(High, 2)]);
+            self.layout.add_text("NOTE", Stock, "Run galera-rca check --diff to get all changes as a patch.");
         }
         self.add_input_problem();
     }
 
     fn add_input_problem(&mut self) {
         if let Some(problem) = self.document.inputs.iter().flat_map(|input| &input.problems).next() {
-            self.layout.add_text("NOTE", problem, &[(Always, 1), (Medium, 3)]);
+            self.layout.add_text("NOTE", Fact, truncate_chars(problem, MAX_SENTENCE_CHARS));
         }
     }
+}
+
+/// Quotes a message after its citation, `place`. `label` precedes the message and `remark` follows it. The message is
+/// shortened to two rows, or to the rows that its decisive words need.
+fn quote(marker: &str, place: &str, label: &str, message: &HighlightedMessage, remark: &str) -> Paragraph {
+    const MIN_ROWS: usize = 2;
+    const MAX_ROWS: usize = 5;
+    const MARGIN: usize = LABEL_WIDTH + "1. | ".len();
+    let start = place.char_indices().nth_back(MAX_PLACE_CHARS);
+    let place = start.map_or(place.to_owned(), |(at, _)| format!("…{}", &place[at..]));
+    let full_text = |text: &str| format!("{place}  {label}{text}{remark}");
+    let height = |text: &str| wrap(&full_text(text), REFERENCE_WIDTH - MARGIN).len();
+    let rows = height(&message.decisive_only()).clamp(MIN_ROWS, MAX_ROWS);
+    let text = full_text(&message.shorten_to_fit(|text| height(text) <= rows));
+    Paragraph::new(TextKind::Quotation, marker, truncate_chars(&text, MAX_ROWS * REFERENCE_WIDTH))
 }
 
 /// Formats the number of occurrences as a suffix for a log message. Returns an empty string for a single occurrence.

@@ -14,7 +14,7 @@ use crate::labels::describe_location;
 const MAX_REPEATED_COMMAND_CHARS: usize = 80;
 
 /// Shorter lists of steps are their own outline.
-const MIN_OUTLINED_STEPS: usize = 2;
+const MIN_OUTLINED_STEPS: usize = 4;
 
 /// Numbered steps, and what to do if one of them fails.
 pub(crate) struct StepList<'a> {
@@ -34,16 +34,15 @@ pub(crate) struct ListedStep<'a> {
     pub run: Vec<String>,
     /// Option lines that the user copies unchanged. Empty if there are none.
     pub paste: String,
-    pub check: Option<StepCheck>,
+    /// More than one if its nodes need different commands.
+    pub checks: Vec<StepCheck>,
     pub branches: Vec<ListedBranch<'a>>,
 }
 
 /// What must be true after a step.
 pub(crate) struct StepCheck {
-    /// The start of the sentence, such as "Continue when".
-    pub lead_in: &'static str,
-    /// The rest of the sentence, without a period.
-    pub condition: String,
+    /// A sentence without its period, such as "Continue when this prints 'changed'".
+    pub text: String,
     /// The read-only command that shows the condition.
     pub run: Option<String>,
 }
@@ -57,13 +56,15 @@ pub(crate) struct ListedBranch<'a> {
 impl<'a> StepList<'a> {
     pub(crate) fn new(steps: &'a [Step]) -> Self {
         let default = default_branch(steps);
-        let mut lister = Lister { number: 0, printed: BTreeMap::new(), collect: None };
+        let groups = Vec::from_iter(steps.chunk_by(is_same_check));
+        let numbers = (1..).zip(&groups).flat_map(|(number, group)| std::iter::repeat_n(number, group.len())).collect();
+        let mut lister = Lister { numbers, index: 0, printed: BTreeMap::new(), collect: None };
         let on_failure = default.map(|branch| lister.branch(branch));
         lister.collect = default.and_then(|branch| branch.steps.last());
         let mut listed = Vec::new();
-        for step in steps {
-            lister.number += 1;
-            listed.push(lister.step(step));
+        for group in groups {
+            listed.push(lister.group(group));
+            lister.index += group.len();
         }
         Self { steps: listed, on_failure }
     }
@@ -83,8 +84,10 @@ impl<'a> StepList<'a> {
 
 /// Lists the steps of a plan in order, and replaces what has been printed before with a reference.
 struct Lister<'a> {
-    /// The number of the current step.
-    number: usize,
+    /// The number under which each step of the plan is listed.
+    numbers: Vec<usize>,
+    /// The index of the current step in the plan.
+    index: usize,
     /// The number of the step that shows each long command of a check.
     printed: BTreeMap<&'a str, usize>,
     /// The step of the default branch, which is printed after the last step.
@@ -92,15 +95,42 @@ struct Lister<'a> {
 }
 
 impl<'a> Lister<'a> {
-    fn step(&mut self, step: &'a Step) -> ListedStep<'a> {
-        let mut check = StepCheck { lead_in: step.check_lead_in(), condition: step.check.clone(), run: None };
-        if let Some(run) = step.postcondition.as_ref().map(|postcondition| postcondition.run.as_str()) {
-            match self.printed.get(run).filter(|_| run.len() > MAX_REPEATED_COMMAND_CHARS) {
-                Some(number) => check.condition = format!("{}. Use the check from step {number}", check.condition),
-                None => check.run = Some(break_chain(run)),
-            }
-            self.printed.entry(run).or_insert(self.number);
+    /// Returns the number of the step that follows the current one after `distance` steps of the plan.
+    fn number_after(&self, distance: usize) -> usize {
+        let after_last = self.numbers.last().map_or(1, |last| last + 1);
+        self.numbers.get(self.index + distance).copied().unwrap_or(after_last)
+    }
+
+    /// Lists one step, or the same check of several nodes as one step. `steps` is not empty.
+    fn group(&mut self, steps: &'a [Step]) -> ListedStep<'a> {
+        let [first, .., last] = steps else { return self.step(&steps[0]) };
+        let mut checks = Vec::new();
+        for (index, step) in steps.iter().enumerate() {
+            let is_repeated = index > 0 && step.check == steps[index - 1].check;
+            let condition = if is_repeated { String::new() } else { format!(", continue when {}", step.check) };
+            checks.extend(self.check(step, format!("On {}{condition}", step.on)));
         }
+        let on = Vec::from_iter(steps.iter().map(|step| step.on.as_str())).join(", ");
+        let branches = last.own_branches().map(|branch| self.branch(branch)).collect();
+        ListedStep { on, checks, branches, ..self.step(first) }
+    }
+
+    /// Returns `text` with the command of the step's postcondition, or with a reference if an earlier step shows that.
+    fn check(&mut self, step: &'a Step, text: String) -> Option<StepCheck> {
+        let Some(run) = step.postcondition.as_ref().map(|postcondition| postcondition.run.as_str()) else {
+            return (!step.check.is_empty()).then_some(StepCheck { text, run: None });
+        };
+        let own_number = self.number_after(0);
+        let number = *self.printed.entry(run).or_insert(own_number);
+        Some(if number < own_number && run.len() > MAX_REPEATED_COMMAND_CHARS {
+            StepCheck { text: format!("{text}. Use the check from step {number}"), run: None }
+        } else {
+            StepCheck { text, run: Some(break_chain(run)) }
+        })
+    }
+
+    fn step(&mut self, step: &'a Step) -> ListedStep<'a> {
+        let checks = Vec::from_iter(self.check(step, format!("{} {}", step.check_lead_in(), step.check)));
         // A command makes the change itself, and a line after it could be taken for another command.
         let paste = if step.paste.is_empty() || !step.run.is_empty() { &step.example } else { &step.paste };
         ListedStep {
@@ -111,7 +141,7 @@ impl<'a> Lister<'a> {
             risk: step.risk,
             run: step.run.iter().map(|command| break_chain(command)).collect(),
             paste: Vec::from_iter(paste.lines().map(break_chain)).join("\n"),
-            check: (!check.condition.is_empty() || check.run.is_some()).then_some(check),
+            checks,
             branches: step.own_branches().map(|branch| self.branch(branch)).collect(),
         }
     }
@@ -129,12 +159,12 @@ impl<'a> Lister<'a> {
         listed.steps.extend(steps.iter().map(|step| self.step(step)));
         if branch.skips > 0 {
             let then = if steps.is_empty() { "Go" } else { "Do the following, and then go" };
-            listed.text = format!("{} {then} to step {}.", listed.text, self.number + branch.skips + 1);
+            listed.text = format!("{} {then} to step {}.", listed.text, self.number_after(branch.skips + 1));
         }
         if collects && steps.is_empty() {
             listed.text = format!("{}. {COLLECT_AGAIN}", listed.text.trim_end_matches([':', '.']));
         } else if collects {
-            let ((on, check, branches), risk) = (Default::default(), Risk::None);
+            let ((on, checks, branches), risk) = (Default::default(), Risk::None);
             listed.steps.push(ListedStep {
                 stage: "",
                 on,
@@ -142,12 +172,22 @@ impl<'a> Lister<'a> {
                 risk,
                 run: Vec::new(),
                 paste: String::new(),
-                check,
+                checks,
                 branches,
             });
         }
         listed
     }
+}
+
+/// Returns whether two steps of a plan only make the same check, each on its own nodes. `first` has no branch that
+/// `second` lacks.
+fn is_same_check(first: &Step, second: &Step) -> bool {
+    let is_check = |step: &Step| {
+        matches!(step.action, Action::Inspect | Action::Verify) && step.run.is_empty() && step.postcondition.is_some()
+    };
+    let is_shared = |branch: &Branch| second.branches.contains(branch);
+    is_check(first) && is_check(second) && first.text == second.text && first.own_branches().all(is_shared)
 }
 
 /// Puts each part of a command in parentheses on a line of its own. A shell continues a line that ends with `&&` or `||`.
@@ -206,18 +246,14 @@ fn postponed_items(step: &Step) -> [Item<'static>; 2] {
 
 /// Returns a plan as the only section of a page.
 pub(crate) fn plan_page(plan: &Plan) -> Section<'_> {
-    let mut blocks = plan_blocks(plan);
-    let steps = blocks.iter().position(|block| matches!(block, Block::Outline(_) | Block::Steps(_)));
-    blocks.insert(steps.unwrap_or_default(), text_field("FIX", plan.fix.as_ref()));
-    Section::new(SectionKind::Runbook, &plan.title, blocks)
+    Section::new(SectionKind::Runbook, &plan.title, plan_blocks(plan))
 }
 
 /// Returns a procedure as the only section of a page.
 pub(crate) fn procedure_page(procedure: &Procedure) -> Section<'_> {
     let mut steps = Vec::new();
     for step in &procedure.steps {
-        let condition = step.check.trim_end_matches('.').to_owned();
-        let check = StepCheck { lead_in: "Continue when", condition, run: None };
+        let check = StepCheck { text: format!("Continue when {}", step.check.trim_end_matches('.')), run: None };
         steps.push(ListedStep {
             stage: stage_heading(step.stage),
             on: describe_location(&step.on),
@@ -225,7 +261,7 @@ pub(crate) fn procedure_page(procedure: &Procedure) -> Section<'_> {
             risk: step.risk,
             run: step.run.iter().map(|command| break_chain(command)).collect(),
             paste: String::new(),
-            check: (!step.check.is_empty()).then_some(check),
+            checks: Vec::from_iter((!step.check.is_empty()).then_some(check)),
             branches: Vec::new(),
         });
     }

@@ -87,7 +87,7 @@ pub fn files_to_learn_from(redactor: &mut Redactor, document: &Document) -> Vec<
         paths.chain([input.name.as_str()]).for_each(|path| redactor.add_path(path));
     }
     // Certificates and pod descriptions have no log lines to learn from.
-    let with_lines = document.inputs.iter().filter(|input| !["PEM", ""].contains(&&*input.format));
+    let with_lines = document.inputs.iter().filter(|input| input.has_lines());
     let mut files: Vec<PathBuf> = with_lines.map(|input| PathBuf::from(&input.name)).collect();
     // A file that several servers share appears once per server.
     files.dedup();

@@ -36,9 +36,7 @@ pub(crate) fn make_commands_runnable(document: &mut Document, configurations: &[
             is_open && is_stopped(&check.spec) && check.spec.source.template.needs_running_server
         };
         for check in &mut diagnosis.verify {
-            if let Some(configuration) = configurations.iter().find(|configuration| configuration.name == check.on) {
-                add_configured_values(check, configuration);
-            }
+            add_configured_values(check, configurations);
             let node = node_of(&check.spec);
             check.run = writer.write(&check.spec.source, &check.spec, node.as_ref());
             check.lookup_command = writer.write_lookups(&check.spec, node.as_ref());
@@ -102,11 +100,17 @@ fn in_copy_of_pod(command: &PendingCommand) -> Option<NodeCommand> {
     Some(NodeCommand { on: IN_COPY_OF_POD.to_owned(), run, source: PendingCommand::default() })
 }
 
-/// Takes the values that a check lacks from the node's option files, if they have them.
-fn add_configured_values(check: &mut DiagnosisCheck, configuration: &NodeConfig) {
+/// Takes the values that a check lacks from the option files of its nodes, if all of those have the same.
+fn add_configured_values(check: &mut DiagnosisCheck, configurations: &[NodeConfig]) {
+    let is_target = |node: &&NodeConfig| {
+        node.name == check.on || check.spec.nodes.contains(&node.name) || check.spec.target == RunOn::Every
+    };
+    let nodes = Vec::from_iter(configurations.iter().filter(is_target));
+    let Some((first, others)) = nodes.split_first().filter(|_| nodes.len() >= check.spec.nodes.len()) else { return };
     let source = &mut check.spec.source;
     for name in &check.missing {
-        if let Some(value) = option_value(name, configuration) {
+        let is_common = |value: &&str| others.iter().all(|other| option_value(name, other) == Some(value));
+        if let Some(value) = option_value(name, first).filter(is_common) {
             source.values.insert(name.clone(), (value.to_owned(), CaptureType::Path));
         }
     }

@@ -485,7 +485,14 @@ fn choose_root_cause(incident: &mut Incident, links: &[Option<&Link<'_>>], diagn
     } else {
         // The ranking has already put the cause of an open incident's worst effect first.
         let outage_cause = cause_of_cluster_outage(incident).filter(|_| !incident.is_open);
-        if let Some(root) = find(outage_cause.and_then(|index| events[index].diagnosis)).or(find(incident.root)) {
+        let is_failure = incident.kind == IncidentKind::Failure;
+        if let Some(last) = outage_cause.filter(|last| is_failure && is_shutdown_of_cluster(&events[..=*last])) {
+            // A cause precedes its effect, so a start that failed during the outage did not cause it.
+            let stops = events[..=last].iter().map(|stop| stop.sentence(incident.from));
+            incident.cause = Some(Vec::from_iter(stops).join(" "));
+            (incident.root, incident.title) = (None, "All nodes were shut down".to_owned());
+        } else if let Some(root) = find(outage_cause.and_then(|index| events[index].diagnosis)).or(find(incident.root))
+        {
             (incident.root, incident.title, incident.cause) =
                 (Some(root.rank), root.title.clone(), Some(root.cause.clone()));
             root_event = events.iter().position(|event| event.diagnosis == Some(root.rank));
@@ -502,6 +509,11 @@ fn choose_root_cause(incident: &mut Incident, links: &[Option<&Link<'_>>], diagn
         event.importance() > 1 && !is_same_fault && !is_restart
     };
     incident.trigger = earlier.iter().position(is_other);
+}
+
+/// Returns whether the `events` up to the outage of the whole cluster are nothing but clean shutdowns.
+fn is_shutdown_of_cluster(events: &[KeyEvent]) -> bool {
+    events.iter().all(|event| event.kind == EventKind::Stop)
 }
 
 /// Returns the index of the failure with which the whole cluster first went down.

@@ -39,8 +39,13 @@ pub(super) fn describe(event: &ChainEvent<'_>) -> String {
     let position = event.seqno.map(|seqno| format!(" at seqno {seqno}")).unwrap_or_default();
     match &event.change {
         Change::Stopped => format!("{names} {was} shut down{position}"),
-        Change::Killed { is_time_unknown: false } => format!("{names} died without a shutdown"),
-        Change::Killed { is_time_unknown: true } => format!("{names} died some time after {its} last line"),
+        Change::Killed { is_time_unknown, is_with_host: true } => {
+            let hosts = if event.nodes.len() == 1 { "host" } else { "hosts" };
+            let time = if *is_time_unknown { format!(" some time after {its} last line") } else { String::new() };
+            format!("The {hosts} of {names} went down{time} (power loss or reset)")
+        }
+        Change::Killed { is_time_unknown: false, .. } => format!("{names} died without a shutdown"),
+        Change::Killed { is_time_unknown: true, .. } => format!("{names} died some time after {its} last line"),
         Change::Crashed => format!("{names} crashed"),
         Change::Aborted => format!("{names} aborted{position}"),
         Change::Unreachable => format!("{names} became unreachable"),

@@ -1,0 +1,101 @@
+//! Lists the causes of the headline's incident: its trigger, the faults that are in force, and what happened after them.
+
+use galera_rca_document::incident::{EventKind, KeyEvent, select_events};
+use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_document::{Diagnosis, Document};
+use galera_rca_model::thresholds::SAME_EVENT_WINDOW;
+use galera_rca_rules::tag::Tag;
+
+/// The most events that the screen shows.
+const MAX_EVENTS: usize = 5;
+
+/// What brought an incident about, and what keeps it open.
+pub(super) struct Causes<'a> {
+    /// The events with which the incident began, if no fault explains them.
+    pub trigger: Vec<KeyEvent>,
+    /// The diagnosis of the headline and the independent faults, in the order in which they began. Those that only the
+    /// files show come last.
+    pub faults: Vec<&'a Diagnosis>,
+    /// The later events that no fault explains.
+    pub later: Vec<KeyEvent>,
+}
+
+impl<'a> Causes<'a> {
+    pub(super) fn of(document: &'a Document) -> Self {
+        let headline = document.headline_diagnosis();
+        let chain = document.headline_incident().map_or(&[][..], |incident| &incident.events);
+        // The event says all that such a diagnosis does, in one line.
+        let is_told_by_event = |fault: &Diagnosis| {
+            fault.tags.contains(&Tag::ServerDeath) && chain.iter().any(|event| event.diagnosis == Some(fault.rank))
+        };
+        let mut faults = Vec::from_iter(headline);
+        if headline.is_some_and(|first| first.effect.is_some()) {
+            faults.extend(document.further_faults().filter(|fault| !is_told_by_event(fault)));
+        }
+        let began = |fault: &Diagnosis| document.start_of(fault).map(ReportTimestamp::instant);
+        faults.sort_by_key(|fault| (began(fault).is_none(), began(fault)));
+
+        let is_fault = |event: &KeyEvent| faults.iter().any(|fault| event.diagnosis == Some(fault.rank));
+        let mut events = Vec::new();
+        for (index, event) in chain.iter().enumerate() {
+            let cause = event.caused_by.and_then(|cause| chain.get(cause));
+            let is_routine = event.importance() < 2 || begins_failed_restart(chain, index);
+            // The start of a fault that is not in force does not explain an open failure.
+            let is_irrelevant = event.kind == EventKind::Fault && document.is_open_failure();
+            let is_told = is_fault(event) || cause.is_some_and(is_fault);
+            // A loss of data is a fact of its own, even if a fault explains it.
+            if event.kind == EventKind::DataLoss
+                || !(is_routine || is_irrelevant || is_told || is_repeated_fault(event, &faults))
+            {
+                events.push(event.clone());
+            }
+        }
+        events.dedup_by(|later, earlier| later.description == earlier.description);
+        let events = combine_shutdowns(events);
+        let mut trigger =
+            Vec::from_iter(select_events(&events, MAX_EVENTS).into_iter().map(|index| events[index].clone()));
+        let first_fault = faults.first().and_then(|fault| began(fault));
+        let is_earlier =
+            |event: &KeyEvent| first_fault.is_none() || event.at.map(ReportTimestamp::instant) <= first_fault;
+        let later = trigger.split_off(trigger.iter().take_while(|event| is_earlier(event)).count());
+        Self { trigger, faults, later }
+    }
+}
+
+/// Returns whether an event is only another failed start of nodes whose fault is listed.
+fn is_repeated_fault(event: &KeyEvent, faults: &[&Diagnosis]) -> bool {
+    let has_fault = |node: &String| faults.iter().any(|fault| fault.node.contains(node));
+    event.kind == EventKind::FailedStart && event.reason.is_none() && event.nodes.iter().all(has_fault)
+}
+
+/// Tells shutdowns that follow each other closely in one event, which keeps their order and their positions.
+fn combine_shutdowns(events: Vec<KeyEvent>) -> Vec<KeyEvent> {
+    let are_in_turn = |earlier: &KeyEvent, later: &KeyEvent| {
+        let gap = earlier.at.zip(later.at).map(|(earlier, later)| later.instant() - earlier.instant());
+        (earlier.kind, later.kind) == (EventKind::Stop, EventKind::Stop)
+            && gap.is_some_and(|gap| gap <= SAME_EVENT_WINDOW)
+    };
+    let mut combined = Vec::new();
+    for run in events.chunk_by(are_in_turn) {
+        let mut event = run[0].clone();
+        if run.len() > 1 {
+            let with_position = |stop: &KeyEvent| {
+                let position = stop.seqno.map(|seqno| format!(" (at {seqno})")).unwrap_or_default();
+                format!("{}{position}", stop.nodes.join(", "))
+            };
+            let names = Vec::from_iter(run.iter().map(with_position));
+            event.description = format!("{} were shut down", names.join(", then "));
+            event.nodes = run.iter().flat_map(|stop| stop.nodes.clone()).collect();
+        }
+        combined.push(event);
+    }
+    combined
+}
+
+/// Returns whether an event is a shutdown that a failed start or another fault of the same node follows directly.
+fn begins_failed_restart(chain: &[KeyEvent], index: usize) -> bool {
+    let is_restart = |next: &KeyEvent| {
+        matches!(next.kind, EventKind::FailedStart | EventKind::Fault) && next.nodes == chain[index].nodes
+    };
+    chain[index].kind == EventKind::Stop && chain.get(index + 1).is_some_and(is_restart)
+}
