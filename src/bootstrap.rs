@@ -7,7 +7,6 @@ use std::os::unix::fs::MetadataExt;
 
 use anyhow::{Result, bail};
 use clap::Args;
-use galera_rca_diagnosis::recovery;
 use galera_rca_host::probe::file;
 use galera_rca_model::event_log;
 use galera_rca_node::kind::{InputKind, detect_kind};
@@ -87,8 +86,7 @@ pub(crate) fn analyze(options: &BootstrapArgs) -> Result<(Analysis, BootstrapDec
         feed_state_files,
         |scanned, document, model| {
             let mut decision = scanned.bootstrap(model, options.size.map(usize::from), &options.without, file_id);
-            let repairs = recovery::repairs(document, &scanned.cluster_state(model, &[]));
-            decision.refuse_damaged_node(&recovery::damaged_nodes(&repairs));
+            decision.refuse_damaged_node(&document.repairs.damaged_nodes());
             decision
         },
     )?;

@@ -6,7 +6,7 @@
 //! - [`check`] finds mistakes in option files, certificates and status snapshots.
 //! - [`stall`] finds what blocks commits, from snapshots of running nodes.
 //! - [`compare`] finds differences between the definitions, accounts and rows of nodes.
-//! - [`recovery`] hands the open diagnoses to the planner, and adds its steps to the document.
+//! - [`recovery`] hands the open faults to the planner, and adds its steps to the document.
 //! - [`verify`] plans the confirming commands of a diagnosis and evaluates their results.
 //! - [`follow`] turns successive documents into alerts.
 //!

@@ -1,12 +1,12 @@
-//! Hands the open diagnoses to the planner as typed faults, and writes its plan and FIX into the document.
+//! Places the open faults on the nodes of the cluster, runs the planner, and writes its plan and FIX into the document.
 
 use galera_rca_document::headline::CheckRef;
 use galera_rca_document::{CheckResult, CommandKind, Diagnosis, DiagnosisCheck, Document, Source};
-use galera_rca_plan::fault::{Basis, Check, Fault, Refutation, Requirement};
+use galera_rca_plan::fault::{Check, Fault, Refutation, Requirement};
 use galera_rca_plan::state::Node;
 use galera_rca_plan::{ClusterState, FixOutline, Repairs, plan, success_check};
-use galera_rca_rules::schema::{CheckSubject, RemedyKind, Risk, Role, RunOn, Severity};
-use galera_rca_rules::tables::procedures_against;
+use galera_rca_readiness::Obstacle;
+use galera_rca_rules::schema::{CheckSubject, RemedyKind, Risk, RunOn, Severity};
 
 /// Limits the diagnoses that get a FIX of their own, because each takes time in proportion to the number of nodes.
 const MAX_DIAGNOSES_WITH_FIX: usize = 20;
@@ -15,15 +15,40 @@ const MAX_DIAGNOSES_WITH_FIX: usize = 20;
 const OPTIONAL_PROGRAMS: [&str; 9] =
     ["chronyc", "iostat", "iptables", "last", "nc", "nm", "ping", "readelf", "tcpdump"];
 
-/// Plans the recovery of the `observed` cluster, and adds the result to a document that has its diagnoses and headline.
-pub fn add_plan(document: &mut Document, observed: &ClusterState) {
+/// What an analysis has found to be in need of repair. The faults have no checks, and are not yet placed on a cluster.
+#[derive(Debug, Default)]
+pub struct OpenFaults {
+    /// Every open fault with all of its remedies, in rank order.
+    pub(crate) all: Vec<Fault>,
+    /// The faults that the plan repairs, with the remedies that it may use.
+    pub(crate) planned: Vec<Fault>,
+    pub(crate) obstacles: Vec<Obstacle>,
+    /// The members that must keep running until the TLS files are repaired.
+    pub(crate) unsafe_to_restart: Vec<String>,
+}
+
+/// Plans the repair of the `open` faults in the `observed` cluster, and adds the result to a document that has its
+/// diagnoses and headline.
+pub fn add_plan(document: &mut Document, open: OpenFaults, observed: &ClusterState) {
     if document.describes_past() {
         document.fix = document.headline_diagnosis().map(prevention_fix);
         return;
     }
-    let repairs = repairs(document, observed);
-    let plan = plan(observed, &repairs);
-    let damaged = damaged_nodes(&repairs);
+    let OpenFaults { all, planned, obstacles, unsafe_to_restart } = open;
+    let mut faults = Vec::new();
+    for fault in planned {
+        // Only the diagnosis knows which of its checks the inputs have answered.
+        let checks = document.diagnoses.get(fault.rank - 1).into_iter().flat_map(|diagnosis| &diagnosis.verify);
+        let checks = checks.filter_map(|check| to_check(check, observed)).collect();
+        faults.push(Fault { checks, ..fault.placed(observed) });
+    }
+    let repairs = Repairs { obstacles, unsafe_to_restart, ..Repairs::new(observed, faults) };
+    let mut plan = plan(observed, &repairs);
+    if let Some(plan) = &mut plan {
+        // The failures that `--min-severity` hides are ranked after the last diagnosis.
+        plan.diagnosis.take_if(|rank| *rank > document.diagnoses.len());
+    }
+    let damaged = repairs.damaged_nodes();
     if let Some(advice) = &mut document.bootstrap
         && let Some(name) = advice.node.take_if(|name| damaged.contains(name))
     {
@@ -46,7 +71,8 @@ pub fn add_plan(document: &mut Document, observed: &ClusterState) {
                 .first()
                 .map(|remedy| FixOutline::advice(remedy.step.clone(), remedy.risk, Vec::new()));
         }
-        FixOutline::of_fault(&repairs.state, &to_fault(diagnosis, observed))
+        let fault = all.iter().find(|fault| fault.rank == diagnosis.rank)?;
+        FixOutline::of_fault(&repairs.state, &fault.clone().placed(observed))
     };
     for diagnosis in document.diagnoses.iter_mut().take(MAX_DIAGNOSES_WITH_FIX) {
         diagnosis.fix = fix_for(diagnosis);
@@ -56,7 +82,7 @@ pub fn add_plan(document: &mut Document, observed: &ClusterState) {
         None => outline,
     };
     choose_check(document, &repairs.state);
-    document.plan = plan;
+    (document.plan, document.repairs) = (plan, repairs);
 }
 
 /// Makes the next check of an open failure one that works in the present state and asks for nothing in the input. If there
@@ -101,103 +127,6 @@ fn choose_check(document: &mut Document, state: &ClusterState) {
     let success = success_check(state, &at_fault, is_cause_confirmed)
         .filter(|_| chosen.is_none() && diagnosis.verified.is_none());
     (document.headline.next_check, document.success_check) = (chosen, success);
-}
-
-/// Returns the input of the planner for a document: its open failures or warnings about servers, and its obstacles.
-pub fn repairs(document: &Document, observed: &ClusterState) -> Repairs {
-    let diagnoses = &document.diagnoses;
-    let is_about_service = |diagnosis: &&Diagnosis| {
-        matches!(diagnosis.source, Source::Log | Source::Stall) || diagnosis.role == Some(Role::Cause)
-    };
-    let mut selected = independent_faults(diagnoses, Severity::Error);
-    if selected.is_empty() {
-        selected.extend(independent_faults(diagnoses, Severity::Warning).into_iter().filter(is_about_service));
-    }
-    let has_cause = selected.iter().any(|diagnosis| diagnosis.role == Some(Role::Cause) && !diagnosis.follows_error);
-    let mut faults = Vec::new();
-    for diagnosis in selected {
-        let mut fault = to_fault(diagnosis, observed);
-        // The fix of a symptom is a guess at its cause, which would only distract from a known one.
-        let is_observed_effect = diagnosis.source == Source::Status
-            && diagnosis.role.is_none()
-            && diagnosis.remedy.iter().all(|step| step.repair.is_none());
-        let is_symptom = diagnosis.role == Some(Role::Symptom) || is_observed_effect;
-        let is_explained_by_files = diagnosis
-            .nodes()
-            .all(|node| document.obstacles.iter().any(|obstacle| obstacle.keeps_out.iter().any(|name| name == node)));
-        // Without a cause, one guess for each node is enough.
-        let has_guess = faults.iter().any(|earlier: &Fault| {
-            earlier.nodes == fault.nodes && earlier.remedies.iter().any(|remedy| remedy.kind == RemedyKind::Fix)
-        });
-        if (has_cause || has_guess) && is_symptom && diagnosis.rank > 1 {
-            fault.remedies.retain(|remedy| {
-                !matches!(remedy.kind, RemedyKind::Fix | RemedyKind::Alternative)
-                    || (remedy.then.is_some() && !is_explained_by_files)
-            });
-        }
-        faults.push(fault);
-    }
-    let unsafe_to_restart = document.tls.iter().flat_map(|table| table.unsafe_to_restart.clone()).collect();
-    Repairs { obstacles: document.obstacles.clone(), unsafe_to_restart, ..Repairs::new(observed, faults) }
-}
-
-/// Returns the names of the nodes whose files are corrupt or missing, so that none of them can be bootstrapped.
-pub fn damaged_nodes(repairs: &Repairs) -> Vec<String> {
-    repairs.state.nodes.iter().filter(|node| node.is_damaged()).map(|node| node.name.clone()).collect()
-}
-
-/// Returns the unresolved diagnoses of at least the given severity, without those that another one covers.
-fn independent_faults(diagnoses: &[Diagnosis], min_severity: Severity) -> Vec<&Diagnosis> {
-    let is_open = |diagnosis: &&Diagnosis| {
-        diagnosis.severity >= min_severity && !diagnosis.is_resolved() && !diagnosis.is_refuted()
-    };
-    let open: Vec<&Diagnosis> = diagnoses.iter().filter(is_open).collect();
-    let has_cause = |node: &str| {
-        open.iter().any(|cause| cause.role == Some(Role::Cause) && !cause.follows_error && cause.node.contains(node))
-    };
-    let is_explained = |diagnosis: &Diagnosis| {
-        (diagnosis.role == Some(Role::Symptom) || diagnosis.follows_error) && diagnosis.nodes().all(has_cause)
-    };
-    open.iter().copied().filter(|diagnosis| !is_explained(diagnosis)).collect()
-}
-
-/// Places the checks and remedies of a diagnosis on the nodes of a cluster.
-fn to_fault(diagnosis: &Diagnosis, cluster: &ClusterState) -> Fault {
-    let basis = match diagnosis.source {
-        Source::Model => Basis::Effect,
-        Source::Stall => Basis::Stall,
-        Source::Log | Source::Check | Source::Status | Source::Compare => Basis::Finding,
-    };
-    // An outage without a known cause has no remedy besides the steps that the planner derives from the states.
-    let steps = if basis == Basis::Effect { &[] } else { &diagnosis.remedy[..] };
-    let nodes = Vec::from_iter(diagnosis.nodes().map(str::to_owned));
-    let remedies =
-        Vec::from_iter(steps.iter().map(|step| step.placed(diagnosis.node_known.then_some(&nodes), cluster)));
-    let needs_restart = remedies.iter().any(|fix| fix.kind == RemedyKind::Fix && fix.risk >= Risk::Restart);
-    let changes_tls_files = match remedies.iter().find_map(|remedy| remedy.repair.as_ref()) {
-        Some(repair) => repair.takes_effect == galera_rca_rules::tables::TakesEffect::AfterTlsReload,
-        None => {
-            remedies.iter().any(|remedy| remedy.kind == RemedyKind::ReloadTls)
-                || (diagnosis.category == "tls" && !needs_restart)
-        }
-    };
-    Fault {
-        rank: diagnosis.rank,
-        title: diagnosis.title.clone(),
-        basis,
-        is_corrected: diagnosis.is_corrected,
-        is_failure: diagnosis.severity >= Severity::Error,
-        is_inconsistency: diagnosis.category == "consistency",
-        nodes,
-        are_nodes_known: diagnosis.node_known,
-        observed_by: diagnosis.observed_by.clone(),
-        last_seen: diagnosis.latest.map(|(_, end)| end),
-        checks: diagnosis.verify.iter().filter_map(|check| to_check(check, cluster)).collect(),
-        remedies,
-        changes_tls_files,
-        prevention: prevention(diagnosis),
-        difference: diagnosis.origin.as_ref().map(|origin| origin.difference.clone()),
-    }
 }
 
 /// Returns `None` for a check that changes something, lacks a value, or asks for what the inputs already show.
@@ -245,14 +174,6 @@ fn place_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Check {
         confirms: check.confirms.split("; ").next().unwrap_or_default().to_owned(),
         refutation,
     }
-}
-
-/// Returns the prevention advice of a diagnosis, and the built-in procedures that cover it.
-fn prevention(diagnosis: &Diagnosis) -> Vec<String> {
-    let remedies = diagnosis.remedy.iter().filter(|remedy| remedy.kind == RemedyKind::Prevention);
-    let related = procedures_against(&diagnosis.rule);
-    let related = related.map(|procedure| format!("{}: see `galera-rca runbook {}`.", procedure.title, procedure.id));
-    remedies.map(|remedy| remedy.step.clone()).chain(related).collect()
 }
 
 /// Returns what keeps a resolved fault from recurring. No step that restores service is needed any more.

@@ -41,8 +41,7 @@ use galera_rca_log::parse::version::Version;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_plan::bootstrap::BootstrapAdvice;
 pub use galera_rca_plan::fault::RemedyStep;
-use galera_rca_plan::{FixOutline, Plan, SuccessCheck};
-use galera_rca_readiness::Obstacle;
+use galera_rca_plan::{FixOutline, Plan, Repairs, SuccessCheck};
 pub use galera_rca_readiness::corrections::OptionFilePatch;
 pub use galera_rca_readiness::tls::{Acceptance, Channel, TrustTable};
 use galera_rca_rules::command::platform::Platform;
@@ -148,9 +147,9 @@ pub struct Document {
     /// The next step for this cluster, which every format shows as FIX.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fix: Option<FixOutline>,
-    /// What keeps nodes from starting or joining, whether or not a diagnosis lists it. Not serialized.
+    /// The faults, obstacles and node states from which `plan` was made. Empty if the planner has not run. Not serialized.
     #[serde(skip)]
-    pub obstacles: Vec<Obstacle>,
+    pub repairs: Repairs,
     /// The command that will show that the fix has worked. Present only if no check of the cause is left to run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub success_check: Option<SuccessCheck>,
@@ -704,7 +703,7 @@ impl Document {
             coverage: InputCoverage::default(),
             plan: None,
             fix: None,
-            obstacles: Vec::new(),
+            repairs: Repairs::default(),
             success_check: None,
         }
     }

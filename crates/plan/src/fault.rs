@@ -249,6 +249,14 @@ impl Check {
 }
 
 impl Fault {
+    /// Returns the fault with each of its remedies on the nodes of `cluster`; see [`RemedyStep::placed`].
+    #[must_use]
+    pub fn placed(self, cluster: &ClusterState) -> Self {
+        let at_fault = self.are_nodes_known.then_some(&self.nodes[..]);
+        let remedies = self.remedies.iter().map(|remedy| remedy.placed(at_fault, cluster)).collect();
+        Self { remedies, ..self }
+    }
+
     /// Returns whether its repair is an exact edit on `node`, which a start in progress has not read.
     pub(crate) fn edits_options_of(&self, node: &String) -> bool {
         let mut repairs = self.remedies.iter().filter_map(|remedy| remedy.repair.as_ref());

@@ -60,6 +60,11 @@ impl Repairs {
         repairs
     }
 
+    /// Returns the names of the nodes whose files are corrupt or missing, so that none of them can be bootstrapped.
+    pub fn damaged_nodes(&self) -> Vec<String> {
+        self.state.nodes.iter().filter(|node| node.is_damaged()).map(|node| node.name.clone()).collect()
+    }
+
     /// Returns whether the fix for a failed transfer is meant for a joiner that is a member. The transfer was then that of
     /// another node with the same name, or is over.
     fn concerns_synced_joiner(&self, fault: &Fault) -> bool {

@@ -11,7 +11,7 @@ use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles};
 use galera_rca_diagnosis::follow::observed::{ObservedIncident, observe};
 use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
 use galera_rca_diagnosis::pipeline::{self, AnalysisInputs, AnalysisOptions, Detail, NodeEvidence, ReadSummary};
-use galera_rca_diagnosis::recovery::add_plan;
+use galera_rca_diagnosis::recovery::{OpenFaults, add_plan};
 use galera_rca_document::printable::printable;
 use galera_rca_document::{Diagnosis, Document, InputSummary, Verdict};
 use galera_rca_input::rotation_number;
@@ -225,12 +225,15 @@ impl ScannedInputs {
 
     /// Runs the analysis of `follow`, which leaves out the incidents that ended before the cluster time `since`.
     pub fn follow_analysis(&self, table: &RuleTable, since: NaiveDateTime) -> FollowAnalysis {
-        let query = |document: &mut Document, model: &ClusterModel<'_>, configurations: &[NodeConfig]| {
+        let query = |document: &mut Document,
+                     open: OpenFaults,
+                     model: &ClusterModel<'_>,
+                     configurations: &[NodeConfig]| {
             let is_open = |diagnosis: &Diagnosis| diagnosis.severity >= Severity::Warning && !diagnosis.is_resolved();
             let mut step = None;
             if document.incidents.iter().any(|incident| incident.is_open) || document.diagnoses.iter().any(is_open) {
                 let state = self.cluster_state(model, configurations);
-                add_plan(document, &state);
+                add_plan(document, open, &state);
                 step = document.plan.as_ref().and_then(FixOutline::of_plan);
             }
             (followed_nodes(document, model), observe(table, model, document, step.as_ref()))
@@ -248,21 +251,22 @@ impl ScannedInputs {
         detail: Detail,
         query: impl FnOnce(&Document, &ClusterModel<'_>) -> T,
     ) -> (Document, T) {
-        self.run_pipeline(table, env, detail, |document, model, configurations| {
+        self.run_pipeline(table, env, detail, |document, open, model, configurations| {
             if detail == Detail::Full {
-                add_plan(document, &self.cluster_state(model, configurations));
+                add_plan(document, open, &self.cluster_state(model, configurations));
             }
             query(document, model)
         })
     }
 
-    /// Builds the document without its plan, and passes it to `finish` with the model and the option files of the nodes.
+    /// Builds the document without its plan, and passes it to `finish` with the open faults, the model and the option
+    /// files of the nodes.
     fn run_pipeline<T>(
         &self,
         table: &RuleTable,
         env: &dyn HostEnv,
         detail: Detail,
-        finish: impl FnOnce(&mut Document, &ClusterModel<'_>, &[NodeConfig]) -> T,
+        finish: impl FnOnce(&mut Document, OpenFaults, &ClusterModel<'_>, &[NodeConfig]) -> T,
     ) -> (Document, T) {
         let env = DiscoveredFilesEnv { discovered: &self.discovered, fallback: env };
         let saved_positions = self.saved_positions();
@@ -282,7 +286,7 @@ impl ScannedInputs {
             options: &self.options,
             detail,
         };
-        let mut document = pipeline::analyze(table, &mut model, &inputs);
+        let (mut document, open) = pipeline::analyze(table, &mut model, &inputs);
         if !self.discovered.is_empty() {
             // A patch must apply to the original files, but collected copies may lack their comments and passwords.
             document.corrections = Default::default();
@@ -290,7 +294,7 @@ impl ScannedInputs {
         if !document.describes_past() {
             document.bootstrap = self.bootstrap_advice(&model, document.verdict);
         }
-        let result = finish(&mut document, &model, &configurations);
+        let result = finish(&mut document, open, &model, &configurations);
         (document, result)
     }
 

@@ -25,7 +25,6 @@ use crate::diagnose::commands::checks::{CommandTarget, Placeholders};
 use crate::diagnose::matching::finding::{self, FindingText, ObservedFault, Scope};
 use crate::diagnose::text::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
 use crate::pipeline::{self, AnalysisOptions};
-use crate::recovery::add_plan;
 use galera_rca_model::platform::container_platforms;
 use galera_rca_text::fill::fill_text;
 use galera_rca_text::printable::sanitize;
@@ -92,9 +91,7 @@ impl Comparison {
             differences: list_differences(&self.findings),
         });
         let state = self.cluster_state(&nodes, &document.now, platforms.clone());
-        let mut document = pipeline::conclude(document, results, options);
-        add_plan(&mut document, &state);
-        document
+        pipeline::conclude(document, results, options, &state)
     }
 
     /// Describes the nodes for the planner. A comparison reads no log, so only `platforms` shows where they run.

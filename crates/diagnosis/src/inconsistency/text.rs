@@ -54,7 +54,7 @@ impl FindingText for TracedText<'_> {
 pub(super) fn explain<'a>(trace: &Trace<'_>, root: Option<Finding<'a>>, sources: &Sources<'_>) -> Option<Finding<'a>> {
     let check = choose_check(trace).map(|check| CheckFinding { containers: sources.platforms.clone(), ..check });
     let replaces_text = check.is_some();
-    let finding = match (check.and_then(|check| check::to_finding(check, Source::Check)), root) {
+    let mut finding = match (check.and_then(|check| check::to_finding(check, Source::Check)), root) {
         (Some(check), Some(root)) => replace_text(trace, root, check),
         (check, root) => check.or(root)?,
     };
@@ -74,8 +74,8 @@ pub(super) fn explain<'a>(trace: &Trace<'_>, root: Option<Finding<'a>>, sources:
         remedy(RemedyKind::Prevention, step)
     }));
     let has_origin = trace.change.is_some() || !blamed.is_empty();
-    let origin =
-        has_origin.then(|| InconsistencyOrigin { events, data: data_statement(trace), difference: difference(trace) });
+    let origin = has_origin.then(|| InconsistencyOrigin { events, data: data_statement(trace) });
+    finding.scope.difference = has_origin.then(|| difference(trace));
     let sentences = sentences.iter().map(|sentence| sanitize(sentence)).collect();
     let text =
         TracedText { base: finding.text, sentences, checks, remedies, is_setting_blamed: !blamed.is_empty(), origin };

@@ -3,7 +3,7 @@
 //! A finding confirms a fault from the logs, is folded under the failure of which it is a symptom, or is the root of a
 //! new fault. The lines of the logs have already been folded among themselves by [`crate::diagnose::matching::folding`].
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
 use galera_rca_document::id::{cluster_key, short_hash};
@@ -62,6 +62,19 @@ impl<'a> Fault<'a> {
     /// Returns whether the executed checks have this combined result.
     pub(super) fn has_check_result(&self, result: CheckResult) -> bool {
         self.verified.as_ref().is_some_and(|outcome| outcome.result == result)
+    }
+
+    /// Returns the confirmation whose cause replaces that of the log rule. An error is preferred to a warning.
+    pub(super) fn adopted_cause(&self) -> Option<&Finding<'a>> {
+        self.confirmations.iter().min_by_key(|check| check.severity < Severity::Error).filter(|_| self.is_overruled)
+    }
+
+    /// Returns the nodes at fault or, if they are unknown, the nodes that observed the fault.
+    pub(super) fn nodes(&self) -> NodeNames {
+        let Some(cause) = self.adopted_cause() else { return self.root.nodes().collect() };
+        // Other nodes may fail the same check.
+        let same = self.confirmations.iter().filter(|check| check.rule == cause.rule);
+        BTreeSet::from_iter(same.flat_map(Finding::nodes)).into_iter().collect()
     }
 
     fn add_confirmation(&mut self, check: Finding<'a>) {

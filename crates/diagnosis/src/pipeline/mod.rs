@@ -4,7 +4,7 @@
 //!    is traced back to its origin ([`inconsistency`]).
 //! 2. [`fold`] combines the findings that describe one fault.
 //! 3. [`effect`] determines what each open fault does to the cluster, and adds the effects that nothing explains.
-//! 4. [`rank`] orders the faults.
+//! 4. [`rank`] orders the faults, and [`open_faults`] chooses those that a plan repairs.
 //! 5. [`mod@write`] turns them into diagnoses and incidents, and derives the verdict. The headline is chosen last.
 //!
 //! Nothing here does IO or can fail.
@@ -13,6 +13,7 @@ mod effect;
 mod fold;
 mod incidents;
 mod nodes;
+mod open_faults;
 mod rank;
 mod service;
 mod since;
@@ -49,7 +50,7 @@ use crate::diagnose::matching::rule_match::{LogTopology, evaluate_rules};
 use crate::diagnose::text::coverage;
 use crate::diagnose::text::node_state;
 use crate::diagnose::text::summary;
-use crate::recovery::add_plan;
+use crate::recovery::{OpenFaults, add_plan};
 use crate::stall::StallAnalysis;
 use crate::{inconsistency, settings};
 
@@ -116,8 +117,13 @@ impl<'a> AnalysisInputs<'a> {
 }
 
 /// Analyzes the logs of `model` together with `inputs`. The model receives the exits that only rules recognize, and the
-/// live evidence, so that later queries see all evidence.
-pub fn analyze<'a>(table: &RuleTable, model: &mut ClusterModel<'a>, inputs: &AnalysisInputs<'a>) -> Document {
+/// live evidence, so that later queries see all evidence. Returns the document without its plan, and the input of
+/// [`add_plan`].
+pub fn analyze<'a>(
+    table: &RuleTable,
+    model: &mut ClusterModel<'a>,
+    inputs: &AnalysisInputs<'a>,
+) -> (Document, OpenFaults) {
     let (logs, read) = (model.logs(), inputs.read);
     let topology = LogTopology::new(logs);
     let rule_matches = evaluate_rules(table, model, &topology);
@@ -140,11 +146,11 @@ pub fn analyze<'a>(table: &RuleTable, model: &mut ClusterModel<'a>, inputs: &Ana
         ..InputCoverage::default()
     };
     restrict_to_range(&mut document, model, read);
-    let mut document = analyze_nodes(document, findings, model, &incidents, inputs);
+    let (mut document, open) = analyze_nodes(document, findings, model, &incidents, inputs);
     write::merge_inputs(&mut document.inputs, &inputs.other_inputs);
     write::write_details(&mut document, table, model, inputs);
     since::hide_history(&mut document, read);
-    with_headline(document)
+    (with_headline(document), open)
 }
 
 /// Chooses the outage of the cluster from the requested time range, and adds the states at the end of that range.
@@ -167,8 +173,8 @@ pub fn analyze_logs(table: &RuleTable, logs: &[Log]) -> Document {
     let (files, options) = (NodeFiles::default(), AnalysisOptions::default());
     let mut model = ClusterModel::new(table, logs, &[]);
     let nodes = NodeEvidence::new(&files, &model, &UnknownHost);
-    let document = analyze(table, &mut model, &AnalysisInputs::new(&nodes, &options));
-    with_plan(document, &model)
+    let (document, open) = analyze(table, &mut model, &AnalysisInputs::new(&nodes, &options));
+    with_plan(document, open, &model)
 }
 
 /// Analyzes option files, certificates and status snapshots without a log, and therefore without log rules.
@@ -179,21 +185,31 @@ pub fn analyze_node_files(files: &NodeFiles, host_env: &dyn HostEnv, options: &A
     let mut document = Document::empty(ToolInfo::with_rules(0));
     document.now = node_state::node_states(&model, &BTreeMap::new());
     let inputs = AnalysisInputs::new(&nodes, options);
-    with_plan(with_headline(analyze_nodes(document, Vec::new(), &model, &model.incidents(), &inputs)), &model)
+    let (document, open) = analyze_nodes(document, Vec::new(), &model, &model.incidents(), &inputs);
+    with_plan(with_headline(document), open, &model)
 }
 
 /// Adds the plan that follows from the model alone, without a choice of the node to bootstrap.
-fn with_plan(mut document: Document, model: &ClusterModel<'_>) -> Document {
-    add_plan(&mut document, &ClusterState::from_model(model, &Sources::default(), &OperatorChoices::default()));
+fn with_plan(mut document: Document, open: OpenFaults, model: &ClusterModel<'_>) -> Document {
+    add_plan(&mut document, open, &ClusterState::from_model(model, &Sources::default(), &OperatorChoices::default()));
     document
 }
 
-/// Ranks findings that need no model, and writes them into `document`, which describes their inputs.
-pub(crate) fn conclude(document: Document, findings: Vec<Finding<'_>>, options: &AnalysisOptions) -> Document {
+/// Ranks findings that need no model, and writes them into `document`, which describes their inputs, together with the
+/// plan for the `observed` cluster.
+pub(crate) fn conclude(
+    document: Document,
+    findings: Vec<Finding<'_>>,
+    options: &AnalysisOptions,
+    observed: &ClusterState,
+) -> Document {
     let model = ClusterModel::without_logs();
     let incidents = model.incidents();
     let effects = ClusterEffects::new(&model, &incidents, ReadSummary::default(), &options.without);
-    with_headline(decide_and_write(document, findings, &Readiness::default(), &effects, options))
+    let (document, open) = decide_and_write(document, findings, &Readiness::default(), &effects, options);
+    let mut document = with_headline(document);
+    add_plan(&mut document, open, observed);
+    document
 }
 
 /// Adds the findings of the checks and stall rules to those of the logs, and writes all of them into `document`.
@@ -203,7 +219,7 @@ fn analyze_nodes(
     model: &ClusterModel<'_>,
     incidents: &Incidents<'_>,
     inputs: &AnalysisInputs<'_>,
-) -> Document {
+) -> (Document, OpenFaults) {
     let (nodes, options) = (inputs.nodes, inputs.options);
     let stalls = StallAnalysis::new(
         nodes.files,
@@ -223,8 +239,6 @@ fn analyze_nodes(
     let (checked, readiness) =
         nodes.files.check(&nodes.configurations, &differences, &nodes.statuses, model, nodes.host_env, &mut document);
     findings.extend(checked);
-    document.obstacles.clone_from(&readiness.obstacles);
-    document.obstacles.retain(|obstacle| options.ignored_rules.iter().all(|ignored| ignored != obstacle.check_id));
     findings.extend(stalls.findings(&mut document));
 
     let mut effects = ClusterEffects::new(model, incidents, inputs.read, &options.without);
@@ -234,7 +248,7 @@ fn analyze_nodes(
         effects.failing.clear();
     }
     effects.detail = inputs.detail;
-    let mut document = decide_and_write(document, findings, &readiness, &effects, options);
+    let (mut document, open) = decide_and_write(document, findings, &readiness, &effects, options);
 
     let mut missing = coverage::missing_log_evidence(model, &document);
     if document.verdict == Verdict::Unknown {
@@ -243,7 +257,7 @@ fn analyze_nodes(
     missing.append(&mut document.missing_evidence);
     document.missing_evidence = missing;
     stalls.request_snapshots(&mut document);
-    document
+    (document, open)
 }
 
 fn with_headline(document: Document) -> Document {
@@ -256,7 +270,7 @@ fn decide_and_write(
     readiness: &Readiness,
     effects: &ClusterEffects<'_>,
     options: &AnalysisOptions,
-) -> Document {
+) -> (Document, OpenFaults) {
     let mut faults = fold::fold(findings, readiness, effects.read.until);
     fold::assign_ids(&mut faults, &document.cluster);
     fold::apply_executed_checks(&mut faults, &options.executed_checks);
@@ -265,5 +279,5 @@ fn decide_and_write(
     let mut unexplained = if has_states { unexplained::faults(effects, &faults, &document) } else { Vec::new() };
     fold::assign_ids(&mut unexplained, &document.cluster);
     faults.extend(unexplained);
-    write::write(document, faults, effects, options)
+    write::write(document, faults, readiness, effects, options)
 }

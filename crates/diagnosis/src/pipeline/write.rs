@@ -1,10 +1,11 @@
-//! Derives the verdict from the faults, and writes them into the document as ranked diagnoses and incidents.
+//! Derives the verdict from the faults, and writes them as ranked diagnoses, incidents and input of the planner.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
 use galera_rca_document::Source;
 use galera_rca_document::data::{DataAnswer, DataReport};
+use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
@@ -14,8 +15,8 @@ use galera_rca_document::{
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::IncidentId;
 use galera_rca_model::thresholds::INCIDENT_GAP;
-use galera_rca_readiness::MissingFact;
 use galera_rca_readiness::repair::Change;
+use galera_rca_readiness::{MissingFact, Readiness};
 use galera_rca_rules::schema::{RemedyKind, Risk, Severity};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tables::StartupOutcome;
@@ -26,7 +27,7 @@ use super::incidents::totals::totals;
 use super::incidents::{self, ListedIncident};
 use super::rank::rank;
 use super::service::service;
-use super::{AnalysisInputs, AnalysisOptions, Detail, since};
+use super::{AnalysisInputs, AnalysisOptions, Detail, open_faults, since};
 use crate::data_report::data_report;
 use crate::diagnose::commands::answers::answer_checks;
 use crate::diagnose::commands::runnable::make_commands_runnable;
@@ -34,14 +35,16 @@ use crate::diagnose::matching::finding::Finding;
 use crate::diagnose::text::highlight::highlight_matches;
 use crate::diagnose::text::history::build_history;
 use crate::diagnose::text::node_state::node_states_at;
+use crate::recovery::OpenFaults;
 
-/// Completes `document`, which describes the inputs and the nodes.
+/// Completes `document`, which describes the inputs and the nodes, and returns it with what a plan must repair.
 pub(super) fn write(
     mut document: Document,
     mut faults: Vec<Fault<'_>>,
+    readiness: &Readiness,
     effects: &ClusterEffects<'_>,
     options: &AnalysisOptions,
-) -> Document {
+) -> (Document, OpenFaults) {
     let is_ignored = |rule: &str| options.ignored_rules.iter().any(|ignored| ignored == rule);
     document.ignored = faults.extract_if(.., |fault| is_ignored(fault.root.rule)).count();
     // A forecast has only its worst reason, so the outcome without that reason is unknown.
@@ -61,7 +64,10 @@ pub(super) fn write(
         status.excluded = effects.without.contains(&status.node);
     }
     set_verdict(&mut document, &faults, effects);
-    document.hidden = faults.extract_if(.., |fault| Some(fault.root.severity) < options.min_severity).count();
+    let mut hidden = Vec::from_iter(faults.extract_if(.., |fault| Some(fault.root.severity) < options.min_severity));
+    document.hidden = hidden.len();
+    // A failure keeps its node from starting whether or not the report lists it.
+    hidden.retain(|fault| fault.root.is_open_error());
     if let Detail::Recent(since) = effects.detail {
         keep_recent(
             &mut listed,
@@ -82,13 +88,30 @@ pub(super) fn write(
         reasons.push(format!("It ranks below {rule} because {reason}."));
     }
     let mut reasons = reasons.into_iter();
+    let listed_count = ranked.len();
+    let ranked = Vec::from_iter(ranked.into_iter().chain(rank(hidden, effects.incidents)).map(|(_, fault)| fault));
+    let mut open = OpenFaults {
+        obstacles: readiness.obstacles.iter().filter(|obstacle| !is_ignored(obstacle.check_id)).cloned().collect(),
+        unsafe_to_restart: document.tls.iter().flat_map(|table| table.unsafe_to_restart.clone()).collect(),
+        ..OpenFaults::default()
+    };
+    let parts = open_faults::choose_parts(&ranked, &open.obstacles);
     let mut ranks_by_incident: BTreeMap<IncidentId, Vec<usize>> = BTreeMap::new();
-    for ((_, fault), rank) in ranked.into_iter().zip(1..) {
-        if let Some(incident) = fault.root.scope.incident.filter(|_| fault.root.severity >= Severity::Warning) {
+    for ((fault, part), rank) in ranked.into_iter().zip(parts).zip(1..) {
+        let incident = fault.root.scope.incident.filter(|_| fault.root.severity >= Severity::Warning);
+        let to_repair = open_faults::describe(&fault, rank);
+        let diagnosis = write_fault(fault);
+        if let Some(to_repair) = to_repair {
+            open_faults::add(&mut open, to_repair, part, &diagnosis);
+        }
+        if rank > listed_count {
+            continue;
+        }
+        if let Some(incident) = incident {
             ranks_by_incident.entry(incident).or_default().push(rank);
         }
         let rank_reason = reasons.next().unwrap_or_else(|| "It is the only diagnosis.".to_owned());
-        document.diagnoses.push(Diagnosis { rank, rank_reason, ..write_fault(fault) });
+        document.diagnoses.push(Diagnosis { rank, rank_reason, ..diagnosis });
     }
     let cluster_outages = incidents::cluster_outages(effects.model);
     for incident in listed {
@@ -99,7 +122,7 @@ pub(super) fn write(
     if let Some(selected) = document.selected_incident() {
         document.cluster_outage = selected.cluster_outages.last().copied();
     }
-    document
+    (document, open)
 }
 
 /// Withdraws the good forecast of each node that a fault in the logs keeps out, although the files do not show it.
@@ -263,6 +286,7 @@ fn set_verdict(document: &mut Document, faults: &[Fault<'_>], effects: &ClusterE
 /// is more specific than that of a log rule, so it becomes the first remedy. A check that has found a deeper cause
 /// also replaces the explanation, the checks and the nodes at fault, and the remedies for the symptom are dropped.
 fn write_fault(fault: Fault<'_>) -> Diagnosis {
+    let adopted_nodes = fault.adopted_cause().map(|_| fault.nodes());
     let Fault { id, effect, verified, is_corrected, .. } = fault;
     let rule = fault.root.rule.to_owned();
     // An obstacle has no effect only while its nodes are in service.
@@ -287,8 +311,8 @@ fn write_fault(fault: Fault<'_>) -> Diagnosis {
         diagnosis.verify.clear();
     }
     let mut checks = Vec::from_iter(fault.confirmations.into_iter().map(write_finding));
-    if fault.is_overruled {
-        adopt_cause(&mut diagnosis, &mut checks);
+    if let Some(nodes) = adopted_nodes {
+        adopt_cause(&mut diagnosis, &mut checks, nodes);
     }
     for check in checks {
         add_supporting_lines(&mut diagnosis, check.evidence);
@@ -303,17 +327,15 @@ fn write_fault(fault: Fault<'_>) -> Diagnosis {
     diagnosis
 }
 
-/// Replaces what a log rule has concluded by the first of `checks` that is an error. Other nodes may fail the same check.
-fn adopt_cause(diagnosis: &mut Diagnosis, checks: &mut [Diagnosis]) {
+/// Replaces what a log rule has concluded by the first of `checks` that is an error. All `nodes` fail that check.
+fn adopt_cause(diagnosis: &mut Diagnosis, checks: &mut [Diagnosis], nodes: NodeNames) {
     checks.sort_by_key(|check| check.severity < Severity::Error);
     let Some(first) = checks.first().cloned() else { return };
-    let same = checks.iter().filter(|check| check.rule == first.rule);
-    let nodes = BTreeSet::from_iter(same.flat_map(Diagnosis::nodes));
-    let others = Vec::from_iter(nodes.iter().copied().filter(|node| !first.node.contains(node)));
+    let others = Vec::from_iter(nodes.iter().filter(|node| !first.node.contains(node)));
     let also_on = if others.is_empty() { String::new() } else { format!(" (also on {})", others.join(", ")) };
     (diagnosis.title, diagnosis.cause, diagnosis.why) = (first.title + &also_on, first.cause, first.why);
     (diagnosis.impact, diagnosis.verify) = (first.impact, first.verify);
-    (diagnosis.node, diagnosis.node_known) = (nodes.into_iter().collect(), true);
+    (diagnosis.node, diagnosis.node_known) = (nodes, true);
     diagnosis.alternatives.clear();
     diagnosis.remedy.clear();
 }

@@ -8,6 +8,7 @@ use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Effect, Evidence, FoldedSymptom, Resolution, Source};
 use galera_rca_model::cluster::incidents::IncidentId;
+use galera_rca_plan::fault::DataDifference;
 use galera_rca_readiness::{Obstacle, Requirement};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 
@@ -106,6 +107,8 @@ pub(crate) struct Scope<'a> {
     pub fails: Option<Requirement>,
     /// The obstacle that a check has found in the files.
     pub obstacle: Option<Obstacle>,
+    /// How the data of the nodes differs, if the fault is an inconsistency whose origin is known.
+    pub difference: Option<DataDifference>,
     /// The ids of the rules from other sources whose findings this one confirms or causes.
     pub explains: &'a [String],
     /// The finding shows only that a node is out of service, which a failure of that node explains.

@@ -1,0 +1,138 @@
+//! Decides which faults a plan repairs, before their diagnoses are written, and hands them to the planner.
+
+use galera_rca_document::{CheckResult, Diagnosis, Source};
+use galera_rca_plan::fault::{self, Basis};
+use galera_rca_readiness::Obstacle;
+use galera_rca_rules::schema::{RemedyKind, Risk, Role, Severity};
+use galera_rca_rules::tables::{TakesEffect, procedures_against};
+
+use super::fold::Fault;
+use crate::recovery::OpenFaults;
+
+/// The part that a fault has in the plan.
+#[derive(Clone, Copy)]
+pub(super) enum Part {
+    /// It is over, refuted, explained by another fault or too mild.
+    None,
+    /// All of its remedies apply.
+    Repaired,
+    /// It is a symptom, whose fixes only guess at the cause.
+    Guess {
+        /// Another fault of the plan is a cause.
+        has_cause: bool,
+        /// Obstacles in the files keep all of its nodes out.
+        is_explained_by_files: bool,
+    },
+}
+
+/// Returns the part of each of the `ranked` faults. A plan repairs the failures or, without any, the warnings about
+/// servers.
+pub(super) fn choose_parts(ranked: &[Fault<'_>], obstacles: &[Obstacle]) -> Vec<Part> {
+    let mut selected = independent_faults(ranked, Severity::Error);
+    if selected.is_empty() {
+        selected = independent_faults(ranked, Severity::Warning);
+        selected.retain(|(_, Fault { root, .. })| {
+            matches!(root.source, Source::Log | Source::Stall) || root.role == Some(Role::Cause)
+        });
+    }
+    let has_cause = selected.iter().any(|(_, fault)| is_cause(fault));
+    let is_kept_out = |node: &str| obstacles.iter().flat_map(|obstacle| &obstacle.keeps_out).any(|name| name == node);
+    let mut parts = vec![Part::None; ranked.len()];
+    for (index, fault) in selected {
+        let root = &fault.root;
+        let is_observed_effect = root.source == Source::Status && root.role.is_none() && root.scope.obstacle.is_none();
+        parts[index] = if index > 0 && (root.role == Some(Role::Symptom) || is_observed_effect) {
+            Part::Guess { has_cause, is_explained_by_files: fault.nodes().iter().all(is_kept_out) }
+        } else {
+            Part::Repaired
+        };
+    }
+    parts
+}
+
+fn is_cause(fault: &Fault<'_>) -> bool {
+    fault.root.role == Some(Role::Cause) && !fault.root.observed.follows_error
+}
+
+/// Returns the open faults of at least `min_severity` with their indexes, without those that another one explains.
+fn independent_faults<'f, 'a>(faults: &'f [Fault<'a>], min_severity: Severity) -> Vec<(usize, &'f Fault<'a>)> {
+    let mut open = Vec::from_iter(faults.iter().enumerate());
+    open.retain(|(_, fault)| {
+        fault.root.severity >= min_severity && fault.root.is_open() && !fault.has_check_result(CheckResult::Refuted)
+    });
+    let causes = Vec::from_iter(open.iter().filter(|(_, fault)| is_cause(fault)).map(|(_, fault)| fault.nodes()));
+    let has_cause = |node: &str| causes.iter().any(|nodes| nodes.contains(node));
+    open.retain(|(_, fault)| {
+        let is_consequence = fault.root.role == Some(Role::Symptom) || fault.root.observed.follows_error;
+        !(is_consequence && fault.nodes().iter().all(has_cause))
+    });
+    open
+}
+
+/// Returns what the planner decides on, or `None` if the fault is over. [`add`] supplies the sentences.
+pub(super) fn describe(fault: &Fault<'_>, rank: usize) -> Option<fault::Fault> {
+    let root = &fault.root;
+    root.is_open().then(|| fault::Fault {
+        rank,
+        basis: match root.source {
+            Source::Model => Basis::Effect,
+            Source::Stall => Basis::Stall,
+            Source::Log | Source::Check | Source::Status | Source::Compare => Basis::Finding,
+        },
+        is_corrected: fault.is_corrected,
+        is_failure: root.severity >= Severity::Error,
+        nodes: fault.nodes().iter().map(str::to_owned).collect(),
+        are_nodes_known: root.observed.node.is_some() || fault.adopted_cause().is_some(),
+        observed_by: root.observed.observed_by.clone(),
+        last_seen: root.observed.latest.map(|(_, end)| end),
+        difference: root.scope.difference.clone(),
+        ..fault::Fault::default()
+    })
+}
+
+/// Adds a fault to `open`, with the title and the remedies that were `written` for it. Faults must be added in rank order.
+pub(super) fn add(open: &mut OpenFaults, mut fault: fault::Fault, part: Part, written: &Diagnosis) {
+    fault.title.clone_from(&written.title);
+    // An outage without a known cause has no remedy besides the steps that the planner derives from the states.
+    if fault.basis != Basis::Effect {
+        fault.remedies.clone_from(&written.remedy);
+    }
+    fault.prevention = prevention(written);
+    fault.is_inconsistency = written.category == "consistency";
+    fault.changes_tls_files = changes_tls_files(&fault.remedies, written.category == "tls");
+    open.all.push(fault.clone());
+    match part {
+        Part::None => return,
+        Part::Repaired => {}
+        Part::Guess { has_cause, is_explained_by_files } => {
+            // A guess would only distract from a known cause. Without one, one guess for each node is enough.
+            let has_guess = open.planned.iter().any(|earlier| {
+                earlier.nodes == fault.nodes && earlier.remedies.iter().any(|remedy| remedy.kind == RemedyKind::Fix)
+            });
+            if has_cause || has_guess {
+                fault.remedies.retain(|remedy| {
+                    !matches!(remedy.kind, RemedyKind::Fix | RemedyKind::Alternative)
+                        || (remedy.then.is_some() && !is_explained_by_files)
+                });
+            }
+        }
+    }
+    open.planned.push(fault);
+}
+
+/// Returns whether `remedies` may replace a file that a running server must then load.
+fn changes_tls_files(remedies: &[fault::RemedyStep], is_about_tls: bool) -> bool {
+    if let Some(repair) = remedies.iter().find_map(|remedy| remedy.repair.as_ref()) {
+        return repair.takes_effect == TakesEffect::AfterTlsReload;
+    }
+    let needs_restart = remedies.iter().any(|fix| fix.kind == RemedyKind::Fix && fix.risk >= Risk::Restart);
+    remedies.iter().any(|remedy| remedy.kind == RemedyKind::ReloadTls) || (is_about_tls && !needs_restart)
+}
+
+/// Returns the prevention advice of a diagnosis, and the built-in procedures that cover it.
+fn prevention(diagnosis: &Diagnosis) -> Vec<String> {
+    let remedies = diagnosis.remedy.iter().filter(|remedy| remedy.kind == RemedyKind::Prevention);
+    let related = procedures_against(&diagnosis.rule);
+    let related = related.map(|procedure| format!("{}: see `galera-rca runbook {}`.", procedure.title, procedure.id));
+    remedies.map(|remedy| remedy.step.clone()).chain(related).collect()
+}
