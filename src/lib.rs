@@ -187,6 +187,7 @@ pub fn command() -> clap::Command {
 
 /// Runs the command given by the process's arguments and returns the exit code.
 pub fn main() -> ExitCode {
+    galera_rca_builtin::install_tables();
     run(std::env::args_os())
 }
 

@@ -42,6 +42,8 @@ fn main() -> Result<(), Box<dyn Error>> {
     fs::write(out_dir.join("shared.bin"), postcard::to_allocvec(&shared_texts)?)?;
     fs::write(out_dir.join("similarity.bin"), similarity_index)?;
     fs::write(out_dir.join("grams.bin"), gram_counts)?;
+    // The debug format of pairs of strings is a Rust expression.
+    fs::write(out_dir.join("tables.rs"), format!("&{:?}", directory::read_tables(Path::new("."))?))?;
     Ok(())
 }
 

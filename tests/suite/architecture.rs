@@ -174,6 +174,15 @@ fn editing_a_rule_does_not_recompile_the_analysis() {
     }
 }
 
+/// Every crate above the one that embeds a table is compiled again when that table changes.
+#[test]
+fn only_builtin_embeds_the_tables() {
+    let embeds_table = Regex::new(r"include(_str|_bytes)?!\([^;]*rules/(tables|releases|\x22)").expect("a valid regex");
+    for file in source_files() {
+        assert!(!embeds_table.is_match(&file.code), "{} embeds a table", file.path.display());
+    }
+}
+
 /// Otherwise `cargo test` would compile most crates again after `cargo run`.
 #[test]
 fn development_dependencies_enable_no_further_features() {

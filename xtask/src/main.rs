@@ -44,6 +44,7 @@ enum RulesTask {
 }
 
 fn main() -> ExitCode {
+    galera_rca_builtin::install_tables();
     match run(&XtaskCli::parse().task) {
         Ok(status) => ExitCode::from(status),
         Err(error) if is_broken_pipe(&error) => ExitCode::from(EXIT_OK),

@@ -1,4 +1,4 @@
-//! The built-in rule table, optionally extended with a user's own rules.
+//! The built-in rule table, optionally extended with a user's own rules, and the text of the other tables in `rules/`.
 //!
 //! The build script validates the files in `rules/` and compiles them into a table that is embedded here. A rule is
 //! decoded only when a log matches it, so loading the table takes almost no time.
@@ -19,13 +19,21 @@ use galera_rca_rules::packed::CORRUPT_EMBEDDED_DATA;
 use galera_rca_rules::read::LoadedRule;
 use galera_rca_rules::similarity::SimilarityIndex;
 use galera_rca_rules::table::RuleTable;
+use galera_rca_rules::tables::{self, TableTexts};
 
 static TABLE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/table.bin"));
 static SHARED_FILES: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/shared.bin"));
 static SIMILARITY_INDEX: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/similarity.bin"));
+static TABLE_TEXTS: TableTexts = include!(concat!(env!("OUT_DIR"), "/tables.rs"));
 
 /// The value of [`RuleTable::gram_counts`].
 static GRAM_COUNTS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/grams.bin"));
+
+/// Makes `rules/tables` and `rules/releases` available to [`galera_rca_rules::tables`]. A program calls this first, unless
+/// it begins by loading the rules, which does the same.
+pub fn install_tables() {
+    tables::install(TABLE_TEXTS);
+}
 
 /// Returns the compiled table of the built-in rules and the rules in `directories`. See [`rules`] for their precedence.
 ///
@@ -68,6 +76,7 @@ pub fn similarity_index() -> Option<SimilarityIndex> {
 }
 
 fn embedded_table() -> Result<RuleTable, RuleError> {
+    install_tables();
     let mut table: RuleTable = postcard::from_bytes(TABLE).map_err(RuleError::Embedded)?;
     table.gram_counts = GRAM_COUNTS;
     Ok(table)
@@ -86,6 +95,12 @@ mod tests {
         let mut recompiled = rule_table(&[empty_directory.path().to_path_buf()]).expect("the built-in rules compile");
         recompiled.literals = recompiled.index_literals(GRAM_COUNTS).ok();
         assert_eq!(format!("{embedded:?}"), format!("{recompiled:?}"));
+    }
+
+    #[test]
+    fn embedded_tables_equal_their_files() {
+        let files = directory::read_tables(&PathBuf::from("../..")).expect("the tables are readable");
+        assert!(files.iter().map(|(path, text)| (path.as_str(), text.as_str())).eq(TABLE_TEXTS.iter().copied()));
     }
 
     #[test]

@@ -11,6 +11,7 @@ use galera_rca_page::PageBackend;
 thread_local!(static PAGE: RefCell<PageBackend> = RefCell::default());
 
 fn main() -> io::Result<()> {
+    galera_rca_builtin::install_tables();
     let request = io::read_to_string(io::stdin())?;
     if request.is_empty() {
         return Ok(());

@@ -46,6 +46,30 @@ fn is_table_directory(directory: &Path) -> bool {
         && directory.with_file_name("tables").join("checks").is_dir()
 }
 
+/// Reads the files of `rules/tables` and `rules/releases` in the source tree at `root`. Returns the path of each, relative
+/// to `root`, with its text, sorted by path.
+///
+/// # Errors
+/// A directory or a file cannot be read.
+pub fn read_tables(root: &Path) -> Result<Vec<(String, String)>, RuleError> {
+    let mut directories = vec!["rules/tables".to_owned(), "rules/releases".to_owned()];
+    let mut files = Vec::new();
+    while let Some(directory) = directories.pop() {
+        let unreadable = |source| RuleError::Unreadable { path: root.join(&directory), source };
+        for entry in fs::read_dir(root.join(&directory)).map_err(unreadable)? {
+            let entry = entry.map_err(unreadable)?;
+            let (path, name) = (entry.path(), format!("{directory}/{}", entry.file_name().display()));
+            if path.is_dir() {
+                directories.push(name);
+            } else if path.extension().is_some_and(|extension| extension == "toml" || extension == "tsv") {
+                files.push((name, read_text(&path)?));
+            }
+        }
+    }
+    files.sort();
+    Ok(files)
+}
+
 /// Reads the files of shared text fragments in a rules directory, sorted by path. Returns an empty list if there is no
 /// fragment subdirectory.
 ///

@@ -5,6 +5,8 @@ use std::sync::LazyLock;
 
 use serde::Deserialize;
 
+use crate::tables::read::table_text;
+
 /// Words that are too common to carry meaning.
 const STOP_WORDS: [&str; 23] = [
     "the", "an", "of", "to", "is", "in", "for", "on", "at", "by", "be", "it", "or", "and", "with", "from", "this",
@@ -94,7 +96,7 @@ struct VocabularyFile {
 /// causing a panic at run time.
 static VOCABULARY: LazyLock<Vocabulary> = LazyLock::new(|| {
     let file: VocabularyFile =
-        toml::from_str(include_str!("../../../rules/tables/vocabulary.toml")).expect("rules/tables/vocabulary.toml");
+        toml::from_str(table_text("rules/tables/vocabulary.toml")).expect("rules/tables/vocabulary.toml");
     let phrase_term = |phrase: &String| match words_and_pairs(phrase)[..] {
         [term] | [_, _, term] => term,
         _ => panic!("rules/tables/vocabulary.toml: '{phrase}' must have one or two significant words"),

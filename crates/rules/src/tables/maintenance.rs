@@ -9,11 +9,13 @@ use chrono::NaiveDate;
 use galera_rca_log::parse::version::Version;
 use strum::EnumString;
 
+use super::read::table_text;
+
 static RELEASES: LazyLock<Table<ReleaseRow>> =
-    LazyLock::new(|| Table::parse(include_str!("../../../../rules/tables/release_dates.tsv"), ReleaseRow::parse));
+    LazyLock::new(|| Table::parse(table_text("rules/tables/release_dates.tsv"), ReleaseRow::parse));
 
 static DEFECTS: LazyLock<Table<KnownDefect>> =
-    LazyLock::new(|| Table::parse(include_str!("../../../../rules/tables/known_defects.tsv"), KnownDefect::parse));
+    LazyLock::new(|| Table::parse(table_text("rules/tables/known_defects.tsv"), KnownDefect::parse));
 
 struct Table<Row> {
     date: NaiveDate,

@@ -24,9 +24,9 @@ pub use option::{OptionRestriction, ProviderOptionSpec, Uniformity};
 pub use prerequisite::{Handshake, Prerequisite, Proof, TakesEffect};
 pub use prevention::{PreventedEffect, PreventionTable};
 pub use read::{
-    advice_sources, compare_rules, config_check, config_checks, event_description, glossary, glossary_entry,
-    prerequisites, prevention, procedures, procedures_against, provider_option_specs, releases, settings, stalls,
-    variable_notes,
+    TableTexts, advice_sources, compare_rules, config_check, config_checks, event_description, glossary,
+    glossary_entry, install, prerequisites, prevention, procedures, procedures_against, provider_option_specs,
+    releases, settings, stalls, variable_notes,
 };
 pub use release::{Release, UpgradeObstacle};
 pub use setting::{EqualSetting, SettingClass, SettingEffect, SettingTable};

@@ -1,6 +1,10 @@
-//! Provides access to the embedded tables. Each table is parsed on first use, because most runs need none of them.
+//! Provides access to the tables. Each table is parsed on first use, because most runs need none of them.
+//!
+//! Nearly every crate depends on this one, so the text of the tables is embedded in `builtin`, which passes it to
+//! [`install`]. Editing a table then compiles only the crates that depend on `builtin`.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::OnceLock;
 
 use serde::Deserialize;
@@ -16,34 +20,61 @@ use super::setting::SettingTable;
 use super::stall::StallRuleSet;
 use super::step::Procedure;
 use super::variable::VariableNotes;
+use crate::directory;
 
-/// An embedded TOML file that is parsed into a `T` on first use.
+/// The files of `rules/tables` and `rules/releases`, each with its path relative to the root of the source tree.
+pub type TableTexts = &'static [(&'static str, &'static str)];
+
+static TEXTS: OnceLock<TableTexts> = OnceLock::new();
+
+/// Supplies the text of all tables. Only the first call has an effect.
+///
+/// A program calls this before it does anything else. Tests and the build script need not, because Cargo runs them in the
+/// source tree, from which the tables are then read.
+pub fn install(texts: TableTexts) {
+    TEXTS.get_or_init(|| texts);
+}
+
+/// Returns the text of the table with this path, and panics if the program was built without it.
+pub(crate) fn table_text(path: &str) -> &'static str {
+    let texts = TEXTS.get_or_init(read_from_source_tree);
+    let file = texts.iter().find(|(own, _)| *own == path);
+    file.unwrap_or_else(|| panic!("the built-in {path} has not been installed")).1
+}
+
+fn read_from_source_tree() -> TableTexts {
+    // The working directory is that of the root package, of `xtask` or of a crate in `crates`.
+    let files = [".", "..", "../.."].into_iter().find_map(|root| directory::read_tables(Path::new(root)).ok());
+    Vec::from_iter(files.into_iter().flatten().map(|(path, text)| (&*path.leak(), &*text.leak()))).leak()
+}
+
+/// A built-in TOML file that is parsed into a `T` on first use.
 pub(crate) struct TableFile<T> {
     /// The path relative to the root of the source tree.
     pub path: &'static str,
-    text: &'static str,
+    text: OnceLock<&'static str>,
     parsed: OnceLock<Result<T, toml::de::Error>>,
 }
 
 impl<T: DeserializeOwned> TableFile<T> {
-    const fn new(path: &'static str, text: &'static str) -> Self {
-        Self { path, text, parsed: OnceLock::new() }
+    const fn new(path: &'static str) -> Self {
+        Self { path, text: OnceLock::new(), parsed: OnceLock::new() }
     }
 
     /// Returns a file with the same path and different content.
     #[cfg(test)]
     pub(crate) fn with_text(&self, text: String) -> Self {
-        Self::new(self.path, text.leak())
+        Self { text: OnceLock::from(&*text.leak()), ..Self::new(self.path) }
     }
 
     /// Returns the text of the file.
     pub(crate) fn text(&self) -> &str {
-        self.text
+        self.text.get_or_init(|| table_text(self.path))
     }
 
     /// Returns whether the table may have the identifier `id`. This is much cheaper than parsing the file.
     fn may_contain(&self, id: &str) -> bool {
-        self.parsed.get().is_some() || self.text.contains(id)
+        self.parsed.get().is_some() || self.text().contains(id)
     }
 
     /// Returns the parsed content, or the parse error with its line and column.
@@ -60,74 +91,67 @@ impl<T: DeserializeOwned> TableFile<T> {
     }
 }
 
-macro_rules! table {
-    ($name:literal) => {
-        TableFile::new(
-            concat!("rules/", $name),
-            include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../../rules/", $name)),
-        )
-    };
-}
-
 /// The configuration checks, in one file per topic.
 pub(crate) static CONFIG_CHECKS: [TableFile<ConfigChecksFile>; 12] = [
-    table!("tables/checks/server.toml"),
-    table!("tables/checks/address.toml"),
-    table!("tables/checks/provider.toml"),
-    table!("tables/checks/tls.toml"),
-    table!("tables/checks/transfer.toml"),
-    table!("tables/checks/cluster.toml"),
-    table!("tables/checks/consistency.toml"),
-    table!("tables/checks/container.toml"),
-    table!("tables/checks/status.toml"),
-    table!("tables/checks/certificates.toml"),
-    table!("tables/checks/joining.toml"),
-    table!("tables/checks/upgrade.toml"),
+    TableFile::new("rules/tables/checks/server.toml"),
+    TableFile::new("rules/tables/checks/address.toml"),
+    TableFile::new("rules/tables/checks/provider.toml"),
+    TableFile::new("rules/tables/checks/tls.toml"),
+    TableFile::new("rules/tables/checks/transfer.toml"),
+    TableFile::new("rules/tables/checks/cluster.toml"),
+    TableFile::new("rules/tables/checks/consistency.toml"),
+    TableFile::new("rules/tables/checks/container.toml"),
+    TableFile::new("rules/tables/checks/status.toml"),
+    TableFile::new("rules/tables/checks/certificates.toml"),
+    TableFile::new("rules/tables/checks/joining.toml"),
+    TableFile::new("rules/tables/checks/upgrade.toml"),
 ];
 /// The stall indicators and the stall rules.
 pub(crate) static STALLS: [TableFile<StallRuleSet>; 2] =
-    [table!("tables/stalls/indicators.toml"), table!("tables/stalls/rules.toml")];
+    [TableFile::new("rules/tables/stalls/indicators.toml"), TableFile::new("rules/tables/stalls/rules.toml")];
 /// The texts and remedies of the diagnoses of `compare`.
-pub(crate) static COMPARE: TableFile<CompareRulesFile> = table!("tables/compare.toml");
+pub(crate) static COMPARE: TableFile<CompareRulesFile> = TableFile::new("rules/tables/compare.toml");
 /// Step-by-step procedures for planned work.
-pub(crate) static PROCEDURES: TableFile<ProceduresFile> = table!("tables/procedures.toml");
+pub(crate) static PROCEDURES: TableFile<ProceduresFile> = TableFile::new("rules/tables/procedures.toml");
 /// What a node needs in order to start and join.
-pub(crate) static PREREQUISITES: TableFile<BTreeMap<String, Prerequisite>> = table!("tables/prerequisites.toml");
+pub(crate) static PREREQUISITES: TableFile<BTreeMap<String, Prerequisite>> =
+    TableFile::new("rules/tables/prerequisites.toml");
 /// The lasting measures against causes and effects.
-pub(crate) static PREVENTION: TableFile<PreventionTable> = table!("tables/prevention.toml");
+pub(crate) static PREVENTION: TableFile<PreventionTable> = TableFile::new("rules/tables/prevention.toml");
 /// The glossary of Galera terms.
-pub(crate) static GLOSSARY: TableFile<GlossaryFile> = table!("tables/concepts.toml");
+pub(crate) static GLOSSARY: TableFile<GlossaryFile> = TableFile::new("rules/tables/concepts.toml");
 /// The description of each event kind.
-pub(crate) static EVENTS: TableFile<BTreeMap<String, EventDescription>> = table!("tables/events.toml");
+pub(crate) static EVENTS: TableFile<BTreeMap<String, EventDescription>> = TableFile::new("rules/tables/events.toml");
 /// The specification of each key of `wsrep_provider_options`.
 pub(crate) static PROVIDER_OPTIONS: TableFile<BTreeMap<String, ProviderOptionSpec>> =
-    table!("tables/provider_options.toml");
+    TableFile::new("rules/tables/provider_options.toml");
 /// What it means if a server setting differs between nodes.
-pub(crate) static SETTINGS: TableFile<SettingTable> = table!("tables/settings.toml");
+pub(crate) static SETTINGS: TableFile<SettingTable> = TableFile::new("rules/tables/settings.toml");
 /// Background on variables that MariaDB does not accept.
-pub(crate) static VARIABLES: TableFile<VariableNotes> = table!("tables/variables.toml");
+pub(crate) static VARIABLES: TableFile<VariableNotes> = TableFile::new("rules/tables/variables.toml");
 
 /// The commands for a host with systemd.
-pub(crate) static SYSTEMD: TableFile<PlatformTable> = table!("tables/platforms/systemd.toml");
+pub(crate) static SYSTEMD: TableFile<PlatformTable> = TableFile::new("rules/tables/platforms/systemd.toml");
 /// The commands for a Docker container.
-pub(crate) static DOCKER: TableFile<PlatformTable> = table!("tables/platforms/docker.toml");
+pub(crate) static DOCKER: TableFile<PlatformTable> = TableFile::new("rules/tables/platforms/docker.toml");
 /// The commands for a Kubernetes pod.
-pub(crate) static KUBERNETES: TableFile<PlatformTable> = table!("tables/platforms/kubernetes.toml");
+pub(crate) static KUBERNETES: TableFile<PlatformTable> = TableFile::new("rules/tables/platforms/kubernetes.toml");
 /// The procedures of operators and cluster managers.
-pub(crate) static MANAGERS: TableFile<BTreeMap<Manager, ManagerTable>> = table!("tables/platforms/managers.toml");
+pub(crate) static MANAGERS: TableFile<BTreeMap<Manager, ManagerTable>> =
+    TableFile::new("rules/tables/platforms/managers.toml");
 /// The program names that the platform tables refer to.
-pub(crate) static PROGRAMS: TableFile<ProgramNames> = table!("tables/platforms/programs.toml");
+pub(crate) static PROGRAMS: TableFile<ProgramNames> = TableFile::new("rules/tables/platforms/programs.toml");
 
 /// One file per server release series.
 pub(crate) static RELEASES: [TableFile<Release>; 8] = [
-    table!("releases/10.10.toml"),
-    table!("releases/10.11.toml"),
-    table!("releases/10.8.toml"),
-    table!("releases/11.4.toml"),
-    table!("releases/11.5.toml"),
-    table!("releases/11.8.toml"),
-    table!("releases/12.3.toml"),
-    table!("releases/9.7.toml"),
+    TableFile::new("rules/releases/10.10.toml"),
+    TableFile::new("rules/releases/10.11.toml"),
+    TableFile::new("rules/releases/10.8.toml"),
+    TableFile::new("rules/releases/11.4.toml"),
+    TableFile::new("rules/releases/11.5.toml"),
+    TableFile::new("rules/releases/11.8.toml"),
+    TableFile::new("rules/releases/12.3.toml"),
+    TableFile::new("rules/releases/9.7.toml"),
 ];
 
 /// The content of a file of configuration checks.
