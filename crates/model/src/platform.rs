@@ -34,8 +34,7 @@ pub fn assign_platforms(
     hosts: &HostEvidence<'_>,
     table: &RuleTable,
 ) {
-    let is_agent_rule =
-        |id| table.rule(id).is_some_and(|compiled| Tag::among(&compiled.rule.tags).contains(&Tag::PacemakerAgent));
+    let is_agent_rule = |id| table.rule(id).is_some_and(|compiled| compiled.rule.has_tag(Tag::PacemakerAgent));
     let has_agent_lines = logs.iter().any(|log| {
         log.facts.get(LogFact::PacemakerLines).is_some()
             || log.bursts.keys().chain(log.count_only_hits.keys()).any(|id| is_agent_rule(*id))

@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use crate::tag::Tag;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -125,6 +126,16 @@ pub struct Rule {
 }
 
 impl Rule {
+    /// Iterates over the tags on which the analysis decides: its own, and those of its area.
+    pub fn known_tags(&self) -> impl Iterator<Item = Tag> {
+        Tag::of_area(&self.area).chain(self.tags.iter().filter_map(|name| Tag::parse(name)))
+    }
+
+    /// Returns whether `tag` is among [`Self::known_tags`].
+    pub fn has_tag(&self, tag: Tag) -> bool {
+        self.known_tags().any(|own| own == tag)
+    }
+
     /// Returns the maturity that the best origin of the examples gives the rule, or `None` if no example has an origin,
     /// which is allowed in a user's own rules.
     pub fn maturity(&self) -> Option<Maturity> {

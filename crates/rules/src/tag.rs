@@ -3,6 +3,8 @@
 use serde::de::value::{Error, StrDeserializer};
 use serde::{Deserialize, Serialize};
 
+use crate::tables::read::AREA_TAGS;
+
 /// A property of a rule, a configuration check or a stall rule. Files spell it in kebab case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -21,11 +23,50 @@ pub enum Tag {
     PacemakerAgent,
     /// A backup, a schema change or a batch job causes this stall for as long as it runs.
     RoutineStall,
+    /// It is about a bootstrap that was made, refused or left out.
+    Bootstrap,
+    /// It is about who is a member, which the events of an incident show themselves.
+    Membership,
+    /// It reports that the data or the definitions of the nodes differ.
+    Inconsistency,
+    /// It reports a crash, whose cause is in the server's code unless the rule has a fix.
+    Crash,
+    /// It is about TLS, so a fix without a restart may replace files that the server must then load.
+    Tls,
+    /// It does not explain why running members lost contact with each other.
+    KeepsContact,
+    /// If it is a symptom, an unrecognized line next to it has the reason.
+    ReasonNearby,
+    /// It reports that a node is outside the primary component.
+    NonPrimary,
+    /// It reports that a component has lost its quorum.
+    QuorumLost,
+    /// It reports a wait for the members of the saved view (`pc.recovery`).
+    WaitsForSavedView,
+    /// It reports a start whose peers are not in a primary component.
+    WaitsForPrimary,
+    /// It reports a joiner without a donor.
+    NoDonor,
+    /// It reports a write-set that could not be applied.
+    ApplyError,
+    /// It reports the error on which the members voted.
+    VoteError,
+    /// It reports a statement that a node has skipped after an error.
+    IgnoredError,
+    /// It reports a server that ended without logging it.
+    SilentDeath,
+    /// It reports a side effect of the restart of another node.
+    RestartEffect,
 }
 
 impl Tag {
-    /// Returns the tags among the `tags` of a log rule that the analysis knows.
-    pub fn among(names: &[String]) -> Vec<Self> {
-        names.iter().filter_map(|name| Self::deserialize(StrDeserializer::<Error>::new(name)).ok()).collect()
+    /// Returns the tag with this name, or `None` if the analysis does not know it.
+    pub(crate) fn parse(name: &str) -> Option<Self> {
+        Self::deserialize(StrDeserializer::<Error>::new(name)).ok()
+    }
+
+    /// Returns the tags that `rules/tables/areas.toml` gives to everything in an area.
+    pub(crate) fn of_area(area: &str) -> impl Iterator<Item = Self> + use<> {
+        AREA_TAGS.expect_valid().get(area).into_iter().flatten().copied()
     }
 }

@@ -12,6 +12,7 @@ use galera_rca_rules::grams::{LiteralError, LiteralHit};
 use galera_rca_rules::literal::MIN_LITERAL_BYTES;
 use galera_rca_rules::schema::Role;
 use galera_rca_rules::table::{COUNT_ONLY_FLAG, RuleTable, SignatureMatcher};
+use galera_rca_rules::tag::Tag;
 
 use super::line::{LazyLine, event_matches, level_matches, line_around};
 use super::literals::LiteralSearcher;
@@ -109,9 +110,7 @@ impl Scanner {
     pub(super) fn is_generic_failure(&self, signature: u32) -> bool {
         let rule =
             self.table.signatures.get(signature as usize).and_then(|signature| self.table.rule(signature.match_id));
-        rule.is_some_and(|compiled| {
-            compiled.rule.role == Role::Symptom && matches!(compiled.rule.area.as_str(), "startup" | "tls")
-        })
+        rule.is_some_and(|compiled| compiled.rule.role == Role::Symptom && compiled.rule.has_tag(Tag::ReasonNearby))
     }
 
     /// Returns, for each signature, the number of lines that contain one of its literals and the number that it

@@ -7,6 +7,7 @@ use galera_rca_model::ids::LogId;
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{CaptureType, Role, RunOn, Severity};
 use galera_rca_rules::tables::{ConfigCheck, config_check};
+use galera_rca_rules::tag::Tag;
 
 use super::CheckFinding;
 use crate::diagnose::commands::checks::{CommandTarget, Placeholders, TargetNode};
@@ -31,10 +32,11 @@ pub(crate) fn to_finding(values: CheckFinding, source: Source) -> Option<Finding
     // Members that would refuse each other threaten the service, which is more than advice on the configuration.
     let refuses_peers = check.severity >= Severity::Error
         && values.obstacle.as_ref().is_some_and(|obstacle| obstacle.fails.prerequisite().handshake.is_some());
+    let is_inconsistency = check.known_tags().contains(&Tag::Inconsistency);
     Some(Finding {
         source,
         rule: &check.id,
-        role: (values.prevents_start || refuses_peers || check.category == "consistency").then_some(Role::Cause),
+        role: (values.prevents_start || refuses_peers || is_inconsistency).then_some(Role::Cause),
         severity: check.severity,
         precedence: check.confidence,
         observed,
@@ -61,7 +63,7 @@ impl FindingText for CheckText {
     fn write(&self, observed: ObservedFault) -> Diagnosis {
         let ConfigCheck { id, title, category, cause, why, impact, verify, sources, .. } = self.check;
         let (alternatives, remedy) = (&[], &[self.check.remedy()]);
-        let tags = &self.check.tags;
+        let tags = &self.check.known_tags();
         let template =
             DiagnosisTemplate { id, title, category, tags, cause, why, impact, alternatives, verify, remedy, sources };
         let mut diagnosis = build_diagnosis(&template, observed, &self.values);

@@ -17,6 +17,7 @@ use galera_rca_plan::state::Node as PlannedNode;
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{CaptureType, RemedyKind, Role, RunOn, Severity, StepTarget};
 use galera_rca_rules::tables::{CompareRule, compare_rules};
+use galera_rca_rules::tag::Tag;
 
 use super::finding::{Blame, Finding, Node};
 use super::sql::in_container;
@@ -215,7 +216,7 @@ impl FindingText for FindingGroup<'_> {
     fn write(&self, observed: ObservedFault) -> Diagnosis {
         let CompareRule { id, title, cause, why, impact, remedy, .. } = self.rule;
         let (category, alternatives, verify, sources) = ("consistency", &[], &[], &[]);
-        let tags = &[];
+        let tags = &[Tag::Inconsistency];
         let template =
             DiagnosisTemplate { id, title, category, tags, cause, why, impact, alternatives, verify, remedy, sources };
         let mut diagnosis = build_diagnosis(&template, observed, self);

@@ -24,9 +24,6 @@ use super::event::{Impact, IncidentDetails, IncidentStatus, OpenDiagnosis};
 /// Limits the evidence lines in an event, to keep notifications short.
 const MAX_EVIDENCE_LINES: usize = 6;
 
-/// The tag of the rules about a replicated statement that failed and was skipped.
-const SKIPPED_STATEMENT_TAG: &str = "ignored-error";
-
 /// The key that all failures without a log line share, because their rule changes from one poll to the next.
 const LIVE_FAILURE_KEY: &str = "live failure";
 
@@ -238,11 +235,8 @@ impl<'a> Observer<'a> {
     /// Returns whether a diagnosis is about a skipped statement, and no other log can show that it failed everywhere.
     fn is_unconfirmed_skip(&self, diagnosis: &Diagnosis) -> bool {
         let mut rules = [&diagnosis.rule].into_iter().chain(diagnosis.explains.iter().map(|symptom| &symptom.rule));
-        let is_skip = |id: &String| {
-            self.table
-                .rule_by_id(id)
-                .is_some_and(|known| known.rule.tags.iter().any(|tag| tag == SKIPPED_STATEMENT_TAG))
-        };
+        let is_skip =
+            |id: &String| self.table.rule_by_id(id).is_some_and(|known| known.rule.has_tag(Tag::IgnoredError));
         let mut followed = self.model.nodes().filter(|node| node.log.is_some());
         let is_alone = followed.next().is_some_and(|node| node.open_outage().is_none()) && followed.next().is_none();
         is_alone && rules.any(is_skip)

@@ -5,6 +5,7 @@ use galera_rca_plan::fault::{self, Basis};
 use galera_rca_readiness::Obstacle;
 use galera_rca_rules::schema::{RemedyKind, Risk, Role, Severity};
 use galera_rca_rules::tables::{TakesEffect, procedures_against};
+use galera_rca_rules::tag::Tag;
 
 use super::fold::Fault;
 use crate::recovery::OpenFaults;
@@ -98,8 +99,8 @@ pub(super) fn add(open: &mut OpenFaults, mut fault: fault::Fault, part: Part, wr
         fault.remedies.clone_from(&written.remedy);
     }
     fault.prevention = prevention(written);
-    fault.is_inconsistency = written.category == "consistency";
-    fault.changes_tls_files = changes_tls_files(&fault.remedies, written.category == "tls");
+    fault.is_inconsistency = written.tags.contains(&Tag::Inconsistency);
+    fault.changes_tls_files = changes_tls_files(&fault.remedies, written.tags.contains(&Tag::Tls));
     open.all.push(fault.clone());
     match part {
         Part::None => return,

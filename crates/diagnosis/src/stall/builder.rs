@@ -16,6 +16,7 @@ use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{CaptureType, RemedyKind, Risk, Severity};
 use galera_rca_rules::tables::condition::NodeMeasure;
 use galera_rca_rules::tables::stall::{COMMITS_BLOCKED_INDICATOR, IndicatorTarget, StallRule, StallScope};
+use galera_rca_rules::tag::Tag;
 
 use super::evaluator::{StallEvaluator, StallMatch};
 use super::metric::{StallCitation, flow_control_paused_percent, node_metric};
@@ -139,7 +140,7 @@ impl FindingText for StallDiagnosisBuilder<'_> {
         let adapt = |command: &String| values.platform_of(&self.node.name).adapt(command).run;
         let adapted = Some(&rule.command).filter(|command| !command.is_empty()).map(adapt);
         let command = fill::fill_command(&adapted.unwrap_or_default(), &lookup);
-        let mut result = build_diagnosis(&template(rule), observed, &values);
+        let mut result = build_diagnosis(&template(rule, &rule.known_tags()), observed, &values);
         let nodes = result.node.iter().filter(|_| result.node_known).collect();
         let observers = result.observed_by.iter().map(String::as_str).collect();
         let subject = DiagnosisNodes { nodes, observers, also_on: Vec::new() };
@@ -336,11 +337,10 @@ impl<'a> StallDiagnosisBuilder<'a> {
     }
 }
 
-fn template(rule: &StallRule) -> DiagnosisTemplate<'_> {
+fn template<'a>(rule: &'a StallRule, tags: &'a [Tag]) -> DiagnosisTemplate<'a> {
     let StallRule {
         id, title, category, cause, why, verify, remedy, alternative: alternatives, source: sources, ..
     } = rule;
-    let tags = &rule.tags;
     DiagnosisTemplate { id, title, category, tags, cause, why, impact: "", alternatives, verify, remedy, sources }
 }
 

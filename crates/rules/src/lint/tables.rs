@@ -15,11 +15,13 @@ use crate::nearest::hint;
 use crate::read::LoadedRule;
 use crate::schema::Risk;
 use crate::tables::read::{
-    COMPARE, CONFIG_CHECKS, DOCKER, EVENTS, KUBERNETES, MANAGERS, PREREQUISITES, PREVENTION, PROCEDURES, PROGRAMS,
-    PROVIDER_OPTIONS, RELEASES, SETTINGS, STALLS, SYSTEMD, TableFile, VARIABLES,
+    AREA_TAGS, COMPARE, CONFIG_CHECKS, DOCKER, EVENTS, KUBERNETES, MANAGERS, PREREQUISITES, PREVENTION, PROCEDURES,
+    PROGRAMS, PROVIDER_OPTIONS, RELEASES, SETTINGS, STALLS, SYSTEMD, TableFile, VARIABLES,
 };
 use crate::tables::stall::StallRuleSet;
-use crate::tables::{ConfigCheck, EventDescription, Procedure, ProviderOptionSpec, Release, RunbookStage};
+use crate::tables::{
+    ConfigCheck, EventDescription, PreventionTable, Procedure, ProviderOptionSpec, Release, RunbookStage,
+};
 
 /// The rule ids, areas and configuration check ids that tables may refer to.
 #[derive(Default)]
@@ -50,7 +52,9 @@ pub fn lint_tables(rules: &[LoadedRule]) -> Vec<LintDiagnostic> {
             }
         }
     }));
-    diagnostics.extend(lint_file(&PREVENTION, |_, _| {}));
+    diagnostics.extend(lint_file(&AREA_TAGS, |output, table| {
+        table.keys().for_each(|area| check_exists(output, area, "area", area, &names.areas));
+    }));
     diagnostics.extend(lint_file(&PROCEDURES, |output, table| check_procedures(output, &table.procedure, &names)));
     diagnostics.extend(
         RELEASES.iter().flat_map(|file| lint_file(file, |output, release| check_release(output, release, &names))),
@@ -63,6 +67,7 @@ pub fn lint_tables(rules: &[LoadedRule]) -> Vec<LintDiagnostic> {
             check_stalls(output, table, &names);
         }));
     }
+    diagnostics.extend(lint_file(&PREVENTION, |output, table| check_prevention(output, table, &merged, &names)));
     diagnostics.extend(lint_file(&EVENTS, check_events));
     diagnostics.extend(lint_file(&PROVIDER_OPTIONS, check_provider_options));
     diagnostics.extend(lint_file(&SETTINGS, |_, _| {}));
@@ -141,6 +146,24 @@ fn check_stalls(output: &mut FileDiagnostics, stalls: &StallRuleSet, names: &Kno
             .for_each(|rule| check_exists(output, &key_path("explains"), "rule or configuration check", rule, &known));
         if !stall.source.iter().any(is_locatable) {
             output.report(&key_path("source"), "", "a rule needs a source: a page, or a repo with a path");
+        }
+    }
+}
+
+fn check_prevention(
+    output: &mut FileDiagnostics,
+    table: &PreventionTable,
+    stalls: &StallRuleSet,
+    names: &KnownNames<'_>,
+) {
+    let mut known = &names.rules | &names.config_checks;
+    known.extend(stalls.stall.iter().map(|stall| stall.id.as_str()));
+    for (index, cause) in table.cause.iter().enumerate() {
+        for rule in &cause.rules {
+            check_exists(output, &format!("cause.{index}.rules"), "rule or configuration check", rule, &known);
+        }
+        for area in &cause.areas {
+            check_exists(output, &format!("cause.{index}.areas"), "area", area, &names.areas);
         }
     }
 }

@@ -78,6 +78,11 @@ pub struct ConfigCheck {
 }
 
 impl ConfigCheck {
+    /// Returns its own tags and those of its area.
+    pub fn known_tags(&self) -> Vec<Tag> {
+        Tag::of_area(&self.category).chain(self.tags.iter().copied()).collect()
+    }
+
     /// Returns the remedy in the form that log rules use.
     pub fn remedy(&self) -> Remedy {
         Remedy { then: self.then, kind: self.kind, offline: self.offline, ..Remedy::fix(self.step.clone(), self.risk) }

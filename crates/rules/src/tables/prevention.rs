@@ -32,12 +32,12 @@ pub enum PreventedEffect {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CauseMeasure {
-    /// It applies to the rules and checks whose id contains one of these texts.
+    /// The ids of the rules and checks to which it applies.
     #[serde(default)]
-    pub ids: Vec<String>,
-    /// It also applies to all rules and checks in these categories.
+    pub rules: Vec<String>,
+    /// It also applies to all rules and checks in these areas.
     #[serde(default)]
-    pub categories: Vec<String>,
+    pub areas: Vec<String>,
     /// Complete sentences in the imperative.
     pub measure: String,
 }
@@ -48,10 +48,10 @@ impl PreventionTable {
         self.effect.get(&effect).map(String::as_str)
     }
 
-    /// Returns the measure against the cause that the rule or check with this id and category reports.
-    pub fn against_cause(&self, id: &str, category: &str) -> Option<&str> {
+    /// Returns the measure against the cause that the rule or check with this id and area reports.
+    pub fn against_cause(&self, id: &str, area: &str) -> Option<&str> {
         let applies = |entry: &&CauseMeasure| {
-            entry.ids.iter().any(|part| id.contains(part)) || entry.categories.iter().any(|own| own == category)
+            entry.rules.iter().any(|rule| rule == id) || entry.areas.iter().any(|own| own == area)
         };
         self.cause.iter().find(applies).map(|entry| entry.measure.as_str())
     }

@@ -21,6 +21,7 @@ use super::stall::StallRuleSet;
 use super::step::Procedure;
 use super::variable::VariableNotes;
 use crate::directory;
+use crate::tag::Tag;
 
 /// The files of `rules/tables` and `rules/releases`, each with its path relative to the root of the source tree.
 pub type TableTexts = &'static [(&'static str, &'static str)];
@@ -116,6 +117,8 @@ pub(crate) static PROCEDURES: TableFile<ProceduresFile> = TableFile::new("rules/
 /// What a node needs in order to start and join.
 pub(crate) static PREREQUISITES: TableFile<BTreeMap<String, Prerequisite>> =
     TableFile::new("rules/tables/prerequisites.toml");
+/// The tags that everything in an area has.
+pub(crate) static AREA_TAGS: TableFile<BTreeMap<String, Vec<Tag>>> = TableFile::new("rules/tables/areas.toml");
 /// The lasting measures against causes and effects.
 pub(crate) static PREVENTION: TableFile<PreventionTable> = TableFile::new("rules/tables/prevention.toml");
 /// The glossary of Galera terms.

@@ -143,6 +143,13 @@ pub struct StallRule {
     pub example: BTreeMap<String, String>,
 }
 
+impl StallRule {
+    /// Returns its own tags and those of its area.
+    pub fn known_tags(&self) -> Vec<Tag> {
+        Tag::of_area(&self.category).chain(self.tags.iter().copied()).collect()
+    }
+}
+
 /// Who is blocked by a stall.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]

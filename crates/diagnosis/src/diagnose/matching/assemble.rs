@@ -477,7 +477,7 @@ impl<'a> FindingBuilder<'a> {
                 let rule = &self.table.rule(rule)?.rule;
                 let title = generic_title(&rule.title);
                 Some(FoldedSymptom {
-                    tags: Tag::among(&rule.tags),
+                    tags: rule.known_tags().collect(),
                     rule: rule.id.clone(),
                     title,
                     node: sanitize(node),
@@ -502,7 +502,7 @@ impl<'a> FindingBuilder<'a> {
 /// Returns whether a rule reports damaged or differing data, which a node can have while it serves clients.
 fn reports_bad_data(rule: &Rule) -> bool {
     let replaces_data = |remedy: &Remedy| matches!(remedy.kind, RemedyKind::Rebuild | RemedyKind::Discard);
-    rule.area == "consistency" || rule.remedy.iter().any(replaces_data)
+    rule.has_tag(Tag::Inconsistency) || rule.remedy.iter().any(replaces_data)
 }
 
 /// Returns the key of each cluster for use in diagnosis ids. A key does not depend on which other clusters are

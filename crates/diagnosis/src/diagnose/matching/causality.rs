@@ -4,6 +4,7 @@ use galera_rca_model::cluster::{ClusterModel, Moment, Span};
 use galera_rca_model::thresholds::{CLOCK_SKEW, EARLY_SYMPTOM};
 use galera_rca_rules::schema::{Blame, ResolvedBy, Role, Rule, Severity};
 use galera_rca_rules::table::RuleTable;
+use galera_rca_rules::tag::Tag;
 
 use super::blame::{self, BlamedNode};
 use super::recovery::{FaultScope, Involvement};
@@ -144,7 +145,7 @@ impl<'a> Causality<'a> {
     /// Returns whether `effect` is a side effect of a restart, and the node that logged `cause` had not yet returned. Its
     /// donor has, which would otherwise separate the two.
     fn is_part_of_restart(&self, cause: Span, effect: RuleMatchId) -> bool {
-        if !self.rule(effect).is_some_and(|rule| rule.tags.iter().any(|tag| tag == "restart-effect")) {
+        if !self.rule(effect).is_some_and(|rule| rule.has_tag(Tag::RestartEffect)) {
             return false;
         }
         let outage = self.model.node_of_log(cause.last.log).and_then(|node| self.model.outage_of(node, cause.last));

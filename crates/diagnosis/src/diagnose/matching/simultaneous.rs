@@ -13,7 +13,6 @@ use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::thresholds::{EvsTimeouts, SAME_EVENT_WINDOW};
 use galera_rca_rules::schema::{Blame, CaptureType, Maturity, Rule, Severity};
-use galera_rca_rules::tag::Tag;
 
 use super::finding::{Finding, FindingText, ObservedFault, Scope};
 use super::rule_match::RuleMatch;
@@ -199,7 +198,7 @@ impl LogText<'_> {
     fn write_rule_text(&self, observed: ObservedFault) -> Diagnosis {
         let Rule { id, title, area: category, alternatives, verify, remedy, sources, diagnosis: texts, .. } = self.rule;
         let (cause, why, impact) = (&texts.cause, &texts.why, &texts.impact);
-        let tags = &Tag::among(&self.rule.tags);
+        let tags = &Vec::from_iter(self.rule.known_tags());
         let template =
             DiagnosisTemplate { id, title, category, tags, cause, why, impact, alternatives, verify, remedy, sources };
         let mut diagnosis = build_diagnosis(&template, observed, &self.values);

@@ -17,6 +17,7 @@ use galera_rca_model::process::EvidenceLine;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::{RemedyKind, Risk, Rule, StepTarget};
 use galera_rca_rules::tables::maintenance::{DefectSignature, Product, ProductRelease, table_date};
+use galera_rca_rules::tag::Tag;
 use galera_rca_text::printable::{printable, sanitize};
 use galera_rca_text::prose::format_name_list;
 
@@ -96,7 +97,7 @@ fn latest_crash<'a>(rule: &Rule, lines: &[RuleLines<'_>], logs: &'a [Log]) -> Op
     let (record, log, process) =
         crashes.into_iter().max_by_key(|(record, log, _)| log.cluster_time(record.position.time))?;
     let has_fix = rule.remedy.iter().any(|remedy| remedy.kind == RemedyKind::Fix);
-    let is_unexplained = rule.area == "crash" && !rule.follows_error && !has_fix;
+    let is_unexplained = rule.has_tag(Tag::Crash) && !rule.follows_error && !has_fix;
     Some(DiagnosedCrash {
         record,
         log,

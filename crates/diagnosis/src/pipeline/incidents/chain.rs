@@ -230,25 +230,24 @@ fn may_explain(diagnosis: &Diagnosis, event: &ChainEvent<'_>) -> bool {
     let is_at_fault = |name: &str| diagnosis.node.contains(&sanitize(name));
     let is_about_node = event.nodes.iter().any(|name| is_at_fault(name));
     let is_involved = |name: &&str| diagnosis.observed_by.iter().chain(&diagnosis.peers).any(|known| known == name);
-    let is_in = |categories: &[&str]| categories.contains(&diagnosis.category.as_str());
+    let has_tag = |tag| diagnosis.tags.contains(&tag);
+    let is_about_component = has_tag(Tag::Membership) || has_tag(Tag::Bootstrap);
     let is_error = diagnosis.severity >= Severity::Error;
     match &event.change {
         Change::StartFailed => is_error && (is_about_node || event.nodes.iter().any(is_involved)),
         Change::TransferFailed(transfer) => {
-            !is_in(&["membership", "bootstrap"]) && (is_about_node || transfer.donor.is_some_and(is_at_fault))
+            !is_about_component && (is_about_node || transfer.donor.is_some_and(is_at_fault))
         }
         Change::Formed(component) => {
             endangers_data(event)
-                && is_in(&["bootstrap", "membership"])
+                && is_about_component
                 && is_error
                 && { is_about_node || component.beside.iter().chain(&component.behind).any(|name| is_at_fault(name)) }
                 && !is_about_departure(diagnosis)
         }
-        Change::Discarded(_) => is_about_node && is_in(&["bootstrap"]),
-        Change::Outvoted { .. } => is_error && (is_in(&["consistency"]) || is_about_node),
-        Change::QuorumLost | Change::Unreachable => {
-            is_about_node && is_error && !is_in(&["bootstrap", "config", "sst", "ist", "storage", "startup"])
-        }
+        Change::Discarded(_) => is_about_node && has_tag(Tag::Bootstrap),
+        Change::Outvoted { .. } => is_error && (has_tag(Tag::Inconsistency) || is_about_node),
+        Change::QuorumLost | Change::Unreachable => is_about_node && is_error && !has_tag(Tag::KeepsContact),
         _ => is_about_node && is_error,
     }
 }
@@ -370,7 +369,7 @@ fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
     };
     // These diagnoses only restate their event.
     let is_restated = |diagnosis: &&Diagnosis| {
-        diagnosis.category == "membership"
+        diagnosis.tags.contains(&Tag::Membership)
             || diagnosis.is_symptom()
             || diagnosis.source == Source::Model
             || endangers_data(event)

@@ -15,27 +15,10 @@ use galera_rca_model::cluster::waiting::{DonorWait, RecoveryWait};
 use galera_rca_model::cluster::{ClusterModel, Moment, NodeHistory, Span};
 use galera_rca_model::thresholds::{CLOCK_SKEW, EvsTimeouts, VOTE_TRIGGER_WINDOW};
 use galera_rca_rules::schema::{RemedyKind, Risk, Rule, Severity};
+use galera_rca_rules::tag::Tag;
 
 use super::coverage::describe_lost_tail;
 use crate::diagnose::matching::finding::{Finding, FindingText, ObservedFault};
-
-/// Tags of the rules that report a loss of the primary component.
-const LOSS_TAGS: [&str; 2] = ["non-primary", "quorum-lost"];
-
-/// Tags of the rules that report a wait for `pc.recovery`.
-const RECOVERY_TAGS: [&str; 1] = ["waits-for-saved-view"];
-
-/// Tags of the rules that report a start whose peers are not in a primary component.
-const START_TAGS: [&str; 1] = ["waits-for-primary"];
-
-/// Tags of the rules that report a joiner without a donor.
-const DONOR_TAGS: [&str; 1] = ["no-donor"];
-
-/// Tags of the rules that report a write-set that could not be applied.
-const VOTE_TAGS: [&str; 2] = ["apply-error", "vote-error"];
-
-/// Tags of the rules that report a server that ended without logging it.
-const DEATH_TAGS: [&str; 1] = ["silent-death"];
 
 /// The lines on which one rule fired.
 #[derive(Clone, Copy)]
@@ -71,25 +54,25 @@ impl<'a> QuorumAnswers<'a> {
     /// root cause, and `lines` holds the matches of its latest occurrence with their consequences.
     pub(crate) fn explain(&self, diagnosis: &mut Diagnosis, rule: &Rule, lines: &[RuleLines<'_>]) {
         let start = diagnosis.latest.map(|(start, _)| start - EvsTimeouts::DEFAULT.inactive);
-        let tagged = |tags: &[&str]| -> Vec<Span> {
-            let has_tag = |lines: &&RuleLines<'_>| lines.rule.tags.iter().any(|tag| tags.contains(&tag.as_str()));
+        let tagged = |tags: &[Tag]| -> Vec<Span> {
+            let has_tag = |lines: &&RuleLines<'_>| lines.rule.known_tags().any(|tag| tags.contains(&tag));
             lines.iter().filter(has_tag).map(|lines| lines.span).filter(|span| span.last.at >= start).collect()
         };
         if diagnosis.in_service_since.is_none() {
-            let dead: BTreeSet<_> = tagged(&DEATH_TAGS).iter().map(|span| span.last.log).collect();
+            let dead: BTreeSet<_> = tagged(&[Tag::SilentDeath]).iter().map(|span| span.last.log).collect();
             for sentence in
                 dead.into_iter().filter_map(|log| describe_lost_tail(self.model, self.model.node_of_log(log)?))
             {
                 append(diagnosis, &sentence);
             }
         }
-        let votes = tagged(&VOTE_TAGS);
+        let votes = tagged(&[Tag::ApplyError, Tag::VoteError]);
         if let Some(ballot) = self.tied_votes.iter().rfind(|ballot| votes.iter().any(|span| is_about(*span, ballot))) {
             let cluster = self.model.logs()[votes[0].first.log].cluster;
             let has_arbitrator = self.model.nodes_of(cluster).any(|node| node.is_arbitrator);
             append(diagnosis, &sentences::tied_vote(ballot, has_arbitrator));
         }
-        let non_primary = tagged(&LOSS_TAGS);
+        let non_primary = tagged(&[Tag::NonPrimary, Tag::QuorumLost]);
         let is_related = |loss: &&QuorumLoss<'_>| {
             let mut moments = loss.observations.iter().map(|observation| observation.moment);
             moments.any(|moment| non_primary.iter().any(|span| contains(*span, moment)))
@@ -98,16 +81,16 @@ impl<'a> QuorumAnswers<'a> {
         if let Some(loss) = self.losses.iter().rfind(is_related) {
             append_loss(diagnosis, loss);
         }
-        let waiting = tagged(&RECOVERY_TAGS);
+        let waiting = tagged(&[Tag::WaitsForSavedView]);
         let is_waiting = |wait: &&RecoveryWait<'_>| {
             let start = Moment::new(self.model.logs(), wait.log, wait.start.line.position);
             !wait.missing.is_empty() && waiting.iter().any(|span| start.is_above(span.last))
         };
         let recovery = self.recovery_waits.iter().find(is_waiting).map(sentences::recovery_wait);
-        let refused = tagged(&DONOR_TAGS);
+        let refused = tagged(&[Tag::NoDonor]);
         let is_refused = |wait: &&DonorWait<'_>| refused.iter().any(|span| overlaps(*span, wait.span));
         let donor = self.donor_waits.iter().rfind(is_refused).and_then(sentences::donor_wait);
-        let reached = tagged(&START_TAGS).last().map(|span| self.model.only_arbitrators_reached(span.last));
+        let reached = tagged(&[Tag::WaitsForPrimary]).last().map(|span| self.model.only_arbitrators_reached(span.last));
         let arbitrators = reached.filter(|names| !names.is_empty()).map(|names| sentences::only_arbitrators(&names));
         for sentence in recovery.iter().chain(&donor).chain(&arbitrators) {
             append(diagnosis, sentence);
