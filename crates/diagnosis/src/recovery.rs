@@ -11,10 +11,6 @@ use galera_rca_rules::schema::{CheckSubject, RemedyKind, Risk, RunOn, Severity};
 /// Limits the diagnoses that get a FIX of their own, because each takes time in proportion to the number of nodes.
 const MAX_DIAGNOSES_WITH_FIX: usize = 20;
 
-/// Programs that minimal hosts usually lack.
-const OPTIONAL_PROGRAMS: [&str; 9] =
-    ["chronyc", "iostat", "iptables", "last", "nc", "nm", "ping", "readelf", "tcpdump"];
-
 /// What an analysis has found to be in need of repair. The faults have no checks, and are not yet placed on a cluster.
 #[derive(Debug, Default)]
 pub struct OpenFaults {
@@ -138,7 +134,7 @@ fn to_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Option<Check> {
 /// Returns a check with the nodes on which it runs, and with what it needs there.
 fn place_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Check {
     let spec = &check.spec;
-    let (program, template) = (spec.run.split(' ').next().unwrap_or_default(), &spec.source.template);
+    let template = &spec.source.template;
     let requires = match check.kind {
         CommandKind::Sql if spec.reads == Some(CheckSubject::Tables) => Requirement::Quorum,
         CommandKind::Sql => Requirement::Connection,
@@ -169,9 +165,8 @@ fn place_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Check {
         run: check.run.clone(),
         variants: check.node_variants.iter().map(|variant| (variant.on.clone(), variant.run.clone())).collect(),
         requires,
-        optional_program: OPTIONAL_PROGRAMS.into_iter().find(|optional| *optional == program),
-        // What a rule concludes after a semicolon is for readers without a plan.
-        confirms: check.confirms.split("; ").next().unwrap_or_default().to_owned(),
+        optional_program: template.optional_program,
+        confirms: check.confirms.clone(),
         refutation,
     }
 }

@@ -27,8 +27,14 @@ pub struct DiagnosisCheck {
     pub safe: bool,
     /// Describes the output that confirms the diagnosis.
     pub confirms: String,
+    /// What follows from that output. Absent if the rule does not say.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub if_confirmed: String,
     /// Describes the output that refutes the diagnosis.
     pub refutes: String,
+    /// What follows from that output. Absent if the rule does not say.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub if_refuted: String,
     /// Arguments whose values are not in the logs. They appear in `run` as `'<name>'`.
     pub missing: Vec<String>,
     /// A command that prints the values of the missing arguments. May be empty.
@@ -50,10 +56,10 @@ impl DiagnosisCheck {
     /// Describes the output that confirms the diagnosis, as in `Confirmed if it prints error 20.` Returns an empty
     /// string if the rule does not describe it.
     pub fn confirmation(&self) -> String {
-        match self.confirms.split_once("; ") {
-            _ if self.confirms.is_empty() => String::new(),
-            Some((condition, conclusion)) => format!("Confirmed if {condition}. If so, {conclusion}."),
-            None => format!("Confirmed if {}.", self.confirms),
+        match (self.confirms.as_str(), self.if_confirmed.as_str()) {
+            ("", _) => String::new(),
+            (output, "") => format!("Confirmed if {output}."),
+            (output, conclusion) => format!("Confirmed if {output}. If so, {conclusion}."),
         }
     }
 
@@ -65,13 +71,10 @@ impl DiagnosisCheck {
 
     /// Works like [`Self::refutation`], but `lead_in` precedes a condition that has no conclusion of its own.
     pub fn refutation_with(&self, lead_in: &str) -> String {
-        // Rules write either a bare condition, `CONDITION; CONCLUSION` or `CONDITION, so CONCLUSION`.
-        let text = &self.refutes;
-        let separator = ["; ", ", so "].into_iter().filter_map(|separator| Some((text.find(separator)?, separator)));
-        match separator.min() {
-            _ if text.is_empty() => String::new(),
-            Some((at, separator)) => format!("If {}, {}.", &text[..at], &text[at + separator.len()..]),
-            None => format!("{lead_in} {text}."),
+        match (self.refutes.as_str(), self.if_refuted.as_str()) {
+            ("", _) => String::new(),
+            (output, "") => format!("{lead_in} {output}."),
+            (output, conclusion) => format!("If {output}, {conclusion}."),
         }
     }
 
@@ -112,13 +115,6 @@ keyword_enum! {
         #[default]
         Shell,
         Sql,
-    }
-}
-
-impl CommandKind {
-    /// Returns `Sql` if the command line invokes the `mariadb` client, and `Shell` otherwise.
-    pub fn from_command(command: &str) -> Self {
-        if command.starts_with("mariadb ") { Self::Sql } else { Self::Shell }
     }
 }
 
@@ -192,6 +188,8 @@ pub struct CheckSpec {
     pub reads_log: bool,
     /// What else the rule declares that it reads.
     pub reads: Option<CheckSubject>,
+    /// True if the check comes first in a diagnosis that covers several nodes.
+    pub is_first_if_together: bool,
     /// The input logs that belong to the target nodes.
     pub logs: Vec<LogId>,
     /// True if every target node has its log in `logs`.
@@ -232,13 +230,19 @@ mod tests {
 
     #[test]
     fn rule_fragments_become_sentences() {
-        for (text, confirmation, refutation) in [
-            ("", "", ""),
-            ("it is set", "Confirmed if it is set.", "Ruled out if it is set."),
-            ("it is set; unset it", "Confirmed if it is set. If so, unset it.", "If it is set, unset it."),
-            ("it is ON, so it works", "Confirmed if it is ON, so it works.", "If it is ON, it works."),
+        for (output, conclusion, confirmation, refutation) in [
+            ("", "", "", ""),
+            ("it is set", "", "Confirmed if it is set.", "Ruled out if it is set."),
+            ("it is set", "unset it", "Confirmed if it is set. If so, unset it.", "If it is set, unset it."),
+            ("it prints 'a=1; b=2'", "", "Confirmed if it prints 'a=1; b=2'.", "Ruled out if it prints 'a=1; b=2'."),
         ] {
-            let check = DiagnosisCheck { confirms: text.into(), refutes: text.into(), ..DiagnosisCheck::default() };
+            let check = DiagnosisCheck {
+                confirms: output.into(),
+                if_confirmed: conclusion.into(),
+                refutes: output.into(),
+                if_refuted: conclusion.into(),
+                ..DiagnosisCheck::default()
+            };
             assert_eq!([check.confirmation(), check.refutation()], [confirmation, refutation]);
         }
     }

@@ -243,7 +243,18 @@ fn adapt_check(table: &mut DeTable<'_>, key: &str) {
             table.insert(check, run);
         }
     }
-    for verify_key in ["reads", "confirms", "refutes", "claim", "class", "confirmed_by", "refuted_by"] {
+    for verify_key in [
+        "reads",
+        "confirms",
+        "if_confirmed",
+        "refutes",
+        "if_refuted",
+        "first_if_together",
+        "claim",
+        "class",
+        "confirmed_by",
+        "refuted_by",
+    ] {
         table.remove(verify_key);
     }
 }

@@ -506,9 +506,6 @@ pub struct MultiNodeTexts {
     pub title: String,
     pub cause: String,
     pub impact: String,
-    /// The beginning of the command whose check is then listed first.
-    #[serde(default)]
-    pub ask_first: Option<String>,
 }
 
 /// What terminated a server process.
@@ -576,9 +573,20 @@ pub struct Verify {
     pub on: RunOn,
     #[serde(default)]
     pub class: CommandClass,
+    /// The output that confirms the diagnosis, as a clause.
     pub confirms: String,
+    /// What follows from that output, as a clause.
+    #[serde(default)]
+    pub if_confirmed: String,
+    /// The output that rules out the diagnosis, as a clause.
     #[serde(default)]
     pub refutes: String,
+    /// What follows from that output, as a clause.
+    #[serde(default)]
+    pub if_refuted: String,
+    /// True if the check is listed first when the diagnosis has the text of `diagnosis.together`.
+    #[serde(default)]
+    pub first_if_together: bool,
     /// A claim and its arguments, which `galera-rca verify` tests directly instead of running the command. A claim is
     /// true while the fault is present. A diagnosis whose claims are all false is refuted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -589,6 +597,15 @@ pub struct Verify {
     /// A regular expression that matches the command's output if the diagnosis is wrong.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refuted_by: Option<String>,
+}
+
+impl Verify {
+    /// Returns `confirms` and `refutes`, each followed by its conclusion if it has one.
+    pub fn outcomes(&self) -> [String; 2] {
+        [(&self.confirms, &self.if_confirmed), (&self.refutes, &self.if_refuted)].map(|(output, conclusion)| {
+            if conclusion.is_empty() { output.clone() } else { format!("{output}; {conclusion}") }
+        })
+    }
 }
 
 /// What a check reads.

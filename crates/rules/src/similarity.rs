@@ -128,7 +128,10 @@ fn sections_by_term(rule: &Rule) -> BTreeMap<u32, u8> {
     add(CAUSE, &rule.diagnosis.cause);
     add(WHY, &rule.diagnosis.why);
     add(ADVICE, &rule.diagnosis.impact);
-    rule.verify.iter().flat_map(|check| [&check.run, &check.confirms]).for_each(|text| add(ADVICE, text));
+    rule.verify
+        .iter()
+        .flat_map(|check| [&check.run, &check.confirms, &check.if_confirmed])
+        .for_each(|text| add(ADVICE, text));
     rule.remedy.iter().for_each(|remedy| add(ADVICE, &remedy.step));
     wordings(rule).for_each(|text| add(WORDING, text));
     let patterns = rule

@@ -133,7 +133,7 @@ pub fn rule_meaning(table: &RuleTable, subject: MatchId, captured: &CapturedValu
             .verify
             .iter()
             .map(|check| ExplainedCheck {
-                text: render(&check.confirms),
+                text: render(&check.outcomes()[0]),
                 run: fill::fill_command(&check.run, &lookup).text,
                 on: run_on_label(check.on),
                 repair: None,

@@ -84,7 +84,11 @@ pub struct AdaptedCommand {
     pub run: String,
     /// Descriptions of the confirming and the refuting output. They replace those of the rule if the adapted command
     /// runs a program with different output.
-    pub expected_output: Option<(&'static str, &'static str)>,
+    pub expected_output: Option<ExpectedOutput<'static>>,
+    /// Whether the command is an SQL statement for the client program.
+    pub is_sql: bool,
+    /// Its program, if minimal hosts usually lack it.
+    pub optional_program: Option<&'static str>,
     /// Whether the command queries the server, or the processes in its container.
     pub needs_running_server: bool,
     /// Whether the command runs inside the server's container.
@@ -95,6 +99,19 @@ pub struct AdaptedCommand {
     pub when_stopped: Option<String>,
     /// The form for a copy of a pod whose container keeps exiting, if the platform has one.
     pub in_copy: Option<String>,
+}
+
+/// What a check prints, and what follows from it; see the fields of [`crate::schema::Verify`] with the same names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ExpectedOutput<'a> {
+    pub confirms: &'a str,
+    pub if_confirmed: &'a str,
+    pub refutes: &'a str,
+    pub if_refuted: &'a str,
+}
+
+const fn confirmed_by(confirms: &'static str) -> ExpectedOutput<'static> {
+    ExpectedOutput { confirms, if_confirmed: "", refutes: "", if_refuted: "" }
 }
 
 /// Pairs of MariaDB command text and its MySQL equivalent, applied in order.
@@ -120,7 +137,7 @@ struct HostQuery {
     /// The check must contain one of these, unless the list is empty.
     keywords: &'static [&'static str],
     operation: Operation,
-    expected_output: Option<(&'static str, &'static str)>,
+    expected_output: Option<ExpectedOutput<'static>>,
 }
 
 const fn query(prefix: &'static str, operation: Operation) -> HostQuery {
@@ -132,22 +149,23 @@ const fn query(prefix: &'static str, operation: Operation) -> HostQuery {
 const HOST_QUERIES: &[HostQuery] = &[
     HostQuery {
         keywords: &["Out of memory", "Killed process"],
-        expected_output: Some((
-            "the state is OOMKilled or the exit code is 137",
-            "the output shows neither OOMKilled nor 137; the container has since been replaced or restarted",
-        )),
+        expected_output: Some(ExpectedOutput {
+            refutes: "the output shows neither OOMKilled nor 137",
+            if_refuted: "the container has since been replaced or restarted",
+            ..confirmed_by("the state is OOMKilled or the exit code is 137")
+        }),
         ..query("journalctl", Operation::ServiceStatus)
     },
     HostQuery {
-        expected_output: Some((
-            "the last lines show the reason; after a kill, the log ends without a shutdown message",
-            "",
-        )),
+        expected_output: Some(ExpectedOutput {
+            if_confirmed: "after a kill, the log ends without a shutdown message",
+            ..confirmed_by("the last lines show the reason")
+        }),
         keywords: &["-u mariadb", "-u garb", "wsrep-sst"],
         ..query("journalctl", Operation::LastLogLines)
     },
     HostQuery {
-        expected_output: Some(("the host was rebooted, or the pod was evicted or killed at that time", "")),
+        expected_output: Some(confirmed_by("the host was rebooted, or the pod was evicted or killed at that time")),
         ..query("journalctl --list-boots", Operation::ListReboots)
     },
     HostQuery { keywords: &["Limit"], ..query("systemctl show", Operation::ServiceLimits) },
@@ -169,6 +187,10 @@ const HOST_QUERIES: &[HostQuery] = &[
 /// Programs that query the container's host, or that server images do not include.
 const HOST_PROGRAMS: &[&str] =
     &["chronyc", "iostat", "iptables", "journalctl", "last", "nc", "nft", "ping", "tcpdump", "timedatectl"];
+
+/// Programs that minimal hosts usually lack.
+const OPTIONAL_PROGRAMS: [&str; 9] =
+    ["chronyc", "iostat", "iptables", "last", "nc", "nm", "ping", "readelf", "tcpdump"];
 
 /// Programs that run on the operator's own machine.
 const WORKSTATION_PROGRAMS: &[&str] = &["docker", "galera-rca", "kubectl", "podman"];
@@ -270,6 +292,12 @@ impl Platform {
     /// Adapts the template of a check, which is written for MariaDB on a host, so that an operator can run it from
     /// outside the container.
     pub fn adapt(&self, template: &str) -> AdaptedCommand {
+        let program = program(template);
+        let optional_program = OPTIONAL_PROGRAMS.into_iter().find(|optional| *optional == program);
+        AdaptedCommand { is_sql: program == "mariadb", optional_program, ..self.rewrite(template) }
+    }
+
+    fn rewrite(&self, template: &str) -> AdaptedCommand {
         if let Some(adapted) = self.replace_host_query(template) {
             return adapted;
         }
@@ -292,13 +320,13 @@ impl Platform {
         let form = |operation| self.templates(operation, &inner).pop().filter(|_| !needs_running_server);
         AdaptedCommand {
             run: self.templates(Operation::Exec, &inner).concat(),
-            expected_output: None,
             needs_running_server,
             is_in_container: true,
             misses_arguments: program == "my_print_defaults" || (program == "grep" && run.contains("/etc/my")),
             when_stopped: form(Operation::ExecStopped),
             // Without the container's name, the copy would need another image.
             in_copy: form(Operation::ExecInCopy).filter(|_| self.container.is_some()),
+            ..AdaptedCommand::default()
         }
     }
 

@@ -148,7 +148,9 @@ fn templates(rule: &Rule) -> Vec<RuleTemplate<'_>> {
         add(format!("verify.{index}.run"), &verify.run, true);
         add(format!("verify.{index}.claim"), verify.claim.as_deref().unwrap_or_default(), false);
         add(format!("verify.{index}.confirms"), &verify.confirms, false);
+        add(format!("verify.{index}.if_confirmed"), &verify.if_confirmed, false);
         add(format!("verify.{index}.refutes"), &verify.refutes, false);
+        add(format!("verify.{index}.if_refuted"), &verify.if_refuted, false);
     }
     for (index, remedy) in rule.remedy.iter().enumerate() {
         add(format!("remedy.{index}.step"), &remedy.step, false);

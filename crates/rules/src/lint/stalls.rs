@@ -110,7 +110,10 @@ fn check_placeholders(output: &mut FileDiagnostics, key_path: &dyn Fn(&str) -> S
     let StallRule { title, cause, why, command, avoid, .. } = rule;
     let fields = [("title", title), ("cause", cause), ("why", why), ("command", command), ("avoid", avoid)];
     let steps = rule.remedy.iter().map(|remedy| ("remedy", &remedy.step));
-    let checks = rule.verify.iter().flat_map(|verify| [("verify", &verify.run), ("verify", &verify.confirms)]);
+    let checks = rule
+        .verify
+        .iter()
+        .flat_map(|verify| [&verify.run, &verify.confirms, &verify.if_confirmed].map(|text| ("verify", text)));
     for (key, text) in fields.into_iter().chain(steps).chain(checks) {
         for segment in parse_template(text) {
             if let TemplateSegment::Placeholder { name, .. } = segment

@@ -161,9 +161,8 @@ fn add_resolution_sections(
     let render = |text: &str| render_rule_text(text, blame);
     let check = |verify: &Verify| {
         let effect = if verify.class == CommandClass::ReadOnly { "read-only" } else { "not read-only" };
-        let answers = [("Confirmed if", &verify.confirms), ("Ruled out if", &verify.refutes)]
-            .into_iter()
-            .filter(|outcome| !outcome.1.is_empty());
+        let answers =
+            ["Confirmed if", "Ruled out if"].into_iter().zip(verify.outcomes()).filter(|outcome| !outcome.1.is_empty());
         let answers = answers.map(|(lead, text)| (lead, render(&format!(" {text}")).trim().to_owned())).collect();
         ArticleItem::Command(
             format!("On {} ({effect}):", describe_location(verify.on)),

@@ -10,7 +10,7 @@ use galera_rca_document::{AlternativeCause, CommandKind, DiagnosisCheck};
 use galera_rca_log::parse::version::Version;
 use galera_rca_model::ids::LogId;
 use galera_rca_rules::claim::{self, Claim};
-use galera_rca_rules::command::platform::{AdaptedCommand, Platform};
+use galera_rca_rules::command::platform::{AdaptedCommand, ExpectedOutput, Platform};
 use galera_rca_rules::placeholder::{TemplateSegment, parse_template};
 use galera_rca_rules::schema::{self, CaptureType, CommandClass, RunOn};
 
@@ -207,8 +207,9 @@ fn build_check(definition: &schema::Verify, values: &dyn Placeholders) -> Diagno
     let target = values.command_target(definition.on);
     let spec = target.check_spec(&definition.run, definition.on, values);
     let run = fill_pending(&spec.source);
-    let (confirms, refutes) =
-        spec.source.template.expected_output.unwrap_or((&definition.confirms, &definition.refutes));
+    let schema::Verify { confirms, if_confirmed, refutes, if_refuted, .. } = definition;
+    let expected =
+        spec.source.template.expected_output.unwrap_or(ExpectedOutput { confirms, if_confirmed, refutes, if_refuted });
     let on_node = |node: &TargetNode| {
         let source = node.command(&definition.run, values);
         NodeCommand { on: node.name.clone(), run: fill_pending(&source).text, source }
@@ -221,17 +222,26 @@ fn build_check(definition: &schema::Verify, values: &dyn Placeholders) -> Diagno
         .map(|(claim, words)| fill_claim(claim, &words, lookup));
     let (confirmed_by, refuted_by) = (definition.confirmed_by.clone(), definition.refuted_by.clone());
     DiagnosisCheck {
-        kind: CommandKind::from_command(&definition.run),
+        kind: if spec.source.template.is_sql { CommandKind::Sql } else { CommandKind::Shell },
         on: target.describe_for(&run.text),
         node_variants: target.others.iter().map(on_node).filter(|other| other.run != run.text).collect(),
         run: run.text,
         safe: definition.class == CommandClass::ReadOnly,
-        confirms: values.render_text(confirms),
-        refutes: values.render_text(refutes),
+        confirms: values.render_text(expected.confirms),
+        if_confirmed: values.render_text(expected.if_confirmed),
+        refutes: values.render_text(expected.refutes),
+        if_refuted: values.render_text(expected.if_refuted),
         lookup_command: lookup_command(&spec),
         missing: run.missing,
         answer: None,
-        spec: CheckSpec { reads: definition.reads, claim, confirmed_by, refuted_by, ..spec },
+        spec: CheckSpec {
+            reads: definition.reads,
+            is_first_if_together: definition.first_if_together,
+            claim,
+            confirmed_by,
+            refuted_by,
+            ..spec
+        },
     }
 }
 

@@ -212,9 +212,7 @@ impl LogText<'_> {
             diagnosis.title = fill::fill_text(&together.title, &lookup);
             diagnosis.cause = fill::fill_text(&together.cause, &lookup);
             diagnosis.impact = fill::fill_text(&together.impact, &lookup);
-            if let Some(first) = &together.ask_first {
-                diagnosis.verify.sort_by_key(|check| !check.run.starts_with(first));
-            }
+            diagnosis.verify.sort_by_key(|check| !check.spec.is_first_if_together);
             return diagnosis;
         }
         let nodes = Vec::from_iter(self.node.iter().flat_map(NodeNames::iter));
