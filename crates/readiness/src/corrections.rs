@@ -182,10 +182,8 @@ fn apply_fix(
         FixPlacement::WithinLine => respell(&options[cited?], finding)?,
         FixPlacement::Server | FixPlacement::InsteadOfProof => fix_text(check, finding),
     };
-    let OptionFileLine::Setting { name, value } = parse_lines(format!("[any]\n{text}").as_bytes()).pop()?.line else {
-        return None;
-    };
-    let name = normalize_option_name(&name).into_owned();
+    // The place of the new line depends on its name.
+    let name = parse_option(&text, options.first()?)?.name;
     if is_protected(&name) || secret_kind(&name).is_some() {
         return None;
     }
@@ -202,19 +200,23 @@ fn apply_fix(
         return None;
     }
     // An inserted line gets the number of the line that it follows, which places it in the diff.
-    let new = OptionLine {
-        group: options[index].group.clone(),
-        name,
-        value,
-        raw_line: Some(format!("{text}\n")),
-        position: FileLine { text, ..options[index].position.clone() },
-    };
+    let new = parse_option(&text, &options[index])?;
     let mut configuration = node.configuration.clone();
     match replaced {
         Some(_) => configuration.options[index] = new,
         None => configuration.options.insert(index + 1, new),
     }
     (configuration != node.configuration).then_some(configuration)
+}
+
+/// Parses `text` as an option in the group and at the position of the line `at`. Returns `None` if it is no option.
+pub(crate) fn parse_option(text: &str, at: &OptionLine) -> Option<OptionLine> {
+    let OptionFileLine::Setting { name, value } = parse_lines(format!("[any]\n{text}").as_bytes()).pop()?.line else {
+        return None;
+    };
+    let position = FileLine { text: text.to_owned(), ..at.position.clone() };
+    let (name, raw_line) = (normalize_option_name(&name).into_owned(), Some(format!("{text}\n")));
+    Some(OptionLine { group: at.group.clone(), name, value, position, raw_line })
 }
 
 fn is_protected(option: &str) -> bool {

@@ -3,18 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_model::facts::LogFact;
-use galera_rca_model::identity::address_source;
-use galera_rca_model::log::Log;
-use galera_rca_node::configuration::address::HostAndPort;
 use galera_rca_node::configuration::option_file::normalize_option_name;
 use galera_rca_rules::tables::{
-    ConfigCheck, Prerequisite, Proof, StartupOutcome, TakesEffect, config_check, prerequisites,
+    ConfigCheck, LoggedOption, Prerequisite, Proof, StartupOutcome, TakesEffect, config_check, prerequisites,
 };
 use galera_rca_text::printable::sanitize;
 
-use crate::corrections::exact_change;
 use crate::finding::fix_text;
+use crate::hidden::add_exact_changes;
+use crate::last_start::changed_options;
 use crate::node_config::collected_path;
 use crate::repair::{Change, Repair};
 use crate::tls::{TlsPurpose, TrustTable};
@@ -112,10 +109,9 @@ impl Obstacle {
             _ => Stage::Join,
         };
         let node = nodes.iter().find(|node| finding.node.single() == Some(&node.name));
-        let change = finding.change.clone().or_else(|| exact_change(node?, check, finding));
         let repair = Repair {
             nodes: finding.node.iter().map(sanitize).collect(),
-            change: change.unwrap_or_else(|| manual_change(node, check, finding)),
+            change: finding.change.clone().unwrap_or_else(|| manual_change(node, check, finding)),
             takes_effect: if is_for_sst { TakesEffect::AtOnce } else { fails.prerequisite().takes_effect },
         };
         let is_serving = |name: &str| model.nodes().any(|node| node.name == name && node.is_serving());
@@ -202,8 +198,8 @@ struct NodeFacts {
     /// The files were fetched together with the log, and no container adds options to them.
     is_current: bool,
     is_stopped: bool,
-    /// How the option files differ from what the last start has logged.
-    changes: Vec<Proof>,
+    /// The options whose value in the files is not the one that the last start has logged.
+    changed_options: Vec<LoggedOption>,
     /// The names of all options in its files, and of its provider options.
     option_names: BTreeSet<String>,
 }
@@ -227,7 +223,7 @@ impl Readiness {
             let names = own.configuration.options.iter().map(|option| &option.name);
             let names = names.chain(own.provider.options.iter().map(|option| &option.key));
             *facts = NodeFacts {
-                changes: model.log_of(node).map(|log| changes_since_last_start(own, log)).unwrap_or_default(),
+                changed_options: model.log_of(node).map(|log| changed_options(own, log)).unwrap_or_default(),
                 has_options: own.configuration.not_provided.is_empty() && own.is_galera_enabled(),
                 is_current: (own.is_collected() || own.is_local) && node.live.container.is_none(),
                 is_stopped: node.live.is_not_running(),
@@ -239,13 +235,12 @@ impl Readiness {
         readiness
     }
 
-    /// Evaluates option files and host facts without any other evidence. No prerequisite is then [`Status::Met`].
+    /// Evaluates option files without any other evidence. No prerequisite is then [`Status::Met`].
     pub fn of_option_files(configurations: &[NodeConfig]) -> Self {
         let mut findings = cluster::findings(configurations, &[]);
         findings.extend(configurations.iter().flat_map(|node| configuration::findings(node, Default::default())));
-        let model = ClusterModel::without_logs();
-        joining::add_findings(&mut findings, configurations, &[], &model);
-        Self::evaluate(&mut findings, configurations, TrustTable::default(), &model)
+        add_exact_changes(&mut findings, configurations);
+        Self::evaluate(&mut findings, configurations, TrustTable::default(), &ClusterModel::without_logs())
     }
 
     /// Returns whether the node with this escaped name meets a requirement.
@@ -275,9 +270,7 @@ impl Readiness {
                 let is_set = facts.option_names.iter().any(|name| name.ends_with(subject) || subject.starts_with(name));
                 is_known(facts) && facts.is_stopped && !is_set
             }
-            Proof::AddressChanged | Proof::ClusterAddressChanged | Proof::RsyncReplaced => {
-                facts.is_current && facts.changes.contains(proof)
-            }
+            Proof::Changed(option) => facts.is_current && facts.changed_options.contains(option),
             Proof::GaleraEnabled => is_known(facts),
             Proof::SettingsAgree => self.nodes.len() > 1 && self.nodes.values().all(is_known),
             Proof::OwnTlsFiles => is_known(facts) && facts.is_stopped && uses_known_files(node),
@@ -320,40 +313,4 @@ impl Readiness {
             .get(node)
             .map_or(has_tls_files && needs_tls_files, |facts| facts.has_options && (has_tls_files || !needs_tls_files))
     }
-}
-
-/// Compares the options that the files set with the values that the last start has logged.
-fn changes_since_last_start(node: &NodeConfig, log: &Log) -> Vec<Proof> {
-    let host = |address: &str| HostAndPort::parse(address.trim_end_matches(':')).map(|parsed| parsed.host);
-    let for_ist = log
-        .identity
-        .addresses
-        .facts_for(address_source::IST)
-        .next_back()
-        .filter(|_| node.provider.get("ist.recv_addr").is_none());
-    let has_new_address =
-        log.facts.get(LogFact::NodeAddress).or(for_ist.map(|fact| fact.value.as_str())).is_some_and(|old| {
-            node.server.value("wsrep_node_address").is_some_and(|new| host(new) != host(old))
-                || node
-                    .provider
-                    .get("ist.recv_bind")
-                    .is_some_and(|new| Some(new) != log.facts.get(LogFact::IstBindAddress))
-        });
-    let has_new_entry = match log.facts.get(LogFact::ClusterAddress) {
-        // One entry that remains may be the node itself. With more, the list has only grown.
-        Some(old) => {
-            let is_kept = |new: &&HostAndPort| old.split(',').filter_map(host).any(|old| old == new.host);
-            node.cluster.members.iter().filter(is_kept).count() < node.cluster.members.len().min(2)
-        }
-        None => !node.cluster.members.is_empty() && log.identity.own_ids().next().is_none(),
-    };
-    let has_replaced_rsync = log.facts.get(LogFact::SstMethod) == Some("rsync")
-        && node.server.get("innodb_log_group_home_dir").is_some()
-        && !configuration::sst::sst_method(node).is_rsync();
-    let changes = [
-        (has_new_address, Proof::AddressChanged),
-        (has_new_entry, Proof::ClusterAddressChanged),
-        (has_replaced_rsync, Proof::RsyncReplaced),
-    ];
-    changes.into_iter().filter_map(|(has_changed, proof)| has_changed.then_some(proof)).collect()
 }

@@ -2,13 +2,14 @@
 //!
 //! For example, nothing about Galera is checked while `wsrep_on` is missing, and a new SST method needs other programs.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use galera_rca_node::configuration::load::{FileLine, OptionLine};
-use galera_rca_node::configuration::option_file::{OptionFileLine, normalize_option_name, parse_lines};
+use galera_rca_node::configuration::load::OptionLine;
+use galera_rca_node::configuration::option_file::normalize_option_name;
 use galera_rca_rules::tables::config_check;
 
-use crate::corrections::exact_change;
+use crate::corrections::{exact_change, parse_option};
 use crate::node_config::collected_path;
 use crate::repair::{Change, OptionEdit};
 use crate::{CheckFinding, NodeConfig};
@@ -22,53 +23,68 @@ pub fn with_hidden_obstacles(
     nodes: &[NodeConfig],
     check: impl Fn(&[NodeConfig]) -> Vec<CheckFinding>,
 ) -> Vec<CheckFinding> {
-    let (mut all, mut repaired) = (Vec::<CheckFinding>::new(), Vec::new());
+    let (mut all, mut current) = (Vec::new(), Cow::Borrowed(nodes));
     for round in 0..MAX_ROUNDS {
-        let current = if round == 0 { nodes } else { &repaired };
-        let mut findings = check(current);
-        add_exact_changes(&mut findings, current);
-        // A line to paste must not undo an exact edit of the same line, so the next round writes it.
-        let edited = Vec::from_iter(
-            findings
-                .iter()
-                .filter(|finding| matches!(finding.change, Some(Change::SetOption(_))))
-                .filter_map(|finding| finding.evidence.first().cloned()),
-        );
-        findings.retain(|finding| {
-            let is_pasted = finding.change.is_none() && !finding.changes.is_empty() && finding.prerequisite().is_some();
-            !is_pasted || finding.evidence.first().is_none_or(|line| !edited.contains(line))
-        });
-        let mut next: Option<Vec<NodeConfig>> = None;
-        let mut applied = Vec::new();
+        let mut findings = check(&current);
+        add_exact_changes(&mut findings, &current);
+        postpone_pasted_lines(&mut findings);
+        let mut edited = EditedNodes { nodes: Cow::Borrowed(&*current), attempted: Vec::new() };
         for mut finding in findings {
-            if round > 0 && (finding.prerequisite().is_none() || update_known(&mut all, &finding)) {
+            let is_new = round == 0 || (finding.prerequisite().is_some() && !update_known(&mut all, &finding));
+            // The next round shows what is left of an obstacle whose line another edit has changed.
+            if !is_new || edited.repair(&finding) == Err(EditConflict) {
                 continue;
             }
-            let index = current.iter().position(|node| finding.node.single() == Some(&node.name));
-            if let Some((index, change)) =
-                index.zip(finding.change.clone()).filter(|(_, change)| change.edits_options())
-            {
-                if !applied.contains(&(index, change.clone())) {
-                    let node = &mut next.get_or_insert_with(|| current.to_vec())[index];
-                    match apply(node, &change) {
-                        Some(changed) => *node = changed,
-                        // Another edit has changed the line. The next round shows what is left of this obstacle.
-                        None if applied.iter().any(|(other, _)| *other == index) => continue,
-                        None => {}
-                    }
-                    applied.push((index, change));
-                }
-                combine_edits(&mut all, &mut finding);
-            }
+            combine_edits(&mut all, &mut finding);
             if round > 0 {
                 cite_original_lines(&mut finding, nodes);
             }
             all.push(finding);
         }
-        let Some(next) = next else { break };
-        repaired = next;
+        let Cow::Owned(repaired) = edited.nodes else { break };
+        current = Cow::Owned(repaired);
     }
     all
+}
+
+/// The nodes with the edits of one round. They are copied at the first edit.
+struct EditedNodes<'a> {
+    nodes: Cow<'a, [NodeConfig]>,
+    /// Each change with the index of its node.
+    attempted: Vec<(usize, Change)>,
+}
+
+/// An earlier edit of the same round has changed the line.
+#[derive(PartialEq)]
+struct EditConflict;
+
+impl EditedNodes<'_> {
+    /// Makes the change of `finding`, if it edits the options of one node and has not been made yet.
+    fn repair(&mut self, finding: &CheckFinding) -> Result<(), EditConflict> {
+        let index = self.nodes.iter().position(|node| finding.node.single() == Some(&node.name));
+        let Some(edit) = index.zip(finding.change.clone().filter(Change::edits_options)) else { return Ok(()) };
+        if self.attempted.contains(&edit) {
+            return Ok(());
+        }
+        let (index, change) = &edit;
+        match apply(&self.nodes[*index], change) {
+            Some(changed) => self.nodes.to_mut()[*index] = changed,
+            None if self.attempted.iter().any(|(other, _)| other == index) => return Err(EditConflict),
+            None => {}
+        }
+        self.attempted.push(edit);
+        Ok(())
+    }
+}
+
+/// Removes the obstacles whose line to paste would undo an exact edit of the same line. The next round writes that line.
+fn postpone_pasted_lines(findings: &mut Vec<CheckFinding>) {
+    let exact = findings.iter().filter(|finding| matches!(finding.change, Some(Change::SetOption(_))));
+    let edited = Vec::from_iter(exact.filter_map(|finding| finding.evidence.first().cloned()));
+    findings.retain(|finding| {
+        let is_pasted = finding.change.is_none() && !finding.changes.is_empty() && finding.prerequisite().is_some();
+        !is_pasted || finding.evidence.first().is_none_or(|line| !edited.contains(line))
+    });
 }
 
 /// Returns whether an earlier round has found the same obstacle, which may now keep out further nodes.
@@ -83,7 +99,8 @@ fn update_known(known: &mut [CheckFinding], finding: &CheckFinding) -> bool {
     true
 }
 
-fn add_exact_changes(findings: &mut [CheckFinding], nodes: &[NodeConfig]) {
+/// Gives each obstacle the edit that removes it, if that is certain.
+pub(crate) fn add_exact_changes(findings: &mut [CheckFinding], nodes: &[NodeConfig]) {
     for index in 0..findings.len() {
         let finding = &findings[index];
         let node = nodes.iter().find(|node| finding.node.single() == Some(&node.name));
@@ -138,16 +155,6 @@ fn apply(node: &NodeConfig, change: &Change) -> Option<NodeConfig> {
         _ => return None,
     }
     Some(node.with_configuration(configuration))
-}
-
-/// Parses `text` as an option at the place of the line `at`.
-fn parse_option(text: &str, at: &OptionLine) -> Option<OptionLine> {
-    let OptionFileLine::Setting { name, value } = parse_lines(format!("[any]\n{text}").as_bytes()).pop()?.line else {
-        return None;
-    };
-    let position = FileLine { text: text.to_owned(), ..at.position.clone() };
-    let (name, raw_line) = (normalize_option_name(&name).into_owned(), Some(format!("{text}\n")));
-    Some(OptionLine { group: at.group.clone(), name, value, position, raw_line })
 }
 
 /// Merges the edit of `later` into an earlier edit of the same line, so that it refers to the file as it is on the node.

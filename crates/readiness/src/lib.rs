@@ -19,6 +19,7 @@ mod evaluate;
 pub mod finding;
 mod hidden;
 pub mod joining;
+mod last_start;
 mod node_config;
 pub mod repair;
 pub mod tls;

@@ -21,7 +21,7 @@ pub use descriptions::{
     CompareRule, ConfigCheck, EventDescription, FixPlacement, GlossaryEntry, Normality, StartupOutcome,
 };
 pub use option::{OptionRestriction, ProviderOptionSpec, Uniformity};
-pub use prerequisite::{Handshake, Prerequisite, Proof, TakesEffect};
+pub use prerequisite::{Handshake, LoggedOption, Prerequisite, Proof, TakesEffect};
 pub use prevention::{PreventedEffect, PreventionTable};
 pub use read::{
     TableTexts, advice_sources, compare_rules, config_check, config_checks, event_description, glossary,

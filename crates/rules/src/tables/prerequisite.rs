@@ -59,16 +59,24 @@ pub enum Proof {
     OptionRemoved,
     /// The option files enable Galera.
     GaleraEnabled,
-    /// `wsrep_node_address` or `ist.recv_bind` differs from what the last start has logged.
-    AddressChanged,
-    /// `wsrep_cluster_address` has an entry that the last start did not dial.
-    ClusterAddressChanged,
-    /// The last SST used rsync, and `wsrep_sst_method` no longer does.
-    RsyncReplaced,
+    /// The files give an option another value than the one with which the last start has failed.
+    Changed(LoggedOption),
     /// The option files of all nodes are known.
     SettingsAgree,
     /// The server is stopped, and its TLS files are known. A running server may have loaded other files.
     OwnTlsFiles,
     /// The TLS files of all members are known, and each is stopped or presents the certificate on disk.
     AllTlsFiles,
+}
+
+/// An option whose value a server logs, so that a later change of its files can be recognized.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum LoggedOption {
+    /// `wsrep_node_address`, together with `ist.recv_bind`.
+    NodeAddress,
+    /// `wsrep_cluster_address`.
+    ClusterAddress,
+    /// `wsrep_sst_method`.
+    SstMethod,
 }

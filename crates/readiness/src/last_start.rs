@@ -1,0 +1,52 @@
+//! Compares the option files of a node with the values that its last start has logged.
+
+use galera_rca_model::facts::LogFact;
+use galera_rca_model::identity::address_source;
+use galera_rca_model::log::Log;
+use galera_rca_node::configuration::address::HostAndPort;
+use galera_rca_rules::tables::LoggedOption;
+
+use crate::NodeConfig;
+use crate::configuration::sst::sst_method;
+
+/// Returns the options that have been changed since the last start in `log`.
+pub(crate) fn changed_options(node: &NodeConfig, log: &Log) -> Vec<LoggedOption> {
+    let has_changed = |option: &LoggedOption| match option {
+        LoggedOption::NodeAddress => has_new_node_address(node, log),
+        LoggedOption::ClusterAddress => has_new_cluster_address(node, log),
+        LoggedOption::SstMethod => has_new_sst_method(node, log),
+    };
+    [LoggedOption::NodeAddress, LoggedOption::ClusterAddress, LoggedOption::SstMethod]
+        .into_iter()
+        .filter(has_changed)
+        .collect()
+}
+
+fn host(address: &str) -> Option<String> {
+    HostAndPort::parse(address.trim_end_matches(':')).map(|parsed| parsed.host)
+}
+
+fn has_new_node_address(node: &NodeConfig, log: &Log) -> bool {
+    // Without `ist.recv_addr`, the IST receiver logs the address of the node.
+    let for_ist = log.identity.addresses.facts_for(address_source::IST).next_back();
+    let for_ist = for_ist.filter(|_| node.provider.get("ist.recv_addr").is_none()).map(|fact| fact.value.as_str());
+    let Some(old) = log.facts.get(LogFact::NodeAddress).or(for_ist) else { return false };
+    node.server.value("wsrep_node_address").is_some_and(|new| host(new) != host(old))
+        || node.provider.get("ist.recv_bind").is_some_and(|new| Some(new) != log.facts.get(LogFact::IstBindAddress))
+}
+
+fn has_new_cluster_address(node: &NodeConfig, log: &Log) -> bool {
+    let members = &node.cluster.members;
+    let Some(old) = log.facts.get(LogFact::ClusterAddress) else {
+        return !members.is_empty() && log.identity.own_ids().next().is_none();
+    };
+    // One entry that remains may be the node itself. With more, the list has only grown.
+    let is_kept = |new: &&HostAndPort| old.split(',').filter_map(host).any(|old| old == new.host);
+    members.iter().filter(is_kept).count() < members.len().min(2)
+}
+
+fn has_new_sst_method(node: &NodeConfig, log: &Log) -> bool {
+    // A donor logs the method that its joiner has chosen.
+    log.facts.get(LogFact::SstRole) == Some("joiner")
+        && log.facts.get(LogFact::SstMethod).is_some_and(|old| old != sst_method(node).as_str())
+}
