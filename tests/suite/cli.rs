@@ -73,7 +73,7 @@ fn min_severity_hides_diagnoses_but_never_calls_a_failure_healthy() {
         let text = sandbox.run_at_root(&[ERROR_SAMPLE, "--format", format, "--min-severity", "critical"]).text();
         assert!(text.to_lowercase().contains("failure"), "{text}");
         assert!(text.contains("--min-severity"), "{text}");
-        assert!(!text.contains("HEALTHY") && !text.contains("No rule found anything"), "{text}");
+        assert!(!text.contains("HEALTHY") && !text.contains("No problems found"), "{text}");
     }
 }
 
@@ -187,7 +187,7 @@ fn non_log_input_is_reported_and_never_healthy() {
             }
             assert!(text.to_lowercase().contains("unknown"), "{input} {format}: {text}");
             assert!(!text.to_lowercase().contains("healthy"), "{input} {format}: {text}");
-            assert!(!text.contains("No rule found anything"), "{input} {format}: {text}");
+            assert!(!text.contains("No problems found"), "{input} {format}: {text}");
             assert!(text.contains(message), "{input} {format} leaves the reason out: {text}");
         }
     }

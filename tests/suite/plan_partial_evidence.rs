@@ -95,7 +95,8 @@ fn a_node_that_left_after_an_apply_error_is_saved_without_the_lines_of_the_vote(
     let steps =
         Evidence::of("vote-of-one-against-one").rotated("db1.log").rotated("db2.log").rotated("garb.log").plan();
     assert_data_is_kept(&steps, "db1");
-    assert!(!serde_json::to_string(&steps).expect("JSON").contains("delete the files"), "{steps:#?}");
+    let [copied, cleared] = [Action::CopyData, Action::MoveDataAside].map(|action| position(&steps, action, "db1"));
+    assert!(cleared.is_none() || (copied.is_some() && copied < cleared), "{:#?}", outline(&steps));
 }
 
 #[test]

@@ -107,8 +107,10 @@ fn arbitrator_alone_is_not_a_cluster() {
 fn vote_of_one_against_one_proves_only_a_difference() {
     let case = "vote-of-one-against-one";
     assert_cause(case, "consistency-row-missing", &["one against one (garbd does not vote)", "db1 and db2 differ"]);
-    let runbook = join_lines(&Sandbox::new().run_at_root(&["runbook", &incident(case)]).text());
-    assert!(!runbook.contains("only member with the right data"), "{runbook}");
+    let plans = Sandbox::new().run_at_root(&["runbook", "--json", &incident(case)]).json();
+    let steps = plans[0]["steps"].as_array().expect("a list");
+    assert_eq!(steps.last().map(|step| &step["action"]), Some(&json!("decide")), "{steps:#?}");
+    assert!(steps.iter().all(|step| step["action"] != "move-data-aside"), "{steps:#?}");
 }
 
 #[test]
@@ -145,7 +147,10 @@ fn restarted_node_that_meets_survivors_waits_for_the_other_members() {
 #[test]
 fn death_does_not_explain_an_earlier_partition() {
     let document = assert_cause("node-killed-after-another-was-isolated", "node-died-silently", &["on db5 died"]);
-    assert!(!document["diagnoses"][0]["cause"].to_string().contains("had a weight"));
+    let cause = document["diagnoses"][0]["cause"].as_str().expect("a text");
+    let losses = document["history"]["quorum_losses"].as_array().expect("a list");
+    let mut reasons = losses.iter().map(|loss| loss["reason"].as_str().expect("a text"));
+    assert!(!losses.is_empty() && !reasons.any(|reason| cause.contains(reason)), "{cause}");
 }
 
 #[test]

@@ -600,11 +600,9 @@ fn every_command_honors_or_rejects_redact() {
         let output = sandbox.run(&[&[command, "--redact"], extra_arguments, &["zqfile.log"]].concat());
         assert_eq!(leaked_sentinels(&output.stdout), Vec::<String>::new(), "{command}");
         let refuses = output.code == 2 && output.stdout.is_empty() && output.stderr.contains("galera-rca redact");
-        assert!(
-            refuses || output.stdout.len() > 100 || (command == "report" && sandbox.path("page.md").exists()),
-            "{command}: {}",
-            output.stderr
-        );
+        let page = if command == "report" { fs::read(sandbox.path("page.md")).unwrap_or_default() } else { Vec::new() };
+        assert_eq!(leaked_sentinels(&page), Vec::<String>::new());
+        assert!(refuses || output.stdout.len() > 100 || page.len() > 100, "{command}: {}", output.stderr);
     }
     assert!(tested >= 6, "{tested}");
 }

@@ -16,7 +16,7 @@ use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_log::block::file_line_number;
 use galera_rca_log::parse::event::{Event, ViewMember};
-use galera_rca_log::parse::vocabulary::ViewStatus;
+use galera_rca_log::parse::vocabulary::{TransferOutcome, ViewStatus};
 use galera_rca_model::cluster::{Basis, ClusterModel, StateInterval};
 use galera_rca_model::event_log::TimedEvent;
 use galera_rca_model::ids::{LogId, logs_with_ids};
@@ -24,7 +24,7 @@ use galera_rca_model::log::Log;
 use galera_rca_model::state::OperationalState;
 use label::{EventLabeler, MemberNameResolver};
 use merge::{TimelineEntry, merge_logs};
-pub use row::{RowKind, TimelineRow};
+pub use row::{RowKind, TimelineRow, TransferPhase};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use transfer::{ColumnNames, TransferEndpoints, TransferTracker, shared_description};
@@ -183,6 +183,7 @@ fn silent_failure_entry(
         text,
         from: None,
         to: None,
+phase: TransferPhase::default(),
         confirmed_by: Vec::new(),
         state: Some(interval.state),
         count: 1,
@@ -221,6 +222,11 @@ fn build_row(
         text,
         from: endpoints.donor,
         to: endpoints.joiner,
+        phase: match timed.event {
+            Event::TransferRequested { .. } => TransferPhase::Requested,
+            Event::TransferResult { outcome: TransferOutcome::Failed, .. } => TransferPhase::Failed,
+            _ => TransferPhase::Sending,
+        },
         confirmed_by: Vec::new(),
         state,
         count: timed.count,
@@ -247,6 +253,7 @@ fn insert_diagnoses(logs: &[&Log], document: &Document, entries: &mut [Vec<Timel
             text: format!("#{} {}", diagnosis.rank, diagnosis.title),
             from: None,
             to: None,
+phase: TransferPhase::default(),
             confirmed_by: Vec::new(),
             state: None,
             count: diagnosis.count,

@@ -20,6 +20,16 @@ keyword_enum! {
     }
 }
 
+/// What a row shows of a state transfer, which decides how its arrow is drawn.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum TransferPhase {
+    Requested,
+    /// Data is being sent, or has been.
+    #[default]
+    Sending,
+    Failed,
+}
+
 /// One event on one node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct TimelineRow {
@@ -37,6 +47,9 @@ pub struct TimelineRow {
     /// The joiner of a state transfer, if the log names it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
+    /// Meaningful only if `from` and `to` are present. Not serialized.
+    #[serde(skip)]
+    pub phase: TransferPhase,
     /// The other nodes that also logged this event.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub confirmed_by: Vec<String>,

@@ -1,6 +1,6 @@
 //! Draws a state transfer as a text arrow from the donor's column to the joiner's.
 
-use crate::timeline::TimelineRow;
+use crate::timeline::{TimelineRow, TransferPhase};
 
 /// The node columns of one timeline line, without the time column.
 pub(crate) struct ColumnGrid<'a> {
@@ -49,7 +49,7 @@ pub(crate) fn draw_arrow(row: &TimelineRow, text: &str, grid: &ColumnGrid) -> Op
             line[grid.column_start(column) + 1] = '*';
         }
     }
-    let shaft = if label.starts_with("requested") { '-' } else { '=' };
+    let shaft = if row.phase == TransferPhase::Requested { '-' } else { '=' };
     let between = grid.column_start(from.min(to)) + 1..grid.column_start(from.max(to));
     line[between].iter_mut().filter(|cell| **cell == ' ').for_each(|cell| *cell = shaft);
     for end in [from, to].map(|column| grid.column_start(column)) {
@@ -57,7 +57,7 @@ pub(crate) fn draw_arrow(row: &TimelineRow, text: &str, grid: &ColumnGrid) -> Op
             line[end] = '+';
         }
     }
-    let failed = label.starts_with("failed");
+    let failed = row.phase == TransferPhase::Failed;
     let (tip, head) = if from < to { (grid.column_start(to) - 1, '>') } else { (grid.column_start(to) + 1, '<') };
     line[tip] = if failed { 'x' } else { head };
     let overflow = write_label(&mut line, &label, grid, from, to);
