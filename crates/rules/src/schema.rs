@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use crate::tag::Tag;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -125,6 +126,16 @@ pub struct Rule {
 }
 
 impl Rule {
+    /// Iterates over the tags on which the analysis decides: its own, and those of its area.
+    pub fn known_tags(&self) -> impl Iterator<Item = Tag> {
+        Tag::of_area(&self.area).chain(self.tags.iter().filter_map(|name| Tag::parse(name)))
+    }
+
+    /// Returns whether `tag` is among [`Self::known_tags`].
+    pub fn has_tag(&self, tag: Tag) -> bool {
+        self.known_tags().any(|own| own == tag)
+    }
+
     /// Returns the maturity that the best origin of the examples gives the rule, or `None` if no example has an origin,
     /// which is allowed in a user's own rules.
     pub fn maturity(&self) -> Option<Maturity> {
@@ -495,9 +506,6 @@ pub struct MultiNodeTexts {
     pub title: String,
     pub cause: String,
     pub impact: String,
-    /// The beginning of the command whose check is then listed first.
-    #[serde(default)]
-    pub ask_first: Option<String>,
 }
 
 /// What terminated a server process.
@@ -565,9 +573,20 @@ pub struct Verify {
     pub on: RunOn,
     #[serde(default)]
     pub class: CommandClass,
+    /// The output that confirms the diagnosis, as a clause.
     pub confirms: String,
+    /// What follows from that output, as a clause.
+    #[serde(default)]
+    pub if_confirmed: String,
+    /// The output that rules out the diagnosis, as a clause.
     #[serde(default)]
     pub refutes: String,
+    /// What follows from that output, as a clause.
+    #[serde(default)]
+    pub if_refuted: String,
+    /// True if the check is listed first when the diagnosis has the text of `diagnosis.together`.
+    #[serde(default)]
+    pub first_if_together: bool,
     /// A claim and its arguments, which `galera-rca verify` tests directly instead of running the command. A claim is
     /// true while the fault is present. A diagnosis whose claims are all false is refuted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -578,6 +597,15 @@ pub struct Verify {
     /// A regular expression that matches the command's output if the diagnosis is wrong.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refuted_by: Option<String>,
+}
+
+impl Verify {
+    /// Returns `confirms` and `refutes`, each followed by its conclusion if it has one.
+    pub fn outcomes(&self) -> [String; 2] {
+        [(&self.confirms, &self.if_confirmed), (&self.refutes, &self.if_refuted)].map(|(output, conclusion)| {
+            if conclusion.is_empty() { output.clone() } else { format!("{output}; {conclusion}") }
+        })
+    }
 }
 
 /// What a check reads.

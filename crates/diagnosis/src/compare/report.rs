@@ -17,6 +17,7 @@ use galera_rca_plan::state::Node as PlannedNode;
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{CaptureType, RemedyKind, Role, RunOn, Severity, StepTarget};
 use galera_rca_rules::tables::{CompareRule, compare_rules};
+use galera_rca_rules::tag::Tag;
 
 use super::finding::{Blame, Finding, Node};
 use super::sql::in_container;
@@ -25,7 +26,6 @@ use crate::diagnose::commands::checks::{CommandTarget, Placeholders};
 use crate::diagnose::matching::finding::{self, FindingText, ObservedFault, Scope};
 use crate::diagnose::text::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
 use crate::pipeline::{self, AnalysisOptions};
-use crate::recovery::add_plan;
 use galera_rca_model::platform::container_platforms;
 use galera_rca_text::fill::fill_text;
 use galera_rca_text::printable::sanitize;
@@ -92,9 +92,7 @@ impl Comparison {
             differences: list_differences(&self.findings),
         });
         let state = self.cluster_state(&nodes, &document.now, platforms.clone());
-        let mut document = pipeline::conclude(document, results, options);
-        add_plan(&mut document, &state);
-        document
+        pipeline::conclude(document, results, options, &state)
     }
 
     /// Describes the nodes for the planner. A comparison reads no log, so only `platforms` shows where they run.
@@ -218,7 +216,7 @@ impl FindingText for FindingGroup<'_> {
     fn write(&self, observed: ObservedFault) -> Diagnosis {
         let CompareRule { id, title, cause, why, impact, remedy, .. } = self.rule;
         let (category, alternatives, verify, sources) = ("consistency", &[], &[], &[]);
-        let tags = &[];
+        let tags = &[Tag::Inconsistency];
         let template =
             DiagnosisTemplate { id, title, category, tags, cause, why, impact, alternatives, verify, remedy, sources };
         let mut diagnosis = build_diagnosis(&template, observed, self);
