@@ -168,6 +168,46 @@ fn the_paths_and_the_order_of_the_inputs_do_not_change_the_diagnosis() {
     assert!(problems.is_empty(), "{}", problems.join("\n"));
 }
 
+/// Returns the directory that has the evidence of an incident. An archive is unpacked in the returned sandbox.
+fn unpacked_evidence(directory: &str) -> (Sandbox, PathBuf) {
+    let path = repo_root().join(directory);
+    let Some(archive) = evidence_in(directory) else { return (Sandbox::new(), path) };
+    let Collection(sandbox) = Collection::unpack(&path.join(archive));
+    let path = sandbox.path("case");
+    (sandbox, path)
+}
+
+#[test]
+fn the_paths_and_the_order_of_loose_logs_do_not_change_the_diagnosis() {
+    let (mut checked, mut problems) = (0, Vec::new());
+    for directory in incident_directories() {
+        let (sandbox, evidence) = unpacked_evidence(&directory);
+        let mut logs = Vec::from_iter(fs::read_dir(evidence).expect("a directory").flatten().map(|file| file.path()));
+        logs.retain(|path| path.extension().is_some_and(|extension| extension == "log"));
+        if logs.len() < 2 || Incident::load(&directory).arguments.is_some() {
+            continue;
+        }
+        let conclusions_in = |root: &str, logs: &[PathBuf]| {
+            let mut arguments = ["analyze", "--json", "--year=2026"].map(str::to_owned).to_vec();
+            for (log, parent) in logs.iter().zip('a'..) {
+                let copy = format!("{root}/{parent}/{}", log.file_name().expect("a name").display());
+                sandbox.write(&copy, fs::read(log).expect("a log"));
+                arguments.push(copy);
+            }
+            conclusions(&sandbox.run(&Vec::from_iter(arguments.iter().map(String::as_str))).json())
+        };
+        logs.sort();
+        let before = conclusions_in("sorted", &logs);
+        logs.reverse();
+        let after = conclusions_in("reversed", &logs);
+        checked += 1;
+        if before != after {
+            problems.push(format!("{directory}: {before:?} became {after:?}"));
+        }
+    }
+    assert!(problems.is_empty() && checked >= 100, "{checked} incidents were checked: {problems:#?}");
+}
+
 #[test]
 fn an_added_fault_is_repaired_before_the_start_and_no_repair_is_asked_for_twice() {
     let (mut checked, mut problems) = (0, Vec::new());

@@ -1,5 +1,6 @@
 //! Tests redaction: plants known secrets in logs, then searches every output for them, also in escaped or wrapped form.
 
+use std::fs;
 use std::io::Read as _;
 use std::path::PathBuf;
 

@@ -14,8 +14,6 @@ use crate::support::{Sandbox, read_sample, repo_root, run_command};
 
 /// The incidents whose bundle has another diagnosis, by name, each with the reason.
 const EXCEPTIONS: &[(&str, &str)] = &[
-    ("foreign-node-given-our-address", ORDER_OF_LOGS),
-    ("split-brain-repaired-by-an-sst", ORDER_OF_LOGS),
     ("seed-1202", NO_CERTIFICATES),
     ("arbitrator-left-without-tls", NO_CERTIFICATES),
     ("faults-behind-missing-wsrep-on", NO_ADDRESSES),
@@ -44,9 +42,6 @@ const NO_STATEMENTS: &str = "The text of the skipped statement is redacted, so i
 
 const HOST_JOURNAL: &str =
     "In a node directory, the journal is merged with the error log, which then shows the power loss that came first.";
-
-const ORDER_OF_LOGS: &str = "db1 and test1 cannot both keep their number, so the log of db1 comes after that of db2. The \
-    analysis depends on that order, and renaming the original file has the same effect.";
 
 const NO_CERTIFICATES: &str = "The first diagnosis rests on certificate files, which are never shared.";
 

@@ -6,6 +6,7 @@
 //! This module looks only at times and members. The history of the data in the cluster model alone decides whether the data of two nodes has
 //! diverged.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use chrono::{NaiveDateTime, TimeDelta};
@@ -110,7 +111,7 @@ pub(crate) fn find_split_brains(logs: &[&Log], lineages: &[DataLineage<'_>]) -> 
             running.push(component);
         }
     }
-    longest.into_values().filter_map(|(left, right)| describe_split(logs, left, right)).collect()
+    longest.into_values().filter_map(|(left, right)| describe_split(logs, lineages, left, right)).collect()
 }
 
 /// Two logs that end in primary components without a common node.
@@ -139,7 +140,7 @@ pub(crate) fn ongoing_splits(logs: &[&Log], lineages: &[DataLineage<'_>]) -> Vec
     }
     let formed_at =
         |index: usize, last: &PrimarySpan<'_>| lineages[index].settled_span().map_or(last.from, |span| span.from);
-    final_views.sort_by_key(|(index, span)| formed_at(*index, span));
+    final_views.sort_by_key(|&(index, span)| formation_order(formed_at(index, span), &lineages[index], span));
 
     // A restart changes the UUID of a node, so all UUIDs in its log count.
     let includes =
@@ -217,8 +218,18 @@ fn overlapping_pairs<'l>(
     overlapping.map(|(left, right)| if left.0 < right.0 { (left, right) } else { (right, left) })
 }
 
-fn describe_split(logs: &[&Log], left: LogSpan<'_>, right: LogSpan<'_>) -> Option<SplitBrain> {
-    let (older, younger) = if left.1.from <= right.1.from { (left, right) } else { (right, left) };
+/// Returns a key that is greater for the component that split off.
+///
+/// Both sides of a partition can form their component in the same second. The order of the logs must not decide then, so
+/// the side that split off is the one whose data an SST has replaced, or else the smaller one.
+fn formation_order<'l>(since: NaiveDateTime, lineage: &DataLineage<'_>, span: &PrimarySpan<'l>) -> impl Ord + use<'l> {
+    let is_replaced = lineage.last_sst > Some(span.to);
+    (since, is_replaced, Reverse(span.members.len()), span.members.first().map(|member| &*member.uuid))
+}
+
+fn describe_split<'l>(logs: &[&Log], lineages: &[DataLineage<'_>], left: LogSpan<'l>, right: LogSpan<'l>) -> Option<SplitBrain> {
+    let order = |(log, span): LogSpan<'l>| formation_order(span.from, &lineages[log], span);
+    let (older, younger) = if order(left) <= order(right) { (left, right) } else { (right, left) };
     let (peer, proof) = (logs[older.0].name().to_owned(), formation_line(logs[younger.0], younger.1)?);
     Some(SplitBrain { log: younger.0, peer, seconds: overlap(left.1, right.1).num_seconds(), proof })
 }
